@@ -12,6 +12,7 @@ from lab import HERE, expect, python, say, until
 from user import User, answers
 
 CINDER = "cinder-api", "cinder-scheduler", "cinder-volume"
+BACKUP = "cinder-backup"  # the manual names it only in its text
 CLUSTER = "lab@ceph"
 REFUSED = 3  # exit code of a command that has changed nothing
 DOWN_TIME = 12  # seconds without a heartbeat after which a service of Cinder counts as down
@@ -27,6 +28,7 @@ class Mover:
         fsid_a, fsid_b = (cluster.get_fsid() for cluster in ceph.clusters.values())
         self.lab.render("cinder.conf", ceph=self.lab.ceph, pool=nodes.POOL, fsid_a=fsid_a, fsid_b=fsid_b, down_time=DOWN_TIME)
         self.lab.render("filters.json")
+        self.lab.output("ceph", "ceph", "-c", f"{self.lab.ceph}/b/ceph.conf", "osd", "pool", "create", "backups", "4")
 
     def type(self, heading: str) -> None:
         say(f'typing "{heading}"')
@@ -49,6 +51,7 @@ class Mover:
                     shutil.rmtree(self.lab.dir / node)
                 shutil.rmtree(self.lab.dir / "secrets")  # the next deployment is a new one
             case ["systemctl", "mask", "--now", *units]:
+                units += [BACKUP] * ("cinder-volume" in units)
                 for unit in units:
                     self.lab.kill(unit)
                 until("Cinder's services to count as down", lambda: not self.up() & set(units))
@@ -64,11 +67,11 @@ class Mover:
 
     def start_cinder(self, *units: str) -> None:
         """Also points the load balancer at it."""
-        for unit in units:
+        for unit in *units, BACKUP:
             self.lab.start(unit, *python("serve_cinder.py", unit))
         self.to_cinder.touch()
         self.lab.wait("Cinder's API", lambda: answers(self.lab.url("cinder")))
-        self.lab.wait("Cinder's services", lambda: len(self.up()) == 2)
+        self.lab.wait("Cinder's services", lambda: len(self.up()) == 3)
         self.lab.wait("Cinder's pool", lambda: self.admin.get("cinder", "/scheduler-stats/get_pools")["pools"])
         say("Cinder serves")
 
@@ -78,6 +81,7 @@ class Mover:
         converted = yaml.safe_load(written.read_text())
         written.unlink()
         nodes.configure(self.lab, [self.ceph])
+        converted["volume_backups"]["stores"][0]["ceph"]["program"] = str(self.lab.programs / "lockstep-driver-rbd")
         if self.native:
             del converted["backends"]
         for node in nodes.NAMES:

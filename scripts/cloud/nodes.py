@@ -99,6 +99,10 @@ class Ceph:
         with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
             return image.read(0, size)
 
+    def write(self, volume: str, data: bytes, offset: int, site: str) -> None:
+        with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}") as image:
+            image.write(data, offset)
+
     def replicated(self, volume: str) -> bool:
         try:
             with self.clusters[TARGET].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:

@@ -1,9 +1,26 @@
 """serve_cinder.py BINARY: one of Cinder's services. The API makes the tables, and the others wait for them."""
 import gc
+import shutil
 import sys
+import tempfile
 from pathlib import Path
 
 import eventlet
+
+
+def start_backups() -> None:
+    from cinder.common.config import CONF
+    from os_brick.initiator.connectors.rbd import RBDConnector
+    sys.path.append(str(Path(__file__).parent.parent / "hosted"))
+    import realbackup
+
+    def conf_of(_: object, _hosts: list[str], ports: list[str], *__: object) -> str:
+        """Return a copy of the site's file, since os-brick deletes it. Its own would need a keyring in /etc/ceph."""
+        sites = Path(CONF.backup_ceph_conf).parent.parent.glob("?/ceph.conf")
+        return shutil.copy(next(conf for conf in sites if f":{ports[0]}" in conf.read_text()), tempfile.mkdtemp())
+
+    RBDConnector._create_ceph_conf = conf_of
+    realbackup.start()
 
 
 def serve(binary: str) -> None:
@@ -29,13 +46,14 @@ def serve(binary: str) -> None:
         tables.touch()
     until("Cinder's tables", tables.exists)
     if binary == "cinder-api":
-        server = service.WSGIService("osapi_volume")
+        service.WSGIService("osapi_volume").start()
+    elif binary == "cinder-backup":
+        start_backups()
     elif binary == "cinder-volume":
         backend, = CONF.enabled_backends
-        server = service.Service.create(binary=binary, service_name=backend, host=f"{CONF.host}@{backend}", cluster=f"{CONF.cluster}@{backend}")
+        service.Service.create(binary=binary, service_name=backend, host=f"{CONF.host}@{backend}", cluster=f"{CONF.cluster}@{backend}").start()
     else:
-        server = service.Service.create(binary=binary)
-    server.start()
+        service.Service.create(binary=binary).start()
     gc.freeze()
     eventlet.Event().wait()
 

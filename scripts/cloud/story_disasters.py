@@ -7,7 +7,14 @@ from tenant import Tenant, disk
 
 
 def crash_an_image_copy_is_repeated(t: Tenant) -> Iterator[None]:
-    image = t.qcow2_image()
+    yield from copied_twice(t, t.qcow2_image())
+
+
+def crash_the_job_of_a_raw_image_is_repeated(t: Tenant) -> Iterator[None]:
+    yield from copied_twice(t, t.admin.image(t.data, disk_format="iso"))
+
+
+def copied_twice(t: Tenant, image: str) -> Iterator[None]:
     volume = t.order(imageRef=image)
     until("the download to begin", lambda: t.downloads(image))
     status = t.show_volume(volume)["status"]

@@ -1,4 +1,5 @@
 """What a cloud's users do through Nova and Glance. Each function check_NAME runs on each backend."""
+import hashlib
 import json
 import os
 
@@ -161,6 +162,19 @@ def check_volume_from_a_qcow2_image_and_its_upload(t: Tenant) -> None:
     until("the upload", lambda: t.user.get("glance", f"/v2/images/{image}")["status"] == "active")
     t.volume_is(volume, "available")
     expect(t.convert(t.user.ask("glance", "GET", f"/v2/images/{image}/file").content, "qcow2", "raw") == t.data, "the image has other bytes")
+
+
+def check_jobs_copy_raw_images(t: Tenant) -> None:
+    """Ceph copies no ISO within itself."""
+    volume = t.volume(imageRef=t.admin.image(t.data, disk_format="iso"), volume_type=t.replicated)
+    until("the replica", lambda: t.backend.replica(volume, len(t.data), nodes.TARGET) == t.data)
+    t.change(volume, "os-reimage", image_id=t.admin.image(b"short", disk_format="iso"))
+    t.volume_is(volume, "available")
+    t.holds(volume, data := b"short".ljust(len(t.data), b"\0"))
+    image = t.change(volume, "os-volume_upload_image", image_name="copy", disk_format="raw")["os-volume_upload_image"]["image_id"]
+    until("the job", lambda: any(job["image_id"] == image for job in t.admin.get("lockstep", "/v1/jobs")["jobs"]))
+    t.volume_is(volume, "available")
+    expect(t.user.get("glance", f"/v2/images/{image}")["checksum"] == hashlib.md5(data.ljust(1 << 30, b"\0")).hexdigest(), "the image has other bytes")
 
 
 def check_zones(t: Tenant) -> None:

@@ -7,6 +7,7 @@ import answers
 from lab import PATIENCE, expect, say, until
 from mover import CLUSTER, Mover
 from nodes import NAMES, TARGET
+from story_backups import Chain
 from tenant import Tenant, disk
 from write_disk import SPAN
 from writers import Writer
@@ -43,6 +44,7 @@ class Cloud:
         self.write(self.other, self.local)
         self.take_snapshot()
         self.spare = t.volume(volume_type=t.replicated)  # made by one service, and deleted by the next
+        self.backups = Chain(t, self.ceph)
         say("two servers write to Cinder's volumes")
 
     def write(self, server: str, *volumes: str) -> None:
@@ -103,6 +105,8 @@ class Cloud:
         self.unchanged(answers.differences(cinder, self.answers()), images)
 
     def move_out(self) -> None:
+        self.backups.extend(self.site, incremental=True)  # across the failovers
+        self.tenant.backup(self.replicated[-1], force=True)  # while its server writes
         self.replace_spare()
         lockstep, images = self.answers(), self.ceph.images(self.site)
         made_by_cinder = self.tenant.show_volume(self.root)
@@ -136,12 +140,14 @@ class Cloud:
         self.replicated[-1], self.spare = self.spare, last
         self.migrate()
         say("ok   a snapshot is copied and replaced, a volume grows, and Nova detaches, attaches and migrates")
+        self.backups.take_over(self.site, self.mover.to_cinder.exists())
 
     def lose(self, site: str, to: str) -> None:
         """Kills a site, fails over, and lets the site return and follow."""
         arrived = {self.writers[volume]: self.writers[volume].reaches(to) for volume in self.replicated}
         idle = self.ceph.read(self.spare, SPAN, site)
         until(f"the detached volume at {to}", lambda: self.ceph.read(self.spare, SPAN, to) == idle)
+        until(f"the volume with backups at {to}", lambda: self.ceph.replica(self.backups.volume, SPAN, to).startswith(self.backups.data))
         self.ready(to)
         if site == "default":
             self.close(self.local)  # or its next writer waits 30 s for the lock
@@ -174,7 +180,7 @@ class Cloud:
         self.close(*self.replicated)
         admin.must("cinder", "PUT", "/os-services/failover", {"cluster": CLUSTER, "backend_id": TARGET})
         until("Cinder's failover", lambda: all(self.tenant.show_volume(volume)["replication_status"] != "enabled"
-                                               for volume in (*self.replicated, self.spare)), 2 * PATIENCE)
+                                               for volume in (*self.replicated, self.spare, self.backups.volume)), 2 * PATIENCE)
         until("its service to follow", lambda: admin.get("cinder", "/os-services?binary=cinder-volume")["services"][0]["active_backend_id"])
         admin.must("cinder", "PUT", "/clusters/enable", {"name": CLUSTER})
         self.follow(TARGET, arrived)

@@ -69,6 +69,18 @@ class Tenant:
     def snapshot_is_ready(self, snapshot: str) -> None:
         until(f"snapshot {snapshot}", lambda: self.user.get("cinder", f"/snapshots/{snapshot}")["snapshot"]["status"] == "available")
 
+    def backup(self, volume: str, **fields: Any) -> str:
+        backup = self.user.must("cinder", "POST", "/backups", {"backup": {"volume_id": volume, **fields}})["backup"]["id"]
+        self.backup_is_ready(backup)
+        return backup
+
+    def backup_is_ready(self, backup: str) -> None:
+        def ready() -> bool:
+            now = self.user.get("cinder", f"/backups/{backup}")["backup"]
+            expect(now["status"] != "error", f"backup {backup} has failed: {now['fail_reason']}")
+            return now["status"] == "available"
+        until(f"backup {backup}", ready)
+
     def attachments(self, volume: str) -> list[str]:
         return [a["id"] for a in self.user.get("cinder", f"/attachments?volume_id={volume}")["attachments"]]
 

@@ -10,7 +10,7 @@ Get = Callable[[str | None, str], tuple[int, Any]]  # as a member of a project, 
 Answers = dict[str, Any]  # by caller and path
 
 OWNED = {"volumes": "volumes", "snapshots": "snapshots", "attachments": "attachments", "groups": "groups",
-         "group_snapshots": "group_snapshots", "volume-transfers": "transfers"}
+         "group_snapshots": "group_snapshots", "volume-transfers": "transfers", "backups": "backups"}
 SHARED = {"types": "volume_types", "group_types": "group_types", "qos-specs": "qos_specs"}
 BELOW = {"types": ["", "/os-volume-type-access"], "qos-specs": ["", "/associations"], "groups": ["?list_volume=true"]}
 
