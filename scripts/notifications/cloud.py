@@ -23,12 +23,13 @@ class Cloud:
         sites = {site: directory / site for site in ("default", "site-b")}
         for site in sites.values():
             site.mkdir()
+        (vault := directory / "vault").mkdir()
         backend = {"name": BACKEND, "cluster": CLUSTER, "driver": "file", "options": {"sites": {name: str(path) for name, path in sites.items()}}}
         self.period_end = (datetime.datetime.utcnow() + datetime.timedelta(minutes=3)).replace(second=0, microsecond=0)
         self.deployment = stack.enter_context(Deployment(directory, {f"node{n}": backend for n in (1, 2, 3)}, notifications={
             "brokers": [f"127.0.0.1:{self.ports[4]}", self.broker.secure], "tls": True, "ca": str(self.broker.ca),
             "username": "lab", "password_file": str(self.broker.password_file), "topics": ["notifications", "raw"], "durable": True,
-            "audit_period": f"hour@{self.period_end.minute}"}))
+            "audit_period": f"hour@{self.period_end.minute}"}, volume_backups={"stores": [{"name": "vault", "directory": str(vault)}]}))
         self.deployment.await_serving()
         self.leader().call("PUT", "/v3/os-quota-class-sets/default", {"quota_class_set": {"volumes": -1, "gigabytes": -1}})
 

@@ -21,6 +21,9 @@ DIFFERENCES = {
     r"\S+ (volume_attachment|glance_metadata)\.0\.volume\b": "a copy of the volume's row",
     r"\S+ glance_metadata\.0\.(id|\w+_at)": "columns of Cinder's database",
     r"\S+ replication_status": "as in the API, a volume that is not replicated is not-capable",
+    r"backup\S+ (host|service)": "no cinder-backup has it, and the stores of the lab differ",
+    r"backup\S+ availability_zone": "a backup has its volume's zone, unless the request names one",
+    r"backup.reset_status.end fail_reason": "it says that an administrator has set the status",
     r"volume.transfer.(create|delete).end status": "Cinder tells the status from before the change",
     r"snapshot.revert.\w+ metadata": "Cinder forgets to load them",
     r"volume.attach.start volume_attachment.0.attach_mode": "Cinder has the text 'null'",
@@ -55,7 +58,7 @@ def like_cinder(cloud: Cloud) -> str:
 
 def ask_cinder(cloud: Cloud) -> tuple[dict[str, list[Record]], dict[str, str]]:
     backend = {"volume_driver": "twindriver.TwinDriver", "volume_backend_name": BACKEND, "dir_root": cloud.directory / "storage"}
-    real = cindernode.Cinder(cloud.directory, cloud.ports[5], backend, report_interval=0, periodic_interval=0)
+    real = cindernode.Cinder(cloud.directory, cloud.ports[5], backend, report_interval=0, periodic_interval=0, backup_driver="twindriver.NoBytes")
     with real.config.open("a") as conf:
         conf.write(f"[oslo_messaging_notifications]\ndriver = messagingv2\ntopics = cinder\ntransport_url = {cloud.broker.url}\n"
                    "[oslo_messaging_rabbit]\namqp_durable_queues = true\n")

@@ -10,8 +10,8 @@ from deployment import PATIENCE, Node, Record, Refused, wait
 
 FIRST, SECOND = "a" * 32, "b" * 32  # projects
 SERVER = "11111111-2222-4333-8444-555555555555"
-BUSY = re.compile(r'"status": "(creating|extending|retyping|reverting|restoring|deleting|unmanaging|managing|updating)"')
-LISTS = "volumes", "snapshots", "groups", "group_snapshots"
+BUSY = re.compile(r'"status": "(creating|extending|retyping|reverting|restoring|deleting|unmanaging|managing|updating|backing-up|restoring-backup)"')
+LISTS = "volumes", "snapshots", "groups", "group_snapshots", "backups"
 
 
 class Tour:
@@ -52,6 +52,7 @@ class Tour:
         yield from self.changes(volume, tin)
         yield from self.attachments(volume)
         yield from self.snapshots(volume)
+        yield from self.backups(volume)
         yield from self.transfers(volume)
         yield from self.groups(gold)
         self.make("kept", "/volumes", "volume", size=3, volume_type="gold")
@@ -118,6 +119,18 @@ class Tour:
         yield "unmanage"
         self.call("DELETE", snapshot)
         yield "delete a snapshot"
+
+    def backups(self, volume: str) -> Iterator[str]:
+        full = self.make("backup", "/backups", "backup", volume_id=id_of(volume), name="monday")
+        yield "back up"
+        increment = self.make("increment", "/backups", "backup", volume_id=id_of(volume), incremental=True)
+        yield "back up the changes"
+        self.call("POST", f"{full}/restore", {"restore": {"volume_id": id_of(volume)}})
+        yield "restore"
+        self.act(increment, "os-reset_status", status="error")
+        yield "reset a backup"
+        self.call("DELETE", increment)
+        yield "delete a backup"
 
     def transfers(self, volume: str) -> Iterator[str]:
         self.call("DELETE", self.make("offer", "/volume-transfers", "transfer", volume_id=id_of(volume)))
