@@ -41,7 +41,7 @@ NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
 NEEDS_backups    := $(NEEDS_tags) $(foreach name,swift boto3,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
-	ceph-mon=ceph-mon ceph-osd=ceph-osd rbd=ceph-common radosgw=radosgw curl=curl $(NEEDS_cinder) /usr/share/doc/qemu-block-extra=qemu-block-extra
+	ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd=ceph-common radosgw=radosgw curl=curl $(NEEDS_cinder) /usr/share/doc/qemu-block-extra=qemu-block-extra
 CONTAINERS       := $(NEEDS_ceph) buildah=buildah mmdebstrap=mmdebstrap jq=jq socat=socat $(PYTHON_LIBRARIES)/pip=python3-pip
 NEEDS_images     := qemu-img=qemu-utils
 CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nova pymysql,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \

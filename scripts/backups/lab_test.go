@@ -85,10 +85,10 @@ func (l *lab) startStore() {
 	l.startServer(l.starter, "store")
 }
 
-func (l *lab) startServer(starter, dir string) {
+func (l *lab) startServer(starter, dir string, more ...string) {
 	port, err := freeport.Find(l.Context(), 20)
 	l.Must(err)
-	l.script(starter, l.Path(dir), "127.0.0.1", fmt.Sprint(port))
+	l.script(starter, append([]string{l.Path(dir), "127.0.0.1", fmt.Sprint(port)}, more...)...)
 }
 
 // script starts a program that ends with its input, and waits for its first line.

@@ -13,7 +13,7 @@ import (
 func (l *lab) backend() string {
 	switch a, b := l.Path("default"), l.Path("site-b"); l.driver {
 	case "ceph":
-		l.startServer("./start-ceph", "default")
+		l.startServer("./start-ceph", "default", "volumes")
 		return fmt.Sprintf("driver: %s-driver-rbd, options: {sites: {default: {conf: %s/ceph.conf, keyring: %[2]s/keyring, user: admin, pool: volumes}}}", *binary, a)
 	case "hosted":
 		host, err := filepath.Abs("../../driverhost/cinder/driver.py")
