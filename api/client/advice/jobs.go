@@ -9,6 +9,6 @@ func Jobs(stalled int) []Step {
 	}
 	return []Step{{
 		Level: Warn, Problem: "a store of backups or images is unavailable to " + explain.Count(stalled, "job"),
-		Action: "see why, before they fail", Command: "lockstep volume job list",
+		Action: "see which one, and why", Command: "lockstep volume job list",
 	}}
 }

@@ -37,6 +37,23 @@ func (b VolumeBackups) complete(file string) (err error) {
 	return nil
 }
 
+// storeWarnings names the sites of stores that no backend has. Such a site may be a third one, or another node's.
+func (c Config) storeWarnings() (warnings []string) {
+	known := []string{"default"}
+	for _, b := range c.Backends {
+		targets, _ := b.ReplicationTargets() // validated
+		known = append(known, targets...)
+	}
+	for i, s := range c.VolumeBackups.Stores {
+		for _, site := range s.For {
+			if len(c.Backends) > 0 && !slices.Contains(known, site) {
+				warnings = append(warnings, fmt.Sprintf("volume_backups.stores[%d] is for the volumes of site %q, which no backend of this node has: correct the name, or set for", i, site))
+			}
+		}
+	}
+	return warnings
+}
+
 func (v *validation) volumeBackups(b VolumeBackups) {
 	v.between("volume_backups.bandwidth_mib", int(b.Bandwidth), 0, 1_000_000)
 	v.check(len(b.Stores) <= maxStores, "volume_backups.stores", fmt.Sprint(len(b.Stores), " stores"), fmt.Sprint("at most ", maxStores))

@@ -13,8 +13,8 @@ import (
 // Releases up to 0.2.0 respelled a name that looks like a number: 007 became 7. The data
 // of a node that they started has the respelled name.
 
-// Warnings returns what the operator should change in a valid file, each as path:line: text.
-func (c Config) Warnings() []string { return slices.Clone(c.warnings) }
+// Warnings returns what the operator should change in a valid file. Each names its line or its key.
+func (c Config) Warnings() []string { return slices.Concat(c.warnings, c.storeWarnings()) }
 
 // respelled is a name that earlier releases read differently.
 type respelled struct {

@@ -177,7 +177,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 
 func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
 	for _, s := range steps {
-		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
+		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem + ": " + s.String()})
 	}
 	return all
 }
