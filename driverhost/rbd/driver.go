@@ -104,6 +104,7 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 // Close waits for running calls.
 func (d *Driver) Close() error {
 	for _, s := range d.sites {
+		s.closeHandles()
 		s.close()
 	}
 	return nil

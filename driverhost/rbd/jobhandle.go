@@ -47,6 +47,7 @@ func (h *handle) acquire(p *pool) (_ *rbd.Image, err error) {
 			return nil, err
 		}
 		h.site.users.Add(1) // the connection must outlive the image
+		h.site.handles.Store(h, nil)
 		h.idle = time.AfterFunc(linger, h.closeIfIdle)
 	}
 	h.calls++
@@ -70,7 +71,17 @@ func (h *handle) closeIfIdle() {
 	}
 	h.image = nil
 	h.idle.Stop()
+	h.site.handles.Delete(h)
 	h.mu.Unlock()
 	_ = image.Close() // each write was flushed
 	h.site.users.Done()
+}
+
+// closeHandles does not let the images linger. A driver that is killed for that would leave their locks.
+func (s *site) closeHandles() {
+	for key := range s.handles.Range {
+		if h, ok := key.(*handle); ok {
+			h.closeIfIdle()
+		}
+	}
 }

@@ -33,6 +33,7 @@ type site struct {
 	asked    time.Time      // when the oldest question without an answer was asked; see report
 	old      []*pool        // blocklisted connections; calls may still use them
 	users    sync.WaitGroup // calls that use a connection
+	handles  sync.Map       // of jobs, as keys, while their images are open
 }
 
 // pool is a connection to a site.
