@@ -36,3 +36,10 @@ func (d *broken) ChangedExtents(ctx context.Context, req driverhost.BlocksReques
 	}
 	return d.Driver.ChangedExtents(ctx, req)
 }
+
+func (d *broken) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.VolumeUpdate, error) {
+	if d.has("publishes only new volumes") && req.Volume.Status != "creating" {
+		return driverhost.VolumeUpdate{}, nil
+	}
+	return d.Driver.PublishBlocks(ctx, req)
+}

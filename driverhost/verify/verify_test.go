@@ -232,13 +232,14 @@ func faults() map[string][]string {
 			"imported records are compared with the storage",
 			"a migrated volume is read and deleted by its name_id",
 		},
-		"zeroes only large blocks; omits extents; takes holes for unchanged; reads the volume for its snapshot; resumes with the volume itself": {
+		"zeroes only large blocks; omits extents; takes holes for unchanged; reads the volume for its snapshot; resumes with the volume itself; publishes only new volumes": {
 			"written and zeroed blocks are read back, also by a server",
 			"the extents of a volume have all its data",
 			"the changed extents have all changes, also without a mark",
 			"the blocks of a snapshot lack later writes",
 			"frozen blocks lack later writes, also in a second process",
 			"a closed job has no frozen copy, and an unknown one is closed",
+			"a second process publishes a draft, for a new and an existing volume",
 		},
 		"drills the volume itself; fills the target": {
 			"a drill makes a copy of its own and removes it, each twice",
