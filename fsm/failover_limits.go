@@ -48,6 +48,8 @@ type Observation struct {
 	// Late holds the ids of the failovers and runs whose requests the leader's node applied after
 	// [RequestLifetime].
 	Late map[string]bool
+
+	Date Time // the time that an entry of this leader would have
 }
 
 // lasted returns for how long the leader has seen the current step of f. It avoids

@@ -64,6 +64,7 @@ func (l *log) everything(format uint8) {
 		l.saves(fsm.SaveRecord{VolumeID: "rescued", AdminMetadata: setting("format", "qcow2")})
 		l.backsUp()
 		l.places()
+		l.migrates()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

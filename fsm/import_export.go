@@ -33,6 +33,9 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	if s.operations.Len() > 0 {
 		return refuse(ErrConflict, ExportBusy, s.operations.Len())
 	}
+	if err := s.refuseInternalVolumes(); err != nil {
+		return err
+	}
 	s.enter(MoveExporting, c.By, m)
 	return nil
 }

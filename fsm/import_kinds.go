@@ -204,7 +204,9 @@ func volumeKind() recordKind {
 			return Record{Volume: &v}, ok
 		},
 		ascend: func(s *State, from string, yield func(Record) bool) {
-			s.volumes.Ascend(from, func(_ string, r *record) bool { return yield(Record{Volume: new(s.merged(new(r.unpack())))}) })
+			s.volumes.Ascend(from, func(_ string, r *record) bool {
+				return r.coldest().role != "" || yield(Record{Volume: new(s.merged(new(r.unpack())))})
+			})
 		},
 		put: func(s *State, r Record) {
 			v := *r.Volume

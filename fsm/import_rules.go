@@ -95,6 +95,8 @@ func (v *Volume) checkImported() error {
 	switch {
 	case v.busy() || v.Status == "":
 		return unfit("status", v.Status)
+	case v.Role != "":
+		return unfit("role", v.Role)
 	case v.ReplicationStatus != "":
 		return unfit("replication_status", v.ReplicationStatus)
 	case v.Size < 0 || v.Size == 0 && !v.unmade():

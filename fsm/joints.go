@@ -96,6 +96,13 @@ func (s *State) promotion(cluster string) (failover string, ok bool) {
 	return f.ID, f.Phase == Promoting
 }
 
+// switchWasPlanned reports whether a planned failover has led a cluster to its site.
+func (s *State) switchWasPlanned(cluster string) bool {
+	cl, _ := s.Cluster(cluster)
+	f, ok := s.switchOf(cluster, cl.SiteEpoch)
+	return ok && f.Mode != Forced
+}
+
 // failsOverAlone reports whether a failover of only this group is before its switch.
 func (s *State) failsOverAlone(g *Group) bool {
 	f, ok := s.unfinished(g.Cluster)

@@ -91,6 +91,10 @@ func (s slot) bound() int {
 	switch {
 	case s.leaf == "Metadata" && strings.HasPrefix(s.path, "ImportRecords"):
 		return 1000
+	case strings.Contains(s.path, ".Signature.") && s.leaf != "Hash":
+		return 4096
+	case s.path == "CompleteMigration.Refused":
+		return 1024
 	case known:
 		return most
 	case s.list:

@@ -374,6 +374,43 @@ const (
 	JobNotFound               Reason = "job_not_found"
 	BandwidthInvalid          Reason = "bandwidth_invalid"
 
+	// Migrations.
+	VolumeMigrating         Reason = "volume_migrating"
+	MigrationOfSnapshots    Reason = "migration_of_snapshots"
+	MigrationUnsupported    Reason = "migration_unsupported"
+	TooManyMigrations       Reason = "too_many_migrations"
+	MigrationOfAStaleServer Reason = "migration_of_a_stale_server"
+	NovaCannotMigrate       Reason = "nova_cannot_migrate"
+	NovaIsCopying           Reason = "nova_is_copying"
+	MigrationNotCopied      Reason = "migration_not_copied"
+	MigrationFailed         Reason = "migration_failed"
+	MigrationKeptSource     Reason = "migration_kept_source"
+	MigrationKeptCopy       Reason = "migration_kept_copy"
+	MigrationCancelled      Reason = "migration_cancelled"
+	MigrationFailedOver     Reason = "migration_failed_over"
+	MigrationServerMoved    Reason = "migration_server_moved"
+	NovaRefused             Reason = "nova_refused"
+	NovaFailed              Reason = "nova_failed"
+	NovaSilent              Reason = "nova_silent"
+	ExportMigrating         Reason = "export_migrating"
+	ExportOfACache          Reason = "export_of_a_cache"
+
+	// Encryption.
+	EncryptionDiffers   Reason = "encryption_differs"
+	CipherUnsupported   Reason = "cipher_unsupported"
+	VolumeEncrypted     Reason = "volume_encrypted"
+	KeyInTransfer       Reason = "key_in_transfer"
+	SnapshotsNeedTheKey Reason = "snapshots_need_the_key"
+
+	// The causes of failed operations.
+	KeyUnavailable     Reason = "key_unavailable"
+	SignatureWrong     Reason = "signature_wrong"
+	StorageFull        Reason = "storage_full"
+	NoRoomForHeader    Reason = "no_room_for_header"
+	CopyDiffers        Reason = "copy_differs"
+	ReplicaUnconfirmed Reason = "replica_unconfirmed"
+	DriverCannot       Reason = "driver_cannot"
+
 	// Drills and promises.
 	DrillNotFound       Reason = "drill_not_found"
 	DrillOpen           Reason = "drill_open"

@@ -31,6 +31,18 @@ type Abilities struct {
 
 	Blocks bool          `cbor:"12,keyasint,omitempty" json:",omitempty" since:"4"` // its driver reads and writes the bytes of volumes
 	Stores []BackupStore `cbor:"13,keyasint,omitempty" json:",omitempty" since:"4"`
+
+	NameID     bool       `cbor:"14,keyasint,omitempty" json:",omitempty" since:"4"` // its driver finds a volume that has migrated
+	ImageCache ImageCache `cbor:"15,keyasint,omitzero" json:",omitzero" since:"4"`
+}
+
+// ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
+// copy of one. The node that takes the request still asks Glance whether the user may read the image.
+type ImageCache struct {
+	Images int   `cbor:"1,keyasint,omitempty"` // 0: the cluster keeps none
+	GiB    int64 `cbor:"2,keyasint,omitempty"` // 0: any number
+
+	SkipsRaw bool `cbor:"3,keyasint,omitempty"` // its driver clones raw images by itself
 }
 
 // BackupStore is a place for backups of volumes that a member is configured with.
@@ -53,7 +65,8 @@ func (a *Abilities) Equal(b *Abilities) bool {
 	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
-		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal)
+		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
+		a.NameID == b.NameID && a.ImageCache == b.ImageCache
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -91,14 +104,19 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 		}
 		if svc.AbilitiesIndex > newest {
 			all.Capabilities, all.Zones, all.ComputeHosts, all.Pools, newest = a.Capabilities, a.Zones, a.ComputeHosts, a.Pools, svc.AbilitiesIndex
-			all.Stores = a.Stores
+			all.Stores, all.ImageCache = a.Stores, a.ImageCache
 		}
-		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
-		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots
-		all.Ancestry, all.Owners, all.Blocks = all.Ancestry && a.Ancestry, all.Owners && a.Owners, all.Blocks && a.Blocks
-		all.Drill = all.Drill || a.Drill // the steps of a drill go only to members that can
+		all.narrow(a)
 	}
 	return all, reported
+}
+
+// narrow keeps the optional calls that another member has too.
+func (a *Abilities) narrow(other *Abilities) {
+	a.Images, a.Revert, a.NameID = a.Images && other.Images, a.Revert && other.Revert, a.NameID && other.NameID
+	a.ManageSnapshots, a.GroupSnapshots = a.ManageSnapshots && other.ManageSnapshots, a.GroupSnapshots && other.GroupSnapshots
+	a.Ancestry, a.Owners, a.Blocks = a.Ancestry && other.Ancestry, a.Owners && other.Owners, a.Blocks && other.Blocks
+	a.Drill = a.Drill || other.Drill // the steps of a drill go only to members that can
 }
 
 // Zone returns the availability zone of a cluster's site, or of its active site if site is empty.

@@ -51,6 +51,7 @@ const (
 	guardsVolumes    rule = 4 // see volume_guards.go; the size limits of a type also hold for an adoption
 	renamesQuotas    rule = 4 // the limits of a volume type follow its name
 	archivesDrills   rule = 4 // an old drill stays on record, abridged
+	migratesVolumes  rule = 4 // a restore keeps the storage, the key and the encryption that a volume has now
 	endsGroupRemoval rule = 4 // a restore leaves no group deleting for ever
 )
 

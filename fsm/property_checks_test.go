@@ -241,7 +241,7 @@ func (h *history) checkOperations() {
 				}
 			}
 			switch _, ofGroup := h.s.Group(op.GroupID); {
-			case op.Kind == fsm.OpSettleVolume, op.Kind == fsm.OpRecordOwner: // no status announces them
+			case op.Kind == fsm.OpSettleVolume, op.Kind == fsm.OpRecordOwner, op.Kind == fsm.OpLendVolume, op.Kind == fsm.OpAwaitReplica: // no status announces them
 			case op.Kind == fsm.OpBackUpCopy, op.Kind == fsm.OpImportBackup, op.Kind == fsm.OpDeleteBackup: // see checkBackups
 			case op.GroupSnapshotID != "":
 				owed["group snapshot "+op.GroupSnapshotID]++
@@ -256,7 +256,7 @@ func (h *history) checkOperations() {
 			}
 		}
 	}
-	for v := range h.s.Volumes(0) {
+	for _, v := range slices.AppendSeq(slices.Collect(h.s.Volumes(0)), h.s.InternalVolumes()) {
 		if n := owed["volume "+v.ID]; (n == 1) != (busy(v.Status, v.Nominal) || v.Copying) || n > 1 {
 			h.Errorf("volume %s is %s with %d unfinished operations", v.ID, v.Status, n)
 		}
@@ -293,6 +293,9 @@ func (h *history) checkUsage() {
 		d := fsm.Usage{Volumes: 1, Gigabytes: v.Size}
 		all[v.ProjectID] = count(all[v.ProjectID], d)
 		ofType[[2]string{v.ProjectID, v.VolumeType}] = count(ofType[[2]string{v.ProjectID, v.VolumeType}], d)
+	}
+	for mg := range h.s.Migrations() {
+		ofType[[2]string{mg.ProjectID, mg.Type}] = count(ofType[[2]string{mg.ProjectID, mg.Type}], mg.Reserved)
 	}
 	for sn := range h.s.Snapshots(0) {
 		d, t := fsm.Usage{Snapshots: 1, Gigabytes: sn.Size}, types[sn.VolumeID]

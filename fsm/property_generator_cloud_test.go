@@ -13,9 +13,13 @@ func (g *generator) cloud(s *fsm.State) fsm.Command {
 	if ops := s.Owed(g.host(), 9); len(ops) > 0 {
 		op := pick(g, ops...)
 		cl, _ := s.Cluster(op.Cluster)
+		if opened := progressOf(s, op); op.Kind == fsm.OpLendVolume && !op.Job.Cancelled {
+			opened.Progress.Total = 1
+			return opened
+		}
 		return fsm.EndOperation{Operation: op.ID, Host: op.Host, Epoch: cl.Epoch, Error: pick(g, "", "", "", "", "broken"), Size: int64(g.rng.IntN(3))}
 	}
-	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog, g.backups)(s)
+	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog, g.backups, g.migrations)(s)
 }
 
 func (g *generator) copies(s *fsm.State) fsm.Command {
@@ -43,6 +47,23 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.SaveRecord{Host: host, Epoch: 1, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},
 		fsm.SettleVolumes{Cluster: dev, Volumes: []string{id}},
 		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
+	)
+}
+
+func (g *generator) migrations(s *fsm.State) fsm.Command {
+	if s.CheckMigrates(dev) != nil {
+		return offersStores(g.host())
+	}
+	if cmds := s.Plan(g.observe(s)); len(cmds) > 0 {
+		return cmds[len(cmds)-1]
+	}
+	fresh, mg := fmt.Sprint("internal", s.Index()), pick(g, append(slices.Collect(s.Migrations()), fsm.Migration{})...)
+	move := fsm.MigrateVolume{ID: g.volumeOf(s), CopyID: fresh, Host: g.host(), Type: pick(g, "", "n0")}
+	return pick[fsm.Command](g, move, move, move,
+		fsm.CompleteMigration{ID: mg.VolumeID, CopyID: mg.CopyID, Failed: g.odds(2)},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: g.volume(), Size: 1, Host: g.host()}, Image: fsm.Image{ID: "i0", Hash: "h"}, CacheID: fresh},
+		fsm.ClearImageCache{},
+		fsm.SetEncryption{TypeID: pick(g, append(slices.Collect(s.VolumeTypes()), fsm.VolumeType{})...).ID},
 	)
 }
 

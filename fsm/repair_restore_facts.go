@@ -2,34 +2,6 @@ package fsm
 
 import "slices"
 
-// storageFacts are the fields of a volume that describe the storage. A backup does not give
-// them back, because the storage is not restored.
-type storageFacts struct {
-	size                                 int64
-	status, previous                     VolumeStatus
-	replicated, uncreated, nominal       bool
-	backend                              string
-	failedEpoch                          uint64
-	providerID, location, data, extended string
-	auth, providerData                   string
-	copying, partial                     bool
-}
-
-func (v *Volume) facts() storageFacts {
-	return storageFacts{
-		v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch,
-		v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus, v.ProviderAuth, v.ProviderData,
-		v.Copying, v.Partial,
-	}
-}
-
-func (v *Volume) setFacts(f storageFacts) {
-	v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal = f.size, f.status, f.previous, f.replicated, f.uncreated, f.nominal
-	v.BackendID, v.FailedEpoch = f.backend, f.failedEpoch
-	v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus = f.providerID, f.location, f.data, f.extended
-	v.ProviderAuth, v.ProviderData, v.Copying, v.Partial = f.auth, f.providerData, f.copying, f.partial
-}
-
 // restoration puts what the present state knows about the storage into the records of a backup.
 type restoration struct {
 	*State // has the records of the backup already
@@ -48,6 +20,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	for _, op := range slices.Collect(values(s.operations)) {
 		s.dropOperation(&op)
 	}
+	r.dropInternalVolumes()
 	r.keepGroups()
 	copyOf(s.volumes).Scan(func(_ string, saved *record) bool {
 		v := saved.unpack()
@@ -57,6 +30,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	for _, sn := range slices.Collect(values(s.snapshots)) {
 		r.keepSnapshot(&sn)
 	}
+	r.keepInternalVolumes()
 	r.keepGroupSnapshots()
 	r.keepTransfers()
 	r.keepOperations()
@@ -76,7 +50,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 func (r *restoration) dropReplacedAttachments() {
 	for is := range values(r.now.attachments) {
 		saved, ok := r.attachments.Get(is.ID)
-		if ok && saved.Index != is.Index {
+		if ok && (saved.Index != is.Index || saved.VolumeID != is.VolumeID && r.has(migratesVolumes)) {
 			_ = DeleteAttachments{VolumeID: saved.VolumeID, ID: saved.ID}.apply(r.State, r.m) // both exist
 		}
 	}
@@ -152,6 +126,7 @@ func (r *restoration) keepPresent(v, is *Volume) {
 		v.Bootable = is.Bootable
 		r.putVolume(v, r.m)
 	}
+	r.keepHome(v, is)
 	status := v.Status
 	v.setFacts(is.facts()) //mutant:restore-believes-the-backup
 	if v.busy() && v.Status != status && v.Status.removes() {
@@ -169,7 +144,11 @@ func (r *restoration) keepPresent(v, is *Volume) {
 // if the backup lacks it, because the storage treats the volume according to it.
 func (r *restoration) keepType(name string) string {
 	t, exists := r.now.VolumeType(name)
-	if renamed, ok := r.volumeTypes.Get(t.ID); ok {
+	if renamed, ok := deref(r.volumeTypes.Get(t.ID)); ok {
+		if renamed.Encryption != t.Encryption {
+			renamed.Encryption = t.Encryption
+			r.volumeTypes.Set(t.ID, &renamed)
+		}
 		return renamed.Name
 	}
 	if _, taken := r.VolumeType(name); exists && !taken {
@@ -186,7 +165,7 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 	switch {
 	case exists:
 		sn.ProviderID, sn.ProviderLocation, sn.AbsentAt = is.ProviderID, is.ProviderLocation, is.AbsentAt
-		sn.Reference = is.Reference
+		sn.Reference, sn.KeyID = is.Reference, is.KeyID
 		r.resizeSnapshot(sn, is.Size)
 		if was.busy() || !is.Nominal && !is.Status.removes() {
 			sn.Status, sn.Nominal = is.Status, is.Nominal

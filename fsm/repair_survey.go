@@ -212,7 +212,7 @@ func (v *Volume) takeFound(found VolumeFound, active string) {
 			v.Status = StatusError
 		}
 	}
-	if found.Size > 0 {
+	if found.Size > 0 && (v.KeyID == "" || found.Size != v.Size+1 || v.Origin == VolumeOrigin{}) { // Cinder adds the header to the size
 		v.Size = found.Size
 	}
 	if found.Replicated != nil {

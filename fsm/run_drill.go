@@ -160,7 +160,7 @@ func newestOf(drills tree[string, *Run], cluster string) (all []*Run) {
 // of the cluster.
 func (s *State) DrillScope(cluster, target string, o DrillOptions) (replicated, staying []string) {
 	for v := range s.volumesOf(cluster, func(v *Volume) bool {
-		return !v.unmade() && (o.Project == "" || v.ProjectID == o.Project) && (o.Group == "" || v.GroupID == o.Group)
+		return !v.unmade() && v.Role == "" && (o.Project == "" || v.ProjectID == o.Project) && (o.Group == "" || v.GroupID == o.Group)
 	}) {
 		switch site, _ := s.LostAt(v.ID); {
 		case site == target:

@@ -45,6 +45,7 @@ type State struct {
 	ownerTable
 	suspectTable
 	backupTable
+	migrationTable
 	operationTable
 	outboxTable
 	requests requests
@@ -97,6 +98,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},
 		{&s.backupTable, stays},
+		{&s.migrationTable, fromBackup},
 		{&s.operationTable, fromBackup},
 		{&s.outboxTable, stays},
 		{&s.requests, stays},

@@ -162,6 +162,12 @@ var commands = [...]declaration{
 	141: bounded(theService[ReportJob]).since(4),
 	142: bounded(aUser[SteerJob]).since(4),
 	143: bounded(theService[ReportBackup]).since(4),
+	144: grows(aUser[MigrateVolume]).since(4),
+	145: bounded(theLeader[AdvanceMigration]).since(4),
+	146: bounded(aUser[CompleteMigration]).since(4),
+	147: bounded(theLeader[DeleteRemains]).since(4),
+	148: grows(aUser[SetEncryption]).since(4),
+	149: bounded(aUser[ClearImageCache]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -1,6 +1,9 @@
 package fsm
 
-// Plan returns the commands that the leader should commit next, at most one per cluster.
+import "cmp"
+
+// Plan returns the commands that the leader should commit next, at most one per cluster,
+// and one for internal volumes.
 // Each is a compare-and-set on the state that led to it. Plan returns nothing if no
 // decision is due, so the leader can call it at any time.
 func (s *State) Plan(o Observation) []Command {
@@ -11,7 +14,18 @@ func (s *State) Plan(o Observation) []Command {
 		}
 		return true
 	})
-	return cmds
+	return append(cmds, s.planInternal(o)...)
+}
+
+// planInternal advances a migration, or else deletes what one has left.
+func (s *State) planInternal(o Observation) []Command {
+	if s.move.Phase != "" || s.internal.Len() == 0 {
+		return nil
+	}
+	if cmd := cmp.Or(s.planMigrations(o.Date), s.planRemains(o.Date)); cmd != nil {
+		return []Command{cmd}
+	}
+	return nil
 }
 
 // PlanAfter is like Plan, but it also ends the phases that wait only for some reports of members.

@@ -56,10 +56,7 @@ func (s *State) portionOf(r *record) portion {
 	if r == nil {
 		return portion{}
 	}
-	more := &coldestFields{}
-	if r.cold != nil && r.cold.coldest != nil {
-		more = r.cold.coldest
-	}
+	more := r.coldest()
 	if more.uncreated {
 		return portion{}
 	}

@@ -39,6 +39,9 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
 		status := c.judged(s, v, seen)
 		switch {
+		case c.Step == StepBeginDetaching && s.swapping(v.ID): // it stays in use, so that its server can be evacuated
+		case c.Step == StepReserve && s.checkAttachable(v) != nil:
+			return s.checkAttachable(v)
 		case status == from:
 			v.Status = to
 			if c.Step == StepUnreserve && s.attached(v.ID) {
@@ -108,6 +111,9 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 
 // reservation returns the status of a volume with a new attachment, or why it takes none.
 func (s *State) reservation(a *Attachment, v, seen *Volume) (VolumeStatus, error) {
+	if err := s.checkAttachable(v); err != nil {
+		return "", err
+	}
 	switch {
 	case a.Status == AttachAttached && seen.Status == StatusAttaching, seen.Status == StatusAvailable, seen.Status == StatusInUse && v.Multiattach:
 		return StatusReserved, nil

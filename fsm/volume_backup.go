@@ -38,6 +38,10 @@ type VolumeBackup struct {
 
 	// Remains is the driver's note of a job that was not closed. The backup's deletion closes it.
 	Remains string `cbor:"26,keyasint,omitempty" bytes:"16384"`
+
+	// Only the backup of an encrypted volume has these. Its type may be unknown.
+	KeyID  string `cbor:"27,keyasint,omitempty"`
+	TypeID string `cbor:"28,keyasint,omitempty"`
 }
 
 // BackupUsage is what the backups of a project count for its quota.

@@ -14,7 +14,7 @@ type CreateVolumeBackup struct {
 	Force  bool         `cbor:"2,keyasint,omitempty"` // allow it while the volume is in use
 	Host   string       `cbor:"3,keyasint,omitempty"`
 
-	// Incremental needs an earlier backup of the same project. If that has another store or size, or
+	// Incremental needs an earlier backup of the same project. If that has another store, size or encryption, or
 	// is in doubt, the new backup is a full one.
 	Incremental bool `cbor:"4,keyasint,omitempty"`
 }
@@ -25,7 +25,7 @@ func (c CreateVolumeBackup) apply(s *State, m Meta) error {
 		return err
 	}
 	b := c.Backup.requested(s, m)
-	if err := cmp.Or(c.takeSource(s, b, &seen), c.takeStore(s, b, &seen), s.admitBackup(b)); err != nil {
+	if err := cmp.Or(c.takeSource(s, b, &seen), c.takeStore(s, b, &seen), s.admitBackup(b), sameEncryption("volume_id", v.ID, v.KeyID, b.KeyID)); err != nil {
 		return err
 	}
 	op := &Operation{Kind: OpBackUpVolume, Host: s.ownerFor(v, c.Host), SnapshotID: b.SnapshotID, Job: Job{BackupID: b.ID}}
@@ -48,7 +48,7 @@ func (c CreateVolumeBackup) apply(s *State, m Meta) error {
 func (b *VolumeBackup) requested(s *State, m Meta) *VolumeBackup {
 	return &VolumeBackup{
 		ID: b.ID, VolumeID: b.VolumeID, SnapshotID: b.SnapshotID, ProjectID: b.ProjectID, UserID: b.UserID, Zone: b.Zone,
-		Name: b.Name, Description: b.Description, Metadata: setPairs(nil, b.Metadata), Container: b.Container,
+		Name: b.Name, Description: b.Description, Metadata: setPairs(nil, b.Metadata), Container: b.Container, KeyID: b.KeyID, TypeID: b.TypeID,
 		Status: StatusCreating, CreatedAt: m.At, DataAt: m.At, Index: s.nextIn(s.backupOrder, m),
 	}
 }
@@ -91,7 +91,7 @@ func (c CreateVolumeBackup) takeStore(s *State, b *VolumeBackup, v *Volume) erro
 		return err
 	}
 	at, _ := s.StoreOf(&parent)
-	if at.Name == b.Store && parent.Size == b.Size && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID) {
+	if at.Name == b.Store && parent.Size == b.Size && (parent.KeyID == "") == (b.KeyID == "") && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID) {
 		b.ParentID = parent.ID
 	}
 	return nil

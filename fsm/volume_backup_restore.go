@@ -1,6 +1,9 @@
 package fsm
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // RestoreVolume overwrites a volume that is available, or whose last restore has failed. The bytes
 // beyond the backup's size stay.
@@ -8,6 +11,8 @@ type RestoreVolume struct {
 	ID       string `cbor:"1,keyasint"`
 	BackupID string `cbor:"2,keyasint"`
 	Host     string `cbor:"3,keyasint,omitempty"`
+
+	KeyID string `cbor:"4,keyasint,omitempty"` // as in [ReimageVolume]
 }
 
 func (c RestoreVolume) apply(s *State, m Meta) error {
@@ -20,10 +25,10 @@ func (c RestoreVolume) apply(s *State, m Meta) error {
 	case s.attached(v.ID): // an administrator has set its status //mutant:restored-under-a-server
 		return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)
 	}
-	if err := s.CheckRestoreInto(v.clusterName(), v.Size, c.BackupID); err != nil {
+	if err := s.checkRestore(v, c.BackupID); err != nil {
 		return err
 	}
-	return s.beginOverwrite(v, &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}}, m)
+	return s.beginOverwrite(v, &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}, KeyID: c.KeyID}, m)
 }
 
 // CheckRestoreInto returns why a cluster cannot restore a backup into a volume of a size in GiB.
@@ -53,7 +58,12 @@ func (s *State) fillFrom(v *Volume, backup string) error {
 		return refuseField(ErrInvalid, SeveralSources, "backup_id", backup)
 	}
 	v.Partial = true
-	return s.CheckRestoreInto(v.clusterName(), v.Size, backup)
+	return s.checkRestore(v, backup)
+}
+
+func (s *State) checkRestore(v *Volume, backup string) error {
+	b, _ := s.VolumeBackup(backup)
+	return cmp.Or(s.CheckRestoreInto(v.clusterName(), v.Size, backup), sameEncryption("backup_id", backup, b.KeyID, v.KeyID))
 }
 
 // restoreCreated owes the restore into a volume that the storage has just created for it.

@@ -11,7 +11,7 @@ import (
 const posix = "cinder.backup.drivers.posix.PosixBackupDriver"
 
 func offersStores(host string) fsm.ReportAbilities {
-	return fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Blocks: true, Stores: []fsm.BackupStore{
+	return fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Blocks: true, NameID: true, ImageCache: fsm.ImageCache{Images: 2}, Stores: []fsm.BackupStore{
 		{Name: "retired", Service: "old"},
 		{Name: "near", Service: posix, Site: "default", For: []string{"site-c"}},
 		{Name: "far", Service: posix, Site: "site-b", For: []string{"site-b"}},

@@ -16,6 +16,8 @@ type CreateVolume struct {
 	Choices []Choice `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4" items:"64"`
 
 	BackupID string `cbor:"4,keyasint,omitempty" json:",omitempty" since:"4"` // to restore into it, once it is created
+
+	CacheID string `cbor:"5,keyasint,omitempty" json:",omitempty" since:"4"` // a new UUID, with which the cluster may use its [ImageCache]
 }
 
 func (c CreateVolume) apply(s *State, m Meta) error {
@@ -29,8 +31,15 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+	op := &Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}
+	if cmp.Or(v.SnapshotID, v.SourceVolumeID, c.BackupID) == "" {
+		if op.Formats, err = s.formats(&v, &c.Image); err != nil {
+			return err
+		}
+	}
 	s.addVolume(&v)
-	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}, m)
+	c.useCache(s, &v, op, m)
+	s.owe(op, m)
 	return nil
 }
 
@@ -110,8 +119,8 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(s.volumeOrder, m)
 	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
-	v.NameID, v.Origin = "", VolumeOrigin{}
-	return nil
+	v.NameID, v.Origin, v.Role, v.Cached = "", VolumeOrigin{}, "", ""
+	return s.checkKey(v)
 }
 
 // enabled rejects new volumes, copies and extensions while a cluster is disabled.

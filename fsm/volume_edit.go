@@ -120,12 +120,18 @@ type ResetVolume struct {
 }
 
 func (c ResetVolume) apply(s *State, m Meta) error {
+	if c.giveUp(s) {
+		return nil
+	}
 	return s.editVolumeWith(c.ID, m, func(v, _ *Volume) error {
 		if v.busy() {
 			return busyRefusal(v.Status)
 		}
 		if c.Status == StatusInUse && !s.attached(v.ID) && s.has(checksInUse) {
 			return refuseField(ErrConflict, VolumeNotAttached, "status", c.Status)
+		}
+		if _, offered := s.transferOf.Get(v.ID); offered && c.Status != "" && v.KeyID != "" {
+			return refuseField(ErrConflict, KeyInTransfer, "volume_id", v.ID)
 		}
 		if v.unplaced() && c.Status.healthy() {
 			return refuseField(ErrConflict, VolumeNotCreated, "volume_id", v.ID)

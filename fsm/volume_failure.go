@@ -107,5 +107,8 @@ func (c DismissFailure) apply(s *State, _ Meta) error { //nolint:unparam // as e
 
 // Refusal returns the failure as a refusal that names the operation. Its cause is the reason.
 func (f *Failure) Refusal() *Refusal {
+	if f.Kind == OpReceiveVolume { // it says how the migration has ended
+		return f.Why
+	}
 	return refuse(ErrConflict, cmp.Or(f.Kind.rules().failure, OperationFailed)).because(f.Why)
 }

@@ -276,6 +276,8 @@ func (c EditGroup) checkMoves(s *State, g *Group) error {
 		switch adds := slices.Contains(c.Add, id); {
 		case !ok:
 			return noVolume(id)
+		case s.refuseMigrating(&v) != nil:
+			return s.refuseMigrating(&v)
 		case adds && v.GroupID != "":
 			return refuseField(ErrConflict, VolumeInAnotherGroup, "add_volumes", id, v.GroupID)
 		case adds && v.clusterName() != g.Cluster:

@@ -9,6 +9,8 @@ import (
 type Copy struct {
 	ID     string `cbor:"1,keyasint"`
 	Source string `cbor:"2,keyasint"`
+
+	KeyID string `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4"` // of a new volume whose source is encrypted
 }
 
 // checkCopies rejects copies that are not those of the sources, which may have changed since the
@@ -88,7 +90,7 @@ func (c CopyGroup) source(s *State) (*Group, error) {
 
 // volume returns the volume that a copy asks for.
 func (c CopyGroup) volume(s *State, each Copy) Volume {
-	v := Volume{ID: each.ID, ProjectID: c.Group.ProjectID, UserID: c.Group.UserID, GroupID: c.Group.ID}
+	v := Volume{ID: each.ID, ProjectID: c.Group.ProjectID, UserID: c.Group.UserID, GroupID: c.Group.ID, KeyID: each.KeyID}
 	var sn Snapshot
 	if c.Group.GroupSnapshotID == "" {
 		v.SourceVolumeID = each.Source

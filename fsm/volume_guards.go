@@ -14,7 +14,7 @@ type guarded interface{ guard(*State) error }
 func guardReasons() []Reason {
 	return []Reason{
 		VolumeAttached, VolumeInMaintenance, VolumeReadOnly, AttachmentReadOnly, SnapshotOfAnotherProject, VolumeOfAnotherProject,
-		SizeBelowType, SizeAboveType, SizeLimitInvalid,
+		SizeBelowType, SizeAboveType, SizeLimitInvalid, VolumeMigrating,
 	}
 }
 
@@ -67,6 +67,13 @@ func (s *State) RefuseMaintenance(volume string) error {
 
 func (c EditVolume) guard(s *State) error        { return s.RefuseMaintenance(c.ID) }
 func (c EditImageMetadata) guard(s *State) error { return s.RefuseMaintenance(c.ID) }
+
+func (c ResetVolume) guard(s *State) error {
+	if v, _ := s.stored(c.ID); v.Role != "" || !c.endsMigration() {
+		return s.refuseMigrating(&v)
+	}
+	return nil
+}
 
 // ReadOnly reports whether servers may only read the volume.
 func (v *Volume) ReadOnly() bool {

@@ -16,6 +16,16 @@ type Image struct {
 	Hash            string `cbor:"6,keyasint,omitempty"`
 	Size            int64  `cbor:"7,keyasint,omitempty"` // bytes
 	VirtualSize     int64  `cbor:"8,keyasint,omitempty"` // bytes; 0 if Glance does not know
+
+	Signature Signature `cbor:"9,keyasint,omitzero" json:",omitzero" since:"4"`
+	Encrypted bool      `cbor:"10,keyasint,omitempty" json:",omitempty" since:"4"` // it has the bytes of an encrypted volume
+}
+
+// Signature is that of an image, with the public key from its certificate. Both are in base64.
+type Signature struct {
+	Value     string `cbor:"1,keyasint,omitempty" chars:"4096"`
+	Hash      string `cbor:"2,keyasint,omitempty"` // such as SHA-256
+	PublicKey string `cbor:"3,keyasint,omitempty" chars:"4096"`
 }
 
 // ReimageVolume replaces the data of a volume by an image. No server may be connected to it.
@@ -25,6 +35,8 @@ type ReimageVolume struct {
 	Image    Image      `cbor:"3,keyasint"`
 	Metadata []Property `cbor:"4,keyasint,omitempty"` // replaces the image metadata once the copy is whole
 	Reserved bool       `cbor:"5,keyasint,omitempty"` // allow it while a server has reserved the volume
+
+	KeyID string `cbor:"6,keyasint,omitempty" json:",omitempty" since:"4"` // of an encrypted image, unless the volume has the same key
 }
 
 func (c ReimageVolume) apply(s *State, m Meta) error {
@@ -48,11 +60,14 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 	if err := cmp.Or(err, checkName("image_id", c.Image.ID)); err != nil {
 		return err
 	}
-	op := &Operation{Kind: OpReimageVolume, Host: s.ownerFor(v, c.Host), Image: c.Image, ImageMetadata: metadata}
+	op := &Operation{Kind: OpReimageVolume, Host: s.ownerFor(v, c.Host), Image: c.Image, ImageMetadata: metadata, KeyID: c.KeyID}
+	if op.Formats, err = s.formats(v, &c.Image); err != nil {
+		return err
+	}
 	if err := s.beginOverwrite(v, op, m); err != nil {
 		return err
 	}
-	s.withdrawReimaged(v.ID)
+	s.withdrawEvents(v.ID, volumeReimaged) // Nova would take one for the end of this reimage, and boot a half-written disk
 	return nil
 }
 
@@ -74,7 +89,7 @@ func (c UploadVolume) Check(s *State) error {
 		return statusRefusal(v.Status, StatusAvailable)
 	}
 	cl, _ := s.Cluster(v.clusterName())
-	return cmp.Or(s.Supports(c), v.refuseUnadopted(), s.serves(&cl))
+	return cmp.Or(s.Supports(c), v.refuseUnadopted(), s.refuseMigrating(&v), s.serves(&cl))
 }
 
 func (c UploadVolume) apply(s *State, m Meta) error {

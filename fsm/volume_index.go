@@ -182,6 +182,6 @@ func (s *State) VolumesByName(after *Volume, reverse bool) iter.Seq[Volume] {
 
 func (s *State) yieldListed(l listed, yield func(Volume) bool) (more bool) {
 	id, _ := s.volumeOrder.Get(l.index)
-	v, ok := s.Volume(id)
+	v, ok := s.usersVolume(id)
 	return !ok || yield(v)
 }

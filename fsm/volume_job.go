@@ -5,7 +5,7 @@ import (
 	"iter"
 )
 
-// Job is the part of an [Operation] that works on a backup or a raw image, perhaps for hours. Any member
+// Job is the part of an [Operation] that works on a backup, an image or a migration, perhaps for hours. Any member
 // continues it from what the log has.
 type Job struct {
 	JobProgress `cbor:"1,keyasint,omitzero"`
@@ -14,6 +14,8 @@ type Job struct {
 	Bandwidth int64  `cbor:"3,keyasint,omitempty"` // MiB a second; 0: as the node is configured
 	Cancelled bool   `cbor:"4,keyasint,omitempty"` // the member cleans up, and the job fails
 	Discard   bool   `cbor:"5,keyasint,omitempty"` // the backup is deleted then
+
+	Migration string `cbor:"6,keyasint,omitempty"` // the volume whose migration it serves
 }
 
 // JobProgress is how far a job has got. A member commits its outcome before it cleans up, so the next
@@ -38,11 +40,18 @@ type JobProgress struct {
 	Objects   int    `cbor:"12,keyasint,omitempty"`
 
 	Waits string `cbor:"13,keyasint,omitempty" chars:"4096"` // why the store is unavailable, while it is
+
+	Cause Reason `cbor:"14,keyasint,omitempty"` // as in [EndOperation]
+	// Grown is the size in GiB to which the job has extended its volume, to make room for the header of its encryption.
+	Grown int64 `cbor:"15,keyasint,omitempty"`
 }
 
 // HasJob reports whether [State.Jobs] yields the operation. The copy of an image becomes a job with its
 // first report, because only its member knows whether the driver does it alone.
-func (op *Operation) HasJob() bool { return op.Job.BackupID != "" || op.Job.Reports > 0 }
+// A [Migration] is one job, with several operations.
+func (op *Operation) HasJob() bool {
+	return op.Job.BackupID != "" || op.Job.Reports > 0 && op.Job.Migration == ""
+}
 
 // RunsJob reports whether the operation works on a backup, and does not just create a volume for one.
 func (op *Operation) RunsJob() bool { return op.Job.BackupID != "" && op.Kind != OpCreateVolume }
@@ -86,7 +95,7 @@ func (c ReportJob) apply(s *State, m Meta) error {
 	}
 	op := *owed
 	b, ok := deref(s.backups.Get(op.Job.BackupID))
-	if !ok && op.Image.ID == "" || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
+	if !ok && !op.reports() || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
 		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
 	}
 	if p := c.Progress; op.BacksUp() && p.Epoch != 0 {
@@ -96,10 +105,17 @@ func (c ReportJob) apply(s *State, m Meta) error {
 		b.Container, b.Key, b.Objects, b.Stored = p.Container, p.Key, p.Objects, true
 		s.putBackup(&b, m)
 	}
+	if v, _, err := s.editVolume(op.VolumeID); err == nil && v.Partial && c.Progress.Grown == v.Size+1 {
+		v.Size++
+		s.putVolume(v, m)
+	}
 	op.Job.JobProgress = c.Progress
 	s.replaceOperation(&op)
 	return nil
 }
+
+// reports says whether an operation without a backup may have progress.
+func (op *Operation) reports() bool { return op.Image.ID != "" || op.Formats || op.Job.Migration != "" }
 
 // SteerJob cancels a job, or sets its bandwidth. Cancelling a copy into a volume leaves that in error.
 type SteerJob struct {
@@ -112,14 +128,19 @@ type SteerJob struct {
 const maxBandwidth = 1 << 20
 
 func (c SteerJob) apply(s *State, _ Meta) error {
+	if mib, _ := deref(c.Bandwidth, true); mib < 0 || mib > maxBandwidth {
+		return refuseField(ErrInvalid, BandwidthInvalid, "bandwidth_mib", mib, maxBandwidth)
+	}
+	for mg := range s.Migrations() {
+		if mg.ID == c.Operation {
+			return c.steerMigration(s, mg)
+		}
+	}
 	op, _ := s.Operation(c.Operation)
 	if !op.HasJob() {
 		return refuseField(ErrNotFound, JobNotFound, "job", c.Operation)
 	}
 	op.Job.Cancelled, op.Job.Bandwidth = op.Job.Cancelled || c.Cancel, *cmp.Or(c.Bandwidth, &op.Job.Bandwidth)
-	if op.Job.Bandwidth < 0 || op.Job.Bandwidth > maxBandwidth {
-		return refuseField(ErrInvalid, BandwidthInvalid, "bandwidth_mib", op.Job.Bandwidth, maxBandwidth)
-	}
 	s.replaceOperation(&op)
 	return nil
 }

@@ -105,6 +105,9 @@ func (c UnmanageVolume) apply(s *State, m Meta) error {
 	if v.GroupID != "" {
 		return inGroup(v)
 	}
+	if v.KeyID != "" {
+		return refuseField(ErrConflict, VolumeEncrypted, "volume_id", v.ID)
+	}
 	if _, err := s.cascade(DeleteVolume{ID: c.ID}); err != nil {
 		return err
 	}

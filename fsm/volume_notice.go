@@ -46,7 +46,7 @@ func (s *State) notice(kind, id string) (n Notice) {
 	var ok bool
 	switch kind {
 	case ofVolume:
-		if n.Volume, ok = pointTo(s.Volume(id)); ok {
+		if n.Volume, ok = pointTo(s.usersVolume(id)); ok {
 			s.describeVolume(&n)
 		}
 	case ofSnapshot:

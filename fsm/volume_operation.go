@@ -37,6 +37,11 @@ type Operation struct {
 	Assist Assist `cbor:"21,keyasint,omitempty" json:",omitempty" since:"4"` // of a snapshot
 
 	Job Job `cbor:"22,keyasint,omitzero" json:",omitzero" since:"4"`
+
+	Formats  bool   `cbor:"23,keyasint,omitempty" json:",omitempty" since:"4"` // the member encrypts the volume anew, with its key
+	KeyID    string `cbor:"24,keyasint,omitempty" json:",omitempty" since:"4"` // replaces the key when encrypted bytes have overwritten the volume
+	CachedID string `cbor:"25,keyasint,omitempty" json:",omitempty" since:"4"` // a volume that has the image
+	CopyID   string `cbor:"26,keyasint,omitempty" json:",omitempty" since:"4"` // see [RetypeVolume]
 }
 
 type operationTable struct {
@@ -206,7 +211,7 @@ func (s *State) admitOperation(v *Volume, op *Operation) error {
 		return err
 	}
 	op.VolumeID, op.Cluster = v.ID, cl.Name
-	return s.refuseBesideReaders(v.ID, op)
+	return cmp.Or(s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
 }
 
 // oweAs records an admitted operation, and the status of its volume.

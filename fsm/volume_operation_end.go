@@ -20,6 +20,8 @@ type EndOperation struct {
 	Snapshots *[]SnapshotUpdate `cbor:"8,keyasint,omitempty" json:",omitempty" since:"3" items:"1000"`
 
 	Restored *BackedUpVolume `cbor:"9,keyasint,omitempty" json:",omitempty" since:"4"`
+
+	Cause Reason `cbor:"10,keyasint,omitempty" json:",omitempty" since:"4"` // of Error, if it is one of [Causes]
 }
 
 func (c EndOperation) service() string { return c.Host }
@@ -64,7 +66,7 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 	case aGroupSnapshot:
 		c.endGroupSnapshot(s, op, m)
 	case theStorage:
-		if _, exists := s.volumes.Get(op.VolumeID); exists {
+		if _, exists := s.volumes.Get(op.VolumeID); exists && op.Job.Migration == "" {
 			s.noteEnd(op, c.why(), m)
 		}
 	case aBackup:
@@ -72,7 +74,13 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 	if op.Job.BackupID != "" {
 		c.endJob(s, op, m)
 	}
+	if op.Job.Migration != "" {
+		s.endMigrationWork(op, c.why())
+	}
 	s.tellEnded(op, c.Error)
+	if op.CopyID != "" && c.Cause == DriverCannot {
+		s.retypeByMigration(op, m)
+	}
 }
 
 // ending is the end of an operation on a volume, while it is being applied.
@@ -122,7 +130,15 @@ func (c EndOperation) why() *Refusal {
 	if c.Error != "" && c.Operation == 0 {
 		return refuse(ErrConflict, OperationAbandoned)
 	}
+	if c.Error != "" && slices.Contains(Causes(), c.Cause) {
+		return refuse(ErrConflict, c.Cause).because(driverError(c.Error))
+	}
 	return driverError(c.Error)
+}
+
+// Causes returns the reasons for a failed operation that users may learn, unlike the words of a driver.
+func Causes() []Reason {
+	return []Reason{KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot}
 }
 
 // dropWith drops a deleted volume, its attachments, and the snapshots that were deleted
@@ -183,4 +199,5 @@ func (s *State) abandonCopies(m Meta) {
 			s.abandonOperation(&op, m)
 		}
 	}
+	s.abandonMigrations(m)
 }

@@ -33,6 +33,9 @@ const (
 	OpRestoreVolume
 	OpImportBackup
 	OpDeleteBackup
+	OpLendVolume // the last three serve a [Migration]
+	OpReceiveVolume
+	OpAwaitReplica
 )
 
 // operationRules declares a kind of operation. Except for reads, the zero value of each field is the careful one.
@@ -125,6 +128,10 @@ func (k OperationKind) rules() operationRules {
 		OpRestoreVolume: {status: StatusRestoringBackup, failed: StatusErrorRestoring, failure: RestoringFailed, end: endRestore},
 		OpImportBackup:  {on: aBackup},
 		OpDeleteBackup:  {on: aBackup, is: removes},
+
+		OpLendVolume:    {on: theStorage},
+		OpReceiveVolume: {status: StatusDownloading, end: endOverwrite},
+		OpAwaitReplica:  {on: theStorage},
 	}
 	if int(k) >= len(all) {
 		return operationRules{}
@@ -132,9 +139,9 @@ func (k OperationKind) rules() operationRules {
 	return all[k]
 }
 
-// is reports whether an operation has a trait. One with an image or a backup is never plain.
+// is reports whether an operation has a trait. One that writes an image, a backup or a header is never plain.
 func (op *Operation) is(t traits) bool {
-	return op.Kind.rules().is&t != 0 && (op.Image.ID == "" && op.Job.BackupID == "" || t&plain == 0)
+	return op.Kind.rules().is&t != 0 && (op.Image.ID == "" && op.Job.BackupID == "" && !op.Formats || t&plain == 0)
 }
 
 // Long reports whether the driver's call may take as long as a copy of the volume.

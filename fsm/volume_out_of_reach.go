@@ -68,7 +68,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 		return refuseField(ErrConflict, VolumeWithinReach, "volume_id", v.ID)
 	case c.Site != site: //mutant:forgotten-within-reach
 		return refuseField(ErrConflict, VolumeLeftElsewhere, "site", c.Site, v.ID, site).allowing(site)
-	case seen.busy() || busy || s.refuseHeld("", append(snapshots, v.ID)...) != nil:
+	case seen.busy() || busy || v.Role != RoleRemains && s.refuseMigrating(v) != nil || s.refuseHeld("", append(snapshots, v.ID)...) != nil:
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
 	case s.attached(v.ID):
 		return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)
@@ -112,7 +112,7 @@ func (s *State) noteMissed(r *record) {
 
 // countMissed returns how many volumes of a cluster have missed a failover.
 func (s *State) countMissed(cluster string) (n uint64) {
-	missed := func(id string) bool { v, ok := s.Volume(id); return ok && v.Missed() }
+	missed := func(id string) bool { v, ok := s.Volume(id); return ok && v.Missed() && v.Role == "" }
 	eachChild(s.missed, cluster, func(key, _ string) bool {
 		if missed(key[len(cluster)+1:]) {
 			n++
@@ -137,7 +137,7 @@ func (r *record) bound(id string) string {
 
 // noteBound notes that only one site stores a volume, if that is so.
 func (s *State) noteBound(id string, r *record) {
-	if !r.replicated && r.backend != "" {
+	if !r.replicated && r.backend != "" && r.coldest().role == "" {
 		s.boundVolumes.Set(r.bound(id), struct{}{})
 	}
 }

@@ -1,5 +1,7 @@
 package fsm
 
+import "cmp"
+
 // An image, a snapshot or a backup overwrites a volume. Unlike other driver calls, that leaves a mixture if
 // it stops half-way, and destroys data if it is repeated after its end.
 
@@ -18,18 +20,19 @@ func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 	return s.begin(v, op, m)
 }
 
-// endOverwrite ends one of the three. None is harmless, or a client that waits would take
+// endOverwrite ends one of the three, or the copy of a migration. None is harmless, or a client that waits would take
 // the old data for the new.
 func endOverwrite(e *ending) {
 	if e.why != nil {
 		return
 	}
-	e.v.Status, e.v.Partial = StatusReserved, false
+	e.v.Status, e.v.Partial, e.v.KeyID = StatusReserved, false, cmp.Or(e.op.KeyID, e.v.KeyID)
 	e.followAttachments(e.v)
 	e.forgetFailure(e.v.ID, "")
 	if e.op.Image.ID != "" {
 		e.v.ImageMetadata, e.v.Bootable = e.op.ImageMetadata, true
 	} else if sn, ok := e.snapshots.Get(e.op.SnapshotID); ok {
 		e.v.followImage(sn.ImageMetadata)
+		e.v.KeyID = cmp.Or(sn.KeyID, e.v.KeyID)
 	}
 }

@@ -38,6 +38,8 @@ type coldestFields struct {
 	reference, nameID, pool    string
 	origin                     unique.Handle[VolumeOrigin] // shared by many volumes
 	providerAuth, providerData string
+	keyID, cached              string
+	role                       VolumeRole
 	bootable, multiattach      bool
 	nominal, uncreated         bool
 	copying, partial           bool
@@ -47,14 +49,14 @@ type coldestFields struct {
 func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
 		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial &&
-		v.NameID == "" && v.Pool == "" && v.Origin == (VolumeOrigin{}) {
+		v.NameID == "" && v.Pool == "" && v.KeyID == "" && v.Role == "" && v.Cached == "" && v.Origin == (VolumeOrigin{}) {
 		return nil
 	}
 	return &coldestFields{
 		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
 		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
-		nameID: v.NameID, pool: v.Pool, origin: unique.Make(v.Origin),
+		nameID: v.NameID, pool: v.Pool, origin: unique.Make(v.Origin), keyID: v.KeyID, role: v.Role, cached: v.Cached,
 	}
 }
 
@@ -102,8 +104,17 @@ func (r *record) unpack() Volume {
 		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
 		v.ImageMetadata, v.Copying, v.Partial = more.imageMetadata, more.copying, more.partial
 		v.NameID, v.Pool, v.Origin = more.nameID, more.pool, more.origin.Value()
+		v.KeyID, v.Role, v.Cached = more.keyID, more.role, more.cached
 	}
 	return v
+}
+
+// coldest returns the rarest fields, which the caller must not change.
+func (r *record) coldest() *coldestFields {
+	if r.cold == nil || r.cold.coldest == nil {
+		return &coldestFields{}
+	}
+	return r.cold.coldest
 }
 
 func (r *record) clusterName() string { return clusterNameOf(r.cluster, r.host) }
@@ -116,8 +127,8 @@ func (r *record) before(other *record) bool {
 	return r.id < other.id
 }
 
-// store puts a record into all trees, and returns the one that it replaces. A volume never
-// changes its cluster.
+// store puts a record into all trees, and returns the one that it replaces. Both must have
+// the same cluster, see [State.replaceVolume].
 func (s *State) store(r *record) (old *record, replaced bool) {
 	s.byCluster.Set(r)
 	s.noteMissed(r)

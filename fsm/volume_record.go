@@ -93,10 +93,14 @@ type Volume struct {
 	Copying       bool       `cbor:"37,keyasint,omitempty" json:",omitempty" since:"3"` // a member owes an operation that its status does not prove, such as a revert
 	Partial       bool       `cbor:"38,keyasint,omitempty" json:",omitempty" since:"3"` // a copy into it has not succeeded, so its data may be a mixture
 
-	NameID string       `cbor:"39,keyasint,omitempty" json:",omitempty" since:"3"` // takes the id's place in its name on the storage, after Cinder has migrated it
+	NameID string       `cbor:"39,keyasint,omitempty" json:",omitempty" since:"3"` // takes the id's place in its name on the storage, after a migration
 	Origin VolumeOrigin `cbor:"40,keyasint,omitzero" json:",omitzero" since:"3"`   // zero unless it was imported
 
 	Pool string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"4"` // in which it was placed, if its backend has several; see [Volume.PoolName]
+
+	KeyID  string     `cbor:"42,keyasint,omitempty" json:",omitempty" since:"4"` // in Barbican, if it is encrypted
+	Role   VolumeRole `cbor:"43,keyasint,omitempty" json:",omitempty" since:"4"`
+	Cached string     `cbor:"44,keyasint,omitempty" json:",omitempty" since:"4"` // with [RoleCache]: what it holds
 }
 
 // VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
@@ -186,14 +190,14 @@ func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
 	return out, lost
 }
 
-// Volumes yields the volumes created before a log index, newest first. A before of zero
+// Volumes yields the volumes of users created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Volumes(before uint64) iter.Seq[Volume] {
-	return newestFirst(s.volumeOrder, s.Volume, before)
+	return newestFirst(s.volumeOrder, s.usersVolume, before)
 }
 
-// VolumeCount returns the number of volumes.
-func (s *State) VolumeCount() int { return s.volumes.Len() }
+// VolumeCount returns the number of the volumes of users.
+func (s *State) VolumeCount() int { return s.volumes.Len() - s.internal.Len() }
 
 // ReplicatedVolumes yields the volumes of a cluster that a failover promotes, by
 // id.
@@ -242,6 +246,9 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	if v.NameID != "" {
 		s.renamed.Set(childKey(v.NameID, v.ID), v.ID)
 	}
+	if v.Role != "" {
+		s.internal.Set(v.ID, struct{}{})
+	}
 	add(s.volumesIn, v.clusterName(), 1)
 	s.noteBound(v.ID, r)
 	s.noteMissed(r)
@@ -252,6 +259,7 @@ func (s *State) indexVolume(v *Volume, r *record) {
 func (s *State) putVolume(v *Volume, m Meta) {
 	s.dropResult(v)
 	s.followTransfer(v)
+	s.followSwap(v)
 	v.UpdatedAt = max(v.UpdatedAt, m.At)
 	r := pack(v)
 	if old, ok := s.store(r); ok {
@@ -290,6 +298,7 @@ func (s *State) removeVolume(v *Volume) {
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 	s.volumeOrder.Delete(v.Index)
+	s.internal.Delete(v.ID)
 	add(s.volumesIn, v.clusterName(), -1)
 }
 

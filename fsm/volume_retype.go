@@ -1,10 +1,15 @@
 package fsm
 
+import "errors"
+
 // RetypeVolume changes the type of a volume and leaves the volume where it is.
 type RetypeVolume struct {
 	ID   string `cbor:"1,keyasint"`
 	Type string `cbor:"2,keyasint"` // id or name of the new type
 	Host string `cbor:"3,keyasint,omitempty"`
+
+	// CopyID allows a migration within the pool, if the driver cannot change the volume in place.
+	CopyID string `cbor:"4,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 func (c RetypeVolume) apply(s *State, m Meta) error {
@@ -32,6 +37,8 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	switch {
 	case s.newRule(v.refuseUnadopted()) != nil:
 		return v.refuseUnadopted()
+	case !t.Encryption.Like(s.EncryptionOf(v.VolumeType)):
+		return refuseField(ErrConflict, EncryptionDiffers, "new_type", t.Name)
 	case v.GroupID != "":
 		return inGroup(v)
 	case busy:
@@ -50,6 +57,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	}
 	return s.begin(v, &Operation{
 		Kind: OpRetypeVolume, Host: s.ownerFor(v, c.Host), Snapshots: snapshots, Reserved: reserved, VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
+		CopyID: c.CopyID,
 	}, m)
 }
 
@@ -75,4 +83,11 @@ func endRetype(e *ending) {
 		e.storedHere()
 	}
 	e.followAttachments(e.v)
+}
+
+// retypeByMigration follows a retype that the driver cannot do.
+func (s *State) retypeByMigration(op *Operation, m Meta) {
+	v, _ := s.stored(op.VolumeID)
+	why, _ := errors.AsType[*Refusal](MigrateVolume{ID: v.ID, CopyID: op.CopyID, Type: op.VolumeType, Host: op.Host, Pool: v.PoolName()}.apply(s, m))
+	s.noteEnd(op, why, m)
 }

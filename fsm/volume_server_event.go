@@ -6,16 +6,21 @@ import "slices"
 // it, so no crash loses it.
 type ServerEvent struct {
 	Number   uint64 `cbor:"1,keyasint"` // grows with each event
-	Name     string `cbor:"2,keyasint"` // volume-extended or volume-reimaged
+	Name     string `cbor:"2,keyasint"` // volume-extended, volume-reimaged or [VolumeSwapped]
 	Server   string `cbor:"3,keyasint"`
 	VolumeID string `cbor:"4,keyasint"`
 	Failed   bool   `cbor:"5,keyasint,omitempty"`
 	At       Time   `cbor:"6,keyasint,omitempty"`
+
+	CopyID string `cbor:"7,keyasint,omitempty" json:",omitempty" since:"4"` // with [VolumeSwapped]
 }
 
 const (
 	volumeExtended = "volume-extended"
 	volumeReimaged = "volume-reimaged"
+
+	// VolumeSwapped asks Nova to move a server from a volume to its copy.
+	VolumeSwapped = "volume-swapped"
 )
 
 // maxServerEvents bounds the events that wait for Nova. Beyond it, the oldest are dropped.
@@ -44,7 +49,7 @@ func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
 
 // tellServers owes the end of an operation to each server of its volume, if Nova acts on it.
 func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
-	e := ServerEvent{Name: op.Kind.rules().tells, VolumeID: op.VolumeID, Failed: c.Error != "", At: m.At}
+	e := ServerEvent{Name: op.Kind.rules().tells, VolumeID: op.VolumeID, Failed: c.Error != ""}
 	if e.Name == "" || e.Name == volumeExtended && (e.Failed || !s.has(tellsServers)) {
 		return
 	}
@@ -54,20 +59,23 @@ func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
 			continue
 		}
 		told = append(told, a.Instance)
-		newest, _, _ := s.serverEvents.Max()
-		e.Number, e.Server = max(m.Index<<failureBits, newest+1), a.Instance
-		s.serverEvents.Set(e.Number, new(e))
-		if s.serverEvents.Len() > maxServerEvents {
-			s.serverEvents.PopMin()
-		}
+		e.Server = a.Instance
+		s.oweNova(e, m)
 	}
 }
 
-// withdrawReimaged drops the news of a volume's earlier reimages. Nova would take them for the end
-// of the next one, and boot a half-written disk.
-func (s *State) withdrawReimaged(volume string) {
+func (s *State) oweNova(e ServerEvent, m Meta) {
+	newest, _, _ := s.serverEvents.Max()
+	e.Number, e.At = max(m.Index<<failureBits, newest+1), m.At
+	if s.serverEvents.Set(e.Number, &e); s.serverEvents.Len() > maxServerEvents {
+		s.serverEvents.PopMin()
+	}
+}
+
+// withdrawEvents drops the events of one name about a volume.
+func (s *State) withdrawEvents(volume, name string) {
 	for _, e := range slices.Collect(values(s.serverEvents)) {
-		if e.VolumeID == volume && e.Name == volumeReimaged {
+		if e.VolumeID == volume && e.Name == name {
 			s.serverEvents.Delete(e.Number)
 		}
 	}

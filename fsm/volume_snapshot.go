@@ -35,6 +35,8 @@ type Snapshot struct {
 	GroupSnapshotID string     `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"`
 	Progress        string     `cbor:"20,keyasint,omitempty" json:",omitempty" since:"3"`              // only if [UpdateSnapshotStatus] has set one
 	Reference       string     `cbor:"21,keyasint,omitempty" json:",omitempty" since:"3" chars:"1024"` // its name on the storage, until it is adopted
+
+	KeyID string `cbor:"22,keyasint,omitempty" json:",omitempty" since:"4"` // that its volume had
 }
 
 // busy reports whether a member owes an operation on the snapshot.
@@ -140,7 +142,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if !ok || host == "" {
 		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
-	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.serves(cl), cl.enabled()); err != nil {
+	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
 		return nil, nil, err
 	}
 	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(s.snapshotOrder, m), m.At, 0
@@ -148,7 +150,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, Usage{Snapshots: 1, Gigabytes: sn.Size}); err != nil {
 		return nil, nil, err
 	}
-	sn.ImageMetadata, sn.GroupSnapshotID, sn.Progress, sn.Reference = v.ImageMetadata, "", "", ""
+	sn.ImageMetadata, sn.GroupSnapshotID, sn.Progress, sn.Reference, sn.KeyID = v.ImageMetadata, "", "", "", v.KeyID
 	return &sn, &Operation{Kind: OpCreateSnapshot, VolumeID: v.ID, SnapshotID: sn.ID, Host: host, Cluster: cl.Name}, nil
 }
 

@@ -29,8 +29,11 @@ func (s *State) checkSource(v *Volume) error {
 	if source.clusterName() != v.clusterName() {
 		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.clusterName())
 	}
+	if v.KeyID+source.KeyID != "" && !s.EncryptionOf(v.VolumeType).Like(s.EncryptionOf(source.VolumeType)) {
+		return refuseField(ErrConflict, EncryptionDiffers, "source_volid", from)
+	}
 	if v.SnapshotID == "" {
-		if err := cmp.Or(s.checkClone(source), v.checkSourceSize(&source)); err != nil {
+		if err := cmp.Or(s.checkClone(source), s.refuseMigrating(&source), v.checkSourceSize(&source)); err != nil {
 			return err
 		}
 	}

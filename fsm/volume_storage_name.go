@@ -9,10 +9,10 @@ func (s *State) VolumeNamed(reference string) (id string, managed bool) {
 		ids = append(ids, usual)
 	}
 	for _, candidate := range ids {
-		if _, ok := s.volumes.Get(candidate); ok {
+		eachChild(s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
+		if r, ok := s.volumes.Get(candidate); ok && (id == "" || r.coldest().nameID == "") { // a migration swaps two names
 			return candidate, true
 		}
-		eachChild(s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
 	}
 	return id, id != ""
 }
@@ -47,3 +47,6 @@ func (s *State) idsIn(name string) (ids []string) {
 	}
 	return ids
 }
+
+// HasRenamed reports whether any volume has a [Volume].NameID.
+func (s *State) HasRenamed() bool { return s.renamed.Len() > 0 }

@@ -18,6 +18,7 @@ type volumeTable struct {
 	missed       tree[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
 	adopting     tree[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
 	renamed      tree[string, string]     // name id/volume id -> volume id
+	internal     tree[string, struct{}]   // the ids of the volumes with a role
 	allocated    tree[string, Allocation] // by cluster/pool
 	growing      tree[string, int64]      // volume id -> GiB by which it is being extended
 }
@@ -51,6 +52,7 @@ func (t *volumeTable) copyFrom(s *State) {
 	t.missed = copyOf(s.missed)
 	t.adopting = copyOf(s.adopting)
 	t.renamed = copyOf(s.renamed)
+	t.internal = copyOf(s.internal)
 	t.allocated = copyOf(s.allocated)
 	t.growing = copyOf(s.growing)
 }

@@ -75,6 +75,8 @@ func noTransfer(id string) error {
 // volume of a group, because the group's owner could still delete it.
 type CreateTransfer struct {
 	Transfer Transfer `cbor:"1,keyasint"`
+
+	KeyID string `cbor:"2,keyasint,omitempty" json:",omitempty" since:"4"` // a copy of the volume's key that belongs to the nodes
 }
 
 func (c CreateTransfer) apply(s *State, m Meta) error {
@@ -95,6 +97,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 		v.Status, v.Nominal = StatusAwaitingTransfer, false
 		t.CreatedAt, t.Index = m.At, s.place(m)
 		s.putTransfer(&t)
+		s.rekey(v, c.KeyID, m)
 		return nil
 	})
 }
@@ -102,6 +105,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 // transferred returns the snapshots that go with a volume, or why it cannot change hands now.
 func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (snapshots []Snapshot, err error) {
 	ids, _ := s.snapshotsIn(seen.ID)
+	_, migrates := s.migrations.Get(seen.ID)
 	switch {
 	case seen.Status != wanted:
 		return nil, statusRefusal(seen.Status, wanted)
@@ -109,6 +113,10 @@ func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (sna
 		return nil, statusRefusal(StatusInUse, wanted)
 	case seen.GroupID != "":
 		return nil, inGroup(seen)
+	case migrates, seen.Role != "": // a kept source would go to the new owner
+		return nil, refuseField(ErrConflict, VolumeMigrating, "volume_id", seen.ID)
+	case seen.KeyID != "" && (t.NoSnapshots && len(ids) > 0 || len(s.KeysOf(seen.ID)) > 1):
+		return nil, refuseField(ErrConflict, SnapshotsNeedTheKey, "volume_id", seen.ID)
 	case t.NoSnapshots:
 		return nil, nil
 	case len(ids) > maxCascade:
@@ -130,6 +138,8 @@ func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (sna
 // DeleteTransfer withdraws a transfer, also while a failover has put its volume out of reach.
 type DeleteTransfer struct {
 	ID string `cbor:"1,keyasint"`
+
+	KeyID string `cbor:"2,keyasint,omitempty" json:",omitempty" since:"4"` // a copy of the key for the owner
 }
 
 func (c DeleteTransfer) apply(s *State, m Meta) error {
@@ -139,6 +149,7 @@ func (c DeleteTransfer) apply(s *State, m Meta) error {
 	}
 	return s.editVolumeWith(t.VolumeID, m, func(v, _ *Volume) error {
 		v.Status = StatusAvailable
+		s.rekey(v, c.KeyID, m)
 		return nil
 	})
 }
@@ -149,6 +160,8 @@ type AcceptTransfer struct {
 	ID        string `cbor:"1,keyasint"`
 	ProjectID string `cbor:"2,keyasint"`
 	UserID    string `cbor:"3,keyasint,omitempty"`
+
+	KeyID string `cbor:"4,keyasint,omitempty" json:",omitempty" since:"4"` // a copy of the key for the new owner
 }
 
 func (c AcceptTransfer) apply(s *State, m Meta) error {
@@ -169,6 +182,7 @@ func (c AcceptTransfer) apply(s *State, m Meta) error {
 		s.giveVolume(v, to)
 		s.changeHands(v.ID, to, m)
 		s.tellOwner(v, m)
+		s.rekey(v, c.KeyID, m)
 		v.Status = StatusAvailable
 		return nil
 	})

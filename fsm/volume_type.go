@@ -16,6 +16,8 @@ type VolumeType struct {
 	ExtraSpecs  []KeyValue `cbor:"5,keyasint,omitempty"` // by key
 	CreatedAt   Time       `cbor:"6,keyasint,omitempty"`
 	UpdatedAt   Time       `cbor:"7,keyasint,omitempty"`
+
+	Encryption Encryption `cbor:"8,keyasint,omitzero" json:",omitzero" since:"4"`
 }
 
 // Replicated reports whether volumes of the type are replicated.

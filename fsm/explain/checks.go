@@ -44,6 +44,10 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return attachments(f)
 	case preflight.Backups:
 		return backups(f)
+	case preflight.Migrations:
+		return migrations(f)
+	case preflight.KeyReport:
+		return keys(f)
 	case preflight.Steps:
 		return steps(f)
 	case preflight.Pledge:

@@ -15,7 +15,7 @@ import "github.com/lockstep-storage/lockstep/fsm"
 // letter are Cinder's, and scripts match them: never change those.
 //
 //nolint:gochecknoglobals // a table of constants, which Go cannot have
-var sentences = map[fsm.Reason]string{
+var sentences = withJobs(map[fsm.Reason]string{
 	// Nodes.
 	fsm.NodeNotFound:         `node "{value}" could not be found`,
 	fsm.NodeHasService:       `node "{value}" still has the service "{1}": delete it first`,
@@ -360,28 +360,6 @@ var sentences = map[fsm.Reason]string{
 	fsm.SettlingFailed:    "it could not be brought back to its site",
 	fsm.OwnerNotRecorded:  "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
 
-	// Backups of volumes.
-	fsm.VolumeBackupNotFound:      "Backup {value} could not be found.",
-	fsm.VolumeBackupExists:        "backup {value} exists already",
-	fsm.VolumeBackupStatusInvalid: "backup {1} is {value}, and must be {any} with no restore under way",
-	fsm.VolumeBackupDamaged:       "it could not be read the last time, so make a new backup",
-	fsm.VolumeBackupPartial:       "backup {1} is not whole, so it cannot be {value}: delete it, and make another",
-	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete or forget the newer ones of its volume first",
-	fsm.BackupParentMissing:       "an incremental backup needs an available backup of volume {value}: make a full one first",
-	fsm.BackupParentBusy:          "backup {value} of the same volume is {1}: try again when that has ended",
-	fsm.BackupParentUnknown:       "the record needs the backup {value} in the same store: import that first",
-	fsm.BackupOfAnotherProject:    "the record of backup {value} leads to the data of another project: ask an administrator to import it",
-	fsm.BackupStoreMissing:        "{value} has no store for backups: set volume_backups.stores in the configuration of its nodes",
-	fsm.BackupStoreUnknown:        "backup {1} is in the store {value}, which is not configured: add it to volume_backups.stores on the nodes",
-	fsm.BlocksUnsupported:         "the driver of {value} lacks the capability blocks, which backups need: upgrade it, or use another backend",
-	fsm.SmallerThanBackup:         "a volume of {value} GiB is too small for a backup of {1} GiB: extend it, or restore into a new one",
-	fsm.BackupsExceeded:           "BackupLimitExceeded: Maximum number of backups allowed ({1}) exceeded",
-	fsm.BackupGigabytesExceeded:   "VolumeBackupSizeExceedsAvailableQuota: Requested backup exceeds allowed Backup gigabytes quota. Requested {value}G, quota is {1}G and {2}G has been consumed.",
-	fsm.BackingUpFailed:           "its backup failed",
-	fsm.RestoringFailed:           "restoring a backup into it failed",
-	fsm.JobNotFound:               "job {value} is not running",
-	fsm.BandwidthInvalid:          "the bandwidth must be 0 to {1} MiB a second, not {value}",
-
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep drills list`,
 	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep drills show {1}`,
@@ -409,7 +387,7 @@ var sentences = map[fsm.Reason]string{
 	// Repeated requests.
 	fsm.KeyReused:     "the idempotency key was used for another request: use a new one for each",
 	fsm.RefusedBefore: "the request was refused before ({code}); its reason is forgotten: use a new idempotency key to try again",
-}
+})
 
 // SeeRun and the id of a run end a sentence whose details the run has.
 const SeeRun = "; for the reasons, type: lockstep run show "

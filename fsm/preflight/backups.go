@@ -116,7 +116,7 @@ func Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
 	reach := survivors{state, state.BackupStores()}
 	for _, volumes := range [...]iter.Seq[fsm.Volume]{state.UnreplicatedVolumes(cluster), state.ReplicatedVolumes(cluster)} {
 		for v := range volumes {
-			if f, needed := reach.fallback(&v); needed {
+			if f, needed := reach.fallback(&v); needed && v.Role == "" {
 				all = append(all, f)
 			}
 		}

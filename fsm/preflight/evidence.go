@@ -14,6 +14,7 @@ type Evidence struct {
 	Live      map[string]bool // by host, whether a member has a lease; nil if no leader answered
 	Measured  []Measurement
 	Unreached error // the result of [JudgeReach], or why the members could not be asked
+	Keys      KeyReport
 }
 
 // Measurement is a member's last measurement of one replication target.

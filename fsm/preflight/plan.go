@@ -34,6 +34,12 @@ func rules(r Request) (due []rule) {
 	if r.backedUp {
 		all = append(all, rule{name: "backups", ofTarget: true, find: subject.backups})
 	}
+	if r.migrates {
+		all = append(all, rule{name: "migrations", find: subject.migrations})
+	}
+	if r.hasKeys {
+		all = append(all, rule{name: "keys", ofTarget: true, find: subject.keys})
+	}
 	if r.opensRun {
 		all = append(all, rule{name: "steps", find: subject.steps})
 	}
@@ -94,6 +100,7 @@ type Plan struct {
 
 // Judge runs all checks of a request. It looks at every volume of the cluster.
 func Judge(state *fsm.State, r Request, e Evidence) Plan {
+	r.hasKeys = e.Keys.Volumes > 0
 	s, p := subject{state, r, e}, Plan{Request: r, Possible: true}
 	cl, _ := state.Cluster(r.Cluster)
 	facts := fmt.Appendln(nil, r.Cluster, r.Group, r.From, r.To, r.Mode, cl.Epoch)

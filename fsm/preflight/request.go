@@ -19,6 +19,8 @@ type Request struct {
 	opensRun bool
 	vouched  bool
 	backedUp bool
+	migrates bool
+	hasKeys  bool // only a plan knows
 }
 
 // Try applies a command to a copy of the state, so that the log's rules need no second home.
@@ -39,6 +41,7 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
 	r.opensRun, r.vouched, r.backedUp = run.ID != "", Vouched(private, cmd.Cluster), hasBackups(private)
+	r.migrates = migrationsOf(private, r).warns()
 	r.known = slices.Contains(private.BackendIDs(cmd.Cluster), r.To)
 	return r
 }

@@ -49,6 +49,7 @@ func (s subject) countVolumes() Volumes {
 	found := Volumes{Unreplicated: s.countLeftBehind(), TakenAlong: s.takenAlong(&cl), stalled: target.stalled()}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {
+		case v.Role != "":
 		case s.missed(&v):
 			found.Missed++
 		case s.Mode == fsm.Forced && v.Site == from && target.mayLack(&v):

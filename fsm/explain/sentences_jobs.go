@@ -1,0 +1,72 @@
+package explain
+
+import (
+	"maps"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// withJobs adds the sentences about backups, migrations and keys.
+func withJobs(all map[fsm.Reason]string) map[fsm.Reason]string {
+	maps.Copy(all, jobSentences)
+	return all
+}
+
+//nolint:gochecknoglobals // as sentences
+var jobSentences = map[fsm.Reason]string{
+	// Backups of volumes.
+	fsm.VolumeBackupNotFound:      "Backup {value} could not be found.",
+	fsm.VolumeBackupExists:        "backup {value} exists already",
+	fsm.VolumeBackupStatusInvalid: "backup {1} is {value}, and must be {any} with no restore under way",
+	fsm.VolumeBackupDamaged:       "it could not be read the last time, so make a new backup",
+	fsm.VolumeBackupPartial:       "backup {1} is not whole, so it cannot be {value}: delete it, and make another",
+	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete or forget the newer ones of its volume first",
+	fsm.BackupParentMissing:       "an incremental backup needs an available backup of volume {value}: make a full one first",
+	fsm.BackupParentBusy:          "backup {value} of the same volume is {1}: try again when that has ended",
+	fsm.BackupParentUnknown:       "the record needs the backup {value} in the same store: import that first",
+	fsm.BackupOfAnotherProject:    "the record of backup {value} leads to the data of another project: ask an administrator to import it",
+	fsm.BackupStoreMissing:        "{value} has no store for backups: set volume_backups.stores in the configuration of its nodes",
+	fsm.BackupStoreUnknown:        "backup {1} is in the store {value}, which is not configured: add it to volume_backups.stores on the nodes",
+	fsm.BlocksUnsupported:         "the driver of {value} lacks the capability blocks, which backups need: upgrade it, or use another backend",
+	fsm.SmallerThanBackup:         "a volume of {value} GiB is too small for a backup of {1} GiB: extend it, or restore into a new one",
+	fsm.BackupsExceeded:           "BackupLimitExceeded: Maximum number of backups allowed ({1}) exceeded",
+	fsm.BackupGigabytesExceeded:   "VolumeBackupSizeExceedsAvailableQuota: Requested backup exceeds allowed Backup gigabytes quota. Requested {value}G, quota is {1}G and {2}G has been consumed.",
+	fsm.BackingUpFailed:           "its backup failed",
+	fsm.RestoringFailed:           "restoring a backup into it failed",
+	fsm.JobNotFound:               "job {value} is not running",
+	fsm.BandwidthInvalid:          "the bandwidth must be 0 to {1} MiB a second, not {value}",
+
+	fsm.VolumeMigrating:         "volume {value} is part of a migration: wait for its end",
+	fsm.MigrationOfSnapshots:    "volume {value} has snapshots, which cannot migrate: delete them, or migrate a clone",
+	fsm.MigrationUnsupported:    "the driver of {value} cannot migrate volumes, since it lacks the capability blocks or name_id: move the data through an image",
+	fsm.TooManyMigrations:       "{1} migrations are under way or wait: try again when some have ended",
+	fsm.MigrationOfAStaleServer: "the server of volume {value} has not followed a failover: move it first, with lockstep servers follow {1}",
+	fsm.NovaCannotMigrate:       "volume {value} is attached, and Nova copies only an unencrypted volume that one server writes to: detach it first",
+	fsm.NovaIsCopying:           "job {value} cannot be cancelled while Nova copies. If Nova has given up, type: cinder reset-state --reset-migration-status {1}",
+	fsm.MigrationNotCopied:      "volume {value} is not a finished copy of volume {1}",
+	fsm.MigrationFailed:         "its migration failed, and it is unchanged",
+	fsm.MigrationKeptSource:     "it has migrated, but its source is kept as volume {1}. Delete that once you trust the new place",
+	fsm.MigrationKeptCopy:       "its migration failed, and its copy is kept as volume {1}, because it may have data that are nowhere else. Delete that once you know which side you need",
+	fsm.MigrationCancelled:      "an administrator has cancelled it",
+	fsm.MigrationFailedOver:     "a backend has failed over meanwhile",
+	fsm.MigrationServerMoved:    "its attachments have changed meanwhile",
+	fsm.NovaRefused:             "the server could not be moved: {1}",
+	fsm.NovaFailed:              "the copy has failed in Nova, see: openstack server event list {1}",
+	fsm.NovaSilent:              "no report has come from Nova",
+	fsm.ExportMigrating:         "migrations or the image cache still have {1 volume} on the storage: wait for the end of their jobs, see: lockstep volume job list",
+	fsm.ExportOfACache:          "the image cache has volumes that Cinder would not know. Delete them with: lockstep volume cache clear",
+
+	fsm.EncryptionDiffers:   "{value} does not have the encryption of the volume: use a volume type with the same encryption",
+	fsm.CipherUnsupported:   "the nodes cannot read or write volumes of type {value}: use a type with the provider luks and the cipher {1}",
+	fsm.VolumeEncrypted:     "volume {value} is encrypted, and could not be adopted again: retype it first",
+	fsm.KeyInTransfer:       "the key of volume {value} is with its transfer: have the owner delete that first",
+	fsm.SnapshotsNeedTheKey: "snapshots of volume {value} would be left without their key: transfer them too, or delete those from before its last restore",
+
+	fsm.KeyUnavailable:     "its key is missing or wrong, or Barbican does not hand it to the nodes",
+	fsm.SignatureWrong:     "the data of the image do not match its signature",
+	fsm.StorageFull:        "the storage is full",
+	fsm.NoRoomForHeader:    "the image and the header of the encryption do not fit, so use a volume of 1 GiB more",
+	fsm.CopyDiffers:        "the copy differs from the source",
+	fsm.ReplicaUnconfirmed: "the storage has not confirmed that the replica is complete",
+	fsm.DriverCannot:       "the driver cannot do that",
+}

@@ -1,0 +1,106 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"time"
+)
+
+// VolumeRole says why Lockstep keeps a volume of its own. Such a volume has no project, and is in no
+// list, bill or count of losses. Drivers see an ordinary volume, so a failover needs no rule for it.
+type VolumeRole string
+
+// The roles. The volumes of users have none.
+const (
+	RoleCopy    VolumeRole = "copy"    // at the destination of a [Migration]
+	RoleCache   VolumeRole = "cache"   // holds an image, see [ImageCache]
+	RoleRemains VolumeRole = "remains" // the leader has it deleted as soon as it is within reach
+)
+
+// retryDiscard is the pause after a driver has failed to delete remains.
+const retryDiscard = Time(time.Minute / time.Microsecond)
+
+// InternalVolumes yields the volumes that have a role, by id.
+func (s *State) InternalVolumes() iter.Seq[Volume] {
+	return func(yield func(Volume) bool) {
+		s.internal.Scan(func(id string, _ struct{}) bool {
+			v, _ := s.Volume(id)
+			return yield(v)
+		})
+	}
+}
+
+// usersVolume is [State.Volume] for lists.
+func (s *State) usersVolume(id string) (Volume, bool) {
+	v, ok := s.Volume(id)
+	return v, ok && v.Role == ""
+}
+
+// replaceVolume stores a record whose cluster, name on the storage, owner, type or role has changed.
+// The volume has no snapshots, unless its type stays.
+func (s *State) replaceVolume(v *Volume, m Meta) {
+	old, _ := s.stored(v.ID)
+	s.dropResult(&old)
+	s.removeVolume(&old)
+	v.UpdatedAt = max(v.UpdatedAt, m.At)
+	s.addVolume(v)
+}
+
+// discard gives an internal volume up. An operation on it still ends as usual.
+func (s *State) discard(id string, m Meta) {
+	if v, _, err := s.editVolume(id); err == nil {
+		v.Role, v.Cached, v.KeyID, v.MigrationStatus = RoleRemains, "", "", ""
+		s.putVolume(v, m)
+	}
+}
+
+// DeleteRemains has a member delete an internal volume that is of no further use.
+type DeleteRemains struct {
+	ID string `cbor:"1,keyasint"`
+}
+
+func (c DeleteRemains) apply(s *State, m Meta) error {
+	v, _, err := s.editVolume(c.ID)
+	if err != nil || !s.mayDeleteRemains(v) { //mutant:any-volume-deleted-as-remains
+		return overtaken()
+	}
+	v.Role, v.Cached = RoleRemains, ""
+	s.oweAs(v, StatusDeleting, &Operation{Kind: OpDeleteVolume, VolumeID: v.ID, Cluster: v.clusterName(), Host: s.ownerFor(v, "")}, m)
+	return nil
+}
+
+func (s *State) mayDeleteRemains(v *Volume) bool {
+	if v.busy() || v.Role != RoleRemains && !v.staleInCache() {
+		return false
+	}
+	cl, _ := s.Cluster(v.clusterName())
+	_, lost := s.lostAt(v)
+	return !lost && s.serves(&cl) == nil && s.ownerFor(v, "") != "" && !s.attached(v.ID) && s.refuseHeld("", v.ID) == nil
+}
+
+// planRemains returns the next deletion that is due, or nil.
+func (s *State) planRemains(now Time) (cmd Command) {
+	s.internal.Scan(func(id string, _ struct{}) bool {
+		v, _ := s.stored(id)
+		if (v.Status != StatusErrorDeleting || now-v.UpdatedAt > retryDiscard) && s.mayDeleteRemains(&v) {
+			cmd = DeleteRemains{ID: id}
+		}
+		return cmd == nil
+	})
+	return cmd
+}
+
+// refuseInternalVolumes rejects an export that would leave data on the storage of which Cinder knows nothing.
+func (s *State) refuseInternalVolumes() error {
+	left := slices.DeleteFunc(slices.Collect(s.InternalVolumes()), func(v Volume) bool {
+		_, lost := s.LostAt(v.ID)
+		return v.Role != RoleCopy && (lost || s.ownerFor(&v, "") == "")
+	})
+	switch {
+	case slices.ContainsFunc(left, func(v Volume) bool { return v.Role == RoleCache }):
+		return refuse(ErrConflict, ExportOfACache)
+	case len(left) > 0:
+		return refuse(ErrConflict, ExportMigrating, len(left))
+	}
+	return nil
+}
