@@ -1,6 +1,10 @@
 package driverhost
 
-import "context"
+import (
+	"context"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
 
 // Image describes an image of the cloud's image service, as the log has recorded it. The image of
 // an upload has only its id and its formats.
@@ -12,6 +16,8 @@ type Image struct {
 	HashAlgorithm   string // such as "sha512"; empty if the service has no hash
 	Hash            string // in hexadecimal
 	Checksum        string // MD5 in hexadecimal; may be empty
+
+	Signature fsm.Signature // for the [ImageService]; drivers do not get it
 }
 
 // ImageCopier is a driver with the capability Images. It gets or fills a local file with the
@@ -69,7 +75,7 @@ type ImageService interface {
 // ImageStreamer is an [ImageService] that moves some images without a local file. Each call begins
 // at the first byte.
 type ImageStreamer interface {
-	// Streams reports whether the other methods take an image.
+	// Streams reports whether an image needs no file. Send takes no other.
 	Streams(image Image) bool
 
 	// Fetch gives a disk of size bytes the content of an image, and zeros after it. It may find

@@ -50,7 +50,7 @@ type Volume struct {
 	// capability Ancestry, a planned failover compares all of it, and mends it or refuses.
 	Suspect bool
 	// NameID is the UUID in the storage's name for it, if that is not its ID. Only a volume that
-	// Cinder has migrated has one. Results still name the ID.
+	// has migrated has one. Results still name the ID.
 	NameID string
 	// Pool is the one of [Stats].Pools in which it was placed. If it is empty, the driver chooses, or
 	// knows it from an earlier call.

@@ -25,13 +25,21 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 	w.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
 			now.Ancestry, now.Owners, now.ComputeHosts, now.Pools = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts), settingsOf(pools)
-			now.Blocks, now.Stores = can.Blocks, w.cfg.Backups.Offered
+			now.Blocks, now.Stores, now.NameID, now.ImageCache = can.Blocks, w.cfg.Backups.Offered, can.NameID, w.imageCache(can)
 		}
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities, now.Pools = svc.Abilities.Capabilities, svc.Abilities.Pools
 		}
 	})
 	w.note(func(c *condition) { c.abilities = now })
+}
+
+func (w *worker) imageCache(can Capabilities) (cache fsm.ImageCache) {
+	if can.Copy && w.svc.ImageCache.Images > 0 {
+		cache = w.svc.ImageCache
+		cache.SkipsRaw = can.CloneImage
+	}
+	return cache
 }
 
 // offersOf returns what a driver or its sites offer in a fixed order, without those that the log cannot take.

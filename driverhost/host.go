@@ -78,6 +78,8 @@ type Service struct {
 
 	// Functions says that placement evaluates those of the pools, so the log needs the figures that they read.
 	Functions bool
+
+	ImageCache fsm.ImageCache
 }
 
 // Config configures a host. Fields without a default are required.
@@ -94,6 +96,11 @@ type Config struct {
 	Backups     Backups      // without a store, the log refuses backups
 	AwaitImport bool         // a new deployment waits for the records of a Cinder
 
+	Lenders Lenders // without them, volumes migrate only within the node
+
+	// Key returns the bytes of a key. An error of [RetryAfter] says that Barbican is away. Nil fails what needs one.
+	Key func(ctx context.Context, id string) ([]byte, error)
+
 	// OnCall, if not nil, is called after each call to a driver's process, from any
 	// goroutine.
 	OnCall func(host string, call Call)
@@ -104,6 +111,7 @@ type Host struct {
 	workers []*worker
 	state   State
 	backups Backups
+	loans   sync.Map // a loan for each operation that lends a volume
 }
 
 // New returns a host. [Host.Run] starts it.
@@ -128,7 +136,8 @@ func New(cfg Config) (*Host, error) {
 		if slices.ContainsFunc(h.workers, func(w *worker) bool { return w.svc.Host == svc.Host }) {
 			return nil, fmt.Errorf("service %q is configured twice", svc.Host)
 		}
-		h.workers = append(h.workers, newWorker(cfg, svc, starts))
+		w := newWorker(cfg, svc, starts)
+		w.host, h.workers = h, append(h.workers, w)
 	}
 	return h, nil
 }

@@ -23,12 +23,12 @@ func (w *worker) sharedCluster(s *fsm.State) string {
 // would succeed and leave the data, and its failover would miss them.
 func (w *worker) checkNames(has Capabilities) error {
 	s := w.cfg.State.Applied()
-	if has.NameID || !imported(s) { //mutant:name-id-ignored
+	if has.NameID || !s.HasRenamed() { //mutant:name-id-ignored
 		return nil
 	}
 	for _, v := range w.knownVolumes(w.clusterName(s)) {
 		if v.StorageID() != v.ID {
-			return fmt.Errorf("the storage knows volume %s as %s, since Cinder has migrated it: use a driver with the capability name_id", v.ID, v.NameID)
+			return fmt.Errorf("the storage knows volume %s as %s, since it has migrated: use a driver with the capability name_id", v.ID, v.NameID)
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ const reportJobEvery = 10 * time.Second
 
 var errCancelled = errors.New("it was cancelled")
 
-// job is one try of an operation on a backup or a raw image, within one epoch. Only its driver calls pass
+// job is one try of an operation on a backup, an image or a migration, within one epoch. Only its driver calls pass
 // the gate, so no drain waits for a store. A closed gate ends the try, and the next one continues from
 // the log. The try of an image waits there instead, because it would have to begin again.
 type job struct {
@@ -134,7 +134,7 @@ func (j *job) unlessCancelled(ctx context.Context, work func(context.Context) er
 	return err
 }
 
-// atStore repeats a call while the store of the backup or image is away. Meanwhile it commits how
+// atStore repeats a call while a store, a service or the source of a migration is away. Meanwhile it commits how
 // far the call has got, and why it waits.
 func (j *job) atStore(ctx context.Context, call func(context.Context) error) error {
 	j.reached(j.progress.Done, j.progress.Total)

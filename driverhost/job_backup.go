@@ -57,6 +57,9 @@ func (j *job) save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if b.Volume.KeyID != "" {
+		b.resize(disk.size)
+	}
 	objects := 0
 	if err := j.atStore(ctx, func(ctx context.Context) (err error) {
 		objects, err = store.Save(ctx, b, disk, j.resumed())
@@ -111,10 +114,13 @@ func (j *job) restore(ctx context.Context) (was *fsm.BackedUpVolume, err error) 
 
 func (j *job) load(ctx context.Context) error {
 	store, b, err := j.backup()
+	if err == nil {
+		err = j.atStore(ctx, func(ctx context.Context) error { return b.measure(ctx, store) })
+	}
 	if err != nil {
 		return err
 	}
-	disk, err := j.openBlocks(ctx, b.Size)
+	disk, err := j.openWithRoom(ctx, b.Size)
 	if err != nil {
 		return err
 	}
@@ -136,7 +142,9 @@ func (j *job) describe(ctx context.Context) (*fsm.BackedUpVolume, error) {
 	}
 	var was BackedUpVolume
 	err = j.atStore(ctx, func(ctx context.Context) (err error) {
-		was, err = store.Describe(ctx, b)
+		if err = b.measure(ctx, store); err == nil {
+			was, err = store.Describe(ctx, b)
+		}
 		return err
 	})
 	if err != nil {

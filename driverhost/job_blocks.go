@@ -17,13 +17,15 @@ const maxOpenings = 16
 
 // name returns the job's name at the driver. A later backup finds the mark of its parent by that.
 func (j *job) name() string {
-	if j.op.Kind == fsm.OpRestoreVolume || copiesImage(j.op) {
+	if j.op.Kind == fsm.OpRestoreVolume || j.op.Job.BackupID == "" {
 		return uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendln(nil, j.op.VolumeID, j.op.ID)).String()
 	}
 	return j.op.Job.BackupID
 }
 
-func (j *job) writes() bool { return j.op.Kind == fsm.OpRestoreVolume || j.drafts() }
+func (j *job) writes() bool {
+	return j.op.Kind == fsm.OpRestoreVolume || j.op.Kind == fsm.OpReceiveVolume || j.fills()
+}
 
 // blocksJob describes the job to the driver. It fails if the driver does not have the volume.
 func (j *job) blocksJob(ctx context.Context) (BlocksJob, error) {
@@ -40,6 +42,8 @@ func (j *job) blocksJob(ctx context.Context) (BlocksJob, error) {
 	switch {
 	case j.op.Kind == fsm.OpDeleteBackup:
 		req.Note = b.Remains
+	case migrates(j.op):
+		j.disguise(&req.Volume)
 	case j.op.SnapshotID != "":
 		req.Snapshot = new(s.snapshot(j.op.SnapshotID))
 	case j.op.BacksUp():
@@ -48,23 +52,30 @@ func (j *job) blocksJob(ctx context.Context) (BlocksJob, error) {
 	return req, s.inReach(v.ID)
 }
 
+// sizedDisk is a disk with its size in bytes.
+type sizedDisk struct {
+	Disk
+
+	size int64
+}
+
 // openBlocks opens a disk of at least a size, and commits each note of the driver before its next step.
-func (j *job) openBlocks(ctx context.Context, size int64) (Disk, error) {
+func (j *job) openBlocks(ctx context.Context, size int64) (none sizedDisk, _ error) {
 	for range maxOpenings + 1 {
 		opened, err := j.openOnce(ctx)
 		switch {
 		case err != nil && j.switched():
-			return nil, fmt.Errorf("it cannot continue after the failover, so make a new backup: %w", err)
+			return none, fmt.Errorf("it cannot continue after the failover, so make a new backup: %w", err)
 		case err != nil:
-			return nil, err
+			return none, err
 		case opened.Again:
 		case opened.Size < size:
-			return nil, fmt.Errorf("the storage has %d bytes of the volume, and the copy needs %d", opened.Size, size)
+			return none, fmt.Errorf("the storage has %d bytes of the volume, and the copy needs %d", opened.Size, size)
 		default:
-			return jobDisk{j, rate.NewLimiter(rate.Inf, MaxBlocks)}, nil
+			return sizedDisk{jobDisk{j, rate.NewLimiter(rate.Inf, MaxBlocks)}, opened.Size}, nil
 		}
 	}
-	return nil, fmt.Errorf("the driver has not opened the volume after %d steps", maxOpenings)
+	return none, fmt.Errorf("the driver has not opened the volume after %d steps", maxOpenings)
 }
 
 func (j *job) openOnce(ctx context.Context) (opened OpenedBlocks, err error) {
@@ -174,7 +185,7 @@ func (d jobDisk) Zero(ctx context.Context, within Extent) error {
 // throttle waits outside the gate until the job may move some bytes.
 func (d jobDisk) throttle(ctx context.Context, bytes int64) error {
 	mib := d.steered().Bandwidth
-	if mib == 0 && !copiesImage(d.op) { // a server may be waiting for an image
+	if mib == 0 && d.op.RunsJob() { // a server may be waiting for any other job
 		mib = d.cfg.Backups.Bandwidth
 	}
 	if mib > 0 {

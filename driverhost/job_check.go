@@ -13,7 +13,9 @@ func (h *Host) CheckBackup(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	err = store.Restore(ctx, b, nowhere{}, Progress{Reached: func(int64, int64) {}})
+	if err = b.measure(ctx, store); err == nil {
+		err = store.Restore(ctx, b, nowhere{}, Progress{Reached: func(int64, int64) {}})
+	}
 	if len(h.workers) > 0 {
 		h.workers[0].judgeBackup(ctx, id, err)
 	}

@@ -17,7 +17,7 @@ func (j *job) decide(ctx context.Context, work func(context.Context) error) erro
 		}
 	}
 	if j.progress.Error != "" {
-		return errors.New(j.progress.Error)
+		return Because(j.progress.Cause, errors.New(j.progress.Error))
 	}
 	return nil
 }
@@ -25,7 +25,7 @@ func (j *job) decide(ctx context.Context, work func(context.Context) error) erro
 // fail commits a failure, and returns it.
 func (j *job) fail(ctx context.Context, failure error) error {
 	next := j.progress
-	next.Error = text(failure.Error())
+	next.Error, next.Cause = text(failure.Error()), causeOf(failure)
 	return cmp.Or(j.commit(ctx, next), failure)
 }
 
@@ -45,7 +45,7 @@ func (j *job) switched() bool { return j.progress.Epoch != 0 && j.progress.Epoch
 // fresh returns the progress of a copy that begins now.
 func (j *job) fresh() fsm.JobProgress {
 	later := j.progress.BeganAt.Time().Add(time.Second) // names at the store count seconds
-	return fsm.JobProgress{Epoch: j.token.Epoch, BeganAt: max(fsm.TimeOf(time.Now()), fsm.TimeOf(later))}
+	return fsm.JobProgress{Epoch: j.token.Epoch, BeganAt: max(fsm.TimeOf(time.Now()), fsm.TimeOf(later)), Total: j.progress.Total}
 }
 
 // beginHere commits the beginning of a copy. After a switch it does so again, because the replica may

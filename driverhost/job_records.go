@@ -48,6 +48,7 @@ func backedUp(s *fsm.State, b *fsm.VolumeBackup) BackedUpVolume {
 		v.ImageMetadata = sn.ImageMetadata
 	}
 	kept := BackedUpVolume{Name: v.Name, Description: v.Description, Bootable: v.Bootable, Metadata: map[string]string{}, ImageMetadata: map[string]string{}}
+	kept.KeyID, kept.TypeID = b.KeyID, b.TypeID
 	for _, pair := range v.Metadata {
 		kept.Metadata[pair.Key] = pair.Value
 	}

@@ -26,6 +26,8 @@ type BackupStore interface {
 	// says about its volume. It reads no data.
 	Describe(ctx context.Context, b Backup) (BackedUpVolume, error)
 
+	// Measure returns the number of bytes in a finished backup. It may exceed b.Size by [MaxHeader].
+	Measure(ctx context.Context, b Backup) (int64, error)
 	// Delete removes a backup, finished or not, and no part of another. It succeeds if the backup is gone.
 	Delete(ctx context.Context, b Backup) error
 }
@@ -46,6 +48,26 @@ type Backup struct {
 	Volume BackedUpVolume // only for Save
 }
 
+// MaxHeader is the most bytes by which an encrypted volume exceeds its size. Cinder's driver for Ceph adds the header to it.
+const MaxHeader = 32 << 20
+
+// measure gives the backup of an encrypted volume the size that it has in its store.
+func (b *Backup) measure(ctx context.Context, store BackupStore) error {
+	if b.Volume.KeyID == "" {
+		return nil
+	}
+	size, err := store.Measure(ctx, *b)
+	b.resize(size)
+	return err
+}
+
+// resize adds a header to the size of a backup and of its ancestors.
+func (b *Backup) resize(stored int64) {
+	for link := b; link != nil && link.Size < stored && stored <= link.Size+MaxHeader; link = link.Parent {
+		link.Size = stored
+	}
+}
+
 // BackupPlace says where a store has a backup.
 type BackupPlace struct {
 	Container string
@@ -55,6 +77,7 @@ type BackupPlace struct {
 // BackedUpVolume is what a backup keeps of a volume beside its bytes.
 type BackedUpVolume struct {
 	Name, Description string
+	KeyID, TypeID     string // only of an encrypted one; Cinder restores by them
 	Bootable          bool
 	Metadata          map[string]string
 	ImageMetadata     map[string]string

@@ -65,6 +65,8 @@ func (d vault) copyWith(ctx context.Context, move func(context.Context, []byte, 
 	return move(ctx, make([]byte, half), half)
 }
 
+func (vault) Measure(context.Context, driverhost.Backup) (int64, error) { return 1 << 30, nil }
+
 func (vault) Describe(context.Context, driverhost.Backup) (driverhost.BackedUpVolume, error) {
 	return driverhost.BackedUpVolume{}, nil
 }

@@ -68,6 +68,9 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 		return adopt(ctx, driver, op.Kind, &v, volume)
 	case fsm.OpRetypeVolume:
 		did.VolumeUpdate, err = retypeVolume(ctx, driver, s, op, volume)
+		if op.CopyID != "" && (errors.Is(err, errors.ErrUnsupported) || !driver.Capabilities().Retype) {
+			err = Because(fsm.DriverCannot, err)
+		}
 		return did, err
 	case fsm.OpRevertVolume:
 		did.VolumeUpdate, err = revert(ctx, driver, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
@@ -79,7 +82,8 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 	case fsm.OpRecordOwner:
 		return did, recordOwner(ctx, driver, s, volume)
 	case fsm.OpReimageVolume, fsm.OpUploadVolume: // see imageCopy
-	case fsm.OpBackUpVolume, fsm.OpBackUpCopy, fsm.OpRestoreVolume, fsm.OpImportBackup, fsm.OpDeleteBackup: // see job
+	case fsm.OpBackUpVolume, fsm.OpBackUpCopy, fsm.OpRestoreVolume, fsm.OpImportBackup, fsm.OpDeleteBackup,
+		fsm.OpLendVolume, fsm.OpReceiveVolume, fsm.OpAwaitReplica: // see job
 	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup, fsm.OpCreateGroupSnapshot, fsm.OpDeleteGroupSnapshot: // not of a volume
 	}
 	return did, fmt.Errorf("operation of kind %d: %w", op.Kind, fsm.ErrInvalid)

@@ -45,7 +45,7 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 		worker: w, driver: driver, op: op, size: v.Size << 30, untouched: FirstTry(ctx), last: result{token: tokenOf(s, w.svc.Host)},
 		image: Image{
 			ID: i.ID, DiskFormat: i.DiskFormat, ContainerFormat: i.ContainerFormat, Size: i.Size,
-			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum,
+			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum, Signature: i.Signature,
 		},
 	}
 	logger := w.logger.With("volume", op.VolumeID, "image", i.ID)
@@ -64,16 +64,16 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 
 func (c *imageCopy) transfer(ctx context.Context) error {
 	copier, ok := c.driver.(ImageCopier)
-	service, streams := c.streamer(c.driver, c.image)
+	service, streams := c.streamer()
 	now, _ := c.cfg.State.Applied().Operation(c.op.ID)
 	switch {
 	case c.cfg.Images == nil:
 		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.svc.Node)
 	case !ok || !c.driver.Capabilities().Images:
 		return errors.New("the driver cannot copy images: use another backend")
-	case streams && (now.HasJob() || c.op.Kind == fsm.OpUploadVolume):
+	case streams && (now.HasJob() || c.op.Kind == fsm.OpUploadVolume || c.encrypted()):
 		return c.asJob(ctx, service)
-	case now.HasJob(): // a staged copy would ignore a cancel
+	case now.HasJob(), c.encrypted(): // a staged copy would ignore a cancel, and the key
 		return fmt.Errorf("the driver of node %s cannot continue the job: upgrade it, and ask again", c.svc.Node)
 	case c.op.Kind == fsm.OpUploadVolume:
 		return c.cfg.Images.Upload(ctx, c.image, c.size, func(path string) error {
@@ -82,10 +82,18 @@ func (c *imageCopy) transfer(ctx context.Context) error {
 			})
 		})
 	}
+	return c.write(ctx, copier)
+}
+
+// write gives a volume its image in the quickest way that there is.
+func (c *imageCopy) write(ctx context.Context, copier ImageCopier) error {
 	if err := c.clone(ctx); !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
-	if streams {
+	if err := c.copyCached(ctx); err == nil || c.postponed {
+		return err
+	}
+	if service, streams := c.streamer(); streams {
 		return c.asJob(ctx, service)
 	}
 	return c.cfg.Images.Download(ctx, c.image, c.size, func(path string) error {
@@ -96,6 +104,25 @@ func (c *imageCopy) transfer(ctx context.Context) error {
 	})
 }
 
+func (c *imageCopy) encrypted() bool { return c.op.Formats || c.op.Image.Encrypted }
+
+// copyCached creates the volume from the cache. It tries only once, because a download may have followed, and a
+// driver takes an existing volume for a finished copy.
+func (c *imageCopy) copyCached(ctx context.Context) error {
+	if c.op.CachedID == "" || !c.untouched {
+		return errors.ErrUnsupported
+	}
+	return c.call(ctx, ImageRequest{}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
+		s := c.describer(ctx, c.driver)
+		entry, _ := s.Volume(c.op.CachedID)
+		if entry.Status != fsm.StatusAvailable { // a failover has left it behind
+			return VolumeUpdate{}, errors.ErrUnsupported
+		}
+		c.untouched = false
+		return c.driver.CreateVolumeFrom(ctx, CopyRequest{Token: req.Token, Volume: req.Volume, Source: new(s.volume(entry))})
+	})
+}
+
 func (c *imageCopy) asJob(ctx context.Context, service ImageStreamer) error {
 	res, err := c.tryJob(ctx, c.driver, c.op, func(ctx context.Context, j *job) (done, error) {
 		return j.copyImage(ctx, service, c.image, c.size)
@@ -103,7 +130,10 @@ func (c *imageCopy) asJob(ctx context.Context, service ImageStreamer) error {
 	if c.last, c.postponed = res, err != nil; c.postponed {
 		return errPostponed
 	}
-	return res.failure
+	if res.failure != nil { // the job has waited for the service already
+		return Because(causeOf(res.failure), errors.New(res.failure.Error()))
+	}
+	return nil
 }
 
 // read fills the file of an upload. It first removes what an interrupted call has left, because
@@ -122,6 +152,7 @@ func (c *imageCopy) read(ctx context.Context, copier ImageCopier, req ImageReque
 func (c *imageCopy) clone(ctx context.Context) error {
 	cloner, ok := c.driver.(ImageCloner)
 	plain := c.image.DiskFormat == "raw" && c.image.ContainerFormat == "bare" && c.image.Size <= c.size
+	plain = plain && c.image.Signature.Value == ""
 	if !ok || !c.driver.Capabilities().CloneImage || !plain {
 		return errors.ErrUnsupported
 	}

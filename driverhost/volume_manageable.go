@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Manageable lists what could be adopted at the active site of a cluster, as this node's
@@ -69,9 +72,12 @@ func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
 // knownVolumes returns the volumes of a cluster, except those whose data are still being
 // adopted.
 func (w *worker) knownVolumes(cluster string) (known []Volume) {
-	for v := range w.cfg.State.Applied().Volumes(0) {
-		if (v.Cluster == cluster || v.Cluster == "" && v.Host == cluster) && v.Size > 0 {
-			known = append(known, volumeOf(v))
+	s := w.cfg.State.Applied()
+	for _, volumes := range [...]iter.Seq[fsm.Volume]{s.Volumes(0), s.InternalVolumes()} {
+		for v := range volumes {
+			if (v.Cluster == cluster || v.Cluster == "" && v.Host == cluster) && v.Size > 0 {
+				known = append(known, volumeOf(v))
+			}
 		}
 	}
 	return known

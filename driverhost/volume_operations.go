@@ -98,8 +98,13 @@ func (w *worker) try(ctx context.Context, driver Process, op fsm.Operation) (res
 	if copiesImage(op) {
 		return w.tryCopy(ctx, driver, op)
 	}
-	if op.RunsJob() {
+	switch {
+	case op.RunsJob():
 		return w.tryJob(ctx, driver, op, workOnBackup)
+	case migrates(op):
+		return w.tryJob(ctx, driver, op, workOnMigration)
+	case op.Formats:
+		return w.tryJob(ctx, driver, op, formatVolume)
 	}
 	return w.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (done, error) {
 		return callFor(ctx, driver, s, op, token)
@@ -204,6 +209,9 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result)
 	}
 	if did.failure != nil {
 		end.Error = text(did.failure.Error())
+		if cause := causeOf(did.failure); w.supports(fsm.EndOperation{Cause: cause}) {
+			end.Cause = cause
+		}
 		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", did.failure)
 	}
 	err = w.report(ctx, end)

@@ -12,16 +12,25 @@ const (
 	laneBackups
 	laneRestores
 	laneStore // jobs that copy nothing
+	laneLoans
+	laneMigrations
+	laneReplicas
 	lanes
 )
 
 // maxCopies is the number of slots in each lane but the first.
-const maxCopies = 4
+const maxCopies = fsm.MigrationsAtOnce
 
 func laneOf(op fsm.Operation) lane {
 	switch {
 	case copiesImage(op):
 		return laneImages
+	case op.Kind == fsm.OpLendVolume:
+		return laneLoans
+	case op.Kind == fsm.OpReceiveVolume:
+		return laneMigrations
+	case op.Kind == fsm.OpAwaitReplica && !op.Job.Cancelled:
+		return laneReplicas
 	case !op.RunsJob():
 		return laneCalls
 	case op.VolumeID == "" || op.Job.Cancelled:
@@ -39,7 +48,12 @@ type slots struct {
 }
 
 func newSlots(calls int) *slots {
-	return &slots{running: map[uint64]lane{}, free: [lanes]int{calls, maxCopies, maxCopies, maxCopies, maxCopies}}
+	sl := &slots{running: map[uint64]lane{}}
+	for l := range lanes {
+		sl.free[l] = maxCopies
+	}
+	sl.free[laneCalls] = calls
+	return sl
 }
 
 // fill takes slots for the oldest operations that have room, and returns them.

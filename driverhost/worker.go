@@ -18,6 +18,7 @@ import (
 // worker serves one service. It compares the state with what its driver was told, does the
 // one task that is due, and reports. Volume operations run concurrently beside it.
 type worker struct {
+	host   *Host
 	svc    Service
 	cfg    Config
 	state  view

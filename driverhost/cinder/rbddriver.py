@@ -22,6 +22,7 @@ import rbdclones
 import rbddrill
 import rbdimages
 import rbdinherit
+import rbdlag
 import rbdmarks
 import rbdroster
 import rbdsettle
@@ -63,6 +64,7 @@ class RBD(CinderDriver):
         self.closed = set()  # images that the active site has not promoted, which no target can follow
         self.measured, self.seen, self.epoch, self.enrolled = [], {}, 0, False
         self.sealed = {}  # for each target, the ids of the replicas that a forced failover would promote
+        self.progress, self.originals = {}, (set(), 0)
         self.options, self.identities, self.waits, self.resyncs = options, dict(request.identities), {}, {}
         super().__init__(request, options)
         self.driver._demote_volumes = lambda volumes: [False] * len(volumes)  # force has closed the old site, if it answers
@@ -98,8 +100,9 @@ class RBD(CinderDriver):
 
     def stats(self, request):
         with self.pool() as pool:  # RBDDriver would wait for a lost site for minutes
-            epoch, here = self.epoch, rbdroster.look(pool)
+            epoch, at, here = self.epoch, time.time(), rbdroster.look(pool)
             self.closed = {name for name, image in here.images.items() if not image["primary"]}
+            self.originals = set(here.images) - self.closed, at
             strays = rbdroster.strays(here, self.seen, epoch)
             return {**super().stats(request), "strays": strays, "targets": [rbdroster.with_strays(one, strays) for one in self.measured]}
 
@@ -127,7 +130,9 @@ class RBD(CinderDriver):
             return {"backend_id": site, "lag": -1, "error": str(error)}
         behind = {name: state["description"] for name, state in images.items() if not follows(state)} | unsealed
         self.sealed[site] = {id for name, id in following.items() if name not in unsealed}
-        return {"backend_id": site, "lag": -1, "healthy": not behind, "volumes": len(images), "unhealthy": len(behind), "error": first(behind) if behind else ""}
+        last_sync = self.progress.setdefault(site, rbdlag.Progress()).last_sync(images, *self.originals)
+        return {"backend_id": site, "lag": -1, "healthy": not behind, "last_sync": last_sync,
+                "volumes": len(images), "unhealthy": len(behind), "error": first(behind) if behind else ""}
 
     def tend(self, request):
         """List the images that Cinder or an earlier release has opened."""

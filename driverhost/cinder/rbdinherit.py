@@ -25,6 +25,7 @@ BROKEN = "is not followed by rbd-mirror: see rbd mirror image status, then start
 NO_SNAPSHOT = "does not exist: check snapshot_name_template, or delete the snapshot in Cinder"
 USED = "is still written there by a server: stop it, save what it has written, and attach the volume again"
 SILENT = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
+MAX_HEADER = 32 << 20  # Cinder adds that of an encrypted volume to its size
 SIZE = "correct the size in Cinder, or grow the image"
 
 
@@ -74,7 +75,8 @@ def originals(pool: Any, request: Any, has_target: bool, seals: bool = True) -> 
         flaw = _mirroring(image, volume.replicated, has_target)
         if not flaw and volume.replicated:
             flaw = _seal(pool, image, mark_of(request, name)) if seals else SILENT if silent_owners(pool, image) else ""
-        if not flaw and size != volume.size_gib:
+        adds_header = 0 < image.size() - volume.size_gib * GIB <= MAX_HEADER and image.read(0, 4) == b"LUKS"
+        if not flaw and size != volume.size_gib and not adds_header:
             flaw = f"has {size} GiB, not {volume.size_gib}: {SIZE}"
         return flaw
     return _flaws(pool, list(volumes), check, ABSENT)

@@ -36,7 +36,7 @@ const (
 // ManageVolume turns a file in import/ into a volume, or adopts a volume that only an
 // earlier log knew. It extends the file to whole GiB and moves it.
 func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (did driverhost.ManagedVolume, err error) {
-	if err := checkID("volume", req.Volume.ID); err != nil {
+	if err := checkID("volume", req.Volume.StorageID()); err != nil {
 		return did, err
 	}
 	e := d.volumeEntry(CallManageVolume, req.Token, req.Volume)
@@ -258,12 +258,12 @@ func gibOf(size int64) int64 { return (size + gib - 1) / gib }
 // adopted. If that is taken, and at the other sites, it gets the volume's own name. Otherwise
 // a later adoption of the old name could find an older copy after a failover.
 func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeRequest) error {
-	if err := checkID("volume", req.Volume.ID); err != nil {
+	if err := checkID("volume", req.Volume.StorageID()); err != nil {
 		return err
 	}
 	e := d.volumeEntry(CallUnmanageVolume, req.Token, req.Volume)
 	err := d.call(ctx, req.Token, e, func(s *site) error {
-		name := volumePrefix + req.Volume.ID
+		name := volumePrefix + req.Volume.StorageID()
 		as, err := s.reference(name)
 		if err == nil {
 			err = s.release(ctx, name, as)

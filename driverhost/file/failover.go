@@ -192,7 +192,7 @@ func (p *promotion) resolve() (err error) {
 		}
 	}
 	for _, v := range p.req.Volumes {
-		if err := checkID("volume", v.ID); err != nil {
+		if err := checkID("volume", v.StorageID()); err != nil {
 			return fmt.Errorf("%w: %w", err, driverhost.ErrUnableToFailOver)
 		}
 	}

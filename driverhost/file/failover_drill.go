@@ -52,7 +52,7 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) ([
 func (d *Driver) drillTarget(req driverhost.DrillRequest) (*site, error) {
 	err := errors.Join(checkID("drill", req.ID), d.checkSite(req.Target))
 	for _, v := range req.Volumes {
-		err = errors.Join(err, checkID("volume", v.ID))
+		err = errors.Join(err, checkID("volume", v.StorageID()))
 	}
 	return d.sites[req.Target], err
 }
@@ -67,7 +67,7 @@ type drilling struct {
 	target *site // of the backend, also if the replica is in that of a group
 }
 
-func (o *drilling) name() string { return volumePrefix + o.volume.ID }
+func (o *drilling) name() string { return volumePrefix + o.volume.StorageID() }
 
 // run waits until a time for the replica of a new volume.
 func (o *drilling) run(ctx context.Context, until time.Time) error {

@@ -121,10 +121,10 @@ func (p *promotion) checkReplicas() error {
 		return err
 	}
 	for _, v := range p.req.Volumes {
-		if _, here := replicas[volumePrefix+v.ID]; here {
+		if _, here := replicas[volumePrefix+v.StorageID()]; here {
 			continue
 		}
-		there, err := exists(p.from.place(volumePrefix + v.ID))
+		there, err := exists(p.from.place(volumePrefix + v.StorageID()))
 		if err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func (p *promotion) lastPair(m *memory) *pair {
 	round.hurried, round.suspect = true, map[string]bool{}
 	for _, v := range p.req.Volumes {
 		if v.Suspect {
-			round.suspect[volumePrefix+v.ID] = true
+			round.suspect[volumePrefix+v.StorageID()] = true
 		}
 	}
 	return round
@@ -189,7 +189,7 @@ func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
 	p.unread = make(map[string]struct{}, len(m.req.Volumes))
 	for _, v := range m.req.Volumes {
 		if !v.Missed {
-			p.unread[volumePrefix+v.ID] = struct{}{}
+			p.unread[volumePrefix+v.StorageID()] = struct{}{}
 		}
 	}
 	return d.roundOf(ctx, p)

@@ -73,7 +73,7 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 // file. If an extension was not replicated yet, it extends the volume to the recorded
 // size.
 func (s *site) promoteVolume(ctx context.Context, dirs openDirs, v driverhost.Volume) (moved bool, err error) {
-	name := volumePrefix + v.ID
+	name := volumePrefix + v.StorageID()
 	moved, err = s.promoteName(ctx, dirs, name)
 	if err != nil {
 		return moved, err
@@ -127,7 +127,7 @@ func (p *promotion) moveSnapshots(ctx context.Context, dirs openDirs) error {
 	}
 	wanted := make(map[string]bool, len(p.req.Volumes))
 	for _, v := range p.req.Volumes {
-		wanted[v.ID] = true
+		wanted[v.StorageID()] = true
 	}
 	for _, name := range names {
 		if err := driverhost.Allowed(ctx); err != nil {

@@ -62,8 +62,8 @@ func isCopy(file string) bool { return isName(originalOf(file)) }
 // are elsewhere. Replication would carry these files there. The caller holds the target's lock.
 func (p *promotion) dropOlder() error {
 	for _, v := range p.req.Others {
-		name := volumePrefix + v.ID
-		if v.Site == p.target.id || !validID(v.ID) {
+		name := volumePrefix + v.StorageID()
+		if v.Site == p.target.id || !validID(v.StorageID()) {
 			continue
 		}
 		if err := p.target.setAside(name); err != nil { //mutant:older-copy-replicated

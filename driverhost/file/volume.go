@@ -16,7 +16,7 @@ const gib = 1 << 30
 // a recovery can have lost the record.
 func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	if err := errors.Join(checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
+	if err := errors.Join(checkID("volume", v.StorageID()), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	e := d.volumeEntry(CallCreateVolume, req.Token, v)
@@ -37,7 +37,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 // DeleteVolume deletes a volume. Later rounds of replication delete its replicas.
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	v := req.Volume
-	if err := checkID("volume", v.ID); err != nil {
+	if err := checkID("volume", v.StorageID()); err != nil {
 		return err
 	}
 	e := d.volumeEntry(CallDeleteVolume, req.Token, v)
@@ -51,12 +51,12 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 // ExtendVolume extends a volume. A volume that is already large enough stays unchanged.
 func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	if err := errors.Join(checkID("volume", v.ID), checkSize(req.NewSizeGiB)); err != nil {
+	if err := errors.Join(checkID("volume", v.StorageID()), checkSize(req.NewSizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	e := d.volumeEntry(CallExtendVolume, req.Token, v)
 	err := d.onVolume(ctx, v, req.Token, e, func(s *site) error {
-		return s.growFile(s.place(volumePrefix+v.ID), req.NewSizeGiB*gib)
+		return s.growFile(s.place(volumePrefix+v.StorageID()), req.NewSizeGiB*gib)
 	})
 	if err != nil {
 		return driverhost.VolumeUpdate{}, fmt.Errorf("extend volume %s: %w", v.ID, err)
@@ -80,19 +80,19 @@ func checkSize(sizeGiB int64) error {
 }
 
 func volumeSidecar(v driverhost.Volume) sidecar {
-	return sidecar{Name: volumePrefix + v.ID, Volume: v.ID, Replicated: v.Replicated}
+	return sidecar{Name: volumePrefix + v.StorageID(), Volume: v.StorageID(), Replicated: v.Replicated}
 }
 
 // update returns what the driver reports about a volume at the site.
 func (s *site) update(v driverhost.Volume) driverhost.VolumeUpdate {
-	return driverhost.VolumeUpdate{ProviderLocation: new(s.place(volumePrefix + v.ID))}
+	return driverhost.VolumeUpdate{ProviderLocation: new(s.place(volumePrefix + v.StorageID()))}
 }
 
 func (s *site) createVolume(v driverhost.Volume) error {
 	if err := s.writeSidecar(volumeSidecar(v)); err != nil {
 		return err
 	}
-	path, size := s.place(volumePrefix+v.ID), v.SizeGiB*gib
+	path, size := s.place(volumePrefix+v.StorageID()), v.SizeGiB*gib
 	if err := s.growFile(path, size); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -15,7 +15,7 @@ func (s *site) beginDraft(ctx context.Context, req driverhost.BlocksJob) error {
 		return err
 	}
 	return s.unlessFrozen(ctx, req, func() error {
-		if err := s.dropFrozen(volumePrefix + req.Volume.ID); err != nil { // of a job that a restored log has forgotten
+		if err := s.dropFrozen(volumePrefix + req.Volume.StorageID()); err != nil { // of a job that a restored log has forgotten
 			return err
 		}
 		f, err := s.newDraft(frozenName(req))
@@ -48,7 +48,7 @@ func (d *Driver) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (u
 		case there:
 			return s.replaceVolume(s.frozen(req), v)
 		}
-		path := s.place(volumePrefix + v.ID)
+		path := s.place(volumePrefix + v.StorageID())
 		if _, err := lstat(path); err != nil {
 			return err
 		}

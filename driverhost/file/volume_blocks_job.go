@@ -62,7 +62,7 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 	case req.Freeze:
 		j.path, err = j.site.frozen(req), j.site.freeze(ctx, req)
 	default:
-		j.path = j.site.place(volumePrefix + req.Volume.ID)
+		j.path = j.site.place(volumePrefix + req.Volume.StorageID())
 	}
 	if err != nil {
 		return j, err
@@ -92,5 +92,5 @@ func (d *Driver) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) erro
 }
 
 func checkJob(req driverhost.BlocksJob) error {
-	return errors.Join(checkID("job", req.Job), checkID("volume", req.Volume.ID))
+	return errors.Join(checkID("job", req.Job), checkID("volume", req.Volume.StorageID()))
 }

@@ -17,7 +17,7 @@ const modeVolume = 0o600
 func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
 	source, err := sourceName(req)
-	if err := errors.Join(err, checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
+	if err := errors.Join(err, checkID("volume", v.StorageID()), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	s, from, err := d.copySites(ctx, req)
@@ -32,7 +32,7 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 
 // createCopy creates a volume from the file at a path, unless the volume exists.
 func (d *Driver) createCopy(ctx context.Context, s *site, token driverhost.Token, v driverhost.Volume, source string) error {
-	name := volumePrefix + v.ID
+	name := volumePrefix + v.StorageID()
 	draft, failed := s.stageCopy(ctx, token, name, source)
 	defer draft.discard()
 	e := d.volumeEntry(CallCreateVolume, token, v)
@@ -67,7 +67,7 @@ func sourceName(req driverhost.CopyRequest) (string, error) {
 	if req.Snapshot != nil {
 		return snapshotPrefix + req.Snapshot.ID, checkID("snapshot", req.Snapshot.ID)
 	}
-	id := sourceVolume(req).ID
+	id := sourceVolume(req).StorageID()
 	return volumePrefix + id, checkID("source volume", id)
 }
 

@@ -16,7 +16,7 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 		return d.Defaults.InitializeConnection(ctx, req)
 	}
 	s, path, err := d.locate(req.Volume, req.Token)
-	if err == nil && s.accessTo(nil, volumePrefix+req.Volume.ID) == readOnly { //mutant:read-only-file-connected
+	if err == nil && s.accessTo(nil, volumePrefix+req.Volume.StorageID()) == readOnly { //mutant:read-only-file-connected
 		err = fmt.Errorf("%s is read-only: see lockstep status for how to settle it", path)
 	}
 	if err != nil {
@@ -51,7 +51,7 @@ func (d *Driver) TerminateConnection(ctx context.Context, req driverhost.Connect
 // locate returns the site and the file of a volume for a call that changes nothing. It refuses a
 // site that is not in use, because its data may be old.
 func (d *Driver) locate(v driverhost.Volume, token driverhost.Token) (*site, string, error) {
-	if err := checkID("volume", v.ID); err != nil {
+	if err := checkID("volume", v.StorageID()); err != nil {
 		return nil, "", err
 	}
 	s, err := d.siteFor(v)
@@ -65,7 +65,7 @@ func (d *Driver) locate(v driverhost.Volume, token driverhost.Token) (*site, str
 	if err := st.admit(s.id, token); err != nil {
 		return nil, "", err
 	}
-	path := s.place(volumePrefix + v.ID)
+	path := s.place(volumePrefix + v.StorageID())
 	_, err = lstat(path)
 	return s, path, err
 }

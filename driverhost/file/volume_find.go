@@ -105,9 +105,9 @@ func openOf(sites []siteSeen) string {
 
 // volume looks for a volume. A replica counts only if no site can have the volume in place.
 func (s *search) volume(v driverhost.Volume) (driverhost.FoundVolume, error) {
-	found, name := driverhost.FoundVolume{ID: v.ID}, volumePrefix+v.ID
+	found, name := driverhost.FoundVolume{ID: v.ID}, volumePrefix+v.StorageID()
 	sites, err := s.of(v.Group)
-	if err := errors.Join(err, checkID("volume", v.ID)); err != nil {
+	if err := errors.Join(err, checkID("volume", v.StorageID())); err != nil {
 		return found, err
 	}
 	places := []func(*site, string) string{(*site).place}

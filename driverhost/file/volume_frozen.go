@@ -17,7 +17,9 @@ import (
 // that jobs fill. They are not replicated.
 const frozenDir = "frozen"
 
-func frozenName(req driverhost.BlocksJob) string { return volumePrefix + req.Volume.ID + "." + req.Job }
+func frozenName(req driverhost.BlocksJob) string {
+	return volumePrefix + req.Volume.StorageID() + "." + req.Job
+}
 
 func (s *site) frozen(req driverhost.BlocksJob) string { return s.file(frozenDir, frozenName(req)) }
 
@@ -35,7 +37,7 @@ func (s *site) freeze(ctx context.Context, req driverhost.BlocksJob) error {
 	if err != nil || f == nil {
 		return err
 	}
-	volume := s.place(volumePrefix + req.Volume.ID)
+	volume := s.place(volumePrefix + req.Volume.StorageID())
 	if err := cloneOrCopy(ctx, f.File, volume); err != nil {
 		return fmt.Errorf("make a frozen copy: %w", err)
 	}

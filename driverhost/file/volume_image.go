@@ -12,7 +12,7 @@ import (
 // WriteImage implements [driverhost.ImageCopier].
 func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	if err := errors.Join(checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
+	if err := errors.Join(checkID("volume", v.StorageID()), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	e := d.volumeEntry(CallWriteImage, req.Token, v)

@@ -19,7 +19,7 @@ const ownersDir = "owners"
 func (d *Driver) RecordOwner(ctx context.Context, req driverhost.OwnerRequest) error {
 	v := req.Volume
 	data, err := json.Marshal(req.Owner)
-	if err := errors.Join(err, checkID("volume", v.ID)); err != nil {
+	if err := errors.Join(err, checkID("volume", v.StorageID())); err != nil {
 		return err
 	}
 	err = d.callAt(ctx, d.current(), req.Token, d.volumeEntry(CallRecordOwner, req.Token, v), func(s *site) error {

@@ -19,9 +19,9 @@ func Preview(ctx context.Context, cfg Config, req driverhost.PreviewRequest) (fl
 	if !ok {
 		return nil, fmt.Errorf("the option sites lacks %q", req.ActiveBackendID)
 	}
-	look := func(id, prefix string, of driverhost.Volume, sizeGiB int64) {
+	look := func(id, name string, of driverhost.Volume, sizeGiB int64) {
 		flaw := driverhost.Flaw{ID: id}
-		fi, failure := lstat(at.place(prefix + id))
+		fi, failure := lstat(at.place(name))
 		switch {
 		case of.Group != "":
 			flaw.Kind, flaw.Problem = driverhost.FlawUnchecked, "volumes in replication groups"
@@ -39,10 +39,10 @@ func Preview(ctx context.Context, cfg Config, req driverhost.PreviewRequest) (fl
 		}
 	}
 	for _, v := range req.Volumes {
-		look(v.ID, volumePrefix, v, v.SizeGiB)
+		look(v.ID, volumePrefix+v.StorageID(), v, v.SizeGiB)
 	}
 	for _, sn := range req.Snapshots {
-		look(sn.ID, snapshotPrefix, sn.Volume, 0)
+		look(sn.ID, snapshotPrefix+sn.ID, sn.Volume, 0)
 	}
 	return flaws, errors.Join(err, ctx.Err())
 }

@@ -89,12 +89,12 @@ func (s *site) lostCopy(reference string) (driverhost.LostCopy, error) {
 // RescueVolume implements [driverhost.Rescuer].
 func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	if err := errors.Join(checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
+	if err := errors.Join(checkID("volume", v.StorageID()), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	var source string
 	s, err := d.siteToCreate(ctx, v, req.Token)
-	if err == nil && s.lacks(volumePrefix+v.ID) { // a repeated call needs no source
+	if err == nil && s.lacks(volumePrefix+v.StorageID()) { // a repeated call needs no source
 		source, err = d.lostPath(req)
 	}
 	if err == nil {

@@ -46,7 +46,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 
 // retypedNames returns the names of the volume, which comes first, and of its snapshots.
 func retypedNames(req driverhost.RetypeVolumeRequest) (names []string, err error) {
-	names, err = []string{volumePrefix + req.Volume.ID}, checkID("volume", req.Volume.ID)
+	names, err = []string{volumePrefix + req.Volume.StorageID()}, checkID("volume", req.Volume.StorageID())
 	for _, sn := range req.Snapshots {
 		err = errors.Join(err, checkID("snapshot", sn.ID))
 		names = append(names, snapshotPrefix+sn.ID)

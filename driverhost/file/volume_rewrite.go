@@ -46,7 +46,7 @@ func (s *site) fillDraft(ctx context.Context, token driverhost.Token, v driverho
 	var f *draft
 	failed := s.exclusive(ctx, func(st siteState) (err error) {
 		if err = s.enter(st, token); err == nil {
-			f, err = s.newDraft(volumePrefix + v.ID)
+			f, err = s.newDraft(volumePrefix + v.StorageID())
 		}
 		return err
 	})

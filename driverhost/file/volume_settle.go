@@ -19,10 +19,10 @@ var _ driverhost.Settler = (*Driver)(nil)
 func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	v := req.Volume
 	home, err := d.siteFor(v)
-	if err := errors.Join(err, checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
+	if err := errors.Join(err, checkID("volume", v.StorageID()), checkSize(v.SizeGiB)); err != nil {
 		return err
 	}
-	s := settling{d: d, req: req, name: volumePrefix + v.ID, entry: d.volumeEntry(CallSettleVolume, req.Token, v)}
+	s := settling{d: d, req: req, name: volumePrefix + v.StorageID(), entry: d.volumeEntry(CallSettleVolume, req.Token, v)}
 	sites, err := d.sitesOf(v.Group)
 	if err == nil {
 		s.layout, err = layoutOf(sites, home.id)

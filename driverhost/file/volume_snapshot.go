@@ -26,7 +26,7 @@ func (d *Driver) createSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	if err != nil {
 		return err
 	}
-	draft, failed := s.stageCopy(ctx, req.Token, name, s.place(volumePrefix+req.Snapshot.Volume.ID))
+	draft, failed := s.stageCopy(ctx, req.Token, name, s.place(volumePrefix+req.Snapshot.Volume.StorageID()))
 	defer draft.discard()
 	e := d.snapshotEntry(CallCreateSnapshot, req.Token, req.Snapshot)
 	return d.callAt(ctx, s, req.Token, e, func(s *site) error {
@@ -54,9 +54,9 @@ func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 }
 
 func checkSnapshot(req driverhost.SnapshotRequest) error {
-	return errors.Join(checkID("snapshot", req.Snapshot.ID), checkID("volume", req.Snapshot.Volume.ID))
+	return errors.Join(checkID("snapshot", req.Snapshot.ID), checkID("volume", req.Snapshot.Volume.StorageID()))
 }
 
 func snapshotSidecar(sn driverhost.Snapshot) sidecar {
-	return sidecar{Name: snapshotPrefix + sn.ID, Volume: sn.Volume.ID, Replicated: sn.Volume.Replicated}
+	return sidecar{Name: snapshotPrefix + sn.ID, Volume: sn.Volume.StorageID(), Replicated: sn.Volume.Replicated}
 }

@@ -177,7 +177,7 @@ func (in *inheritance) original(ctx context.Context, p *pool, name string, hasTa
 	switch {
 	case code(err) == codeNotFound:
 		return errAbsent
-	case err == nil && wholeGiB(size) != v.SizeGiB:
+	case err == nil && wholeGiB(size) != v.SizeGiB && !p.addsHeader(name, int64(size)-v.SizeGiB*gib):
 		return fmt.Errorf("has %d GiB, not %d: %w", wholeGiB(size), v.SizeGiB, errSize)
 	}
 	return err
@@ -273,4 +273,11 @@ func (p *pool) received(image *rbd.Image, proof string) error {
 		return nil
 	}
 	return errBehind
+}
+
+// addsHeader reports whether the bytes by which an image exceeds its volume are those of its encryption.
+func (p *pool) addsHeader(name string, excess int64) bool {
+	magic := make([]byte, len("LUKS"))
+	read := func(i *rbd.Image) error { _, err := i.ReadAt(magic, 0); return err }
+	return excess > 0 && excess <= driverhost.MaxHeader && p.view(name, read) == nil && string(magic) == "LUKS"
 }

@@ -138,7 +138,7 @@ func (d *broken) About() driverhost.About {
 func (d *broken) Capabilities() driverhost.Capabilities {
 	can := d.Driver.Capabilities()
 	can.Connect, can.Reprotect = true, true
-	can.CloneImage, can.GroupSnapshots, can.Disconnect, can.NameID = true, true, true, true
+	can.CloneImage, can.GroupSnapshots, can.Disconnect = true, true, true
 	can.Prepare = d.Fault == "" || d.has("closes its site when it prepares")
 	return can
 }
@@ -189,8 +189,8 @@ func (d *broken) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRe
 
 func (d *broken) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	repeated := d.once("deletes volumes only once", "delete "+req.Volume.ID)
-	if !d.has("ignores name_id") {
-		req.Volume.ID = req.Volume.StorageID()
+	if d.has("ignores name_id") {
+		req.Volume.NameID = ""
 	}
 	return errors.Join(repeated, d.Driver.DeleteVolume(ctx, req))
 }

@@ -1,0 +1,130 @@
+package driverhost
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// mirrorWorkers is how many chunks a migration handles at once.
+	mirrorWorkers = 3
+	// mirrorSpan is how far it gets between two reports.
+	mirrorSpan = 128 << 20
+)
+
+// chunk is a part of two disks, with whether each may have other bytes than zeros there.
+type chunk struct {
+	Extent
+
+	inSource, inCopy bool
+}
+
+// mirroring makes a disk equal to another, which counts as zeros beyond its end.
+type mirroring struct {
+	from, to sizedDisk
+	buffers  chan []byte // one for each worker, of two chunks
+}
+
+// mirror copies a disk, and then reads both again and compares them. Its progress counts each pass as half.
+func mirror(ctx context.Context, from, to sizedDisk, flush func(context.Context) error, progress Progress) error {
+	m := mirroring{from, to, make(chan []byte, mirrorWorkers)}
+	for range mirrorWorkers {
+		m.buffers <- make([]byte, 2*MaxBlocks)
+	}
+	for i, pass := range []func(context.Context, chunk, []byte) error{m.write, m.compare} { //mutant:copy-not-compared
+		for span := range (Extent{Length: to.size}).Split(mirrorSpan) {
+			reached := (int64(i)*to.size + span.End()) / 2
+			if reached <= progress.From {
+				continue
+			}
+			if err := m.eachChunk(ctx, span, pass); err != nil {
+				return err
+			}
+			progress.Reached(reached, to.size)
+		}
+		if err := flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachChunk skips the chunks that are holes in both disks.
+func (m mirroring) eachChunk(ctx context.Context, span Extent, do func(context.Context, chunk, []byte) error) error {
+	source, err := m.from.used(ctx, span)
+	if err != nil {
+		return err
+	}
+	made, err := m.to.used(ctx, span)
+	if err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(mirrorWorkers)
+	for part := range span.Split(MaxBlocks) {
+		touches := func(e Extent) bool { return e.Offset < part.End() && part.Offset < e.End() }
+		if c := (chunk{part, slices.ContainsFunc(source, touches), slices.ContainsFunc(made, touches)}); c.inSource || c.inCopy {
+			group.Go(func() error {
+				buffer := <-m.buffers
+				defer func() { m.buffers <- buffer }()
+				return do(ctx, c, buffer)
+			})
+		}
+	}
+	return group.Wait()
+}
+
+func (d sizedDisk) used(ctx context.Context, span Extent) ([]Extent, error) {
+	if span.Length = min(span.Length, d.size-span.Offset); span.Length <= 0 {
+		return nil, nil
+	}
+	return d.Extents(ctx, span)
+}
+
+// source returns the bytes that a chunk must have.
+func (m mirroring) source(ctx context.Context, c chunk, buffer []byte) ([]byte, error) {
+	if !c.inSource {
+		clear(buffer[:c.Length])
+		return buffer[:c.Length], nil
+	}
+	stored := min(c.Length, m.from.size-c.Offset)
+	clear(buffer[stored:c.Length])
+	return buffer[:c.Length], m.from.Read(ctx, buffer[:stored], c.Offset)
+}
+
+func (m mirroring) write(ctx context.Context, c chunk, buffer []byte) error {
+	switch data, err := m.source(ctx, c, buffer); {
+	case err != nil:
+		return err
+	case data[0] != 0 || !bytes.Equal(data[1:], data[:len(data)-1]):
+		return m.to.Write(ctx, data, c.Offset)
+	case c.inCopy: // a new volume need not read as zeros
+		return m.to.Zero(ctx, c.Extent)
+	}
+	return nil
+}
+
+func (m mirroring) compare(ctx context.Context, c chunk, buffer []byte) error {
+	got := buffer[MaxBlocks:][:c.Length]
+	if err := m.to.Read(ctx, got, c.Offset); err != nil {
+		return err
+	}
+	if same, err := m.sourceHolds(ctx, c, got, buffer); err != nil || same {
+		return err
+	}
+	return Because(fsm.CopyDiffers, fmt.Errorf("the %d bytes at %d: check both storages, and that no server writes to the volume", c.Length, c.Offset))
+}
+
+func (m mirroring) sourceHolds(ctx context.Context, c chunk, data, buffer []byte) (bool, error) {
+	if lent, asStored := m.from.Disk.(borrowedDisk); asStored && c.inSource && c.End() <= m.from.size {
+		return lent.holds(ctx, data, c.Offset)
+	}
+	want, err := m.source(ctx, c, buffer)
+	return bytes.Equal(data, want), err
+}
