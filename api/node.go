@@ -120,3 +120,11 @@ func RecordedRun(record []byte) ([]byte, error) { return v1.RecordedRun(record) 
 func Unmanaged(state *fsm.State, found []Existing, most int) []Existing {
 	return cinder.Unmanaged(state, found, most)
 }
+
+// The key service.
+type (
+	// Barbican is what the API asks of it.
+	Barbican = kit.Barbican
+	// BarbicanRefusal is an answer of Barbican that blames the request.
+	BarbicanRefusal = kit.BarbicanRefusal
+)

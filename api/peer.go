@@ -12,6 +12,7 @@ import (
 	"mime"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -135,6 +136,7 @@ type PeerClient struct {
 type peerUse struct {
 	node  string
 	users bool
+	loans bool // the bytes of migrations
 }
 
 // NewPeerClient returns a client for requests from node to its peers. It uses TLS unless
@@ -154,7 +156,7 @@ func forwards(method string) bool {
 func (c *PeerClient) client(node, method string) *http.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	use := peerUse{node: node, users: forwards(method)}
+	use := peerUse{node: node, users: forwards(method), loans: strings.HasPrefix(method, "loan_")}
 	client, ok := c.nodes[use]
 	if !ok {
 		most := maxAsking
@@ -224,7 +226,9 @@ func (c *PeerClient) Ask(ctx context.Context, node, address, method string, body
 	if err := c.isNode(node, resp); err != nil {
 		return nil, fmt.Errorf("%w: %s at %s: %w", ErrUnreachable, node, address, err)
 	}
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxPeerBody+1))
+	read := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), maxPeerBody)+bytes.MinRead))
+	_, err = read.ReadFrom(io.LimitReader(resp.Body, maxPeerBody+1))
+	answer := read.Bytes()
 	if err != nil {
 		return nil, fmt.Errorf("%w: read the answer of %s: %w", ErrUnreachable, url, err)
 	}

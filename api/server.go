@@ -112,6 +112,15 @@ type Config struct {
 	// to reach it. Nil means that no driver does that.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
 
+	// Barbican has the keys. If nil, requests that need a key or a certificate are refused.
+	Barbican Barbican
+
+	// SkipSignatures lets a signed image pass like any other.
+	SkipSignatures bool
+
+	// VolumeKeys finds out within some time which keys a failover would lack. It may be nil.
+	VolumeKeys func(ctx context.Context, cluster, group, target string, within time.Duration) preflight.KeyReport
+
 	// Glance has the images. If nil, requests that name an image are refused.
 	Glance Glance
 
@@ -246,7 +255,7 @@ func (s *Server) measured(cluster string) []preflight.Measurement {
 func (s *Server) addSurfaces() error {
 	s.web = web.New(web.Config{
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
-		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
+		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay, VolumeKeys: s.cfg.VolumeKeys,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
 		Measured: s.measured, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies, FromItself: s.fromItself,
 	})
@@ -255,6 +264,7 @@ func (s *Server) addSurfaces() error {
 		Log: s.log, Local: s.cfg.Local, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
 		Glance: s.cfg.Glance, NovaAttachment: s.cfg.NovaAttachment, DefaultZone: s.cfg.DefaultZone, ManageableSnapshots: s.cfg.ManageableSnapshots,
 		ZoneFallback: s.cfg.ZoneFallback, Placement: cmp.Or(s.cfg.Placement, new(scheduler.DefaultRules())), ServerHost: s.cfg.serverHost,
+		Barbican: s.cfg.Barbican, SkipSignatures: s.cfg.SkipSignatures,
 		Manageable: func(ctx context.Context, cluster, after string, limit int) ([]kit.Existing, error) {
 			found, err := s.cfg.Manageable(ctx, cluster, after, limit)
 			return cinder.Convert[kit.Existing](found), err

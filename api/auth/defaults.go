@@ -28,6 +28,8 @@ func administration() []string {
 	return []string{
 		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
+		"volume_extension:volume_type_encryption:create", "volume_extension:volume_type_encryption:get",
+		"volume_extension:volume_type_encryption:update", "volume_extension:volume_type_encryption:delete",
 		"volume_extension:types_extra_specs:create", "volume_extension:types_extra_specs:update", "volume_extension:types_extra_specs:delete",
 		"volume_extension:quotas:update", "volume_extension:quotas:delete", "volume_extension:quota_classes:update",
 		"group:group_types:create", "group:group_types:update", "group:group_types:delete", "group:group_types_specs:create",
@@ -50,6 +52,8 @@ func operation() []string {
 		"group:enable_replication", "group:disable_replication", "group:failover_replication",
 		"group:reset_status",
 		"volume_extension:volume_admin_actions:reset_status", "volume_extension:volume_admin_actions:force_delete", "volume:force_delete",
+		"volume_extension:volume_admin_actions:migrate_volume", "volume_extension:volume_admin_actions:migrate_volume_completion",
+		"volume_extension:volume_admin_actions:extend_volume_completion",
 		"volume_extension:snapshot_admin_actions:reset_status", "volume_extension:snapshot_admin_actions:force_delete",
 		"volume_extension:volume_admin_actions:force_detach",
 		"volume_extension:list_manageable", "volume_extension:volume_manage", "volume_extension:volume_unmanage",
@@ -97,7 +101,7 @@ func changes() []string {
 func reading() []string {
 	return []string{
 		"volume:get_all", "volume:get", "volume:get_volume_metadata", "volume:get_all_snapshots", "volume:get_snapshot",
-		"volume:get_snapshot_metadata", "volume_extension:type_get_all", "volume_extension:type_get",
+		"volume:get_snapshot_metadata", "volume_extension:volume_encryption_metadata", "volume_extension:type_get_all", "volume_extension:type_get",
 		"volume_extension:types_extra_specs:index", "volume_extension:types_extra_specs:show", "limits_extension:used_limits",
 		"volume_extension:availability_zone_list", "volume_extension:volume_image_metadata:show",
 		"group:get_all", "group:get", "group:list_replication_targets", "group:get_all_group_snapshots", "group:get_group_snapshot", "group:group_types:get",

@@ -130,10 +130,10 @@ func (d dice) file(o *oracle) []byte {
 			rules[name] = d.value(names[:i])
 		}
 	}
-	names = append(names, "undefined", "volume_extension:volume_encryption_metadata", "system_or_domain_or_project_admin")
+	names = append(names, "undefined", "group:update_group_snapshot", "system_or_domain_or_project_admin")
 	for range d.IntN(40) {
 		switch p := pick(d, o.defaults...); {
-		case !strings.Contains(p.Name, ":") || p.Name == "volume_extension:volume_encryption_metadata":
+		case !strings.Contains(p.Name, ":") || p.Name == "group:update_group_snapshot":
 		case p.Old == "" || p.Old == p.Name || d.IntN(3) == 0:
 			rules[p.Name] = d.value(names)
 		default:

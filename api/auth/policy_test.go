@@ -210,7 +210,7 @@ func TestFindingsNameTheRuleAndItsLine(t *testing.T) {
 		{"lockstep:statu: role:a", auth.Refused, "is not known"},
 		{"volume:get: [admin]\nvolume:get: [member]", auth.Refused, "f:2: volume:get: the file has this policy twice"},
 		{"volume:get: [admin]\nvolume:create: []\nvolume:delete: '@'", auth.Refused, "f:2: volume:create: an empty list"},
-		{"volume_extension:volume_encryption_metadata: http://x", auth.NoEffect, "f:1: volume_extension:volume_encryption_metadata has no effect: Lockstep has no encryption"},
+		{"group:update_group_snapshot: http://x", auth.NoEffect, "f:1: group:update_group_snapshot has no effect: Lockstep serves no request"},
 		{"consistencygroup:create: group:users", auth.NoEffect, "Cinder has no such policy"},
 		{"admin_or_owner: '!'", auth.NoEffect, "no policy in use refers to it"},
 		{"volume:get: '!'\nvolume:get: '@'", auth.NoEffect, "f:1: volume:get has no effect: f:2 replaces it"},

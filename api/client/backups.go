@@ -95,10 +95,10 @@ func (c *Client) ForgetVolumeBackup(ctx context.Context, id string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/volume-backups/" + segment(id)}, nil)
 }
 
-// Job is work on a backup or a raw image that has not ended.
+// Job is work on a backup, an image or a migration that has not ended.
 type Job struct {
 	ID        string    `json:"id"`
-	Kind      string    `json:"kind"`  // backup, restore, import or delete; download or upload
+	Kind      string    `json:"kind"`  // backup, restore, import or delete; download, upload or format; migrate or clean-up
 	State     string    `json:"state"` // waiting, running or ending
 	BackupID  string    `json:"backup_id"`
 	VolumeID  string    `json:"volume_id"`
@@ -108,8 +108,10 @@ type Job struct {
 	Total     int64     `json:"total"`         // 0 while unknown
 	Bandwidth int64     `json:"bandwidth_mib"` // a second; 0: as the node is configured
 	Store     string    `json:"store"`
-	Waits     string    `json:"waits"` // why the store is unavailable, while it is
+	Waits     string    `json:"waits"` // what is in its way, if anything
 	BeganAt   time.Time `json:"began_at,omitzero"`
+	Phase     string    `json:"phase,omitempty"`   // of a migration
+	Cluster   string    `json:"cluster,omitempty"` // its destination, or the place of a clean-up
 }
 
 // Jobs returns the jobs of all projects, oldest first.

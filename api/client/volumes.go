@@ -20,6 +20,10 @@ type Volume struct {
 	Metadata          map[string]string `json:"metadata,omitempty"`
 	CreatedAt         string            `json:"created_at,omitempty"`
 	UpdatedAt         string            `json:"updated_at,omitempty"`
+
+	MigrationStatus string `json:"migration_status,omitempty"`               // only for administrators
+	NameID          string `json:"os-vol-mig-status-attr:name_id,omitempty"` // likewise: its id at the storage, after a migration
+	Encrypted       bool   `json:"encrypted,omitempty"`
 }
 
 // VolumeRequest describes a new volume.
@@ -102,6 +106,24 @@ func (c *Client) ExtendVolume(ctx context.Context, id string, size int64) error 
 		method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action",
 		body: map[string]any{"os-extend": map[string]int64{"new_size": size}},
 	}, nil)
+}
+
+// Retype asks for another volume type.
+type Retype struct {
+	Type    string // its id or name
+	Migrate bool   // copy the volume if the type needs that
+}
+
+// RetypeVolume begins to change the type of a volume.
+func (c *Client) RetypeVolume(ctx context.Context, id string, r Retype) error {
+	asked := map[string]string{"new_type": r.Type, "migration_policy": map[bool]string{true: "on-demand", false: "never"}[r.Migrate]}
+	return c.do(ctx, request{method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action", body: map[string]any{"os-retype": asked}}, nil)
+}
+
+// MigrateVolume begins to move a volume to a cluster, whose name may end in # and a pool.
+func (c *Client) MigrateVolume(ctx context.Context, id, cluster string) error {
+	asked := map[string]string{"cluster": cluster}
+	return c.do(ctx, request{method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action", body: map[string]any{"os-migrate_volume": asked}}, nil)
 }
 
 // Snapshot is a snapshot in Cinder's format.

@@ -2,7 +2,7 @@ tag: deployment
 paths:
   /v1/jobs:
     get:
-      summary: List the work on backups and raw images that has not ended
+      summary: List the unfinished work on backups, images and migrations
       query: [consistency]
       answers: {200: {record: {jobs: [job]}}}
   /v1/jobs/{id}:
@@ -10,6 +10,14 @@ paths:
       summary: Cancel a job, or set its bandwidth
       description: A cancelled backup ends in error, and so does the volume of a cancelled restore or download.
       body: job_change
+      answers: {204: }
+  /v1/image-cache:
+    get:
+      summary: List the images that backends keep as volumes
+      query: [consistency]
+      answers: {200: {record: {images: [{record: {image_id: text, volume_id: text, cluster: text, site: text, size: number, usable: boolean, used_at?: {type: string, format: date-time}}}]}}}
+    delete:
+      summary: Delete all cached images
       answers: {204: }
   /v1/volume-backups/{id}:
     get:
@@ -37,7 +45,9 @@ components:
     job:
       record:
         id: text
-        kind: {type: string, enum: [backup, restore, import, delete, download, upload]}
+        kind: {type: string, enum: [backup, restore, import, delete, download, upload, format, migrate, clean-up]}
+        phase?: {type: string, enum: [creating, queued, lending, copying, comparing, swapping, replicating], description: Of a migration.}
+        cluster?: {is: text, description: "The destination of a migration, or the place of a clean-up."}
         state: {type: string, enum: [waiting, running, ending]}
         backup_id: text
         volume_id: text
@@ -47,7 +57,7 @@ components:
         total: {type: integer, description: 0 while unknown.}
         bandwidth_mib: {type: integer, description: "MiB a second; 0 for that of the node."}
         store: text
-        waits: {is: text, description: "Why the store is unavailable, while it is."}
+        waits: {is: text, description: "What is in its way, if anything."}
         began_at?: {type: string, format: date-time}
     fallback:
       record:

@@ -4,7 +4,7 @@ info:
   version: "1"
   summary: Failover of active/active volume services as one atomic event.
   description: |
-    Send requests to any node. `/v3` is the API of OpenStack Cinder, with microversions 3.0 to 3.70. The project in the path is
+    Send requests to any node. `/v3` is the API of OpenStack Cinder, with microversions 3.0 to 3.71. The project in the path is
     optional. `/v1` has everything that Cinder's API lacks, such as the progress of a failover.
 
     Every path that supports GET also supports HEAD. A request body may have 114,688 bytes under `/v3` and 1 MiB under `/v1`.

@@ -36,6 +36,8 @@ type judge struct {
 	ledger    *room.Ledger          // nil without a Placer
 	twins     []string              // of drills, if a server of the plan has no room
 	shelvable map[string]*candidate // the servers of the plan that could be shelved
+
+	keyless, unkeyed map[string][]Note // by server: a key is out of reach, or was not checked
 }
 
 // candidate is a server while it is judged.
@@ -81,7 +83,7 @@ func (j *judge) examine(s *Server, record fsm.RunServer) *candidate {
 		c.Losses = []Note{{"left", "it keeps its connection to the old site, and may lose writes"}}
 	default:
 		c.way = j.way(c)
-		c.Obstacles = slices.Concat(c.obstacles, serverObstacles(c), j.hostObstacles(c))
+		c.Obstacles = slices.Concat(c.obstacles, serverObstacles(c), j.hostObstacles(c), j.keyless[s.ID])
 	}
 	return c
 }
@@ -109,7 +111,7 @@ func (j *judge) conclude(c *candidate) {
 		c.Outlook = Blocked
 		return
 	}
-	c.Doubts = slices.Concat(c.Doubts, c.doubts, j.unheard(c))
+	c.Doubts = slices.Concat(c.Doubts, c.doubts, j.unheard(c), j.unkeyed[c.ID])
 	if j.blind && j.zoned {
 		c.Doubts = append(c.Doubts, unsited())
 	}

@@ -44,6 +44,7 @@ func (j *judge) plan(ctx context.Context, recorded func(cluster string) []fsm.Ru
 	if err != nil {
 		return Plan{}, nil, err
 	}
+	j.checkKeys(ctx, own)
 	p := j.outline(own)
 	j.left, p.UnknownLeave = resolve(j.Leave, found)
 	var all []*candidate

@@ -85,7 +85,7 @@ func Protect(c client.SharedCause) Step {
 
 // KnownCause reports whether a code names a cause in this release, or in the answer of another.
 func KnownCause(p client.Protection, code string) bool {
-	const withoutRemedy = "affinity anti_affinity capacity devices evacuated groups host_alive host_down host_silent local_disk locked " +
+	const withoutRemedy = "affinity anti_affinity capacity devices evacuated groups host_alive host_down host_silent key local_disk locked " +
 		"no_data no_host no_match no_room other_cluster pin specs state unknown volume_lost vtpm zone"
 	return Protect(client.SharedCause{Cause: client.Cause{Code: code}}).String() != "" || slices.Contains(strings.Fields(withoutRemedy), code) ||
 		slices.ContainsFunc(p.Causes, func(c client.SharedCause) bool { return c.Code == code })

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/attachment"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/backup"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/encryption"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/group"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/manage"
@@ -38,6 +39,7 @@ func resources() []kit.Resource {
 		discovery(),
 		attachment.Resource(),
 		backup.Resource(),
+		encryption.Resource(),
 		group.Resource(),
 		manage.Resource(),
 		message.Resource(),

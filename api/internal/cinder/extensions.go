@@ -43,6 +43,8 @@ func extensions() []extension {
 		{Name: "Scheduler_stats", Alias: "scheduler-stats", Description: "Scheduler stats support.", Updated: "2014-09-07T00:00:00+00:00"},
 		{Name: "VolumeManage", Alias: "os-volume-manage", Description: "Allows existing backend storage to be 'managed' by Cinder.", Updated: "2014-02-10T00:00:00+00:00"},
 		{Name: "VolumeMigStatusAttribute", Alias: "os-vol-mig-status-attr", Description: "Expose migration_status as an attribute of a volume.", Updated: "2013-08-08T00:00:00+00:00"},
+		{Name: "VolumeEncryptionMetadata", Alias: "os-volume-encryption-metadata", Description: "Volume encryption metadata retrieval support.", Updated: "2013-07-10T00:00:00+00:00"},
+		{Name: "VolumeTypeEncryption", Alias: "encryption", Description: "Encryption support for volume types.", Updated: "2013-07-01T00:00:00+00:00"},
 		{Name: "VolumeTransfer", Alias: "os-volume-transfer", Description: "Volume transfer management support.", Updated: "2013-05-29T00:00:00+00:00"},
 		{Name: "VolumeTenantAttribute", Alias: "os-vol-tenant-attr", Description: "Expose the internal project_id as an attribute of a volume.", Updated: "2011-11-03T00:00:00+00:00"},
 		{Name: "SchedulerHints", Alias: "OS-SCH-HNT", Description: "Pass arbitrary key/value pairs to the scheduler.", Updated: "2013-04-18T00:00:00+00:00"},

@@ -73,7 +73,7 @@ func TestWordsOfServices(t *testing.T) {
 		"a record is not deleted here":    {del, services + "/vol1@aa", "3.26", "", 404, noResource},
 		"a collection is not posted to":   {http.MethodPost, "/v3/" + apitest.Project + "/os-services", "3.26", `{}`, 404, noResource},
 		"nothing behind a project":        {get, "/v3/" + apitest.Project + "/", "3.26", "", 404, noRoute},
-		"versions of another time":        {get, "/", "3.71", "", 406, "Version 3.71 is not supported by the API. Minimum is 3.0 and maximum is 3.70."},
+		"versions of another time":        {get, "/", "3.72", "", 406, "Version 3.72 is not supported by the API. Minimum is 3.0 and maximum is 3.71."},
 		"a name for the service":          {get, clusters, "3.26, x", "", 200, `"clusters":`},
 		"a version of more than one word": {get, clusters, "3.26 x", "", 400, malformed},
 	})

@@ -93,8 +93,15 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 		if f.Backup.ID == "" {
 			return notFound("volume_id", asked.VolumeID, fmt.Sprintf("volume %q was not left behind, or has no backup within reach; type: lockstep volume backup rescue %s --plan", web.Cut(asked.VolumeID), cluster))
 		}
+		if f.Backup.KeyID != "" || f.Volume.KeyID != "" { // it may have had another encryption then
+			t, _ := x.State.VolumeType(f.Backup.TypeID)
+			if t.Name != "" || f.Backup.KeyID == "" {
+				f.Volume.VolumeType = t.Name
+			}
+		}
 		v := likeOriginal(x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
 		v.ID, v.Description, v.Metadata = id, originOf(&f).description, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
+		v.KeyID = f.Backup.KeyID // an operator could not copy it
 		if err := x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID}); err != nil {
 			return err
 		}

@@ -154,6 +154,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescueFallback},
 		{Method: get, Path: "/v1/jobs", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listJobs)},
 		{Method: http.MethodPut, Path: "/v1/jobs/:id", Access: web.Needs("lockstep:jobs:update"), Handle: h.steerJob},
+		{Method: get, Path: "/v1/image-cache", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listImageCache)},
+		{Method: http.MethodDelete, Path: "/v1/image-cache", Access: web.Needs("lockstep:jobs:update"), Handle: clearImageCache},
 		{Method: get, Path: "/v1/volume-backups/:id", Access: web.Needs("lockstep:jobs:get"), Handle: shown(showChain)},
 		{Method: http.MethodDelete, Path: "/v1/volume-backups/:id", Access: web.Needs("lockstep:backups:forget"), Handle: h.forgetBackup},
 		{Method: del, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:remove"), Done: gone, Handle: h.removeCluster},

@@ -21,7 +21,7 @@ func listJobs(x *web.Exchange) (any, error) {
 	for _, op := range slices.SortedFunc(x.State.Jobs(), func(a, b fsm.Operation) int { return cmp.Compare(a.ID, b.ID) }) {
 		jobs = append(jobs, jobView(x.State, &op))
 	}
-	return map[string]any{"jobs": jobs}, nil
+	return map[string]any{"jobs": append(jobs, migrationJobs(x.State)...)}, nil
 }
 
 func jobView(state *fsm.State, op *fsm.Operation) client.Job {
@@ -37,6 +37,8 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 		view.Kind = "upload"
 	case op.Image.ID != "":
 		view.Kind = "download"
+	case op.Formats:
+		view.Kind = "format"
 	case op.BacksUp():
 		view.Kind = "backup"
 	case op.Kind == fsm.OpImportBackup:
@@ -53,10 +55,15 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 	return view
 }
 
-// stalledJobs counts the jobs whose store is unavailable.
+// stalledJobs counts the jobs that something holds up.
 func stalledJobs(state *fsm.State) (n int) {
 	for op := range state.Jobs() {
 		if op.Job.Waits != "" {
+			n++
+		}
+	}
+	for _, job := range migrationJobs(state) {
+		if _, lost := state.LostAt(job.VolumeID); job.Waits != "" && !lost { // the lost site has its own warning
 			n++
 		}
 	}

@@ -84,8 +84,12 @@ func describeLost(state *fsm.State, c LostCopy) (client.LostCopy, fsm.Volume) {
 	if sn, isSnapshot := state.Snapshot(c.StorageID); isSnapshot {
 		v, _ = state.Volume(sn.VolumeID)
 		view.Kind, view.Name, view.ProjectID, v.UserID = "snapshot", sn.Name, sn.ProjectID, sn.UserID
+		v.KeyID = sn.KeyID
 	} else if isVolume {
 		view.Kind, view.ID, view.Name, view.ProjectID = "volume", v.ID, v.Name, v.ProjectID
+		if v.KeyID != "" && c.StorageID != cmp.Or(v.NameID, v.ID) { // from before a migration, which may have encrypted it
+			v.KeyID, v.VolumeType = "", ""
+		}
 	}
 	if o, known := state.Owner(view.ID); known {
 		view.ProjectID = o.ProjectID
@@ -149,5 +153,6 @@ func likeOriginal(x *web.Exchange, original *fsm.Volume, name string) fsm.Volume
 	return fsm.Volume{
 		Cluster: x.Param("name"), ProjectID: original.ProjectID, UserID: cmp.Or(original.UserID, x.User), Size: original.Size, Name: fmt.Sprintf("%.240s-rescued", name),
 		VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(), Bootable: original.Bootable, ImageMetadata: original.ImageMetadata,
+		KeyID: original.KeyID,
 	}
 }

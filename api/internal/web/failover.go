@@ -50,10 +50,16 @@ func (p *Preflight) askMembers() {
 	}
 }
 
+// keysWithin is how long a plan waits for Barbican, which may be lost with the site.
+const keysWithin = 1500 * time.Millisecond
+
 // Plan returns what the failover would do.
 func (p *Preflight) Plan(nodes []preflight.Node, live map[string]bool) preflight.Plan {
 	p.askMembers()
 	p.evidence.Nodes, p.evidence.Live = nodes, live
+	if r := p.request; p.x.mw.VolumeKeys != nil && preflight.NeedKeys(p.state, r.Cluster, r.Group) != nil {
+		p.evidence.Keys = p.x.mw.VolumeKeys(p.x.Context(), r.Cluster, r.Group, r.To, keysWithin)
+	}
 	return preflight.Judge(p.state, p.request, p.evidence)
 }
 

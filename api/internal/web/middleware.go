@@ -27,6 +27,9 @@ type Config struct {
 	Policies      func() *auth.Policies
 	Proxies       []netip.Prefix // whose forwarded headers count
 
+	// VolumeKeys finds out within some time which keys a failover would lack. It may be nil.
+	VolumeKeys func(ctx context.Context, cluster, group, target string, within time.Duration) preflight.KeyReport
+
 	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 

@@ -43,10 +43,14 @@ func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol 
 		return kit.LocalProtocol, localConnection(x, v, accessMode(c)), nil
 	}
 	protocol, data, err = askDriver(x, cmp.Or(v.Cluster, v.Host), c)
-	if limits := limitsOf(x.State, v); limits != nil && err == nil {
+	if err != nil {
+		return "", nil, err
+	}
+	data["encrypted"] = v.KeyID != ""
+	if limits := limitsOf(x.State, v); limits != nil {
 		data["qos_specs"] = limits
 	}
-	return protocol, data, err
+	return protocol, data, nil
 }
 
 // askDriver returns the connection that a cluster's driver gives, with the fields that Cinder adds.
@@ -70,7 +74,7 @@ func askDriver(x *kit.Exchange, cluster string, c kit.Connection) (protocol stri
 func localConnection(x *kit.Exchange, v *fsm.Volume, mode string) map[string]any {
 	return map[string]any{
 		"device_path": v.ProviderLocation, "site": v.Site,
-		"qos_specs": limitsOf(x.State, v), "access_mode": mode, "encrypted": false, "cacheable": false,
+		"qos_specs": limitsOf(x.State, v), "access_mode": mode, "encrypted": v.KeyID != "", "cacheable": false,
 	}
 }
 

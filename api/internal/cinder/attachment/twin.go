@@ -82,6 +82,8 @@ func connectTwin(x *kit.Exchange, c *fsm.TwinCopy) error {
 	info["driver_volume_type"], info["attachment_id"] = protocol, c.ID
 	// A driver may name the original here, and Nova would use that id in later requests.
 	info["volume_id"] = c.ID //mutant:twin-learns-the-real-volume
+	original, _ := x.State.Volume(c.Volume)
+	info["encrypted"] = original.KeyID != ""
 	row["connection_info"] = info
 	return x.JSON(http.StatusOK, map[string]any{"attachment": row})
 }

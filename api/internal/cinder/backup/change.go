@@ -18,7 +18,11 @@ func change(x *kit.Exchange, cmd fsm.Command) error {
 	if err != nil {
 		return err
 	}
-	return inCindersWords(x.Commit(b.ID, cmd))
+	err = x.Commit(b.ID, cmd)
+	if _, deletes := cmd.(fsm.DeleteVolumeBackup); deletes && b.Stored { // the key of a failed import belongs to the real backup
+		err = x.Keys().Settle(err, b.ID, b.KeyID)
+	}
+	return inCindersWords(err)
 }
 
 // accept is like [change], and answers without a body.

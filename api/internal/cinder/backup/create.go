@@ -55,7 +55,14 @@ func begin(x *kit.Exchange, cmd fsm.CreateVolumeBackup) error {
 		return err
 	}
 	cmd.Host = x.LocalFor(&v)
-	err = x.Create(b.ID, cmd)
+	sn, _ := x.State.Snapshot(b.SnapshotID)
+	if b.KeyID, err = x.Keys().Copy(cmp.Or(sn.KeyID, v.KeyID)); err != nil {
+		return err
+	}
+	if t, _ := x.State.TypeNamed(v.VolumeType); t.Encrypted() {
+		b.TypeID = t.ID
+	}
+	err = x.Keys().Settle(x.Create(b.ID, cmd), b.ID, b.KeyID)
 	switch r, ok := web.RefusedFor(err, fsm.ErrConflict); {
 	case !ok || r.Field != "status":
 		return inCindersWords(err)

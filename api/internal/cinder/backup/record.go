@@ -40,7 +40,8 @@ type record struct {
 
 // driverInfo is the part of a record that Cinder's drivers ignore.
 type driverInfo struct {
-	Store string `json:"lockstep_store,omitempty"`
+	Store  string `json:"lockstep_store,omitempty"`
+	TypeID string `json:"lockstep_type,omitempty"`
 }
 
 func decodeRecord(url string) (*record, error) {
@@ -66,10 +67,8 @@ func (r *record) check() error {
 		return badRecord("Provided backup record is missing an id")
 	case r.Size == 0:
 		return badRecord("Provided backup record is missing size attribute")
-	case r.EncryptionKey != "":
-		return badRecord("The backup is encrypted, and Lockstep does not support encrypted volumes. Restore it with Cinder.")
 	}
-	return cmp.Or(checkID("id", r.ID), checkID("volume_id", r.VolumeID),
+	return cmp.Or(checkID("id", r.ID), checkID("volume_id", r.VolumeID), checkID("encryption_key_id", cmp.Or(r.EncryptionKey, r.ID)),
 		checkID("snapshot_id", cmp.Or(r.SnapshotID, r.ID)), checkID("parent_id", cmp.Or(r.ParentID, r.ID)))
 }
 
@@ -90,6 +89,7 @@ func (r *record) backup() fsm.VolumeBackup {
 	b := fsm.VolumeBackup{
 		ID: r.ID, VolumeID: r.VolumeID, SnapshotID: r.SnapshotID, ParentID: r.ParentID, Name: r.Name, Description: r.Description,
 		Size: int64(r.Size), Objects: int(r.Objects), Zone: r.Zone, Account: r.ProjectID, Container: r.Container, Key: r.Key,
+		KeyID: r.EncryptionKey, TypeID: r.Info.TypeID,
 	}
 	if at := cmp.Or(r.DataAt, r.CreatedAt); at.Unix() > 0 {
 		b.DataAt = fsm.TimeOf(at)

@@ -93,7 +93,7 @@ func TestAForgedRecordIsRefusedWithTheCause(t *testing.T) {
 		{"a negative size", c.importWith(c.admin, "size", -1), 400, "size"},
 		{"a huge size", c.importWith(c.admin, "size", 1e12), 400, "size"},
 		{"a long name", c.importWith(c.admin, "display_name", strings.Repeat("x", 256)), 400, "255"},
-		{"encrypted", c.importWith(c.admin, "encryption_key_id", otherID), 400, "encrypted"},
+		{"a path as key", c.importWith(c.admin, "encryption_key_id", ".."), 400, "encryption_key_id"},
 		{"its own parent", c.importWith(c.admin, "parent_id", otherID), 400, "import that first"},
 		{"another's data", c.importWith(c.bob, "project_id", "theirs"), 400, "another project"},
 		{"another's account", c.importWith(c.alice, "project_id", "theirs"), 400, "another project"},

@@ -39,7 +39,11 @@ func overwrite(x *kit.Exchange, b *fsm.VolumeBackup, id string) (fsm.Volume, err
 	if err := cmp.Or(err, x.MayRead(kit.KindVolume, id)); err != nil {
 		return v, err
 	}
-	err = x.Commit(v.ID, fsm.RestoreVolume{ID: v.ID, BackupID: b.ID, Host: x.LocalFor(&v)})
+	key, err := x.Keys().CopyOver(&v, b.KeyID)
+	if err != nil {
+		return v, err
+	}
+	err = x.Keys().Settle(x.Commit(v.ID, fsm.RestoreVolume{ID: v.ID, BackupID: b.ID, Host: x.LocalFor(&v), KeyID: key}), v.ID, v.KeyID, key)
 	switch r, ok := errors.AsType[*fsm.Refusal](err); {
 	case ok && r.Reason == fsm.SmallerThanBackup:
 		return v, web.BadRequest("Invalid volume: volume size %d is too small to restore backup of size %d.", v.Size, b.Size)

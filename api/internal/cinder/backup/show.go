@@ -26,6 +26,9 @@ func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 	if x.Version >= withMetadata {
 		row["metadata"] = kit.Metadata(b.Metadata)
 	}
+	if x.Version >= kit.WithKeyID && b.KeyID != "" {
+		row["encryption_key_id"] = b.KeyID
+	}
 	if x.Version >= withProject && x.Shows(kit.BackupOwner) {
 		row["os-backup-project-attr:project_id"] = b.ProjectID
 	}

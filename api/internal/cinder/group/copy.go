@@ -35,11 +35,26 @@ func copyGroup(x *kit.Exchange) error {
 		if err := checkRoom(x, sources); err != nil {
 			return err
 		}
-		if err := x.Create(g.ID, fsm.CopyGroup{Group: g, Copies: copiesOf(x, sources), Host: x.Local(cluster)}); err != nil {
+		if err := commitCopy(x, fsm.CopyGroup{Group: g, Copies: copiesOf(x, sources), Host: x.Local(cluster)}); err != nil {
 			return kit.GroupRefusal(fmt.Errorf("create group: %w", err))
 		}
 	}
 	return x.JSON(http.StatusAccepted, map[string]any{"group": groupSummary(&g)})
+}
+
+// commitCopy gives each copy of an encrypted volume its key, and creates the group.
+func commitCopy(x *kit.Exchange, cmd fsm.CopyGroup) (err error) {
+	keys := make([]string, len(cmd.Copies))
+	for i, each := range cmd.Copies {
+		sn, _ := x.State.Snapshot(each.Source)
+		v, _ := x.State.Volume(each.Source)
+		if keys[i], err = x.Keys().Copy(cmp.Or(sn.KeyID, v.KeyID)); err != nil {
+			x.Keys().Release(cmd.Group.ID, keys...)
+			return err
+		}
+		cmd.Copies[i].KeyID = keys[i]
+	}
+	return x.Keys().Settle(x.Create(cmd.Group.ID, cmd), cmd.Group.ID, keys...)
 }
 
 // sourcesOf returns the snapshots or volumes from which a new group is made, if the caller may

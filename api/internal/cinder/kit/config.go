@@ -30,6 +30,12 @@ type Config struct {
 	// connection that ends.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
 
+	// Barbican has the keys. If nil, requests that need a key or a certificate are refused.
+	Barbican Barbican
+
+	// SkipSignatures lets a signed image pass like any other.
+	SkipSignatures bool
+
 	// Glance has the images. If nil, requests that name an image are refused.
 	Glance Glance
 

@@ -12,7 +12,7 @@ import (
 type Microversion int
 
 // MaxMicroversion is the newest that is served.
-const MaxMicroversion Microversion = 70
+const MaxMicroversion Microversion = 71
 
 // Microversions that change shared code or several resources. The others are with their resource.
 const (
@@ -22,6 +22,7 @@ const (
 	withLikeFilters   Microversion = 34
 	withCount         Microversion = 45
 	withTimeFilters   Microversion = 60
+	WithKeyID         Microversion = 64
 	WithConsumesQuota Microversion = 65
 )
 

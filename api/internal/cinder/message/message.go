@@ -7,6 +7,8 @@ import (
 	"iter"
 	"maps"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // message is Cinder's user message about a failed operation. It never contains what the
@@ -31,6 +34,9 @@ func (m message) event() (id, text string) {
 	case fsm.OpCreateVolume:
 		if m.Why.Reason == fsm.NoValidBackend || m.Why.Reason == fsm.PoolsFilled {
 			return "VOLUME_VOLUME_001_003", "schedule allocate volume:Could not find any available weighted backend."
+		}
+		if m.Why.Reason == fsm.SignatureWrong {
+			return "VOLUME_VOLUME_005_011", "copy image to volume:Image signature verification failed."
 		}
 		if m.Image {
 			return "VOLUME_VOLUME_IMAGE_FAILED", "copy image to volume:The image was refused, or could not be copied."
@@ -50,6 +56,8 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_MANAGE_FAILED", "manage volume:The existing volume could not be adopted."
 	case fsm.OpRetypeVolume:
 		return "VOLUME_VOLUME_RETYPE_FAILED", "retype volume:Driver failed to change the type of the volume."
+	case fsm.OpReceiveVolume:
+		return "VOLUME_VOLUME_MIGRATE_FAILED", "migrate volume:The migration has not ended as planned."
 	case fsm.OpUploadVolume:
 		return "VOLUME_VOLUME_003_004", "copy volume to image:Failed to upload volume to image at backend."
 	case fsm.OpReimageVolume:
@@ -66,6 +74,23 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_SNAPSHOT_UNMANAGE_FAILED", "unmanage snapshot:Driver failed to release the snapshot."
 	}
 	return "VOLUME_VOLUME_UNKNOWN", "unknown action:An unknown error occurred."
+}
+
+// cause returns a further sentence if the state knows more than the words of a driver.
+func (m message) cause() string {
+	if m.Kind != fsm.OpReceiveVolume && m.Kind != fsm.OpRetypeVolume && !slices.Contains(fsm.Causes(), m.Why.Reason) {
+		return ""
+	}
+	var parts []string
+	for why := m.Why; why != nil && why.Reason != fsm.DriverError; why = why.Cause {
+		alone := *why
+		alone.Cause = nil
+		parts = append(parts, explain.Refusal(&alone))
+	}
+	if parts == nil {
+		return ""
+	}
+	return " Cause: " + strings.Join(parts, ": ") + "."
 }
 
 // resource returns the type and the ID of the record that a message is about.
@@ -129,7 +154,7 @@ func messageRow(x *kit.Exchange, m message) map[string]any {
 	event, text := m.event()
 	kind, about := m.resource()
 	return map[string]any{
-		"id": id, "event_id": event, "user_message": text, "message_level": "ERROR", "resource_type": kind, "resource_uuid": about,
+		"id": id, "event_id": event, "user_message": text + m.cause(), "message_level": "ERROR", "resource_type": kind, "resource_uuid": about,
 		"created_at": kit.Stamp(m.At), "guaranteed_until": kit.Stamp(m.At), "request_id": "", "links": x.Links("messages", id),
 	}
 }

@@ -27,7 +27,7 @@ components:
       record:
         id: {const: v3.0}
         status: {const: CURRENT}
-        version: {const: "3.70"}
+        version: {const: "3.71"}
         min_version: {const: "3.0"}
         updated: {type: string, format: date-time}
         links: {type: array, items: {record: {rel: text, type?: text, href: {type: string, format: uri}}}}

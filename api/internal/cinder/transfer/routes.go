@@ -20,8 +20,9 @@ const (
 // Cinder has two collections for the same transfers. Only the newer one has sorted lists, and can
 // leave snapshots behind.
 const (
-	older = "os-volume-transfer"
-	newer = "volume-transfers"
+	older                          = "os-volume-transfer"
+	newer                          = "volume-transfers"
+	withEncrypted kit.Microversion = 70
 )
 
 //go:embed openapi schemas

@@ -54,7 +54,10 @@ func create(x *kit.Exchange) error {
 	}
 	key := newKey()
 	t.KeyHash = hashOf(t.ID, key)
-	if err := x.Commit(t.ID, fsm.CreateTransfer{Transfer: t}); err != nil {
+	if v, _ := x.State.Volume(t.VolumeID); v.KeyID != "" && x.Version < withEncrypted {
+		return web.BadRequest("Invalid volume: transferring encrypted volume is not supported")
+	}
+	if err := passKey(x, &t, x.Keys(), x.NodeKeys(), func(id string) error { return x.Commit(t.ID, fsm.CreateTransfer{Transfer: t, KeyID: id}) }); err != nil {
 		return refusal(err)
 	}
 	if t, err = find(x, t.ID); err != nil {
@@ -88,7 +91,9 @@ func accept(x *kit.Exchange) error {
 	if err := x.State.RefuseUnsurveyed(t.VolumeID); err != nil {
 		return err
 	}
-	if err := x.Create(t.ID, fsm.AcceptTransfer{ID: t.ID, ProjectID: x.Project, UserID: x.User}); err != nil {
+	if err := passKey(x, &t, x.NodeKeys(), x.Keys(), func(id string) error {
+		return x.Create(t.ID, fsm.AcceptTransfer{ID: t.ID, ProjectID: x.Project, UserID: x.User, KeyID: id})
+	}); err != nil {
 		return refusal(err)
 	}
 	return x.JSON(http.StatusAccepted, map[string]any{"transfer": summary(x, &t)})
@@ -100,9 +105,23 @@ func withdraw(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := x.Commit(t.ID, fsm.DeleteTransfer{ID: t.ID}); err != nil {
+	if v, _ := x.State.Volume(t.VolumeID); v.KeyID != "" && v.ProjectID != x.Project { //mutant:admin-takes-a-key
+		return web.BadRequest("Invalid volume: The key of volume %s must return to its project. Delete the transfer as a user of that project.", v.ID)
+	}
+	if err := passKey(x, &t, x.NodeKeys(), x.Keys(), func(id string) error { return x.Commit(t.ID, fsm.DeleteTransfer{ID: t.ID, KeyID: id}) }); err != nil {
 		return err
 	}
 	x.Empty(http.StatusAccepted, web.TypeHTML)
 	return nil
+}
+
+// passKey moves the key of an encrypted volume to another account, with a commit that names its new id. As in
+// Cinder, the service has it while the transfer is open, so the giver cannot delete it.
+func passKey(x *kit.Exchange, t *fsm.Transfer, from, to kit.Keys, commit func(id string) error) error {
+	v, _ := x.State.Volume(t.VolumeID)
+	id, err := from.CopyTo(to, v.KeyID)
+	if err != nil {
+		return err
+	}
+	return to.Settle(from.Settle(commit(id), v.ID, v.KeyID), v.ID, id)
 }

@@ -3,7 +3,6 @@
 package unsupported
 
 import (
-	"cmp"
 	"embed"
 	"net/http"
 
@@ -14,11 +13,7 @@ import (
 
 const withCleanup kit.Microversion = 24
 
-const (
-	noGroups     = "Lockstep does not support the old consistency groups. Use groups and group snapshots."
-	noEncryption = "Lockstep does not support encrypted volumes. Encrypt in the server or on the storage."
-	noMigration  = "Lockstep does not support migration between backends. Upload the volume as an image, and create a new volume from that."
-)
+const noGroups = "Lockstep does not support the old consistency groups. Use groups and group snapshots."
 
 //go:embed openapi
 var files embed.FS
@@ -27,8 +22,6 @@ var files embed.FS
 func Empty() kit.Resource {
 	const get = http.MethodGet
 	routes := []kit.Route{
-		{Method: get, Path: "/v3/types/:id/encryption", Access: web.Needs("volume_extension:type_get"), Handle: typeEncryption},
-		{Method: get, Path: "/v3/volumes/:id/encryption", Access: web.Needs("volume:get"), Handle: volumeEncryption},
 		{Method: http.MethodPost, Path: "/v3/workers/cleanup", Since: withCleanup, Access: web.Needs("workers:cleanup"), Handle: cleanup},
 	}
 	for _, noun := range []string{"cgsnapshots", "consistencygroups"} {
@@ -39,23 +32,18 @@ func Empty() kit.Resource {
 	return kit.Resource{Files: files, Routes: routes}
 }
 
-// Refused returns the routes and actions that refuse every request. [Empty] brings their description.
+// Refused returns the routes that refuse every request. [Empty] brings their description.
 func Refused() kit.Resource {
-	post := func(path, why string) kit.Route {
+	post := func(path string) kit.Route {
 		return kit.Route{
 			Method: http.MethodPost, Path: path, Access: web.Needs(auth.PolicyAny),
-			Handle: func(*kit.Exchange) error { return web.BadRequest("%s", why) },
+			Handle: func(*kit.Exchange) error { return web.BadRequest(noGroups) },
 		}
 	}
-	migrate := func(*kit.Exchange, web.Object) error { return web.BadRequest(noMigration) }
 	return kit.Resource{Files: embed.FS{}, Routes: []kit.Route{
-		post("/v3/cgsnapshots", noGroups),
-		post("/v3/consistencygroups", noGroups),
-		post("/v3/consistencygroups/create_from_src", noGroups),
-		{Method: http.MethodPost, Path: "/v3/types/:id/encryption", Access: web.Needs("volume_extension:type_get"), Handle: encryptType},
-	}, Actions: []kit.Action{
-		{Of: "volumes", Name: "os-migrate_volume", Policy: auth.PolicyAny, Handle: migrate},
-		{Of: "volumes", Name: "os-migrate_volume_completion", Policy: auth.PolicyAny, Handle: migrate},
+		post("/v3/cgsnapshots"),
+		post("/v3/consistencygroups"),
+		post("/v3/consistencygroups/create_from_src"),
 	}}
 }
 
@@ -71,35 +59,6 @@ func emptyList(noun string) func(*kit.Exchange) error {
 		}
 		return x.JSON(http.StatusOK, answer)
 	}
-}
-
-// checkType returns an error unless the caller sees the volume type in the path.
-func checkType(x *kit.Exchange) error {
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	if _, ok := x.VolumeType(x.Param("id")); !ok {
-		return kit.NoType(x.Param("id"))
-	}
-	return nil
-}
-
-func encryptType(x *kit.Exchange) error { return cmp.Or(checkType(x), web.BadRequest(noEncryption)) }
-
-// typeEncryption answers as Cinder does for a type without encryption.
-func typeEncryption(x *kit.Exchange) error {
-	if err := checkType(x); err != nil {
-		return err
-	}
-	return x.JSON(http.StatusOK, map[string]any{})
-}
-
-// volumeEncryption answers as Cinder does for a volume without encryption.
-func volumeEncryption(x *kit.Exchange) error {
-	if _, err := x.Volume(x.Param("id")); err != nil {
-		return err
-	}
-	return x.JSON(http.StatusOK, map[string]any{"encryption_key_id": nil})
 }
 
 // cleanup names no service, because the leader itself moves the operations of a dead one.

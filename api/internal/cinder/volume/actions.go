@@ -32,8 +32,18 @@ func extendVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	return err
 }
 
+// completeExtension answers os-extend_volume_completion. Nova sends it if a driver has left the extension to
+// Nova, which no driver of Cinder does. So these are Cinder's answers too.
+func completeExtension(_ *kit.Exchange, v *fsm.Volume, _ web.Object) error {
+	if v.Status != fsm.StatusExtending {
+		return web.BadRequest("Invalid volume: Volume is not being extended.")
+	}
+	return web.BadRequest("Invalid volume: Required volume admin metadata is malformed or missing.")
+}
+
 func forceDeleteVolume(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
-	return DeletionFault(x, x.ActOnVolume(v, fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(v), Force: true}), v, msgForcedBusy)
+	err := x.ActOnVolume(v, fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(v), Force: true})
+	return DeletionFault(x, x.Keys().Settle(err, v.ID, v.KeyID), v, msgForcedBusy)
 }
 
 func setBootable(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
@@ -113,42 +123,4 @@ func resetVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 		return web.BadRequest("%s", explain.Refusal(r))
 	}
 	return err
-}
-
-const msgRetype = "Invalid volume: Retype needs volume to be in available or in-use state, not be part of an active migration or a consistency group," +
-	" requested type has to be different that the one from the volume, and for in-use volumes front-end qos specs cannot change."
-
-// retypeVolume answers os-retype. It never migrates a volume: it rejects a type that the
-// volume's backend cannot serve, whatever migration policy the client requests.
-func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
-	t, err := x.WantedType(args.Text("new_type"))
-	if err != nil {
-		return err
-	}
-	if err := x.MayShare(&t, x.ActsOn); err != nil && !v.Multiattach {
-		return err
-	}
-	if err := placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Types: []*fsm.VolumeType{&t}, Volume: v}); err != nil {
-		return web.BadRequest("%s Lockstep does not migrate volumes between backends: choose a type that this one serves.", web.FaultOf(err).Message)
-	}
-	if v.Status == fsm.StatusInUse && !slices.Equal(serverLimits(x.State, v.VolumeType), serverLimits(x.State, t.ID)) {
-		return web.BadRequest(msgRetype)
-	}
-	err = x.ActOnVolume(v, fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: x.LocalFor(v)})
-	r, ok := web.RefusedFor(err, fsm.ErrConflict)
-	switch {
-	case ok && r.Field == "multiattach":
-		return web.BadRequest("%s%s", kit.PrefixInvalid, explain.Refusal(r))
-	case ok && (r.Field == "status" || r.Reason == fsm.VolumeInGroup || r.Field == "new_type" && t.Name == v.VolumeType):
-		return web.BadRequest(msgRetype)
-	}
-	return err
-}
-
-// serverLimits returns the QoS specs of a type that a server applies when it connects.
-func serverLimits(state *fsm.State, volumeType string) []fsm.KeyValue {
-	if qos, ok := state.QoSOfType(volumeType); ok && qos.Consumer != fsm.ConsumerBackEnd {
-		return qos.Specs
-	}
-	return nil
 }

@@ -21,6 +21,7 @@ type order struct {
 	zone     string
 	imageRef *string   // nil if the request names no image
 	image    kit.Image // the one to copy; zero without one
+	facts    fsm.Image
 	backupID string
 	hints    web.Object
 	choices  []fsm.Choice
@@ -69,15 +70,22 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 	case o.Size == 0:
 		return web.BadRequest(web.MsgMalformed)
 	}
-	o.image, o.ImageMetadata = img, metadataOf(&img)
+	o.image = img
 	if err := cmp.Or(checkImage(&img, o.Size), x.EnsureFresh()); err != nil {
 		return err
 	}
-	return x.State.Supports(o.command()) // placement would blame the drivers
+	if o.facts, o.ImageMetadata, err = toCopy(x, &img); err != nil {
+		return err
+	}
+	return x.State.Supports(o.command(x)) // placement would blame the drivers
 }
 
-func (o *order) command() fsm.Command {
-	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image), Choices: o.choices, BackupID: o.backupID}
+func (o *order) command(x *kit.Exchange) fsm.Command {
+	cmd := fsm.CreateVolume{Volume: o.Volume, Image: o.facts, Choices: o.choices, BackupID: o.backupID}
+	if o.image.ID != "" && x.State.Supports(fsm.ClearImageCache{}) == nil {
+		cmd.CacheID = x.NewID("cache")
+	}
+	return cmd
 }
 
 // typeOrDefault returns the type with an id or a name, or without one the project's default.
@@ -101,7 +109,7 @@ func (o *order) begin(x *kit.Exchange) error {
 		return err
 	}
 	inherited, _ := x.State.TypeNamed(src.VolumeType) // its name may be private
-	t, err := typeOrDefault(x, cmp.Or(v.VolumeType, inherited.ID, o.image.Properties["cinder_img_volume_type"]))
+	t, err := typeOrDefault(x, cmp.Or(v.VolumeType, inherited.ID, o.typeOfBackup(x), o.image.Properties["cinder_img_volume_type"]))
 	if err != nil {
 		return err
 	}
@@ -128,7 +136,10 @@ func (o *order) begin(x *kit.Exchange) error {
 	if o.choices, err = placement.Volume(x, v, near, up, demand); err != nil {
 		return err
 	}
-	if err := x.Create(v.ID, o.command()); err != nil {
+	if v.KeyID, err = o.key(x, &t, &src); err != nil {
+		return err
+	}
+	if err := x.Keys().Settle(x.Create(v.ID, o.command(x)), v.ID, v.KeyID); err != nil {
 		return kit.GroupRefusal(sourceRefusal(fmt.Errorf("create volume: %w", err)))
 	}
 	return nil

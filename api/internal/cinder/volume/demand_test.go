@@ -75,7 +75,7 @@ func TestEveryWayOntoABackendObeysTheType(t *testing.T) {
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"message", c.get("messages"), 200, unplaced},
 		{"reason", c.Do(http.MethodGet, "/v1/volumes/"+unplaced, nil), 200, says},
-		{"retype", c.act(plain, "os-retype", obj{"new_type": thin, "migration_policy": "on-demand"}), 400, says},
+		{"retype", c.act(plain, "os-retype", obj{"new_type": thin}), 400, says},
 		{"clone", c.create(obj{"source_volid": source}), 400, says},
 		{"manage", c.admin.Do(http.MethodPost, "/v3/manageable_volumes", obj{"volume": obj{"host": "vol1@aa", "ref": "a", "volume_type": thin}}), 400, says},
 		{"group", group(thin), 400, says},

@@ -95,8 +95,6 @@ func checkImage(img *kit.Image, size int64) error {
 		return web.BadRequest("%sVolume size %dGB cannot be smaller than the image minDisk size %dGB.", kit.PrefixInvalid, size, img.MinDisk)
 	case wholeGiB(img.VirtualSize) > size:
 		return web.BadRequest(unacceptable+"Image virtual size is %dGB and doesn't fit in a volume of size %dGB.", img.ID, wholeGiB(img.VirtualSize), size)
-	case img.Properties["cinder_encryption_key_id"] != "":
-		return web.BadRequest(unacceptable+"it is encrypted, and Lockstep has no encrypted volumes. Use another image.", img.ID)
 	}
 	return nil
 }
@@ -107,7 +105,7 @@ func wholeGiB(bytes int64) int64 { return (bytes-1)>>30 + 1 }
 func factsOf(img *kit.Image) fsm.Image {
 	return fsm.Image{
 		ID: img.ID, DiskFormat: img.DiskFormat, ContainerFormat: img.ContainerFormat, Size: img.Size, VirtualSize: img.VirtualSize,
-		Checksum: img.Checksum, HashAlgorithm: img.HashAlgorithm, Hash: img.Hash,
+		Checksum: img.Checksum, HashAlgorithm: img.HashAlgorithm, Hash: img.Hash, Encrypted: img.Properties[imageKey] != "",
 	}
 }
 

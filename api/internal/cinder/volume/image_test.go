@@ -47,7 +47,7 @@ func TestAnUnfitImageChangesNothing(t *testing.T) {
 		"image 2GB is larger": func(img *api.Image) { img.Size++ },
 		"minDisk size 2GB":    func(img *api.Image) { img.MinDisk = 2 },
 		"virtual size is 2GB": func(img *api.Image) { img.VirtualSize = 1<<30 + 1 },
-		"it is encrypted":     func(img *api.Image) { img.Properties["cinder_encryption_key_id"] = "k" },
+		"is encrypted":        func(img *api.Image) { img.Properties["cinder_encryption_key_id"] = "k" },
 	} {
 		image := c.image("unfit", spoil)
 		apitest.WantAnswers(t, []apitest.Answered{

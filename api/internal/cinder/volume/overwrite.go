@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -36,11 +37,27 @@ func reimageVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return glanceFault(x, err)
 	}
-	if err := checkImage(&img, v.Size); err != nil {
+	return reimage(x, v, &img, cmd)
+}
+
+func reimage(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.ReimageVolume) (err error) {
+	t, _ := x.State.TypeNamed(v.VolumeType)
+	if err := cmp.Or(checkImage(img, v.Size), checkImageFits(img, &t, v.Size)); err != nil {
 		return err
 	}
-	cmd.Image, cmd.Metadata = factsOf(&img), metadataOf(&img)
-	return statusFault(x.ActOnVolume(v, cmd), v)
+	switch cmd.Image, cmd.Metadata, err = toCopy(x, img); {
+	case err != nil:
+	case cmd.Image.Encrypted && v.KeyID == "":
+		err = web.BadRequest("Image %s is unacceptable: it is encrypted, and the volume is not. Create a volume of an encrypted type from it.", img.ID)
+	case cmd.Image.Encrypted:
+		cmd.KeyID, err = x.Keys().CopyOver(v, img.Properties[imageKey])
+	default:
+		err = x.Keys().Lend(v.KeyID)
+	}
+	if err != nil {
+		return err
+	}
+	return statusFault(x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID, cmd.KeyID), v)
 }
 
 // checkCopies refuses a command that copies between a volume and an image, unless the log, this
@@ -82,7 +99,7 @@ func revertVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if able, _ := x.State.Abilities(placement.OfVolume(x.State, v).Cluster); !able.Revert {
 		return web.BadRequest("Invalid volume: The driver of volume %s does not offer to revert. Create a volume from the snapshot instead.", v.ID)
 	}
-	err := x.ActOnVolume(v, cmd)
+	err := x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID)
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && (r.Field == "status" || r.Reason == fsm.SnapshotNotAvailable) {
 		return web.NewFault(http.StatusConflict, "Can't revert volume %s to its latest snapshot %s. %s", v.ID, latest, explain.Refusal(r))
 	}

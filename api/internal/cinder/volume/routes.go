@@ -16,6 +16,7 @@ const (
 	withImageFilter      kit.Microversion = 4
 	withGroupFilter      kit.Microversion = 10
 	withSummary          kit.Microversion = 12
+	withMigrationCluster kit.Microversion = 16
 	withProviderID       kit.Microversion = 21
 	withForcedDelete     kit.Microversion = 23
 	withSummaryMetadata  kit.Microversion = 36
@@ -28,6 +29,7 @@ const (
 	withVolumeTypeID     kit.Microversion = 63
 	withReimage          kit.Microversion = 68
 	withForcedLocks      kit.Microversion = 69
+	withExtendCompletion kit.Microversion = 71
 )
 
 //go:embed openapi schemas
@@ -57,6 +59,9 @@ func Resource() kit.Resource {
 		{Of: "volumes", Name: "os-set_bootable", Policy: "volume:update", Schema: "action_set_bootable", Handle: kit.OnVolume(setBootable)},
 		{Of: "volumes", Name: "os-update_readonly_flag", Policy: "volume:update_readonly_flag", Schema: "action_readonly", Handle: kit.OnVolume(setReadonly)},
 		{Of: "volumes", Name: "os-retype", Policy: "volume:retype", Schema: "action_retype", Handle: kit.OnVolume(retypeVolume)},
+		{Of: "volumes", Name: "os-migrate_volume", Policy: "volume_extension:volume_admin_actions:migrate_volume", Handle: kit.OnVolume(migrateVolume)},
+		{Of: "volumes", Name: "os-migrate_volume_completion", Policy: "volume_extension:volume_admin_actions:migrate_volume_completion", Schema: "action_migrate_completion", Handle: kit.OnVolume(completeMigration)},
+		{Of: "volumes", Name: "os-extend_volume_completion", Policy: "volume_extension:volume_admin_actions:extend_volume_completion", Since: withExtendCompletion, Schema: "action_extend_completion", Handle: kit.OnVolume(completeExtension)},
 		{Of: "volumes", Name: "revert", Policy: "volume:revert_to_snapshot", Since: withRevert, Schema: "action_revert", Handle: kit.OnVolume(revertVolume)},
 		{Of: "volumes", Name: "os-reimage", Policy: "volume:reimage", Since: withReimage, Schema: "action_reimage", Handle: kit.OnVolume(reimageVolume)},
 		{Of: "volumes", Name: "os-volume_upload_image", Policy: "volume_extension:volume_actions:upload_image", Handle: kit.OnVolume(uploadVolume)},

@@ -22,6 +22,7 @@ type volumeRow struct {
 	CreatedAt         any              `json:"created_at"`
 	Description       any              `json:"description"`
 	Encrypted         bool             `json:"encrypted"`
+	KeyID             string           `json:"encryption_key_id,omitempty"`
 	GroupID           *any             `json:"group_id,omitempty"`
 	ID                string           `json:"id"`
 	Links             []kit.Link       `json:"links"`
@@ -55,7 +56,10 @@ func legacyVolumeRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 		Name: kit.OrNull(v.Name), Description: kit.OrNull(v.Description), Type: kit.OrNull(v.VolumeType),
 		SnapshotID: kit.OrNull(v.SnapshotID), SourceID: kit.OrNull(v.SourceVolumeID), Metadata: kit.Metadata(v.Metadata), Links: x.Links("volumes", v.ID),
 		UserID: v.UserID, Bootable: v.Bootable, ReplicationStatus: kit.OrNull(string(v.ReplicationStatus)),
-		Multiattach: v.Multiattach, Attachments: volumeAttachments(x, v),
+		Multiattach: v.Multiattach, Attachments: volumeAttachments(x, v), Encrypted: v.KeyID != "",
+	}
+	if mg, _ := x.State.Migration(v.ID); mg.Type != "" && !mg.Switched { // also while Nova copies
+		row.Status = fsm.StatusRetyping
 	}
 	for _, pair := range v.AdminMetadata {
 		if pair.Key == "readonly" || pair.Key == "attached_mode" { // the others are notes of Cinder and its drivers
@@ -88,8 +92,11 @@ func versionedRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 		t, _ := kit.VolumeType(x.State, v.VolumeType)
 		row.TypeID = new(kit.OrNull(t.ID))
 	}
+	if x.Version >= kit.WithKeyID {
+		row.KeyID = v.KeyID
+	}
 	if x.Version >= kit.WithConsumesQuota {
-		row.ConsumesQuota = new(true)
+		row.ConsumesQuota = new(v.Role == "")
 	}
 	return row
 }

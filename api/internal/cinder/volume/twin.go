@@ -19,7 +19,7 @@ func volumeOrCopy(x *kit.Exchange, id string) (fsm.Volume, error) {
 	v := fsm.Volume{
 		ID: c.ID, Name: "drill-" + c.Volume, Status: fsm.StatusAvailable, ProjectID: x.Project, CreatedAt: c.Run.RequestedAt,
 		Cluster: c.Run.Cluster, Site: c.Run.Target, Bootable: true,
-		Host: of.Host, Size: of.Size, VolumeType: of.VolumeType, Multiattach: of.Multiattach, ImageMetadata: of.ImageMetadata,
+		Host: of.Host, Size: of.Size, VolumeType: of.VolumeType, Multiattach: of.Multiattach, ImageMetadata: of.ImageMetadata, KeyID: of.KeyID,
 	}
 	if c.Twin.ID != "" {
 		v.Status = fsm.StatusInUse

@@ -3,6 +3,7 @@ package volume
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
@@ -47,8 +48,19 @@ func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadV
 	if err := cmp.Or(checkCopies(x, v, cmd), cmd.Check(x.State)); err != nil {
 		return err
 	}
+	if v.KeyID != "" && (img.DiskFormat != "raw" || img.ContainerFormat != "bare") {
+		return web.BadRequest("An encrypted volume uploaded as an image must use 'raw' disk_format and 'bare' container_format, which are the defaults for these options.")
+	}
+	key, err := x.Keys().Copy(v.KeyID)
+	if err != nil {
+		return err
+	}
+	if cmd.Image.Encrypted = key != ""; key != "" {
+		img.Properties[imageKey], img.Properties[imageKeyPolicy] = key, "on_image_deletion"
+	}
 	// An image that has the ID already is refused too: it may belong to someone else.
 	if _, err := x.Glance.CreateImage(x.Context(), x.Credential(), *img); err != nil {
+		x.Keys().Release(v.ID, key)
 		return glanceFault(x, err)
 	}
 	refused := x.Commit(v.ID, cmd)
@@ -89,5 +101,6 @@ func imageAsked(x *kit.Exchange, v *fsm.Volume, args web.Object) (img kit.Image,
 // passesToImage reports whether an entry of image metadata becomes a property of a new image.
 // The others describe the old image, or are reserved.
 func passesToImage(key string) bool {
-	return key != "image_id" && key != "image_name" && !strings.HasPrefix(key, "os_glance") && !strings.HasPrefix(key, "img_signature")
+	return !slices.Contains([]string{"image_id", "image_name", imageKey, imageKeyPolicy, verified}, key) &&
+		!strings.HasPrefix(key, "os_glance") && !strings.HasPrefix(key, "img_signature")
 }

@@ -60,7 +60,8 @@ func deleteVolume(x *kit.Exchange) error {
 		}
 	}
 	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force, Others: cascade && x.MayDeleteForOthers()}
-	if err := DeletionFault(x, x.Commit(v.ID, cmd), &v, busy); err != nil {
+	keys := x.State.KeysOf(v.ID)
+	if err := DeletionFault(x, x.Keys().Settle(x.Commit(v.ID, cmd), v.ID, keys...), &v, busy); err != nil {
 		return err
 	}
 	x.Empty(http.StatusAccepted, web.TypeHTML)

@@ -68,6 +68,7 @@ components:
         availability_zone: nullable_text
         container: nullable_text
         is_incremental: boolean
+        encryption_key_id?: uuid
         has_dependent_backups: boolean
         created_at: nullable_stamp
         updated_at: nullable_stamp

@@ -20,6 +20,8 @@ type Demand struct {
 	Image  bool           // the driver must copy an image
 	Backup string         // the id of a backup that the cluster must restore
 
+	Migration bool // the volume comes from another place
+
 	Volume *fsm.Volume // that functions read; may be nil
 	GiB    int64       // of further space
 	Hints  Hints
@@ -106,13 +108,42 @@ func (d Demand) misplaced(x *kit.Exchange, p Place, pools []*Pool) string {
 			return fmt.Sprintf("replicates only types whose extra spec %s is exactly '<is> True'", replication)
 		}
 	}
-	if able, _ := state.Abilities(p.Cluster); d.Image && !able.Images {
+	return d.beyondDriver(state, p, pools[0].Offer)
+}
+
+// beyondDriver returns what the driver of a place cannot do for a demand, or "".
+func (d Demand) beyondDriver(state *fsm.State, p Place, offer Offer) string {
+	able, _ := state.Abilities(p.Cluster)
+	switch {
+	case d.Image && !able.Images:
 		return withoutImages
+	case d.Migration && state.CheckMigrates(p.Cluster) != nil:
+		return "has a driver that cannot migrate volumes"
+	}
+	for _, t := range d.Types {
+		if reason := cannotEncrypt(&t.Encryption, &able, offer); t.Encrypted() && reason != "" {
+			return reason
+		}
 	}
 	if d.Backup != "" {
 		if err := state.CheckRestoreInto(p.Cluster, d.GiB, d.Backup); err != nil {
 			return "cannot restore the backup: " + explain.Error(err)
 		}
+	}
+	return ""
+}
+
+// cannotEncrypt returns why servers could not use a volume with an encryption, or "".
+func cannotEncrypt(e *fsm.Encryption, able *fsm.Abilities, offer Offer) string {
+	switch protocol := strings.ToLower(offer.First("storage_protocol")); {
+	case e.ControlLocation != "front-end": // no driver gets a key
+		return "encrypts only with the control location front-end"
+	case strings.Contains(protocol, "nfs") && offer.First("vendor_name") != "Lockstep": // Cinder's drivers expect the encryption of qcow2
+		return "cannot have encrypted volumes on NFS"
+	case e.Native() && !able.Blocks:
+		return "has a driver that cannot write the header of an encrypted volume"
+	case !e.Native() && protocol == "ceph": // the compute host has no device to format
+		return "encrypts only with the provider luks and the cipher " + fsm.LUKSCipher
 	}
 	return ""
 }

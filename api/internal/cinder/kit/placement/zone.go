@@ -38,6 +38,12 @@ func zonesOf(t *fsm.VolumeType) (zones []string) {
 	return zones
 }
 
+// Allows reports whether volumes of a type may be in a zone.
+func Allows(t *fsm.VolumeType, zone string) bool {
+	limit := zonesOf(t)
+	return limit == nil || slices.Contains(limit, zone)
+}
+
 // zoneChecked refuses a demand that no zone can meet, or with the fallback returns it without its zone.
 // A group may have failed over to one more zone than those of the clusters.
 func (d Demand) zoneChecked(x *kit.Exchange, more ...string) (Demand, error) {
@@ -83,10 +89,7 @@ func (d Demand) zoned() bool {
 
 // outside returns a reason if the request or a type asks for another zone, or "".
 func (d Demand) outside(p Place) string {
-	if d.Zone != "" && d.Zone != p.Zone || slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool {
-		limit := zonesOf(t)
-		return limit != nil && !slices.Contains(limit, p.Zone)
-	}) {
+	if d.Zone != "" && d.Zone != p.Zone || slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool { return !Allows(t, p.Zone) }) {
 		return fmt.Sprintf("is in availability zone %q", p.Zone)
 	}
 	return ""

@@ -33,20 +33,6 @@ paths:
       summary: Refuse to copy a consistency group
       body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
-  /v3/types/{id}/encryption:
-    get:
-      summary: Show that a volume type has no encryption
-      query: [consistency]
-      answers: {200: {type: object, maxProperties: 0}}
-    post:
-      summary: Refuse to encrypt a volume type
-      body: {type: object}
-      responses: {"400": {$ref: "#/components/responses/v3_400"}}
-  /v3/volumes/{id}/encryption:
-    get:
-      summary: Show that a volume has no encryption
-      query: [consistency]
-      answers: {200: {record: {encryption_key_id: nullable_uuid}}}
   /v3/workers/cleanup:
     post:
       summary: Clean up after dead services

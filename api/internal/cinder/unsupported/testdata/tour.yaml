@@ -3,8 +3,4 @@
 - {request: "GET /v3/cgsnapshots/detail"}
 - {request: "GET /v3/consistencygroups"}
 - {request: "GET /v3/consistencygroups/detail"}
-- {request: "GET /v3/types/default", makes: t}
-- {request: "GET /v3/types/{t}/encryption"}
-- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: v}
-- {request: "GET /v3/volumes/{v}/encryption"}
 - {request: "POST /v3/workers/cleanup", body: '{"cluster_name": "mycluster@aa"}'}

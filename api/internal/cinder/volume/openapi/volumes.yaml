@@ -74,8 +74,9 @@ paths:
         - action_detach
         - action_force_detach
         - action_retype
-        - {type: object, required: [os-migrate_volume], maxProperties: 1, properties: {os-migrate_volume: {description: Always refused.}}}
-        - {type: object, required: [os-migrate_volume_completion], maxProperties: 1, properties: {os-migrate_volume_completion: {description: Always refused.}}}
+        - action_migrate_316
+        - action_migrate_completion
+        - action_extend_completion
         - action_revert
         - action_reimage
         - action_upload_31
@@ -95,7 +96,7 @@ paths:
         "200":
           description: Done. `os-initialize_connection` returns the connection to the volume. Setting or showing image metadata returns all of it.
           x-lockstep-may-be-empty: true
-          content: {application/json: {schema: {record: {metadata?: pairs, connection_info?: {record: {driver_volume_type: text, data: {anyOf: [connection, {type: object, description: "The driver's answer, with fields of its own.", required: [access_mode]}]}}}}}}}
+          content: {application/json: {schema: {record: {metadata?: pairs, save_volume_id?: uuid, connection_info?: {record: {driver_volume_type: text, data: {anyOf: [connection, {type: object, description: "The driver's answer, with fields of its own.", required: [access_mode]}]}}}}}}}
   /v3/volumes/{id}/metadata:
     get:
       summary: Show a volume's metadata
@@ -156,6 +157,7 @@ components:
         user_id: text
         bootable: {type: string, enum: ["true", "false"]}
         encrypted: boolean
+        encryption_key_id?: uuid
         replication_status: nullable_replication_status
         consistencygroup_id: nullable_text
         multiattach: boolean

@@ -1,4 +1,6 @@
 - {request: "GET /v1/jobs", then: upgrade}
+- {request: "GET /v1/image-cache"}
+- {request: "DELETE /v1/image-cache"}
 - {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: volume, then: work}
 - {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', makes: old}
 - {request: "GET /v1/jobs", makes: job}

@@ -1,0 +1,168 @@
+package volume
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/placement"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+const (
+	msgRetype = "Invalid volume: Retype needs volume to be in available or in-use state, not be part of an active migration or a consistency group," +
+		" requested type has to be different that the one from the volume, and for in-use volumes front-end qos specs cannot change."
+	msgMigrate = "Invalid volume: Volume %s status must be available or in-use, must not be migrating, have snapshots, be replicated, be part of a group" +
+		" and destination host/cluster must be different than the current one"
+)
+
+// retypeVolume answers os-retype. The volume stays where it is if its pool serves the type.
+func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	t, err := x.WantedType(args.Text("new_type"))
+	if err != nil {
+		return err
+	}
+	if err := x.MayShare(&t, x.ActsOn); err != nil && !v.Multiattach {
+		return err
+	}
+	if v.Status == fsm.StatusInUse && !slices.Equal(serverLimits(x.State, v.VolumeType), serverLimits(x.State, t.ID)) {
+		return web.BadRequest(msgRetype)
+	}
+	err = retype(x, v, &t, args.Text("migration_policy"))
+	switch r, ok := web.RefusedFor(err, fsm.ErrConflict); {
+	case !ok:
+	case r.Field == "multiattach":
+		return web.BadRequest("%s%s", kit.PrefixInvalid, explain.Refusal(r))
+	case r.Field == "status", r.Reason == fsm.VolumeInGroup, r.Reason == fsm.VolumeMigrating, r.Field == "new_type" && t.Name == v.VolumeType:
+		return web.BadRequest(msgRetype)
+	}
+	return err
+}
+
+func retype(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, policy string) error {
+	here, mayMigrate := placement.OfVolume(x.State, v), policy == "on-demand" && t.Name != v.VolumeType
+	unfit := placement.Check(x, here, placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v})
+	if unfit != nil {
+		here = placement.Place{}
+	} else if !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
+		unfit = web.BadRequest("%sThe new type has another encryption, so the volume must be copied.", kit.PrefixInvalid)
+	}
+	switch {
+	case unfit != nil && mayMigrate:
+		return migrate(x, v, t, here)
+	case unfit != nil:
+		return web.BadRequest("%s Choose another type, or the migration policy on-demand.", web.FaultOf(unfit).Message)
+	}
+	cmd := fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: x.LocalFor(v)}
+	if mayMigrate && x.State.CheckMigrates(here.Cluster) == nil {
+		cmd.CopyID = copyID(x, v)
+	}
+	return x.ActOnVolume(v, cmd)
+}
+
+// serverLimits returns the QoS specs of a type that a server applies when it connects.
+func serverLimits(state *fsm.State, volumeType string) []fsm.KeyValue {
+	if qos, ok := state.QoSOfType(volumeType); ok && qos.Consumer != fsm.ConsumerBackEnd {
+		return qos.Specs
+	}
+	return nil
+}
+
+// migrateVolume answers os-migrate_volume. Every migration locks its volume, and is copied by the nodes.
+func migrateVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	if _, err := x.Valid("action_migrate", withMigrationCluster); err != nil {
+		return err
+	}
+	_, badLock := args.Flag("lock_volume", "false")
+	_, badCopy := args.Flag("force_host_copy", "false")
+	to, err := destination(x, args.Text("host"), args.Text("cluster"))
+	if err := cmp.Or(badLock, badCopy, err); err != nil {
+		return err
+	}
+	if here := placement.OfVolume(x.State, v); to.Cluster == here.Cluster && cmp.Or(to.Pool, here.Pool) == here.Pool {
+		return web.BadRequest(msgMigrate, v.ID)
+	}
+	t, _ := x.State.TypeNamed(cmp.Or(v.VolumeType, fsm.DefaultTypeName))
+	err = migrate(x, v, &t, to)
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && (r.Field == "status" || r.Reason == fsm.VolumeInGroup) {
+		return web.BadRequest(msgMigrate, v.ID)
+	}
+	return err
+}
+
+// destination returns the place that a host or a cluster names, with or without a pool.
+func destination(x *kit.Exchange, host, cluster string) (placement.Place, error) {
+	if (host == "") == (cluster == "") {
+		return placement.Place{}, web.BadRequest("%sOne and only one of cluster and host must be set.", kit.PrefixInvalid)
+	}
+	name := kit.WithoutPool(host + cluster)
+	if svc, ok := x.State.Service(name); ok {
+		name = svc.ClusterName()
+	}
+	if _, ok := x.State.Cluster(name); !ok { // the list of pools names clusters, so one may come as a host
+		return placement.Place{}, web.BadRequest("Invalid host: No available service named '%s'", web.Cut(host+cluster))
+	}
+	return placement.Named(x.State, name, host+cluster)
+}
+
+// migrate begins the migration of a volume to a type and a place. The zero place is any in the volume's zone.
+func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Place) error {
+	cmd := fsm.MigrateVolume{ID: v.ID, CopyID: copyID(x, v), Type: t.Name}
+	up, err := x.FreshPresence()
+	if err := cmp.Or(err, x.State.Supports(cmd), x.State.CheckMigration(v, t.Name)); err != nil {
+		return err
+	}
+	if v.Status == fsm.StatusInUse && x.NovaAttachment == nil {
+		return web.BadRequest("Invalid volume: Only Nova can copy an attached volume. Detach it, or set openstack.nova in the configuration of the nodes.")
+	}
+	demand, made := placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v, GiB: v.Size, Migration: true}, fsm.Volume{}
+	if to.Cluster == "" && placement.Allows(t, x.State.ZoneOf(v)) {
+		demand.Zone = x.State.ZoneOf(v)
+	}
+	if cmd.Choices, err = placement.Volume(x, &made, to, up, demand); err != nil {
+		return err
+	}
+	if cmd.Host, cmd.Pool = made.Host, made.Pool; !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
+		if err := x.Keys().Lend(v.KeyID); err != nil {
+			return err
+		}
+		if t.Encrypted() && x.Project != v.ProjectID {
+			return web.BadRequest("Invalid volume: Its new key would belong to your project. Ask as a user of project %s.", v.ProjectID)
+		}
+		if cmd.KeyID, err = x.Keys().New(t); err != nil {
+			return err
+		}
+	}
+	return x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID, cmd.KeyID)
+}
+
+// copyID returns a new name for a volume on the storage. It ends like the volume's id, so an operator
+// recognises the data even if the log is lost.
+func copyID(x *kit.Exchange, v *fsm.Volume) string {
+	const lastGroup = 24
+	id := x.NewID("copy")
+	if own, err := uuid.Parse(v.ID); err == nil {
+		return id[:lastGroup] + own.String()[lastGroup:]
+	}
+	return id
+}
+
+// completeMigration answers os-migrate_volume_completion, which is Nova's report.
+func completeMigration(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	cmd := fsm.CompleteMigration{ID: v.ID, CopyID: args.Text("new_volume"), Failed: kit.IsTrue(web.PyStr(args["error"]))}
+	if _, err := x.Volume(cmd.CopyID); err != nil && v.NameID != cmd.CopyID {
+		return err
+	}
+	if v.MigrationStatus == "" {
+		return web.BadRequest("Invalid volume: Source volume not mid-migration.")
+	}
+	if err := x.Commit(v.ID, cmd); err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"save_volume_id": v.ID})
+}

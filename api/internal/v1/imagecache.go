@@ -1,0 +1,35 @@
+package v1
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// listImageCache answers GET /v1/image-cache.
+func listImageCache(x *web.Exchange) (any, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return nil, err
+	}
+	images := []client.CachedImage{}
+	for v := range x.State.InternalVolumes() {
+		if v.Role == fsm.RoleCache {
+			images = append(images, client.CachedImage{
+				ImageID: v.Name, VolumeID: v.ID, Cluster: cmp.Or(v.Cluster, v.Host), Site: v.Site, Size: v.Size, Usable: v.Status == fsm.StatusAvailable, UsedAt: v.UpdatedAt.Time(),
+			})
+		}
+	}
+	return map[string]any{"images": images}, nil
+}
+
+// clearImageCache answers DELETE /v1/image-cache.
+func clearImageCache(x *web.Exchange) error {
+	if err := x.Commit("the image cache", fsm.ClearImageCache{}); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
