@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -56,8 +57,11 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
+	known.cloud.keepKeys(process.Applied, logger)
 	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
-	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.images(cfg, logger), kept, logger)
+	around := known.cloud.forDrivers(cfg, logger)
+	around.Lenders = members.Lenders{Process: process, Peers: at.peers}
+	hosts, err := newHosts(cfg, process, held, drivers, around, kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
@@ -95,6 +99,10 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 
 // addLastParts adds the parts that end before all others.
 func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held leases, known *users, logger hclog.Logger) {
+	if keeper := known.cloud.keys; keeper != nil {
+		node.members.CheckKeys = keeper.Check
+		parts.add("barbican", keeper.Run)
+	}
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error {
 		node.hosts.Run(ctx)
@@ -134,7 +142,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, around driverhost.Config, kept records, logger hclog.Logger) (*driverhost.Host, error) {
 	stores, err := openStores(cfg.VolumeBackups)
 	if err != nil {
 		return nil, err
@@ -151,12 +159,12 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
 			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
 			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
-			ContactFile: driverFile(cfg, backend.Name, ".contact"),
+			ContactFile: driverFile(cfg, backend.Name, ".contact"), ImageCache: fsm.ImageCache{Images: backend.ImageCache.Images, GiB: int64(backend.ImageCache.Size)},
 		})
 	}
 	return driverhost.New(driverhost.Config{
-		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys, Images: images,
-		AwaitImport: cfg.AwaitImport, Backups: stores,
+		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
+		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, Key: around.Key, Lenders: around.Lenders,
 	})
 }
 
@@ -200,7 +208,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	)
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	registry.MustRegister(kept.notices.Metrics()...)
-	glance, attachment := known.cloud.forAPI()
+	glance, barbican, attachment := known.cloud.forAPI()
 	return api.New(api.Config{
 		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare,
 		Local: func(cluster string) string {
@@ -213,6 +221,6 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
-		PreviewImport: ask.PreviewImport,
+		PreviewImport: ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
 	})
 }

@@ -17,11 +17,13 @@ import (
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/keys"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/cmd/internal/staging"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -34,8 +36,10 @@ const (
 
 // cloud holds the other services of OpenStack. Each is nil unless it is configured.
 type cloud struct {
-	glance *openstack.Glance
-	nova   *openstack.Nova
+	glance   *openstack.Glance
+	nova     *openstack.Nova
+	barbican *openstack.Barbican
+	keys     *keys.Keeper // see keepKeys
 }
 
 // openCloud contacts no service, so that a node starts while they are down.
@@ -55,6 +59,7 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 		Session: keystone.Session, Region: o.Region, Interface: o.Interface, Placement: endpoint(o.Placement),
 		Transport: openstack.NewTransport(roots, stalledAfter),
 	}
+	c.barbican = openstack.NewBarbican(services, endpoint(o.Barbican))
 	if o.Glance != "" {
 		c.glance = openstack.NewGlance(services, endpoint(o.Glance))
 	}
@@ -62,6 +67,22 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 		c.nova = openstack.NewNova(services, endpoint(o.Nova))
 	}
 	return c, nil
+}
+
+// keepKeys completes the cloud once the node has a state.
+func (c *cloud) keepKeys(state func() *fsm.State, logger hclog.Logger) {
+	if c.barbican != nil {
+		c.keys = keys.New(c.barbican, state, logger.Named("barbican"))
+	}
+}
+
+// forDrivers returns what the members need of the cloud.
+func (c *cloud) forDrivers(cfg config.Config, logger hclog.Logger) driverhost.Config {
+	around := driverhost.Config{Images: c.images(cfg, logger)}
+	if c.keys != nil {
+		around.Key = c.keys.Key
+	}
+	return around
 }
 
 func endpoint(configured string) string {
@@ -72,7 +93,7 @@ func endpoint(configured string) string {
 }
 
 // images empties the staging folder, so the node must hold the lock of its data directory.
-func (c cloud) images(cfg config.Config, logger hclog.Logger) driverhost.ImageService {
+func (c *cloud) images(cfg config.Config, logger hclog.Logger) driverhost.ImageService {
 	if c.glance == nil {
 		return nil
 	}
@@ -101,22 +122,37 @@ func stagingWarnings(cfg config.Config) (warnings []string) {
 }
 
 // forAPI returns untyped nils for the services that are not configured.
-func (c cloud) forAPI() (glance api.Glance, attachment func(ctx context.Context, token, server, volume string) (string, error)) {
+func (c *cloud) forAPI() (glance api.Glance, barbican api.Barbican, attachment func(ctx context.Context, token, server, volume string) (string, error)) {
 	if c.glance != nil {
 		glance = c.glance
 	}
 	if c.nova != nil {
 		attachment = c.nova.Attachment
 	}
-	return glance, attachment
+	if c.keys != nil {
+		barbican = c.keys
+	}
+	return glance, barbican, attachment
 }
 
 // compute returns an untyped nil without Nova.
-func (c cloud) compute() servers.Compute {
+func (c *cloud) compute() servers.Compute {
 	if c.nova == nil {
 		return nil
 	}
-	return c.nova
+	return keyedNova{c.nova, c.keys}
+}
+
+// keyedNova is a Nova that is a [servers.KeyChecker].
+type keyedNova struct {
+	*openstack.Nova
+
+	keys *keys.Keeper
+}
+
+// CheckKeys implements [servers.KeyChecker].
+func (n keyedNova) CheckKeys(ctx context.Context, volumes []fsm.Volume) preflight.KeyReport {
+	return n.keys.Check(ctx, volumes)
 }
 
 // serverEvents adapts a node to [openstack.Log].

@@ -30,7 +30,9 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
 		}
 		twins, _ := compute.(drills.Nova)
-		member.Drill = (&drills.Runner{Log: node, Storage: node.hosts, Compute: compute, Nova: twins, Program: programs.RunOn, CheckBackup: node.hosts.CheckBackup}).Do
+		member.Drill = (&drills.Runner{
+			Log: node, Storage: node.hosts, Compute: compute, Nova: twins, Program: programs.RunOn, CheckBackup: node.hosts.CheckBackup, Keys: node.members.VolumeKeys,
+		}).Do
 		if compute != nil {
 			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect}).Do
 		}

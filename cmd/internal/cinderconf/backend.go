@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 )
 
 // Backend is one section of enabled_backends.
@@ -15,6 +17,7 @@ type Backend struct {
 	Driver  string            `yaml:"driver"`
 	Targets []string          `yaml:"targets,omitempty"`
 	Zone    string            `yaml:"availability_zone,omitempty"`
+	Cache   config.ImageCache `yaml:"image_cache,omitempty"`
 	Secrets map[string]string `yaml:"secrets,omitempty"`
 	Options map[string]any    `yaml:"options"`
 }
@@ -59,6 +62,7 @@ func (c *converter) backend(name string) Backend {
 	options := c.inherited(c.all.find(name))
 	b.Cluster = c.cluster(name, options)
 	b.Zone = cmp.Or(c.zone(options["backend_availability_zone"]), c.zone(c.all.find(commonSection).options["storage_availability_zone"]))
+	b.Cache = c.imageCache(options)
 	c.withoutEffect(options)
 	var devices []map[string]any
 	if o := options["replication_device"]; o != nil {

@@ -33,7 +33,9 @@ func Losses() []Loss {
 	const proxies = "links and the audit follow forwarded headers only from api.trusted_proxies, so put your load balancers there"
 	return slices.Concat([]Loss{
 		{commonSection, "backup_driver", "nodes keep backups only in a directory, S3, Swift or Ceph", sortedKeys(backupDrivers())},
-		{"key_manager", "backend", "Lockstep has no encrypted volumes", []string{"cinder.keymgr.conf_key_mgr.confkeymanager"}},
+		{"key_manager", "backend", "nodes keep keys only in Barbican", []string{
+			"barbican", "castellan.key_manager.barbican_key_manager.barbicankeymanager", "cinder.keymgr.conf_key_mgr.confkeymanager",
+		}},
 		{commonSection, "no_snapshot_gb_quota", "snapshots will count as gigabytes, so raise those limits", off()},
 		{commonSection, "quota_driver", "only the limits in the database will count", []string{"cinder.quota.dbquotadriver"}},
 		{commonSection, "default_group_type", "there will be no default", nil},
@@ -63,7 +65,6 @@ func placementLosses() []Loss {
 
 func imageLosses() []Loss {
 	return []Loss{
-		{commonSection, "verify_glance_signatures", "nodes check the size and the hash of an image, but not its signature", []string{"disabled"}},
 		{commonSection, "enable_force_upload", "users can upload an attached volume with force, unless a policy forbids uploads", on()},
 		{commonSection, "image_conversion_disable", "nodes convert images that are not raw", off()},
 		{commonSection, "vmdk_allowed_types", "the kinds of images that nodes accept are fixed", []string{"streamoptimized,monolithicsparse"}},
@@ -72,7 +73,6 @@ func imageLosses() []Loss {
 		{commonSection, "allowed_direct_url_schemes", "images come through Glance, unless the driver clones them", nil},
 		{commonSection, "glance_api_insecure", "nodes always check Glance's certificate, so set openstack.ca", off()},
 		{commonSection, "glance_certfile", "nodes show Glance no certificate of their own", nil},
-		{EachBackend, "image_volume_cache_enabled", "there is no cache, so each volume from an image is copied from Glance", off()},
 		{EachBackend, "image_upload_use_cinder_backend", "an upload copies the data to Glance", off()},
 	}
 }

@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // OpenStack says how Cinder finds Glance and Nova, and which zone it prefers.
 type OpenStack struct {
 	Glance       string  `yaml:"glance,omitempty"`
 	Nova         string  `yaml:"nova,omitempty"`
+	Barbican     string  `yaml:"barbican,omitempty"`
+	Signatures   *bool   `yaml:"verify_signatures,omitempty"`
 	Region       string  `yaml:"region,omitempty"`
 	Interface    string  `yaml:"interface,omitempty"`
 	CA           string  `yaml:"ca,omitempty"`
@@ -31,10 +35,16 @@ type Staging struct {
 func (c *converter) openStack() OpenStack {
 	common, nova := c.all.find(commonSection), c.all.find("nova")
 	o := OpenStack{DefaultZone: c.defaultZone(common), ZoneFallback: IsTrue(c.setting(common, "allow_availability_zone_fallback"))}
+	if strings.EqualFold(c.setting(common, "verify_glance_signatures"), "disabled") {
+		o.Signatures = new(false)
+	}
 	if c.Auth == nil {
 		return o
 	}
 	o.Glance, o.Nova = c.glance(common), config.FromCatalog
+	if at := c.setting(c.all.find("barbican"), "barbican_endpoint"); config.ValidService(at) {
+		o.Barbican = at
+	}
 	o.Region = c.optional(cmp.Or(nova.options["region_name"], c.all.find("keystone_authtoken").options["region_name"]))
 	o.Interface = c.catalogInterface(cmp.Or(nova.options["interface"], common.options["glance_catalog_info"]))
 	o.CA = c.optional(cmp.Or(common.options["glance_ca_certificates_file"], nova.options["cafile"]))
@@ -103,4 +113,18 @@ func (c *converter) zone(o *option) string {
 		return ""
 	}
 	return name
+}
+
+// imageCache takes the options of the cache from those of a driver. Cinder's may have any number of images.
+func (c *converter) imageCache(options map[string]*option) (cache config.ImageCache) {
+	take := func(name string) string {
+		defer delete(options, "image_volume_cache_"+name)
+		return c.optional(options["image_volume_cache_"+name])
+	}
+	images, _ := strconv.Atoi(take("max_count")) // Cinder would not have started
+	size, _ := strconv.Atoi(take("max_size_gb"))
+	if !IsTrue(take("enabled")) {
+		return cache
+	}
+	return config.ImageCache{Images: min(cmp.Or(max(images, 0), fsm.MaxCachedImages), fsm.MaxCachedImages), Size: max(size, 0)}
 }

@@ -34,7 +34,7 @@ func (r Result) YAML() ([]byte, error) {
 	return out, nil
 }
 
-// block returns the lines of a text, flag, list, map or struct, and whether they need lines of their
+// block returns the lines of a text, number, flag, list, map or struct, and whether they need lines of their
 // own. The YAML library does not write them, since it cannot be told which texts to quote.
 func block(v reflect.Value) (lines []string, nested bool) {
 	switch v.Kind() { //nolint:exhaustive // a result has no other kinds
@@ -42,6 +42,8 @@ func block(v reflect.Value) (lines []string, nested bool) {
 		return block(v.Elem())
 	case reflect.Bool:
 		return []string{strconv.FormatBool(v.Bool())}, false
+	case reflect.Int, reflect.Int64:
+		return []string{strconv.FormatInt(v.Int(), 10)}, false
 	case reflect.Struct:
 		return fields(v), true
 	case reflect.Slice:

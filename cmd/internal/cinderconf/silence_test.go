@@ -82,7 +82,6 @@ func TestWhatIsNotConvertedIsNamed(t *testing.T) {
 		head + "[DEFAULT]\nour_patch = true":                                            "options of [DEFAULT] that are not converted: our_patch",
 		head + "[ours]\nconnection = c":                                                 "sections that are not converted: [ours]",
 		head + "[DEFAULT]\nbackup_driver = swift":                                       "line 5: backup_driver is lost: nodes keep backups only in",
-		head + "image_volume_cache_enabled = True":                                      "image_volume_cache_enabled is lost",
 		head + "[DEFAULT]\nscheduler_default_filters = OurFilter":                       `"OurFilter" is lost`,
 		head + "[DEFAULT]\nvolume_number_multiplier = nan":                              "volume_number_multiplier is lost",
 		head + "[oslo_policy]\npolicy_file = ours.yaml":                                 "policy_file names no file here",
@@ -153,5 +152,13 @@ func TestEachSecretHasAFileOfItsOwn(t *testing.T) {
 	got := convert(t, keystone+"password = 1\n[DEFAULT]\nenabled_backends = keystone\n[keystone]\npassword = 2")
 	if texts := slices.Sorted(maps.Values(got.Files)); !slices.Equal(texts, []string{"1", "2"}) || got.Files[got.Backends[0].Secrets["password"]] != "2" {
 		t.Errorf("files %q", got.Files)
+	}
+}
+
+func TestTheCacheAndTheCheckOfSignaturesAreConverted(t *testing.T) {
+	t.Parallel()
+	got := printed(t, convert(t, keystone+"[a]\nimage_volume_cache_enabled = True\nimage_volume_cache_max_count = 7\n[DEFAULT]\nverify_glance_signatures = disabled"))
+	if !strings.Contains(got, "images: 7\n") || !strings.Contains(got, "verify_signatures: false\n") {
+		t.Error(got)
 	}
 }

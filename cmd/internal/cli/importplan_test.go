@@ -25,7 +25,7 @@ func dumpWithBackups(t *testing.T, cut int) string {
 	w.Add("services", map[string]any{"host": "ctl@rbd", "binary": "cinder-volume", "updated_at": at, "replication_status": "error"})
 	w.Add("messages", map[string]any{"id": "m", "project_id": "\x1b[2J\n# shop"})
 	for _, name := range []string{"` <b>[a](b) | @all", "b\u202e", "c", "d", "e", "f"} {
-		w.Add("backups", map[string]any{"id": "b", "volume_id": "v", "display_name": name, "encryption_key_id": "k"})
+		w.Add("backups", map[string]any{"id": "b", "volume_id": "v", "display_name": name, "encryption_key_id": "00000000-0000-0000-0000-000000000000"})
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)

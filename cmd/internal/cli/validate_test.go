@@ -109,10 +109,10 @@ func TestValidateAndPolicyListShowACloudsRules(t *testing.T) {
 		}
 	}
 	write(node, "node: a\ndeployment: b\ndata_dir: data\nbootstrap_expect: 1\nauth: {policies: "+file+"}\n")
-	write(file, "volume_extension:volume_encryption_metadata: '!'\nvolume:delete: role:storage\n")
+	write(file, "group:update_group_snapshot: '!'\nvolume:delete: role:storage\n")
 	for command, want := range map[string]string{"config validate": "digest", "policy list --config": "role:storage", "policy list --rules --config": file + ":2"} {
 		code, stdout, stderr := run(t, "h:1", append(strings.Fields(command), node)...)
-		if code != term.ExitDone || !strings.Contains(stdout, want) || !strings.Contains(stderr, file+":1: volume_extension:volume_encryption_metadata has no effect") {
+		if code != term.ExitDone || !strings.Contains(stdout, want) || !strings.Contains(stderr, file+":1: group:update_group_snapshot has no effect") {
 			t.Errorf("%s: exit code %d: %.300s %s", command, code, stdout, stderr)
 		}
 	}

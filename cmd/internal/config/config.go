@@ -297,6 +297,8 @@ type Backend struct {
 	Ratio    string `yaml:"max_over_subscription_ratio"` // a number or auto
 	Filter   string `yaml:"filter_function"`
 	Goodness string `yaml:"goodness_function"`
+
+	ImageCache ImageCache `yaml:"image_cache"`
 }
 
 // ReplicationTargets returns the backend ids that the backend can fail over to.
@@ -334,7 +336,7 @@ func Default() Config {
 		Limits:    Limits{WritesPerSecond: 50, WriteBurst: 200},
 		Audit:     Audit{FileSize: 64, Files: 10},
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},
-		OpenStack: OpenStack{Interface: "internal", Staging: Staging{Size: 100, QemuImg: "qemu-img"}},
+		OpenStack: OpenStack{Interface: "internal", VerifySignatures: true, Staging: Staging{Size: 100, QemuImg: "qemu-img"}},
 		Placement: scheduler.DefaultRules(),
 		Webhooks:  map[string]Webhook{},
 		Steps:     []Step{},

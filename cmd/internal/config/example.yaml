@@ -82,6 +82,8 @@ openstack:
   glance: ""                # catalog, or a URL as in https://glance.example.org:9292; default: no images
   nova: ""                  # catalog, or a URL as in https://nova.example.org:8774/v2.1; default: no Nova
   placement: ""             # a URL as in https://placement.example.org:8778; default: from the catalog
+  barbican: ""              # a URL as in https://barbican.example.org:9311; default: from the catalog
+  verify_signatures: true   # false: a signed image passes like any other
   region: ""                # in Keystone's catalog; set it if there are several
   interface: internal       # in Keystone's catalog: internal, public or admin
   ca: ""                    # CA of their certificates; default: as for Keystone
@@ -233,6 +235,9 @@ backends:
     availability_zone: nova # of its volumes; the same on all nodes of a cluster
     target_zones: {}        # targets that are in another zone, as in site-b: az2; volumes take it in a failover
     compute_hosts: {}       # zones or aggregates of Nova at each site, as in default: [rack1, rack2]; default: the zone of the site
+    image_cache:            # images that the backend keeps as volumes, to copy new volumes from
+      images: 0             # how many; 0 to 100
+      size: 0               # GiB for all together; 0: no limit
     reserved_percentage: 0  # share of each pool that stays free; 0 to 100; 0: as the driver reports
     max_over_subscription_ratio: "" # GiB of thin volumes for each GiB of a pool: 1 or more, or auto; default: as the driver reports, else no limit
     filter_function: ""     # for DriverFilter, as in "volume.size < 100"; default: as the driver reports

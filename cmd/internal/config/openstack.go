@@ -21,12 +21,15 @@ type OpenStack struct {
 	Glance      string  `yaml:"glance"`                    // FromCatalog or a URL; empty: no images
 	Nova        string  `yaml:"nova"`                      // FromCatalog or a URL; empty: no Nova
 	Placement   string  `yaml:"placement"`                 // a URL; empty or FromCatalog: that of the catalog
+	Barbican    string  `yaml:"barbican"`                  // likewise
 	Region      string  `yaml:"region"`                    // in the catalog; empty: any
 	Interface   string  `yaml:"interface"`                 // in the catalog
 	CA          string  `yaml:"ca"`                        // CA of their certificates; empty: as for Keystone
 	DefaultZone string  `yaml:"default_availability_zone"` // of a volume that asks for none; empty: any
 	Staging     Staging `yaml:"staging"`
 
+	// VerifySignatures refuses a signed image unless its signature is right.
+	VerifySignatures bool `yaml:"verify_signatures"`
 	// ZoneFallback lets a request for an unknown zone go to the default zone.
 	ZoneFallback bool `yaml:"allow_availability_zone_fallback"`
 }
@@ -36,6 +39,12 @@ type Staging struct {
 	Directory string `yaml:"directory"` // absolute after loading; empty: staging in DataDir
 	Size      int    `yaml:"size"`      // GiB that all copies may take together
 	QemuImg   string `yaml:"qemu_img"`  // name or path of the program
+}
+
+// ImageCache bounds the images that a backend keeps as volumes, at each site.
+type ImageCache struct {
+	Images int `yaml:"images"` // 0: none
+	Size   int `yaml:"size"`   // GiB; 0: any
 }
 
 // StagingDir returns the directory in which images are staged.
@@ -62,6 +71,7 @@ func (v *validation) openStack(c Config) {
 	o := c.OpenStack
 	v.service("openstack.glance", o.Glance, "https://glance.example.org:9292", c.Auth)
 	v.service("openstack.nova", o.Nova, "https://nova.example.org:8774/v2.1", c.Auth)
+	v.service("openstack.barbican", o.Barbican, "https://barbican.example.org:9311", c.Auth)
 	v.service("openstack.placement", o.Placement, "https://placement.example.org:8778", c.Auth)
 	v.checkSecret(o.Placement == "" || o.Nova != "", "openstack.placement", "leave it out, or also set openstack.nova")
 	v.choice("openstack.interface", o.Interface)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/api/scheduler/formula"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 var (
@@ -47,6 +48,8 @@ func (v *validation) placement(c Config) {
 	for i, b := range c.Backends {
 		field := fmt.Sprintf("backends[%d]", i)
 		v.between(field+".reserved_percentage", b.Reserved, 0, 100)
+		v.between(field+".image_cache.images", b.ImageCache.Images, 0, fsm.MaxCachedImages)
+		v.between(field+".image_cache.size", b.ImageCache.Size, 0, 1_000_000)
 		v.check(b.Ratio == "" || ValidRatio(b.Ratio), field+".max_over_subscription_ratio", b.Ratio, "auto, or a number from 1 on")
 	}
 	for _, f := range c.functions() {

@@ -75,13 +75,13 @@ func (a *attempt) sample(beside []string) []string {
 	return ids[:room]
 }
 
-// findings leaves out a volume that has failed only because its user has deleted or retyped it.
+// findings leaves out a volume that has failed only because its user has deleted, retyped or migrated it.
 func (a *attempt) findings(ids []string, copies []driverhost.DrillCopy) (found []fsm.DrilledVolume) {
 	state := a.Log.Applied()
 	for i, c := range copies {
 		v, _ := state.Volume(ids[i])
 		problem := problemOf(c, a.run.Drill.MaxLoss)
-		if problem == "" || state.Drillable(ids[i]) {
+		if problem == "" || state.Drillable(ids[i]) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster {
 			found = append(found, fsm.DrilledVolume{
 				ID: ids[i], Name: v.Name, Location: short(c.Location), Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable,
 				Equal: c.Equal, Compared: c.Compared, Age: c.Age, Problem: short(problem),

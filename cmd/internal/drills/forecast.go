@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -11,10 +12,14 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // novaPatience bounds the list of all servers.
 const novaPatience = 5 * time.Minute
+
+// keysWithin bounds one question about keys, like any request to another node.
+const keysWithin = 10 * time.Second
 
 // stragglers holds volumes or servers by id.
 type stragglers map[string]fsm.Straggler
@@ -30,6 +35,7 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	state := a.Log.Applied()
 	replicated, staying := state.DrillScope(a.run.Cluster, a.run.Target, a.run.Drill.Asked)
 	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}, warnings: missingSteps(state, a.run.Cluster)}
+	a.addKeys(ctx, state, &o, replicated)
 	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
 		o.servers[server] = fsm.Straggler{ID: short(server), Why: "its volume " + volume + " stays behind"}
 	}
@@ -47,6 +53,27 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 		message, o.warnings, o.unknown = strings.Join(o.warnings, "; "), nil, nil
 	}
 	return message, cmp.Or(a.reportOutlook(ctx, o), ctx.Err())
+}
+
+// addKeys counts a volume as staying if no server could open it at the target. Each question continues the last.
+func (a *attempt) addKeys(ctx context.Context, state *fsm.State, o *outlook, drilled []string) {
+	if preflight.NeedKeys(state, a.run.Cluster, "") == nil {
+		return
+	}
+	var report preflight.KeyReport
+	for left := math.MaxInt; ; left = len(report.Unchecked) + report.More {
+		if report = a.Keys(ctx, a.run.Cluster, "", a.run.Target, keysWithin); len(report.Unchecked) == 0 || len(report.Unchecked)+report.More >= left {
+			break
+		}
+	}
+	for _, v := range report.Lacking {
+		if v.Why = short(v.Why); slices.Contains(drilled, v.ID) {
+			o.volumes[v.ID] = v
+		}
+	}
+	if n := len(report.Unchecked) + report.More; n > 0 {
+		o.warnings = append(o.warnings, "further keys may be out of reach: Barbican has not given those of "+explain.Count(n, "volume"))
+	}
 }
 
 func (a *attempt) reportOutlook(ctx context.Context, o outlook) error {

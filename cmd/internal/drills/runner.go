@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 const (
@@ -53,6 +54,9 @@ type Runner struct {
 
 	// CheckBackup is that of [driverhost.Host].
 	CheckBackup func(ctx context.Context, id string) error
+
+	// Keys finds out which keys a failover would lack. It is asked only if there are encrypted volumes.
+	Keys func(ctx context.Context, cluster, group, target string, within time.Duration) preflight.KeyReport
 }
 
 var errExpired = fmt.Errorf("the drill has not ended within %v: drill fewer volumes with --sample", fsm.DrillLasts)

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -29,6 +30,9 @@ type deployment interface {
 
 // Members is one node's end of the questions.
 type Members struct {
+	// CheckKeys may be replaced before the first question.
+	CheckKeys KeyCheck
+
 	node    string
 	process deployment
 	hosts   *driverhost.Host
@@ -45,6 +49,7 @@ type Members struct {
 	replication question[struct{}, measurements]
 	lags        question[string, pastLags]
 	logLevel    question[string, string]
+	volumeKeys  question[keysQuestion, preflight.KeyReport]
 	handlers    map[string]handler // by method
 
 	borrowed borrowed
@@ -65,6 +70,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
 	m.lags = declare(m, "lags", anyNode, m.lagsHere)
 	m.logLevel = declare(m, "log_level", forUsers, m.logLevelHere)
+	m.volumeKeys, m.CheckKeys = declare(m, "volume_keys", anyNode, m.volumeKeysHere), withoutBarbican
 	m.handlers[methodKeys] = handler{anyNode, func(_ context.Context, body []byte) ([]byte, error) { return keys.Answer(body) }}
 	return m
 }
@@ -72,6 +78,9 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 // Answer implements [api.PeerPort]. It leaves the methods that it does not know to raftnode.
 func (m *Members) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
 	h, ok := m.handlers[method]
+	if method == methodExtents || method == methodRead || method == methodSum {
+		h, ok = handler{anyNode, func(ctx context.Context, body []byte) ([]byte, error) { return m.answerLoan(ctx, from, method, body) }}, true
+	}
 	if !ok {
 		return m.process.Answer(ctx, from, method, body)
 	}

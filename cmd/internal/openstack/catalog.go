@@ -14,7 +14,7 @@ import (
 
 // versioned matches the version at the end of an endpoint, and the project that older catalogs
 // put after it. That is the node's project, and Nova would refuse a user of another.
-var versioned = regexp.MustCompile(`/v2(\.\d+)?(/[^/]+)?$`)
+var versioned = regexp.MustCompile(`/v2(\.\d+)?(/[^/]+)?$|/v1$`)
 
 // login returns the node's session, and the root of the service's API.
 func (s *service) login(ctx context.Context) (session *gophercloud.ProviderClient, root string, err error) {

@@ -78,3 +78,9 @@ func (n *Nova) tell(ctx context.Context, e fsm.ServerEvent) error {
 		return fmt.Errorf("%w: the server is gone, or on no host (code %d)", errUnwanted, code)
 	}
 }
+
+// swap asks Nova to copy a server's volume into another, and to attach that in its place.
+func (n *Nova) swap(ctx context.Context, e fsm.ServerEvent) error {
+	path := "/servers/" + url.PathEscape(e.Server) + "/os-volume_attachments/" + url.PathEscape(e.VolumeID)
+	return n.service.ask(ctx, request{method: http.MethodPut, path: path, json: map[string]any{"volumeAttachment": map[string]string{"volumeId": e.CopyID}}}, nil)
+}

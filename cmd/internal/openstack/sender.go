@@ -91,6 +91,9 @@ func (s *Sender) deliver(ctx context.Context) (failure error) {
 
 // settle returns nil if an event need not be sent again.
 func (s *Sender) settle(ctx context.Context, e fsm.ServerEvent) error {
+	if e.Name == fsm.VolumeSwapped {
+		return s.swap(ctx, e)
+	}
 	if s.nova == nil {
 		return nil
 	}
@@ -105,4 +108,18 @@ func (s *Sender) settle(ctx context.Context, e fsm.ServerEvent) error {
 		return err
 	}
 	return nil
+}
+
+// swap ends a migration that Nova refuses. If Nova is away for long, the migration withdraws its event.
+func (s *Sender) swap(ctx context.Context, e fsm.ServerEvent) error {
+	err := errors.New("the leader knows no Nova: set openstack.nova in its configuration")
+	if s.nova != nil {
+		if err = s.nova.swap(ctx, e); !Final(err) {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, strikeTimeout)
+	defer cancel()
+	_, err = s.log.Propose(ctx, "", fsm.CompleteMigration{ID: e.VolumeID, CopyID: e.CopyID, Refused: err.Error()})
+	return err
 }

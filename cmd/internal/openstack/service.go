@@ -1,4 +1,4 @@
-// Package openstack talks to the other services of a cloud: Glance, Nova and Placement.
+// Package openstack talks to the other services of a cloud: Barbican, Glance, Nova and Placement.
 //
 // gophercloud logs in. The requests are made here, because it cannot send a user's token beside
 // the node's, bound an answer, or state the length of an upload.
@@ -48,6 +48,7 @@ type service struct {
 type request struct {
 	method, path string
 	microversion string            // empty: none
+	accept       string            // the type of the answer; empty: JSON
 	user         *string           // the token of the user in whose name the node asks; nil: in its own
 	json         any               // the body, or nil
 	data         *io.SectionReader // in place of json
@@ -55,7 +56,7 @@ type request struct {
 	date         *time.Time        // gets the time of the answer, if the service tells it
 }
 
-// ask sends a request, and decodes the answer unless into is nil.
+// ask sends a request, and decodes the answer unless into is nil or takes bytes.
 func (s *service) ask(ctx context.Context, r request, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -67,7 +68,13 @@ func (s *service) ask(ctx context.Context, r request, into any) error {
 	if into == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(body, cmp.Or(r.limit, maxAnswer))).Decode(into); err != nil {
+	answer := io.LimitReader(body, cmp.Or(r.limit, maxAnswer))
+	if raw, ok := into.(*[]byte); ok {
+		*raw, err = io.ReadAll(answer)
+	} else {
+		err = json.NewDecoder(answer).Decode(into)
+	}
+	if err != nil {
 		return fmt.Errorf("read the answer of %s: %w: check %s", s.name, err, s.key())
 	}
 	return nil
@@ -123,7 +130,7 @@ func (r request) build(ctx context.Context, root string) (*http.Request, error) 
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Accept", "application/json")
+	req.Header.Set("Accept", cmp.Or(r.accept, "application/json"))
 	switch {
 	case r.data != nil: // by the length, Glance tells an upload that broke off from a whole one
 		req.Body, req.ContentLength = io.NopCloser(io.NewSectionReader(r.data.Outer())), r.data.Size()

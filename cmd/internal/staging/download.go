@@ -2,6 +2,7 @@ package staging
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -15,8 +16,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/signature"
 	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Download implements [driverhost.ImageService].
@@ -69,13 +72,17 @@ func (s *Images) unpack(ctx context.Context, r *room, format string, packed, siz
 }
 
 func tooLarge(virtual, size int64) error {
+	if gib(virtual) == gib(size) && size > 1<<29 { // a header has taken the rest
+		return driverhost.Because(fsm.NoRoomForHeader, fmt.Errorf("the image holds a disk of %d bytes", virtual))
+	}
 	return fmt.Errorf("the image holds a disk of %d bytes, and the volume has %d: use a volume of at least %d GiB", virtual, size, gib(virtual))
 }
 
-// fetch passes the parts of an image to use, and then checks its size and its hash.
+// fetch passes the parts of an image to use, and then checks its size, its hash and its signature.
 func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(driverhost.Extent, *blocks.Buffer) error) error {
 	sum, want, err := digest(image)
-	if err != nil {
+	signed, malformed := signature.NewVerifier(image.Signature)
+	if err := cmp.Or(err, malformed); err != nil {
 		return err
 	}
 	if _, err := s.usable(ctx, image); err != nil {
@@ -88,7 +95,7 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(dri
 	defer data.Close()
 	var buffer blocks.Buffer
 	for part := range (driverhost.Extent{Length: image.Size}).Split(driverhost.MaxBlocks) {
-		into := io.MultiWriter(bytes.NewBuffer(buffer.Move(part)[:0]), sum)
+		into := io.MultiWriter(bytes.NewBuffer(buffer.Move(part)[:0]), sum, signed)
 		if err := receive(into, io.LimitReader(data, part.Length), part.Length); err != nil {
 			return err
 		}
@@ -102,7 +109,7 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(dri
 	if want != "" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want) { //mutant:image-hash-unchecked
 		return errors.New("the data from Glance does not have the image's hash: upload the image again")
 	}
-	return nil
+	return driverhost.Because(fsm.SignatureWrong, signed.Verify())
 }
 
 // receive copies data that must have a length. Unlike [io.ReadFull], it tells their end from a broken connection.

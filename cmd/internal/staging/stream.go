@@ -19,26 +19,50 @@ func (*Images) Streams(image driverhost.Image) bool {
 
 // Fetch implements [driverhost.ImageStreamer].
 func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to driverhost.Disk, progress driverhost.Progress) error {
-	if image.Size > size {
-		return tooLarge(image.Size, size)
-	}
-	err := s.fetch(ctx, image, func(part driverhost.Extent, buffer *blocks.Buffer) error {
-		if part.Offset == 0 {
+	var end int64
+	store := func(part driverhost.Extent, buffer *blocks.Buffer) error {
+		if end = part.End(); part.Offset == 0 {
 			if err := inspectHead(buffer.At(part), raw); err != nil {
 				return err
 			}
 		}
-		progress.Reached(part.Offset, image.Size)
+		progress.Reached(part.Offset, max(image.Size, end))
 		return buffer.Store(ctx, to)
-	})
-	if err != nil {
+	}
+	if err := s.eachPart(ctx, image, size, store); err != nil {
 		return err
 	}
-	old, err := to.Extents(ctx, driverhost.Extent{Offset: image.Size, Length: size - image.Size})
+	old, err := to.Extents(ctx, driverhost.Extent{Offset: end, Length: size - end})
 	for i := 0; i < len(old) && err == nil; i++ {
 		err = to.Zero(ctx, old[i])
 	}
 	return err
+}
+
+// eachPart passes the disk in an image to use. One that is not raw is staged first.
+func (s *Images) eachPart(ctx context.Context, image driverhost.Image, size int64, use func(driverhost.Extent, *blocks.Buffer) error) error {
+	switch {
+	case !s.Streams(image):
+		return s.Download(ctx, image, size, func(path string) error { return eachPartOf(path, use) })
+	case image.Size > size:
+		return tooLarge(image.Size, size)
+	}
+	return s.fetch(ctx, image, use)
+}
+
+func eachPartOf(path string, use func(driverhost.Extent, *blocks.Buffer) error) error {
+	return withFile(path, func(f *io.SectionReader) error {
+		var buffer blocks.Buffer
+		for part := range (driverhost.Extent{Length: f.Size()}).Split(driverhost.MaxBlocks) {
+			if _, err := io.ReadFull(f, buffer.Move(part)); err != nil {
+				return unusable(err)
+			}
+			if err := use(part, &buffer); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // Send implements [driverhost.ImageStreamer].

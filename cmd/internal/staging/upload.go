@@ -74,6 +74,15 @@ func (s *Images) pack(ctx context.Context, r *room, format string, size int64, f
 }
 
 func (s *Images) send(ctx context.Context, id, path string) error {
+	return withFile(path, func(f *io.SectionReader) error {
+		if err := s.glance.Upload(ctx, id, f); err != nil {
+			return judged(err)
+		}
+		return nil
+	})
+}
+
+func withFile(path string, read func(*io.SectionReader) error) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return unusable(err)
@@ -83,10 +92,7 @@ func (s *Images) send(ctx context.Context, id, path string) error {
 	if err != nil {
 		return unusable(err)
 	}
-	if err := s.glance.Upload(ctx, id, io.NewSectionReader(f, 0, info.Size())); err != nil {
-		return judged(err)
-	}
-	return nil
+	return read(io.NewSectionReader(f, 0, info.Size()))
 }
 
 // Abandon implements [driverhost.ImageService].

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
@@ -74,6 +75,19 @@ func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.B
 		return driverhost.BackedUpVolume{}, err
 	}
 	return record.DecodeVolume(volume, b.VolumeID)
+}
+
+// Measure implements [driverhost.BackupStore].
+func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error) {
+	call, err := s.prepare(Measure, b)
+	if err != nil {
+		return 0, err
+	}
+	digits, err := s.run(ctx, call, nil, driverhost.Progress{})
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(digits), 10, 64)
 }
 
 // Delete implements [driverhost.BackupStore]. It removes only what bears the record's own id.

@@ -20,6 +20,7 @@ type Verb string
 const (
 	Save     Verb = "save"
 	Restore  Verb = "restore"
+	Measure  Verb = "measure" // answers with the size, in place of the metadata
 	Describe Verb = "describe"
 	Delete   Verb = "delete"
 )

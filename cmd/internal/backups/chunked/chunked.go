@@ -65,6 +65,17 @@ func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.B
 	return record.DecodeVolume([]byte(found.volume), b.VolumeID)
 }
 
+// Measure implements [driverhost.BackupStore]. The chunks of the full backup cover all bytes.
+func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error) {
+	chain, err := s.chain(b)
+	if err != nil {
+		return 0, err
+	}
+	chain[0].slack = driverhost.MaxHeader
+	found, err := chain[0].inspect(ctx)
+	return found.filled, err
+}
+
 // Delete implements [driverhost.BackupStore]. A record that points at the place of another id owns
 // no object there.
 func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {

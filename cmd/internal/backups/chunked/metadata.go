@@ -98,7 +98,7 @@ func (p place) nextChunk(d *document, from int64) (c chunk, err error) {
 		return c, errors.New("an entry needs one name, an MD5 and a compression")
 	case !named(c.Name, p.Key, chunkSuffix):
 		return c, fmt.Errorf("object %.255q is not a chunk of this backup", c.Name)
-	case c.Offset < from || c.Length <= 0 || c.Length > p.Size-c.Offset:
+	case c.Offset < from || c.Length <= 0 || c.Length > p.Size+p.slack-c.Offset:
 		return c, fmt.Errorf("a chunk has %d bytes at offset %d: need a range between %d and %d", c.Length, c.Offset, from, p.Size)
 	}
 	return c, nil
@@ -112,7 +112,7 @@ func (p place) agree(m metadata) error {
 		return errors.New("it describes another backup")
 	case m.parentID != p.parentOwner && (p.Parent == nil || m.parentID != p.Parent.ID):
 		return fmt.Errorf("its parent is %.64q, but that of the record is %q", m.parentID, p.parentOwner)
-	case p.Parent == nil && m.filled != p.Size:
+	case p.Parent == nil && m.filled < p.Size:
 		return fmt.Errorf("its chunks cover %d of %d bytes", m.filled, p.Size)
 	}
 	return nil

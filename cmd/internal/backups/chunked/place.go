@@ -56,6 +56,8 @@ type place struct {
 	container   objects.Container
 	owner       string // the id in the key
 	parentOwner string // that in the parent's key
+
+	slack int64 // bytes by which the backup may exceed its size
 }
 
 func (s *Store) place(b driverhost.Backup) (place, error) {

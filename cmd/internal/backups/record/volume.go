@@ -26,12 +26,14 @@ type base struct {
 	Name        string `json:"display_name"`
 	Description string `json:"display_description"`
 	Bootable    bool   `json:"bootable"`
+	KeyID       string `json:"encryption_key_id,omitempty"`
+	TypeID      string `json:"volume_type_id,omitempty"`
 }
 
 // EncodeVolume returns the metadata of a backup's volume.
 func EncodeVolume(b driverhost.Backup) ([]byte, error) {
 	v := b.Volume
-	text, err := json.Marshal(volume{2, base{b.VolumeID, v.Name, v.Description, v.Bootable}, v.Metadata, v.ImageMetadata})
+	text, err := json.Marshal(volume{2, base{b.VolumeID, v.Name, v.Description, v.Bootable, v.KeyID, v.TypeID}, v.Metadata, v.ImageMetadata})
 	if len(text) > MaxVolume {
 		return nil, fmt.Errorf("the volume's metadata has %d bytes: need at most %d", len(text), MaxVolume)
 	}

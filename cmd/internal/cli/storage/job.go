@@ -19,25 +19,25 @@ func jobsCommand(a *term.App) *cobra.Command {
 
 func jobListCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(&cobra.Command{
-		Use: "list", Short: "List the running work on backups and raw images", Args: cobra.NoArgs,
+		Use: "list", Short: "List the running work on backups, images and migrations", Args: cobra.NoArgs,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			jobs, err := c.Jobs(ctx)
 			if err != nil {
 				return err
 			}
 			return a.Show(jobs, func(w *term.Screen) {
-				t := term.Table{Header: []string{"JOB", "KIND", "PROGRESS", "MEMBER", "STORE", "BACKUP OR IMAGE", "VOLUME"}}
+				t := term.Table{Header: []string{"JOB", "KIND", "PROGRESS", "MEMBER", "STORE OR CLUSTER", "BACKUP OR IMAGE", "VOLUME"}}
 				for _, j := range jobs {
-					t.Add(j.ID, j.Kind, progressOf(j), j.Member, j.Store, cmp.Or(j.BackupID, j.ImageID), j.VolumeID)
+					t.Add(j.ID, j.Kind, progressOf(j), j.Member, cmp.Or(j.Store, j.Cluster), cmp.Or(j.BackupID, j.ImageID), j.VolumeID)
 				}
-				term.PrintWithErrors(w, t, jobs, func(j client.Job) (string, string) { return "job " + j.ID, j.Waits })
+				term.PrintWithErrors(w, t, jobs, func(j client.Job) (string, string) { return j.Kind + " " + cmp.Or(j.ID, j.VolumeID), j.Waits })
 			})
 		}),
 	})
 }
 
 func progressOf(j client.Job) string {
-	text := j.State
+	text := cmp.Or(j.Phase, j.State)
 	if j.Total > 0 {
 		text += fmt.Sprintf(", %d%%", int(100*float64(j.Done)/float64(j.Total)))
 	}
@@ -51,7 +51,8 @@ func jobCancelCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "cancel JOB", Short: "Cancel a job", Args: term.Arguments("JOB"),
 		Long: "Cancel a job that 'lockstep volume job list' lists. A cancelled backup ends in error.\n" +
-			"So does the volume of a cancelled restore or download, which may have a mixture of old and new data.",
+			"So does the volume of a cancelled restore or download, which may have a mixture of old and new data.\n" +
+			"A cancelled migration leaves its volume as it was.",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			if err := c.SteerJob(ctx, args[0], client.JobChange{Cancel: true}); err != nil {
 				return err
@@ -162,6 +163,9 @@ func (w *jobWatch) sayProgress(ctx context.Context, id string) {
 	}
 	for _, j := range jobs {
 		line := fmt.Sprintf("job %s on %s, store %s: %s", j.ID, j.Member, j.Store, term.WithReason(progressOf(j), j.Waits))
+		if j.Cluster != "" {
+			line = fmt.Sprintf("job %s to %s: %s", j.ID, j.Cluster, term.WithReason(progressOf(j), j.Waits))
+		}
 		if (j.BackupID == id || j.VolumeID == id) && line != w.said {
 			w.app.Err.Line(line)
 			w.said = line

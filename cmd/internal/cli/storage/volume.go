@@ -31,7 +31,8 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeForgetCommand(a),
 		volumeExtendCommand(a),
 		volumeRenameCommand(a),
-		backupCommand(a), jobsCommand(a),
+		volumeRetypeCommand(a), volumeMigrateCommand(a),
+		backupCommand(a), jobsCommand(a), cacheCommand(a),
 		term.Parent("snapshot", "Create, list and delete snapshots of volumes", SnapshotCommands(a)...),
 	)
 }

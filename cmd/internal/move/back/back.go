@@ -67,7 +67,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 			return nil, fmt.Errorf("cannot drop %q: choose among %s", name, strings.Join(Droppable(), ", "))
 		}
 	}
-	cloud, db, err := read(file, d.Records)
+	cloud, db, err := read(file, d)
 	switch {
 	case err != nil:
 		return nil, err
@@ -97,8 +97,13 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	return c, nil
 }
 
-func read(file io.ReadSeeker, held []fsm.Record) (*convert.Cloud, *database, error) {
-	cloud, err := convert.Reread(file, held)
+func read(file io.ReadSeeker, d Deployment) (*convert.Cloud, *database, error) {
+	cloud, err := convert.Reread(file, d.Records)
+	if err == nil && fsm.TallyOf(cloud.Records).Digest.String() != d.Digest {
+		if _, err = file.Seek(0, io.SeekStart); err == nil {
+			cloud, err = convert.RereadHeld(file, d.Records)
+		}
+	}
 	if err != nil {
 		return nil, nil, err
 	}

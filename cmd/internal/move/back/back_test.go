@@ -63,6 +63,7 @@ func TestEachLossBlocksUnlessItIsDroppedByName(t *testing.T) {
 		{"sites", "volume used at b", func(d *deployment) { d.volume("used").BackendID = "b" }},
 		{"sites", "volume encrypted at default", func(d *deployment) { d.backend().Site = "b" }},
 		{"orphans", "volume encrypted", func(d *deployment) { d.remove(fsm.RecordKinds()...) }},
+		{"keys", "backup b and volume used", func(d *deployment) { d.backUp("b").KeyID = "k"; d.volume("used").KeyID = "k" }},
 		{"partial", "volume used", func(d *deployment) { d.volume("used").Partial = true }},
 		{"connections", "attachment 2", func(d *deployment) {
 			d.add(fsm.Record{Attachment: &fsm.Attachment{ID: "2", VolumeID: "used", Connected: true}})

@@ -27,7 +27,7 @@ func (s *side) backupRows(b *fsm.VolumeBackup) []row {
 		"project_id": b.ProjectID, "user_id": b.UserID, "display_name": label(b.Name), "display_description": label(b.Description),
 		"status": string(b.Status), "fail_reason": optional(fitText(explain.Refusal(b.Problem), width("backups", "fail_reason"))),
 		"size": b.Size, "object_count": int64(b.Objects), "num_dependent_backups": s.increments[b.ID],
-		"data_timestamp": b.DataAt, "created_at": b.CreatedAt, "updated_at": b.UpdatedAt,
+		"data_timestamp": b.DataAt, "created_at": b.CreatedAt, "updated_at": b.UpdatedAt, "encryption_key_id": optional(b.KeyID),
 	}
 	if b.Stored && !s.aliases[b.ID] { // or a deletion in Cinder would remove the data of another backup
 		values["service"], values["container"], values["service_metadata"] = cmp.Or(s.db.driverFor(b), b.Service), optional(b.Container), optional(b.Key)

@@ -7,10 +7,21 @@ import (
 )
 
 func (s *side) typeRows(t *fsm.VolumeType) []row {
-	return append([]row{{table: "volume_types", values: columns{
+	rows := append([]row{{table: "volume_types", values: columns{
 		"id": t.ID, "name": t.Name, "description": label(t.Description), "is_public": !t.Private, "qos_specs_id": optional(s.qosOf[t.ID]),
 		"created_at": t.CreatedAt, "updated_at": t.UpdatedAt,
 	}}}, pairs("volume_type_extra_specs", "volume_type_id", t.ID, t.ExtraSpecs)...)
+	if e := &t.Encryption; t.Encrypted() {
+		values := columns{
+			"encryption_id": e.ID, "volume_type_id": t.ID, "provider": e.Provider, "cipher": optional(e.Cipher), "key_size": nil,
+			"control_location": e.ControlLocation, "created_at": e.CreatedAt, "updated_at": e.UpdatedAt,
+		}
+		if e.KeySize > 0 {
+			values["key_size"] = e.KeySize
+		}
+		rows = append(rows, row{table: "encryption", values: values})
+	}
+	return rows
 }
 
 func groupTypeRows(t *fsm.GroupType) []row {

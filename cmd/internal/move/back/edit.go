@@ -70,10 +70,13 @@ func (e *editor) put(owner string, r row, changed columns) {
 
 // remove deletes rows as Cinder does: most stay, and are marked.
 func (e *editor) remove(key rowKey) {
+	if key.table == "volumes" { // or Cinder would try to copy an image from it
+		e.remove(rowKey{cacheTable, key.id})
+	}
 	for _, stored := range e.db.rows[key.table][key.id] {
 		values := columns{"deleted": true, "deleted_at": e.now}
 		switch key.table {
-		case initiatorTable, "default_volume_types":
+		case initiatorTable, cacheTable, "default_volume_types":
 			e.add(key.table, e.sql.delete(key.table, stored)).Deleted++
 			continue
 		case "volumes", "snapshots", "groups", "group_snapshots", "backups":

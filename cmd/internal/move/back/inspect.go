@@ -22,10 +22,27 @@ func (l losses) inspect(before, after *side) {
 		l.add(lostTransfer, "transfer "+t.ID)
 	}
 	l.inspectBackups(after)
+	l.inspectKeys(after)
 	l.inspectSites(before, after)
 	l.inspectParents(before, after)
 	l.inspectTypes(before, after)
 	l.inspectSettings(before, after)
+}
+
+func (l losses) inspectKeys(after *side) {
+	users := map[string][]string{}
+	for _, r := range after.records[fsm.RecordVolume] {
+		users[r.Volume.KeyID] = append(users[r.Volume.KeyID], describe(r.Key()))
+	}
+	for _, r := range after.records[fsm.RecordBackup] {
+		users[r.Backup.KeyID] = append(users[r.Backup.KeyID], describe(r.Key()))
+	}
+	for key, all := range users {
+		if key != "" && len(all) > 1 {
+			slices.Sort(all)
+			l.add(lostKey, strings.Join(all, " and "))
+		}
+	}
 }
 
 // inspectDeleted notes imported records that Cinder has deleted since. Their data may be gone, and

@@ -38,6 +38,7 @@ const (
 	lostSetting
 	lostMirroring
 	lostBackup
+	lostKey
 )
 
 // lossTexts returns the words for each kind.
@@ -97,6 +98,10 @@ func lossTexts() []Loss { //nolint:funlen // one table
 		lostMirroring: {
 			Name: "mirroring", What: "volume types that ask for mirroring by snapshots, which Cinder's RBD driver lacks",
 			Remedy: "If dropped, the images stay as they are, but Cinder mirrors new volumes by journal.",
+		},
+		lostKey: {
+			Name: "keys", What: "rescued or kept volumes that share a key with their original, while Cinder deletes a key with its first record",
+			Remedy: "Clone each, and delete it. If dropped, deleting one of a pair makes the other unreadable.",
 		},
 		lostBackup: {
 			Name: "backups", What: "backups that Cinder may not find: of another backup_driver, in one of several stores, in another project's account, or imported twice",

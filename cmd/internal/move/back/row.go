@@ -25,6 +25,10 @@ func keyColumns(table string) []string {
 		return []string{"id"}
 	case "volume_metadata", "volume_admin_metadata":
 		return []string{"volume_id", "key"}
+	case "encryption":
+		return []string{"encryption_id"}
+	case cacheTable:
+		return []string{"volume_id"}
 	case "backup_metadata":
 		return []string{"backup_id", "key"}
 	case "snapshot_metadata":
@@ -55,7 +59,8 @@ func keyColumns(table string) []string {
 
 const (
 	qosTable       = "quality_of_service_specs" // a row without specs_id is a QoS, and the others are its specs
-	initiatorTable = "driver_initiator_data"    // the only one without the column deleted
+	initiatorTable = "driver_initiator_data"    // this one and the next lack the column deleted
+	cacheTable     = "image_volume_cache_entries"
 )
 
 // rowKey names a row.

@@ -108,10 +108,12 @@ func (d dialect) delete(table string, stored dump.Row) string {
 }
 
 func (d dialect) identifies(stored dump.Row) string {
-	if stored.Null("id") {
-		return d.same(stored, "project_id") // a default type
+	for _, column := range []string{"id", "encryption_id"} {
+		if !stored.Null(column) {
+			return d.same(stored, column)
+		}
 	}
-	return d.same(stored, "id")
+	return d.same(stored, "project_id") // a default type
 }
 
 func (d dialect) same(stored dump.Row, column string) string {
@@ -125,7 +127,7 @@ func (d dialect) same(stored dump.Row, column string) string {
 func (d dialect) conditions(db *database) []string {
 	list := []string{"(SELECT MAX(version_num) FROM alembic_version) = " + d.literal(db.Schema)}
 	for _, table := range slices.Sorted(maps.Keys(db.Rows)) {
-		if keyColumns(table) == nil {
+		if keyColumns(table) == nil || table == cacheTable { // it has no times
 			continue
 		}
 		m, live := db.marks[table], " WHERE deleted = 0"

@@ -51,7 +51,7 @@ func (s *side) volumeRows(v *fsm.Volume, shown *fsm.Shown) []row {
 		"provider_id": optional(v.ProviderID), "provider_location": optional(v.ProviderLocation), "provider_auth": optional(v.ProviderAuth),
 		"provider_geometry": optional(own.Geometry), "replication_status": string(s.replication(v, shown)),
 		"replication_extended_status": optional(v.ReplicationExtendedStatus), "replication_driver_data": optional(v.ReplicationDriverData),
-		"service_uuid": optional(b.service.Text("uuid")), "created_at": v.CreatedAt, "updated_at": v.UpdatedAt,
+		"service_uuid": optional(b.service.Text("uuid")), "created_at": v.CreatedAt, "updated_at": v.UpdatedAt, "encryption_key_id": optional(v.KeyID),
 	}
 	b.place(values, own.Pool)
 	if s.attached[v.ID] {
@@ -124,6 +124,7 @@ func (s *side) snapshotRows(sn *fsm.Snapshot, shown *fsm.Shown) []row {
 		"display_description": label(sn.Description), "status": string(cmp.Or(shown.Status, sn.Status)), "progress": cmp.Or(sn.Progress, "100%"),
 		"volume_size": sn.Size, "volume_type_id": s.typeIDs[typeName(s.volume(sn.VolumeID))], "group_snapshot_id": optional(sn.GroupSnapshotID),
 		"provider_id": optional(sn.ProviderID), "provider_location": optional(sn.ProviderLocation), "created_at": sn.CreatedAt, "updated_at": sn.UpdatedAt,
+		"encryption_key_id": optional(sn.KeyID),
 	}
 	if sn.Status == fsm.StatusError && !sn.Nominal { // it was never taken
 		values["progress"] = cmp.Or(sn.Progress, "0%")

@@ -54,6 +54,9 @@ func (c *converter) backupOf(row dump.Row) *fsm.VolumeBackup {
 		Status: fsm.StatusAvailable, Stored: true, Whole: true, Size: row.Int("size"), Objects: int(row.Int("object_count")),
 		DataAt: timeOf(row, "data_timestamp"), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 	}
+	if b.KeyID = row.Text("encryption_key_id"); b.KeyID != "" && c.volumes[b.VolumeID] != nil {
+		b.TypeID = c.volumes[b.VolumeID].typeID
+	}
 	if failed(statusOf(row)) {
 		b.Status, b.Whole, b.Stored = fsm.StatusError, false, b.Service != "" && b.Key != "" || b.Service == cinderconf.CephBackups // that sets its key last
 		if why := row.Text("fail_reason"); why != "" {
@@ -69,8 +72,8 @@ func (c *converter) backupMoves(b *fsm.VolumeBackup, row dump.Row) bool {
 	switch {
 	case c.header.Version < backupsSince && !c.rereads:
 		c.notes.Addf(plan.Backups, "%s needs a dump by this release's reader", name)
-	case row.Text("encryption_key_id") != "":
-		c.notes.Addf(plan.Backups, "%s is encrypted", name)
+	case c.foreignKey(b.KeyID) != "", b.KeyID != "" && c.onlyHeld && !c.held[b.ID]:
+		c.notes.Addf(plan.Backups, "%s %s", name, c.foreignKey(b.KeyID))
 	case b.Service == "" && (driver != "" || status == fsm.StatusAvailable):
 		c.notes.Addf(plan.Backups, "%s needs the driver %q", name, driver)
 	case status == fsm.StatusAvailable, status == fsm.StatusRestoring, failed(status):

@@ -53,6 +53,7 @@ func TestEveryColumnCountsOrIsNamedInTheManual(t *testing.T) {
 	start := func() *cinder {
 		return backedUp().add("attachment_specs", row{"attachment_id": "old", "key": "host", "value": "compute2"}).
 			set("clusters", 0, row{"disabled": 1}).add("services", service("one@lvm", "")).set("services", 2, row{"disabled": 1}).
+			add("volume_types", row{"id": "t-luks", "name": "luks"}).add("encryption", row{"volume_type_id": "t-luks", "control_location": "front-end"}).
 			add("volumes", volume("local", row{"host": "one@lvm", "cluster_name": nil}))
 	}
 	before, named := start().read(t), skipped(t)

@@ -41,15 +41,23 @@ func Read(r io.Reader, drop []string) (*Cloud, error) { return newConverter().re
 
 // Reread is like [Read] for a deployment that has moved in, and holds these records. A backend with
 // one of its volumes has moved, however long Cinder had not heard from it.
-func Reread(r io.Reader, held []fsm.Record) (*Cloud, error) {
+func Reread(r io.Reader, held []fsm.Record) (*Cloud, error) { return holding(held).read(r, nil) }
+
+// RereadHeld is like [Reread], without the encrypted types and backups that the deployment lacks. An earlier
+// release has left all of them behind, with their volumes, and no user has deleted them.
+func RereadHeld(r io.Reader, held []fsm.Record) (*Cloud, error) {
+	c := holding(held)
+	c.onlyHeld = true
+	return c.read(r, nil)
+}
+
+func holding(held []fsm.Record) *converter {
 	c := newConverter()
 	c.rereads = true
 	for _, record := range held {
-		if record.Volume != nil {
-			c.held[record.Volume.ID] = true
-		}
+		c.held[record.Key().ID] = true
 	}
-	return c.read(r, nil)
+	return c
 }
 
 func (c *converter) read(r io.Reader, drop []string) (*Cloud, error) {
@@ -87,7 +95,8 @@ type converter struct {
 	backends       map[string]*backend // by Cinder's name
 	hosts          map[string]*backend // by the host of each service
 	types          map[string]*fsm.VolumeType
-	encrypted      map[string]bool // ids of types
+	stays          map[string]bool // ids of the encrypted types that do not move
+	onlyHeld       bool            // see [RereadHeld]
 	groupTypes     map[string]*fsm.GroupType
 	groups         map[string]*fsm.Group
 	groupSnapshots map[string]bool
@@ -101,7 +110,7 @@ func newConverter() *converter {
 	return &converter{
 		rows: map[string][]dump.Row{}, pairs: map[owner][]fsm.KeyValue{}, images: map[string][]fsm.Property{}, texts: map[string]string{},
 		volumes: map[string]*volume{}, backends: map[string]*backend{}, hosts: map[string]*backend{},
-		types: map[string]*fsm.VolumeType{}, encrypted: map[string]bool{},
+		types: map[string]*fsm.VolumeType{}, stays: map[string]bool{},
 		groupTypes: map[string]*fsm.GroupType{}, groups: map[string]*fsm.Group{}, groupSnapshots: map[string]bool{},
 		notes: plan.Notes{}, held: map[string]bool{},
 	}

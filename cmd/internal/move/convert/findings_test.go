@@ -49,7 +49,7 @@ func causes() map[plan.Code][]*cinder {
 		plan.Temporary: {add("volumes", volume("old", row{"migration_status": "target:db"})), set("volumes", 0, row{"use_quota": 0}), set("snapshots", 1, row{"use_quota": 0})},
 
 		plan.Backups: {
-			backedUp().set("backups", 0, row{"encryption_key_id": "k"}), backedUp().set("backups", 0, row{"service": "cinder.backup.drivers.gcs"}),
+			backedUp().set("backups", 0, row{"encryption_key_id": "00000000-0000-0000-0000-000000000000"}), backedUp().set("backups", 0, row{"service": "cinder.backup.drivers.gcs"}),
 			backedUp().set("backups", 1, row{"deleted": 1}), backedUp().set("backups", 1, row{"parent_id": "child"}),
 		},
 		plan.BusyBackups:  {backedUp().set("backups", 2, row{"status": "creating"})},
@@ -62,7 +62,7 @@ func causes() map[plan.Code][]*cinder {
 		plan.QuotaClasses:        {set("quota_classes", 0, row{"class_name": "large"})},
 		plan.GroupTypeAccess:     {add("group_type_projects", row{"group_type_id": "gt"})},
 		plan.Zones:               {set("volumes", 0, row{"availability_zone": "east"})},
-		plan.Migrations:          {set("volumes", 0, row{"migration_status": "success"})},
+		plan.Keys:                {encrypted()},
 		plan.ImageCache:          {add("image_volume_cache_entries", row{"volume_id": "plain"})},
 		plan.Messages:            {add("messages", row{"id": "m"})},
 		plan.SnapshotTypes:       {set("snapshots", 0, row{"volume_type_id": "t-default"})},
@@ -71,7 +71,7 @@ func causes() map[plan.Code][]*cinder {
 		plan.BackendNames:        {add("volume_type_extra_specs", row{"volume_type_id": "t-gold", "key": "volume_backend_name", "value": "ceph"})},
 		plan.Options: {
 			healthy().option("no_snapshot_gb_quota", "True"), healthy().option("backup_driver", "swift"),
-			healthy().option("scheduler_default_filters", "CapacityFilter,OurFilter"), healthy().in("rbd", "image_volume_cache_enabled", "true"),
+			healthy().option("scheduler_default_filters", "CapacityFilter,OurFilter"),
 		},
 		plan.Root:          {healthy().in("rbd", "volume_driver", "NfsDriver")},
 		plan.Notifications: {healthy().in("oslo_messaging_notifications", "driver", "messagingv2")},
@@ -92,6 +92,22 @@ func causes() map[plan.Code][]*cinder {
 		plan.OutOfReach:     {healthy().failOver("site-b")},
 		plan.OldConnections: {healthy().failOver("site-b")},
 	}
+}
+
+func encrypted() *cinder {
+	return healthy().add("volume_types", row{"id": "t-luks", "name": "luks"}).
+		add("encryption", row{"volume_type_id": "t-luks", "provider": "luks", "control_location": "front-end"}).
+		add("volumes", volume("secret", row{"volume_type_id": "t-luks", "encryption_key_id": "k"}))
+}
+
+func TestAnExportSeesNoEncryptedVolumeThatAnEarlierReleaseHasDropped(t *testing.T) {
+	held := healthy().read(t).Records
+	again, err := convert.RereadHeld(bytes.NewReader(encrypted().file(t)), held)
+	if err != nil {
+		t.Fatal(err)
+	}
+	same(t, "records", again.Records, held)
+	same(t, "records of a new import", len(encrypted().read(t).Records), len(held)+2)
 }
 
 // withScrapped returns a cloud that has kept the record of a volume on storage that is long gone.

@@ -11,7 +11,6 @@ type snapshot struct {
 	*fsm.Snapshot
 
 	typeID  string
-	hasKey  bool
 	hasAuth bool
 	counts  bool // for quotas
 }
@@ -19,12 +18,12 @@ type snapshot struct {
 func (c *converter) takeSnapshot(row dump.Row) {
 	c.snapshots = append(c.snapshots, snapshot{
 		typeID: c.shared(row, "volume_type_id"), counts: unlessFalse(row, "use_quota"),
-		hasKey: row.Text("encryption_key_id") != "", hasAuth: row.Text("provider_auth") != "",
+		hasAuth: row.Text("provider_auth") != "",
 		Snapshot: &fsm.Snapshot{
 			ID: row.Text("id"), VolumeID: row.Text("volume_id"), GroupSnapshotID: row.Text("group_snapshot_id"),
 			ProjectID: c.shared(row, "project_id"), UserID: c.shared(row, "user_id"),
 			Name: described(row, "display_name"), Description: described(row, "display_description"),
-			Status: statusOf(row), Progress: c.shared(row, "progress"), Size: row.Int("volume_size"),
+			Status: statusOf(row), Progress: c.shared(row, "progress"), Size: row.Int("volume_size"), KeyID: row.Text("encryption_key_id"),
 			ProviderID: row.Text("provider_id"), ProviderLocation: row.Text("provider_location"),
 			CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 		},
@@ -36,7 +35,7 @@ func (c *converter) addSnapshots() {
 		name := label("snapshot", sn.ID, sn.Name)
 		switch v := c.volumeOf(sn.VolumeID, name); {
 		case v == nil:
-		case sn.hasKey:
+		case c.foreignKey(sn.KeyID) != "", sn.KeyID != "" && v.KeyID == "":
 			c.notes.Addf(plan.EncryptedVolumes, "%s", name)
 		case !sn.counts:
 			c.notes.Addf(plan.Temporary, "%s", name)

@@ -8,19 +8,16 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// addTypes leaves out the encrypted ones, which would make plain volumes under the same name.
 func (c *converter) addTypes() {
-	for _, row := range c.rows["encryption"] {
-		c.encrypted[row.Text("volume_type_id")] = true
-	}
+	encryptions := c.encryptions()
 	for _, row := range c.rows["volume_types"] {
 		id := row.Text("id")
-		if c.encrypted[id] {
+		if c.stays[id] {
 			c.notes.Addf(plan.EncryptedTypes, "%s", label("type", id, row.Text("name")))
 			continue
 		}
 		c.types[id] = &fsm.VolumeType{
-			ID: id, Name: row.Text("name"), Description: described(row, "description"), Private: !row.Bool("is_public"),
+			ID: id, Name: row.Text("name"), Description: described(row, "description"), Private: !row.Bool("is_public"), Encryption: encryptions[id],
 			ExtraSpecs: c.pairsOf("volume_type_extra_specs", id), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 		}
 		c.add(fsm.Record{VolumeType: c.types[id]})
@@ -78,7 +75,7 @@ func (c *converter) addTypeSettings() {
 
 func (c *converter) addDefault(project, typeID, whose string) {
 	switch {
-	case c.encrypted[typeID]:
+	case c.stays[typeID]:
 		c.notes.Addf(plan.EncryptedTypes, "the default of %s is type %s", whose, typeID)
 	case c.types[typeID] == nil:
 		c.notes.Addf(plan.UnknownType, "the default of %s is type %s", whose, typeID)

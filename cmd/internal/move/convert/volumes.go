@@ -19,7 +19,6 @@ type volume struct {
 	typeID      string
 	previous    fsm.VolumeStatus
 	replication fsm.ReplicationStatus
-	hasKey      bool
 	counts      bool // for quotas
 	launched    bool
 
@@ -33,14 +32,14 @@ func (c *converter) takeVolume(row dump.Row) {
 	v := &volume{
 		at: c.placeOf(row), typeID: c.shared(row, "volume_type_id"),
 		previous: fsm.VolumeStatus(row.Text("previous_status")), replication: replicationOf(row),
-		hasKey: row.Text("encryption_key_id") != "", counts: unlessFalse(row, "use_quota"), launched: !row.Null("launched_at"),
+		counts: unlessFalse(row, "use_quota"), launched: !row.Null("launched_at"),
 	}
 	v.Volume = &fsm.Volume{
 		ID: row.Text("id"), NameID: row.Text("_name_id"), ProjectID: c.shared(row, "project_id"), UserID: c.shared(row, "user_id"),
 		Name: described(row, "display_name"), Description: described(row, "display_description"),
 		Size: row.Int("size"), Status: statusOf(row), MigrationStatus: row.Text("migration_status"), Host: v.at.host,
 		SnapshotID: row.Text("snapshot_id"), SourceVolumeID: row.Text("source_volid"), GroupID: row.Text("group_id"),
-		Bootable: row.Bool("bootable"), Multiattach: row.Bool("multiattach"),
+		Bootable: row.Bool("bootable"), Multiattach: row.Bool("multiattach"), KeyID: row.Text("encryption_key_id"),
 		ProviderID: row.Text("provider_id"), ProviderLocation: row.Text("provider_location"), ProviderAuth: row.Text("provider_auth"),
 		ProviderData:          providerData(v.at.pool, row.Text("provider_geometry")),
 		ReplicationDriverData: row.Text("replication_driver_data"), ReplicationExtendedStatus: row.Text("replication_extended_status"),
@@ -60,8 +59,8 @@ func (c *converter) addVolumes() {
 		v.Metadata, v.AdminMetadata = c.pairsOf("volume_metadata", v.ID), c.pairsOf("volume_admin_metadata", v.ID)
 		v.ImageMetadata = c.imageOf(v.ID)
 		switch t := c.types[v.typeID]; {
-		case v.hasKey || c.encrypted[v.typeID]: //mutant:encrypted-volume-moves-as-plain
-			c.notes.Addf(plan.EncryptedVolumes, "%s is %s", v, v.Status)
+		case c.lockedIn(v) != "": //mutant:encrypted-volume-moves-as-plain
+			c.notes.Addf(plan.EncryptedVolumes, "%s %s", v, c.lockedIn(v))
 		case v.temporary():
 			c.notes.Addf(plan.Temporary, "%s", v)
 		case strings.HasPrefix(string(v.Status), string(fsm.StatusErrorManaging)): // a deletion must spare its data, and Lockstep's would not
@@ -87,8 +86,8 @@ func (c *converter) addVolume(v *volume) {
 	if !busy && !slices.Contains([]string{"", "success", "error", "none"}, v.MigrationStatus) {
 		c.notes.Addf(plan.Busy, "%s has the migration status %s", name, v.MigrationStatus)
 	}
-	if v.MigrationStatus == "success" {
-		c.notes.Addf(plan.Migrations, "%s", name)
+	if v.KeyID != "" {
+		c.notes.Addf(plan.Keys, "%s", name)
 	}
 	if busy && (v.Host == "" || v.Size == 0) { // a later pass brings it
 		return

@@ -11,7 +11,7 @@ const (
 	QuotaClasses        Code = "quota-classes"
 	GroupTypeAccess     Code = "group-type-access"
 	Zones               Code = "zones"
-	Migrations          Code = "migrations"
+	Keys                Code = "keys"
 	ImageCache          Code = "image-cache"
 	Messages            Code = "messages"
 	SnapshotTypes       Code = "snapshot-types"
@@ -28,11 +28,11 @@ const (
 func missing() []Finding {
 	return []Finding{
 		{
-			Code: EncryptedVolumes, Effect: StopsImport, Drop: "encryption", What: "Encrypted volumes",
-			Remedy: "Lockstep has no encryption. Retype or delete them in Cinder. If you drop one, it keeps its data and snapshots, but cannot be attached, detached or failed over.",
+			Code: EncryptedVolumes, Effect: StopsImport, Drop: "encryption", What: "Volumes with an encryption that Lockstep cannot serve",
+			Remedy: "In Cinder, move their keys to Barbican, or retype them. If you drop one, it keeps its data and snapshots, but cannot be attached, detached or failed over.",
 		},
 		{
-			Code: EncryptedTypes, Effect: StopsImport, Drop: "encryption", What: "Volume types with encryption",
+			Code: EncryptedTypes, Effect: StopsImport, Drop: "encryption", What: "Volume types that the backend encrypts",
 			Remedy: "Delete them in Cinder. If you drop one that is a default, new volumes get another type, and are not encrypted.",
 		},
 		{
@@ -69,12 +69,12 @@ func missing() []Finding {
 func differences() []Finding {
 	return []Finding{
 		{
-			Code: Migrations, Effect: Informs, What: "Volumes that were once migrated",
-			Remedy: "They move. Lockstep itself migrates no volumes, so finish planned migrations first.",
+			Code: Keys, Effect: Informs, What: "Encrypted volumes whose keys the nodes may not read yet",
+			Remedy: "They move and work. But their servers cannot follow a failover until the keys are shared: see docs/encryption.md.",
 		},
 		{
 			Code: ImageCache, Effect: Informs, What: "Volumes of the image cache",
-			Remedy: "Lockstep has no such cache. They move as ordinary volumes, which you can delete.",
+			Remedy: "Lockstep fills a cache of its own. They move as ordinary volumes, which you can delete.",
 		},
 		{
 			Code: Messages, Effect: Informs, What: "Messages about failed requests",

@@ -44,7 +44,7 @@ func Work(ctx context.Context, call ceph.Call, agent *ceph.Agent) (volume []byte
 		err = j.save(ctx)
 	case ceph.Restore:
 		err = j.restore(ctx)
-	case ceph.Describe:
+	case ceph.Describe, ceph.Measure:
 		volume, err = j.describe()
 	case ceph.Delete:
 		err = j.remove()

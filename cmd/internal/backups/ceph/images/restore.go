@@ -10,6 +10,7 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
 	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
@@ -46,6 +47,9 @@ func (j *job) seek(i image) ([]byte, error) {
 		err = i.SetSnapshot(name)
 	case !plain:
 		err = fmt.Errorf("its snapshot is %w", objects.ErrMissing)
+	}
+	if size, unknown := i.GetSize(); j.Verb == ceph.Measure {
+		return fmt.Append(nil, size), cmp.Or(err, unknown)
 	}
 	return volume, cmp.Or(err, i.checkSize(j.Size))
 }

@@ -1,0 +1,59 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func volumeRetypeCommand(a *term.App) *cobra.Command {
+	var migrate bool
+	cmd := jobCommand(a, &cobra.Command{
+		Use: "retype VOLUME TYPE", Short: "Give a volume another type, such as a replicated one", Args: term.Arguments("VOLUME", "TYPE"),
+		Example: "  lockstep volume retype db replicated --migrate --wait",
+	}, func(ctx context.Context, w *jobWatch, args []string) error {
+		return w.move(ctx, args[0], func(id string) error { return w.RetypeVolume(ctx, id, client.Retype{Type: args[1], Migrate: migrate}) })
+	})
+	cmd.Flags().BoolVar(&migrate, "migrate", false, "copy the volume if the type needs that: the migration policy on-demand")
+	return cmd
+}
+
+func volumeMigrateCommand(a *term.App) *cobra.Command {
+	return jobCommand(a, &cobra.Command{
+		Use: "migrate VOLUME CLUSTER[#POOL]", Short: "Move a volume to another backend or pool", Args: term.Arguments("VOLUME", "CLUSTER"),
+		Long: "Move a volume to another backend or pool that serves its type. It keeps its id.\n" +
+			"The source is deleted once the copy is checked, and has reached its replica.",
+	}, func(ctx context.Context, w *jobWatch, args []string) error {
+		return w.move(ctx, args[0], func(id string) error { return w.MigrateVolume(ctx, id, args[1]) })
+	})
+}
+
+// move begins a retype or a migration, and shows the volume. A failure leaves its status as it was.
+func (w *jobWatch) move(ctx context.Context, name string, begin func(id string) error) error {
+	was, err := findVolume(ctx, w.Client, name, term.ToChange)
+	if err != nil {
+		return err
+	}
+	if err := begin(was.ID); err != nil {
+		return err
+	}
+	var v client.Volume
+	if err := w.await(ctx, "volume", was.ID, "migrating", func() (_ string, err error) {
+		if v, err = w.Volume(ctx, was.ID); v.Status == "retyping" || v.Status == "maintenance" {
+			return "migrating", err
+		}
+		return v.MigrationStatus, err
+	}); err != nil {
+		return err
+	}
+	p, _ := problemOf(ctx, w.Client, v.ID) // the volume is shown without it
+	if w.wait && v.VolumeType == was.VolumeType && v.Host == was.Host {
+		return fmt.Errorf("volume %s: %s", v.ID, cmp.Or(p.Reason, "it is unchanged: see 'openstack volume message list'"))
+	}
+	return w.app.Show(v, func(screen *term.Screen) { printVolume(screen, v, p.Reason) })
+}

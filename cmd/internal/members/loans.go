@@ -1,0 +1,123 @@
+package members
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+// The methods by which a migration reads its source from another node. They have connections of their own.
+const (
+	methodExtents = "loan_extents"
+	methodSum     = "loan_sum"
+	methodRead    = "loan_read" // its answer is the bytes
+)
+
+const (
+	// maxLoanRead is the most bytes in one answer.
+	maxLoanRead = 1 << 20
+	// loanTimeout bounds one request.
+	loanTimeout = time.Minute
+	// maxExtents bounds an answer. A range with more counts as full.
+	maxExtents = 16 << 10
+)
+
+// Lenders implements [driverhost.Lenders]. It is no part of [Members], because the drivers need it first.
+type Lenders struct {
+	Process *raftnode.Process
+	Peers   raftnode.Asker
+}
+
+// Extents implements [driverhost.Lenders].
+func (l Lenders) Extents(ctx context.Context, node string, req driverhost.LoanRequest) (used []driverhost.Extent, _ error) {
+	answer, err := l.ask(ctx, node, methodExtents, req)
+	if err == nil {
+		err = json.Unmarshal(answer, &used)
+	}
+	return used, err
+}
+
+// Sum implements [driverhost.Lenders].
+func (l Lenders) Sum(ctx context.Context, node string, req driverhost.LoanRequest) (sum uint64, _ error) {
+	answer, err := l.ask(ctx, node, methodSum, req)
+	if err == nil {
+		err = json.Unmarshal(answer, &sum)
+	}
+	return sum, err
+}
+
+// Read implements [driverhost.Lenders].
+func (l Lenders) Read(ctx context.Context, node string, req driverhost.LoanRequest, into []byte) error {
+	for part := range req.Split(maxLoanRead) {
+		answer, err := l.ask(ctx, node, methodRead, driverhost.LoanRequest{Extent: part, Loan: req.Loan})
+		if err != nil {
+			return err
+		}
+		if int64(len(answer)) != part.Length {
+			return fmt.Errorf("node %s has sent %d of %d bytes", node, len(answer), part.Length)
+		}
+		into = into[copy(into, answer):]
+	}
+	return nil
+}
+
+func (l Lenders) ask(ctx context.Context, node, method string, req driverhost.LoanRequest) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, loanTimeout)
+	defer cancel()
+	peers, err := l.Process.Peers()
+	i := slices.IndexFunc(peers, func(p raftnode.PeerStatus) bool { return p.ID == node })
+	if i < 0 {
+		return nil, errors.Join(fmt.Errorf("node %s has no address", node), err)
+	}
+	body, err := json.Marshal(req)
+	if err != nil {
+		return nil, err
+	}
+	return l.Peers.Ask(ctx, node, peers[i].API, method, body)
+}
+
+// answerLoan gives a volume's bytes only to the node that the log has told to copy them.
+func (m *Members) answerLoan(ctx context.Context, from, method string, body []byte) ([]byte, error) {
+	var req driverhost.LoanRequest
+	if err := json.Unmarshal(body, &req); err != nil || req.Length < 1 || method == methodRead && req.Length > maxLoanRead {
+		return nil, fmt.Errorf("request for blocks: %w", fsm.ErrInvalid)
+	}
+	if m.borrower(req.Loan) != from {
+		return nil, fmt.Errorf("node %s does not copy this volume: %w", from, fsm.ErrStale)
+	}
+	if method == methodRead {
+		data := make([]byte, req.Length)
+		return data, m.hosts.ReadLent(ctx, req, data)
+	}
+	if method == methodSum {
+		sum, err := m.hosts.SumLent(ctx, req)
+		return strconv.AppendUint(nil, sum, 10), err
+	}
+	used, err := m.hosts.LentExtents(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(used) > maxExtents {
+		used = []driverhost.Extent{req.Extent}
+	}
+	return json.Marshal(used)
+}
+
+func (m *Members) borrower(loan uint64) (node string) {
+	m.process.View(func(s *fsm.State) {
+		lent, _ := s.Operation(loan)
+		mg, _ := s.Migration(lent.Job.Migration)
+		work, _ := s.Operation(mg.Work)
+		svc, _ := s.Service(work.Host)
+		node = svc.Node
+	})
+	return node
+}
