@@ -46,9 +46,10 @@ CONTAINERS       := $(NEEDS_ceph) buildah=buildah mmdebstrap=mmdebstrap jq=jq so
 NEEDS_images     := qemu-img=qemu-utils
 CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nova pymysql,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
 	curl=curl /usr/sbin/nginx=nginx-light /usr/sbin/mariadbd=mariadb-server-core /usr/lib/rabbitmq/bin=rabbitmq-server
-NEEDS_tempest    := $(CLOUD) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
+BARBICAN         := $(PYTHON_LIBRARIES)/barbican=python3-barbican openstack=python3-openstackclient /usr/share/doc/qemu-block-extra=qemu-block-extra openssl=openssl
+NEEDS_tempest    := $(CLOUD) $(BARBICAN) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
 NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
-NEEDS_nova       := $(CLOUD) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
+NEEDS_nova       := $(CLOUD) $(BARBICAN) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
 NEEDS_follow     := $(CLOUD)
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
@@ -461,7 +462,7 @@ move: build ## A real Cinder moves in and out again: first with a driver of file
 ifeq ($(filter -short,$(MOVE)),)
 	$(TESTBACK) -root trixie
 	$(TESTBACK) -root forky
-	$(INSTALL) $(CLOUD)
+	$(INSTALL) $(CLOUD) $(BARBICAN)
 	$(MAKE) ceph-programs
 	bin/ceph-lab scripts/cloud/run move $(MOVE)
 endif
@@ -482,6 +483,7 @@ backups: build ## Cinder's backup drivers restore Lockstep's chains, and Lockste
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills
 	$(INSTALL) $(NEEDS_follow)
 ifeq ($(filter -short,$(FOLLOW)),)
+	$(INSTALL) $(BARBICAN)
 	$(MAKE) ceph-programs
 	bin/ceph-lab scripts/cloud/run follow $(FOLLOW)
 else
@@ -559,6 +561,12 @@ bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 t
 bench-rules: build ## Fail if 200 policy rules and notifications make creating or listing volumes over a fifth slower
 	$(INSTALL) /usr/lib/rabbitmq/bin=rabbitmq-server
 	go test -run='^$$' -bench='CloudRules' -benchtime=9x -timeout=30m ./scripts/bench
+
+.PHONY: bench-migration
+bench-migration: build ## Fail if a migration to Ceph takes 1.5 times as long as qemu-img, or 256 MiB; BACKUPS=-gib=10
+	$(INSTALL) $(NEEDS_backups)
+	$(MAKE) driver-rbd
+	go test -vet=off -tags=backups -run='^$$' -bench=Migration -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
 
 .PHONY: bench-backups
 bench-backups: build ## Fail if a backup or a restore is slower than with Cinder's driver, or takes 256 MiB; BACKUPS=-gib=10

@@ -42,12 +42,18 @@ type lab struct {
 	api *client.Client
 }
 
-func newLab(t testing.TB, s setup) *lab {
+func emptyLab(t testing.TB, s setup) *lab {
 	t.Helper()
 	l := &lab{setup: s, Deployment: &devcluster.Deployment{
 		TB: t, Program: *binary, Dir: devcluster.TestDir(t), Pace: devcluster.Pace{Every: 200 * time.Millisecond, For: 5 * time.Minute},
 	}}
 	l.Must(errors.Join(os.Mkdir(l.Path("default"), 0o750), os.Mkdir(l.Path("site-b"), 0o750), os.Mkdir(l.Path("store"), 0o750)))
+	return l
+}
+
+func newLab(t testing.TB, s setup) *lab {
+	t.Helper()
+	l := emptyLab(t, s)
 	l.startStore()
 	text, err := os.ReadFile(l.Path("store", l.kind+".yaml"))
 	l.Must(err)
@@ -64,10 +70,14 @@ volume_backups:
     - %s
 `, backend, l.bandwidth, store))
 	}
+	l.start()
+	return l
+}
+
+func (l *lab) start() {
 	l.Start(l.Nodes...)
 	l.api = l.Client(client.Options{}, l.Nodes...)
 	l.awaitReady()
-	return l
 }
 
 func (l *lab) awaitReady() {

@@ -123,7 +123,7 @@ func lookAtServices() []step {
 			"name": clusterName + "#aa", "backend_state": "up", "replication_enabled": "True", "replication_targets": "['site-b', 'site-c']",
 		}),
 		cinder("3.26", "get-capabilities vol1@aa").shows(row{"vendor_name": "Lockstep", "replication_targets": "['site-b', 'site-c']"}).more(),
-		cinder("3.26", "version-list").has(row{"Id": "v3.0", "Status": "CURRENT", "Min Version": "3.0", "Version": "3.70"}).more(),
+		cinder("3.26", "version-list").has(row{"Id": "v3.0", "Status": "CURRENT", "Min Version": "3.0", "Version": "3.71"}).more(),
 	}
 }
 

@@ -5,8 +5,11 @@ import time
 from pathlib import Path
 from typing import Any
 
+from castellan import key_manager
 from nova.compute import power_state
 from nova.virt import driver, fake
+from nova.volume import cinder
+from os_brick import encryptors
 
 GUESTS = Path("guests")
 SLOW = 60  # seconds for which the file guests/SERVER.slow can delay a guest
@@ -15,6 +18,12 @@ SLOW = 60  # seconds for which the file guests/SERVER.slow can delay a guest
 def load(instance: Any) -> Any:
     path = GUESTS / f"{instance.uuid}.json"
     return json.loads(path.read_text()) if path.exists() else {"host": None, "disks": {}}
+
+
+def dawdle(instance: Any) -> None:
+    end = time.monotonic() + SLOW
+    while (GUESTS / f"{instance.uuid}.slow").exists() and time.monotonic() < end:
+        time.sleep(0.2)
 
 
 # Since Nova 27, a compute must keep the id of its node when it starts again.
@@ -34,13 +43,19 @@ class Driver(Base):
         if devices is not None:
             self.note(instance, disks={d["mount_device"]: d["connection_info"] for d in driver.block_device_info_get_mapping(devices)})
 
+    def read_keys(self, context: Any, instance: Any, devices: Any) -> None:
+        """Asks Barbican in the name of Nova's caller, as the driver for libvirt does."""
+        connections = [d["connection_info"] for d in driver.block_device_info_get_mapping(devices)]
+        found = [encryptors.get_encryption_metadata(context, cinder.API(), c["serial"], c) for c in connections]
+        if keys := [key_manager.API().get(context, e["encryption_key_id"]).id for e in found if e]:
+            self.note(instance, keys=keys)
+
     def get_host_ip_addr(self) -> str:
         return "127.0.0.1"
 
     def spawn(self, context: Any, instance: Any, *args: Any, **named: Any) -> None:
-        end = time.monotonic() + SLOW
-        while (GUESTS / f"{instance.uuid}.slow").exists() and time.monotonic() < end:
-            time.sleep(0.2)
+        dawdle(instance)
+        self.read_keys(context, instance, named.get("block_device_info"))
         super().spawn(context, instance, *args, **named)
         self.open_all(instance, named.get("block_device_info"))
 
@@ -83,6 +98,8 @@ class Driver(Base):
         self.note(instance, disks={at: disk for at, disk in load(instance)["disks"].items() if at != mountpoint})
 
     def swap_volume(self, context: Any, old: Any, new: Any, instance: Any, mountpoint: str, resize_to: int) -> None:
+        self.note(instance, copy=new)
+        dawdle(instance)
         self.attach_volume(context, new, instance, mountpoint)
 
     def extend_volume(self, context: Any, connection_info: Any, instance: Any, requested_size: int) -> None:

@@ -28,6 +28,7 @@ class Mover:
         fsid_a, fsid_b = (cluster.get_fsid() for cluster in ceph.clusters.values())
         self.lab.render("cinder.conf", ceph=self.lab.ceph, pool=nodes.POOL, fsid_a=fsid_a, fsid_b=fsid_b, down_time=DOWN_TIME)
         self.lab.render("filters.json")
+        self.lab.render("cinder-policy.yaml")
         self.lab.output("ceph", "ceph", "-c", f"{self.lab.ceph}/b/ceph.conf", "osd", "pool", "create", "backups", "4")
 
     def type(self, heading: str) -> None:

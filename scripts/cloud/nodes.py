@@ -27,6 +27,12 @@ class Backend(Protocol):
     def read(self, volume: str, size: int, site: str = "default") -> bytes:
         """Returns the first bytes of a volume, without asking Lockstep."""
 
+    def disk(self, volume: str, site: str) -> dict[str, object]:
+        """Returns how QEMU reaches a volume."""
+
+    def has(self, volume: str) -> bool:
+        """Reports whether the primary site has a volume."""
+
     def replicated(self, volume: str) -> bool:
         """Reports whether the target has a first copy of the volume."""
 
@@ -56,6 +62,12 @@ class Files:
     def read(self, volume: str, size: int, site: str = "default") -> bytes:
         with open(self.sites[site] / "volumes" / f"volume-{volume}", "rb") as file:
             return file.read(size)
+
+    def disk(self, volume: str, site: str) -> dict[str, object]:
+        return {"driver": "file", "filename": f"{self.sites[site]}/volumes/volume-{volume}"}
+
+    def has(self, volume: str) -> bool:
+        return (self.sites["default"] / "volumes" / f"volume-{volume}").exists()
 
     def replicated(self, volume: str) -> bool:
         return (self.sites[TARGET] / "replicas" / f"volume-{volume}").exists()
@@ -98,6 +110,20 @@ class Ceph:
     def read(self, volume: str, size: int, site: str = "default") -> bytes:
         with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
             return image.read(0, size)
+
+    def tail(self, volume: str, site: str) -> bytes:
+        """Returns the last sector, or nothing if no copy has arrived."""
+        try:
+            with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
+                return image.read(image.size() - 512, 512)
+        except self.rbd.ImageNotFound:
+            return b""
+
+    def disk(self, volume: str, site: str) -> dict[str, object]:
+        return {"driver": "rbd", "pool": POOL, "image": f"volume-{volume}", "conf": f"{self.sites[site]}/ceph.conf"}
+
+    def has(self, volume: str) -> bool:
+        return bool(self.tail(volume, "default"))
 
     def write(self, volume: str, data: bytes, offset: int, site: str) -> None:
         with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}") as image:

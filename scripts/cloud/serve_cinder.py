@@ -23,6 +23,13 @@ def start_backups() -> None:
     realbackup.start()
 
 
+def mend_notifications() -> None:
+    """Debian 12's oslo.messaging drops read_deleted from a context, and Cinder then fails at each notification."""
+    from cinder import context
+    from_dict = context.RequestContext.from_dict
+    context.RequestContext.from_dict = lambda values, **named: from_dict({"read_deleted": "no", **values}, **named)
+
+
 def serve(binary: str) -> None:
     from oslo_utils import netutils
     netutils.get_my_ipv4 = lambda: "127.0.0.1"  # Cinder would look for a route to the outside while it loads
@@ -39,6 +46,7 @@ def serve(binary: str) -> None:
     CONF(["--config-file", "cinder.conf"], project="cinder", default_config_dirs=[])
     log.setup(CONF, "cinder")
     rpc.init(CONF)
+    mend_notifications()
     coordination.COORDINATOR.start()
     tables = Path("cinder-tables")
     if binary == "cinder-api" and not tables.exists():

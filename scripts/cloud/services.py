@@ -1,4 +1,5 @@
 """Starts the cloud: OpenStack's services, and the nodes behind a load balancer."""
+import base64
 import getpass
 import os
 
@@ -9,7 +10,7 @@ from user import User, answers, endpoint
 FLAVOR = "small"
 
 
-def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor") -> User:
+def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor", barbican: bool = False) -> User:
     """Returns the administrator when all services answer. Without backends, no node starts. The hypervisor is a module with a Driver."""
     say("starting Keystone, Glance, Placement and Nova")
     lab.values["account"] = lab.render("account.conf").read_text()
@@ -28,6 +29,10 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     lab.start("nova-api", *python("serve_nova.py", "api"))
     lab.start("glance", *python("serve_glance.py", "--config-file", "glance.conf"))
     lab.start("placement", *python("serve_placement.py", lab.port("placement")), OS_PLACEMENT_CONFIG_DIR=str(lab.dir))
+    if barbican:
+        (lab.dir / "barbican-policy.yaml").touch()
+        lab.render("barbican.conf", kek=base64.urlsafe_b64encode(os.urandom(32)).decode())
+        lab.start("barbican", *python("serve_barbican.py", lab.port("barbican")))
     for n in range(1, computes + 1):
         lab.start(f"compute{n}", *python("serve_nova.py", f"compute{n}"), HYPERVISOR=hypervisor)
 
@@ -46,6 +51,7 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     admin.must("nova", "POST", "/flavors", {"flavor": {"id": FLAVOR, "name": FLAVOR, "ram": 64, "vcpus": 1, "disk": 1}})
     lab.wait("the computes", lambda: len(admin.get("nova", "/os-hypervisors")["hypervisors"]) == computes)
     lab.wait("their resources", lambda: len(admin.get("placement", "/resource_providers?resources=VCPU:1")["resource_providers"]) == computes)
+    lab.wait("Barbican", lambda: not barbican or answers(lab.url("barbican")))
     say("Glance and Nova answer")
     return admin
 
@@ -74,14 +80,16 @@ def fill_keystone(admin: User) -> None:
         return admin.must("keystone", "POST", f"/{kind}s", {kind: fields})[kind]["id"]
 
     roles = {role["name"]: role["id"] for role in admin.get("keystone", "/roles")["roles"]}
-    roles["service"] = roles.get("service") or create("role", name="service")
-    projects = {name: create("project", name=name, domain_id="default") for name in ("service", "shop")}
-    for name, project, has in ("services", "service", ["admin", "service"]), ("alice", "shop", ["member"]), ("keeper", "shop", ["admin"]):
+    roles |= {name: create("role", name=name) for name in {"service", "creator"} - set(roles)}
+    projects = {name: create("project", name=name, domain_id="default") for name in ("service", "shop", "farm")}
+    for name, project, has in (("services", "service", ["admin", "service"]), ("keeper", "shop", ["admin"]),
+                               ("alice", "shop", ["member", "creator"]), ("bob", "farm", ["member", "creator"])):
         user = create("user", name=name, password=admin.lab.password, domain_id="default")
         for role in has:
             admin.must("keystone", "PUT", f"/projects/{projects[project]}/users/{user}/roles/{roles[role]}")
     names = {"placement": "placement", "image": "glance", "compute": "nova", "block-storage": "cinder"}
     urls = {kind: endpoint(admin.lab, name) for kind, name in names.items()}
     urls["volumev3"] = urls["block-storage"] + "/$(project_id)s"
+    urls["key-manager"] = admin.lab.url("barbican")
     for kind, url in urls.items():
         create("endpoint", service_id=create("service", type=kind, name=kind), interface="public", url=url, region_id="test")

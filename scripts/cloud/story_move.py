@@ -8,6 +8,7 @@ from lab import PATIENCE, expect, say, until
 from mover import CLUSTER, Mover
 from nodes import NAMES, TARGET
 from story_backups import Chain
+from story_whole import Whole
 from tenant import Tenant, disk
 from write_disk import SPAN
 from writers import Writer
@@ -45,6 +46,7 @@ class Cloud:
         self.take_snapshot()
         self.spare = t.volume(volume_type=t.replicated)  # made by one service, and deleted by the next
         self.backups = Chain(t, self.ceph)
+        self.whole = Whole(t)
         say("two servers write to Cinder's volumes")
 
     def write(self, server: str, *volumes: str) -> None:
@@ -141,6 +143,7 @@ class Cloud:
         self.migrate()
         say("ok   a snapshot is copied and replaced, a volume grows, and Nova detaches, attaches and migrates")
         self.backups.take_over(self.site, self.mover.to_cinder.exists())
+        self.whole.take_over(self.site, self.mover.to_cinder.exists())
 
     def lose(self, site: str, to: str) -> None:
         """Kills a site, fails over, and lets the site return and follow."""
@@ -148,6 +151,7 @@ class Cloud:
         idle = self.ceph.read(self.spare, SPAN, site)
         until(f"the detached volume at {to}", lambda: self.ceph.read(self.spare, SPAN, to) == idle)
         until(f"the volume with backups at {to}", lambda: self.ceph.replica(self.backups.volume, SPAN, to).startswith(self.backups.data))
+        self.whole.await_replicas(self.ceph, site, to)
         self.ready(to)
         if site == "default":
             self.close(self.local)  # or its next writer waits 30 s for the lock
@@ -178,9 +182,10 @@ class Cloud:
         admin = self.mover.admin
         arrived = {self.writers[volume]: self.writers[volume].reaches(TARGET) for volume in self.replicated}
         self.close(*self.replicated)
+        self.whole.await_replicas(self.ceph, self.site, TARGET)
         admin.must("cinder", "PUT", "/os-services/failover", {"cluster": CLUSTER, "backend_id": TARGET})
         until("Cinder's failover", lambda: all(self.tenant.show_volume(volume)["replication_status"] != "enabled"
-                                               for volume in (*self.replicated, self.spare, self.backups.volume)), 2 * PATIENCE)
+                                               for volume in (*self.replicated, self.spare, self.backups.volume, *self.whole.last)), 2 * PATIENCE)
         until("its service to follow", lambda: admin.get("cinder", "/os-services?binary=cinder-volume")["services"][0]["active_backend_id"])
         admin.must("cinder", "PUT", "/clusters/enable", {"name": CLUSTER})
         self.follow(TARGET, arrived)
@@ -196,5 +201,6 @@ class Cloud:
             writer.kept(count, site)
         self.tenant.volume_is(self.spare, "available")
         self.tenant.volume_is(self.local, "in-use" if site == "default" else "error")
+        self.whole.opens(site)
         self.migrate()
         say(f"ok   every replicated volume has followed to {site}")

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 import fleet
 import nodes
 import story_drill
+import story_follow_keys
 from console import Console
 from lab import Lab
 from sites import HOME, HOSTS, Sites
@@ -73,7 +74,7 @@ def one_zone(lab: Lab, options: argparse.Namespace) -> None:
             story.fail_back()
 
 
-PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone}
+PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell}
 
 
 def chosen(options: argparse.Namespace) -> list[str]:

@@ -32,7 +32,7 @@ def after_a_failover(cloud: Cloud) -> None:
 
 def run(lab: Lab, _: argparse.Namespace) -> None:
     expect(lab.ceph, "this suite needs Ceph: run make move")
-    operator = mover.Mover(services.start(lab, [], computes=2), nodes.Ceph(lab))
+    operator = mover.Mover(services.start(lab, [], computes=2, barbican=True), nodes.Ceph(lab))
     operator.start_cinder(*mover.CINDER)
     cloud = Cloud(operator)
     from_the_primary_site(cloud)

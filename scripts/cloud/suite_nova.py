@@ -12,11 +12,14 @@ import nodes
 import services
 import story_disasters
 import story_everyday
+import story_keys
+import story_migration
 from lab import Failed, Lab, expect, python, say
 from tenant import SIZE, Tenant, disk
 from write_in_guest import CONFINED
 
 AT_ONCE = 6
+CACHE = {"images": 20}
 
 # Writes "!" to the first serial port, and halts: mov dx, 0x3f8; mov al, '!'; out dx, al; cli; hlt.
 BOOT_SECTOR = bytes.fromhex("baf803 b021 ee fa f4").ljust(510, b"\0") + b"\x55\xaa"
@@ -66,12 +69,13 @@ class Story:
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
-    backends: list[nodes.Backend] = [nodes.Files(lab, "files")]
+    backends: list[nodes.Backend] = [nodes.Files(lab, "files", image_cache=CACHE)]
     if lab.ceph:
-        backends.append(nodes.Ceph(lab))
+        backends.append(nodes.Ceph(lab, image_cache=CACHE))
     else:
         say("without Ceph: only the file driver is checked")
-    admin = services.start(lab, backends, computes=2)
+        backends.append(nodes.Files(lab, "more", image_cache=CACHE))
+    admin = services.start(lab, backends, computes=2, barbican=True)
     hold = lab.dir / "hold"  # see etc/nginx.conf
 
     def wanted(name: str) -> object:
@@ -96,8 +100,13 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     if options.short:
         say("on Ceph, only the checks of images run")
     story = Story([Tenant(lab, backend) for backend in backends], wanted)
+    story.tenants[0].other, story.tenants[1].other = reversed(story.tenants)
     story.tell({"files: libvirt and QEMU boot from the nfs connection, with a bind mount for NFS": partial(real_guest, story.tenants[0]),
                 **story.find(story_everyday, "check_")})
+    story.tell(story.find(story_migration, "check_") | story.find(story_keys, "check_")
+               | {"files: encrypted by QEMU, and decrypted by a retype": partial(story_keys.decrypted_by_a_retype, story.tenants[0])})
+    story.tell({"files: encrypted upload": partial(story_keys.uploaded, story.tenants[0])})
+    story.tell({"encrypted: Barbican is silent, and no node has written a key": partial(story_keys.silent_barbican, story.tenants[0])})
     hold.touch()
     story.across("crash_", crash)
     hold.unlink(missing_ok=True)

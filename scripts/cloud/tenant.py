@@ -19,9 +19,10 @@ def disk(source: str | None, index: int = -1, **fields: object) -> Disk:
 class Tenant:
     def __init__(self, lab: Lab, backend: nodes.Backend) -> None:
         self.lab, self.backend = lab, backend
+        self.other = self  # on the backend to which its volumes migrate
         self.user, self.admin = User(lab, "alice", "shop"), User(lab, "keeper", "shop")
         self.service_token = User(lab, "services", "service").token
-        self.admin.must("cinder", "PUT", f"/os-quota-sets/{self.user.project}", {"quota_set": {"volumes": -1, "snapshots": -1, "gigabytes": -1}})
+        self.admin.must("cinder", "PUT", f"/os-quota-sets/{self.user.project}", {"quota_set": {"volumes": -1, "snapshots": -1, "gigabytes": -1, "backups": -1}})
         self.plain, self.replicated = self.type("plain"), self.type("replicated", replication_enabled="<is> True")
         self.data = os.urandom(SIZE)
         self.image = self.admin.image(self.data, hw_rescue_device="disk", hw_rescue_bus="virtio")
@@ -62,6 +63,21 @@ class Tenant:
 
     def change(self, volume: str, action: str, **fields: object) -> Any:
         return self.user.must("cinder", "POST", f"/volumes/{volume}/action", {action: fields})
+
+    def retype(self, volume: str, to: str) -> None:
+        self.change(volume, "os-retype", new_type=to, migration_policy="on-demand")
+        until(f"the retype of {volume}", lambda: self.show_volume(volume)["status"] != "retyping", 600)
+        expect(self.show_volume(volume)["volume_type_id"] == to, f"volume {volume} has its old type: {self.messages(volume)}")
+
+    def stored_as(self, volume: str) -> str:
+        return self.show_volume(volume)["os-vol-mig-status-attr:name_id"] or volume
+
+    def messages(self, volume: str) -> list[str]:
+        return [m["user_message"] for m in self.user.get("cinder", f"/messages?resource_uuid={volume}")["messages"]]
+
+    def told(self, volume: str, words: str) -> None:
+        message, = until(f"a message about {volume}", lambda: self.messages(volume))
+        expect(words in message, f"the user is told: {message}")
 
     def holds(self, volume: str, data: bytes, site: str = "default") -> None:
         expect(self.backend.read(volume, len(data), site) == data, f"volume {volume} has other bytes at {site}")

@@ -5,7 +5,7 @@ import requests
 
 from lab import PATIENCE, Lab, expect
 
-PATHS = {"keystone": "/v3", "nova": "/v2.1", "cinder": "/v3"}
+PATHS = {"keystone": "/v3", "nova": "/v2.1", "cinder": "/v3", "barbican": "/v1"}
 VERSIONS = {"nova": "compute 2.93", "cinder": "volume 3.70", "placement": "placement 1.26"}
 
 
@@ -26,6 +26,7 @@ class User:
             "scope": {"project": {"name": project, "domain": domain}}}})
         got.raise_for_status()
         self.lab, self.token, self.project = lab, got.headers["X-Subject-Token"], got.json()["token"]["project"]["id"]
+        self.id = got.json()["token"]["user"]["id"]
 
     def ask(self, service: str, method: str, path: str, body: object = None, service_token: str | None = None) -> Any:
         """Returns the response, whatever its status."""
@@ -33,6 +34,8 @@ class User:
         content = {"json": body}
         if isinstance(body, bytes):
             content, headers["Content-Type"] = {"data": body}, "application/octet-stream"
+        elif method == "PATCH":
+            headers["Content-Type"] = "application/openstack-images-v2.1-json-patch"
         return requests.request(method, endpoint(self.lab, service) + path, headers=headers, timeout=PATIENCE, **content)
 
     def must(self, service: str, method: str, path: str, body: object = None, service_token: str | None = None) -> Any:

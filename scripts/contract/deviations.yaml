@@ -13,13 +13,38 @@ reasons:
   no-scheduler: "there is no scheduler, so nothing can enable it; the same reason drops its rows from lists"
   out-of-reach: "deleting a volume that a failover has left behind is refused with the site to fail back to; Cinder loses the data, or names its snapshots"
   no-way-there: "a volume that a failover has left behind gets no connection; Cinder names a path at the site that was left"
-  fewer-extensions: "encryption and the old consistency groups are not served, and so not announced"
+  fewer-extensions: "the old consistency groups are not served, and so not announced"
   read-only: "a read-only attachment gets a read-only connection; Cinder tells the server that it may write"
   unreachable: "the recorder wrote this state into the database; no request leads to it"
+  newer-version: "the newest microversion is 3.71, as in later releases of Cinder"
 deviations:
+  - case: services/001-root-versions
+    reason: newer-version
+    differs: ['^body.versions\[0\].version:.*3\.71']
+  - case: services/002-root-versions-notoken
+    reason: newer-version
+    differs: ['^body.versions\[0\].version:.*3\.71']
+  - case: services/006-v3-slash-mv
+    reason: newer-version
+    differs: ['^body.versions\[0\].version:.*3\.71']
+  - case: services/020-os-services-latest
+    reason: newer-version
+    differs: ['(?i)^header OpenStack-API-Version: got "volume 3\.71"']
+  - case: services/337-mv-3.999
+    reason: newer-version
+    differs: ['^body.computeFault.message:']
+  - case: services/338-mv-2.0
+    reason: newer-version
+    differs: ['^body.computeFault.message:']
+  - case: services/339-mv-4.0
+    reason: newer-version
+    differs: ['^body.computeFault.message:']
+  - case: services/346-mv-volume_latest
+    reason: newer-version
+    differs: ['(?i)^header OpenStack-API-Version: got "volume 3\.71"']
   - case: services/367-extensions
     reason: fewer-extensions
-    lacks: [Cgsnapshots, Consistencygroups, VolumeEncryptionMetadata, VolumeTypeEncryption]
+    lacks: [Cgsnapshots, Consistencygroups]
   - case: services/072-clusters-filter-frozen_true
     reason: frozen-filter
     differs: ['^body.clusters:']

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -73,11 +74,15 @@ type simulation struct {
 	images *images
 	vault  driverhost.Backups
 	stop   func()
+	far    *file.Config // of a second cluster, on a node of its own
+	flaw   func(written []byte) error
 
 	mu      sync.Mutex
 	s       *fsm.State
 	changed chan struct{}
 	crash   func() // for the next promotion that succeeds
+	paused  uint64 // see pauseAt
+	resumed chan struct{}
 }
 
 func simulate(t *testing.T, sites *storage, members int) *simulation {
@@ -112,31 +117,44 @@ func (d *simulation) start() {
 	var running sync.WaitGroup
 	d.stop = func() { cancel(); running.Wait() }
 	running.Go(func() { d.lead(ctx) })
-	for i, host := range d.hosts {
-		read := file.NewReader()
-		h, err := driverhost.New(driverhost.Config{
-			State: d, Proposer: d, Images: d.images, Backups: d.vault, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
-			Services: []driverhost.Service{{
-				Host: host, Node: fmt.Sprint("node", i+1), Cluster: cluster, Targets: d.cfg.Targets(), Lease: endless{ctx}, Open: d.open,
-				Sites: func(ctx context.Context) ([]driverhost.SiteReport, error) { return read(ctx, d.cfg) },
-			}},
-		})
-		if err != nil {
-			d.t.Fatal(err)
-		}
+	var h *driverhost.Host
+	for _, host := range d.hosts {
+		h = d.runHost(ctx, &running, host, cluster, d.cfg, nil)
 		member := agenttest.StepMember{
 			Host: host, Log: d, Lease: endless{ctx}, Offer: func() fsm.Offer { return fsm.Offer{} },
 			Drill: (&agenttest.DrillRunner{Log: d, Storage: h}).Do, Logger: hclog.NewNullLogger(),
 		}
-		running.Go(func() { h.Run(ctx) })
 		running.Go(func() { member.Run(ctx) })
+		synctest.Wait()
+	}
+	if d.far != nil {
+		d.runHost(ctx, &running, farHost, farCluster, *d.far, lenders{h})
 		synctest.Wait()
 	}
 }
 
+func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host, in string, cfg file.Config, others driverhost.Lenders) *driverhost.Host {
+	read := file.NewReader()
+	h, err := driverhost.New(driverhost.Config{
+		State: d, Proposer: d, Images: d.images, Backups: d.vault, Lenders: others, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
+		Services: []driverhost.Service{{
+			Host: host, Node: strings.TrimSuffix(host, "@files"), Cluster: in, Targets: cfg.Targets(), Lease: endless{ctx},
+			Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
+				return d.open(ctx, cfg, req)
+			},
+			Sites: func(ctx context.Context) ([]driverhost.SiteReport, error) { return read(ctx, cfg) },
+		}},
+	})
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	running.Go(func() { h.Run(ctx) })
+	return h
+}
+
 // lead commits what the state plans.
 func (d *simulation) lead(ctx context.Context) {
-	live, limits := map[string]bool{}, fsm.DefaultLimits()
+	live, limits := map[string]bool{farHost: true}, fsm.DefaultLimits()
 	limits.Attempts = 3
 	for _, host := range d.hosts {
 		live[host] = true
@@ -146,7 +164,8 @@ func (d *simulation) lead(ctx context.Context) {
 		var soon <-chan time.Time
 		changed := d.ViewFor("", func(s *fsm.State) {
 			plan = s.Plan(fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "node1", Live: live, Limits: limits})
-			if _, moving := s.Unfinished(cluster); moving {
+			_, farMoving := s.Unfinished(farCluster)
+			if _, moving := s.Unfinished(cluster); moving || farMoving {
 				soon = time.After(limits.Backoff)
 			} else if r, _ := s.OpenDrill(cluster); r.CleanUpError() != nil {
 				soon = time.After(interval)
@@ -177,8 +196,23 @@ func (d *simulation) Applied() (s *fsm.State) {
 	return s
 }
 
-// Propose implements [driverhost.Proposer]. The command takes the way through its encoding.
-func (d *simulation) Propose(_ context.Context, request string, cmd fsm.Command) (uint64, error) {
+// Propose implements [driverhost.Proposer].
+func (d *simulation) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
+	d.mu.Lock()
+	resumed, waits := d.resumed, d.paused != 0 && d.s.Index() >= d.paused
+	d.mu.Unlock()
+	if waits {
+		select {
+		case <-resumed:
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+	return d.commit(request, cmd)
+}
+
+// commit applies a command, which takes the way through its encoding.
+func (d *simulation) commit(request string, cmd fsm.Command) (uint64, error) {
 	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(time.Now())}, cmd)
 	if err != nil {
 		return 0, err
@@ -221,7 +255,7 @@ func (d *simulation) do(cmd fsm.Command) (id string, err error) {
 	case fsm.RequestDrill:
 		id = c.ID
 	}
-	_, err = d.Propose(d.t.Context(), "", cmd)
+	_, err = d.commit("", cmd)
 	return id, err
 }
 
@@ -281,8 +315,8 @@ func (d *simulation) refound(backup []byte) {
 	d.start()
 }
 
-func (d *simulation) open(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
-	driver, err := file.Open(ctx, d.cfg, req)
+func (d *simulation) open(ctx context.Context, cfg file.Config, req driverhost.OpenRequest) (driverhost.Process, error) {
+	driver, err := file.Open(ctx, cfg, req)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", err, driverhost.ErrNothingLeft)
 	}

@@ -202,3 +202,21 @@
   rule: only an administrator imports a record that leads to the backup of another project
   new: 'cmd := fsm.ImportVolumeBackup{Backup: b, Others: true}'
   tests: [./api/internal/cinder/backup ForgedRecord]
+
+- name: decrypted-without-the-key
+  guarantee: access
+  rule: the nodes use a key only for a caller who can read it
+  new: 'if _, err := k.Read(""); err != nil {'
+  tests: [./api/internal/cinder/encryption .]
+
+- name: admin-takes-a-key
+  guarantee: access
+  rule: a withdrawn transfer returns the key to its project
+  new: 'if v, _ := x.State.Volume(t.VolumeID); v.ID == "" {'
+  tests: [./api/internal/cinder/encryption .]
+
+- name: key-of-a-late-volume-deleted
+  guarantee: data
+  rule: a key stays while its volume may still be committed
+  new: 'if refused || !refused {'
+  tests: [./api/internal/cinder/encryption .]

@@ -1,7 +1,7 @@
 - name: encrypted-volume-moves-as-plain
   guarantee: trust
-  rule: an encrypted volume is never imported
-  new: 'case c.encrypted[v.typeID]:'
+  rule: a volume is never imported without its encryption
+  new: 'case c.stays[v.typeID]:'
   tests: [./cmd/internal/move/convert EncryptedVolume]
 
 - name: left-volume-taken-for-moved

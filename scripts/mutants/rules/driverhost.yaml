@@ -453,3 +453,21 @@
   rule: a volume gets no part of an image that has failed its check
   new: 'if err := j.decide(ctx, func(ctx context.Context) error { return j.fetch(ctx, service, image, size) }); ctx.Err() != nil {'
   tests: [./driverhost TestARawImageIsCopiedByAJob]
+
+- name: copy-not-compared
+  guarantee: G21
+  rule: a migration compares its copy
+  new: 'for i, pass := range []func(context.Context, chunk, []byte) error{m.write} {'
+  tests: [./scripts/keep FlawedStorage]
+
+- name: older-replica-counts
+  guarantee: G21
+  rule: only a replica from after the copy counts
+  new: 'if t.Healthy {'
+  tests: [./scripts/keep WaitsForItsReplica]
+
+- name: written-in-the-clear
+  guarantee: data
+  rule: an encrypted volume gets only ciphertext
+  new: '_ = d.cipher'
+  tests: [./driverhost EncryptedAndDecrypted]

@@ -1512,3 +1512,75 @@
   rule: no restore overwrites an attached volume
   new: 'case false:'
   tests: [./fsm TestABackupLeavesAVolumeToItsServers]
+
+- name: any-volume-deleted-as-remains
+  guarantee: G21
+  rule: the leader deletes only what is given up
+  new: 'if err != nil {'
+  tests: [./fsm G21_]
+
+- name: migration-drops-snapshots
+  guarantee: G21
+  rule: a volume with snapshots does not migrate
+  new: 'case len(snapshots) < 0:'
+  tests: [./fsm G21_]
+
+- name: volume-changed-while-it-migrates
+  guarantee: G21
+  rule: a source stays as it is while it is copied
+  new: 'if v.Role != "" {'
+  tests: [./fsm G21_]
+
+- name: recovery-deletes-the-copy
+  guarantee: G21
+  rule: a recovered log keeps a copy that may have become the volume
+  new: 'mg.Problem = refuse(ErrConflict, OperationAbandoned)'
+  tests: [./fsm G21_]
+
+- name: source-deleted-before-the-replica
+  guarantee: G21
+  rule: a source stays until its copy has a replica
+  new: 'case false:'
+  tests: [./fsm G21_]
+
+- name: copy-survives-a-failover
+  guarantee: G21
+  rule: a copy does not count after a failover of its cluster
+  new: 'case false:'
+  tests: [./fsm G21_]
+
+- name: failed-copy-switches
+  guarantee: G21
+  rule: only a checked copy becomes the volume
+  new: 'case op.ID == mg.Work:'
+  tests: [./fsm G21_]
+
+- name: copy-with-writes-deleted
+  guarantee: G21
+  rule: a copy stays if a server may have written to it
+  new: 'case mg.checked() && lost:'
+  tests: [./fsm G21_]
+
+- name: completed-before-nova-has-copied
+  guarantee: G21
+  rule: a report counts only if a server uses the copy
+  new: 'case due:'
+  tests: [./fsm G21_]
+
+- name: restore-undoes-a-migration
+  guarantee: G21
+  rule: a restore keeps the storage that a volume has now
+  new: '_ = is.home()'
+  tests: [./fsm G21_]
+
+- name: key-of-a-snapshot-deleted
+  guarantee: data
+  rule: a snapshot keeps its key
+  new: '_ = s.snapshots'
+  tests: [./fsm EncryptionOfItsType|KeyFollows]
+
+- name: cache-skips-the-signature
+  guarantee: access
+  rule: a cached image counts only with the same signature
+  new: 'facts := []byte(i.ID)'
+  tests: [./fsm ImageCache]

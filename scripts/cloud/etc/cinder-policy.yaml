@@ -1,0 +1,1 @@
+"volume:update_readonly_flag": "role:admin"
