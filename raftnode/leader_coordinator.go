@@ -221,7 +221,7 @@ func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	now := lead.node.cfg.Clock()
 	o := lead.paceAll(s, now)
 	o.Term, o.Node, o.Live, o.LeaseExpired = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
-	o.Late = lead.node.replica.Late()
+	o.Late, o.Date = lead.node.replica.Late(), fsm.TimeOf(time.Now())
 	for svc := range s.Services() {
 		o.Live[svc.Host] = lead.leases.Live(svc.Host, now)
 		o.LeaseExpired[svc.Host] = lead.leases.Gone(svc.Host, spanOf(s, svc.Node), now)
