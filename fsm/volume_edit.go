@@ -120,8 +120,8 @@ type ResetVolume struct {
 }
 
 func (c ResetVolume) apply(s *State, m Meta) error {
-	if c.giveUp(s) {
-		return nil
+	if mg, ok := s.Migration(c.ID); ok && !mg.Switched && c.endsMigration() {
+		return mg.giveUp(s)
 	}
 	return s.editVolumeWith(c.ID, m, func(v, _ *Volume) error {
 		if v.busy() {

@@ -160,14 +160,13 @@ func (c CompleteMigration) apply(s *State, m Meta) error {
 
 // giveUp ends a migration at the word of an administrator who resets its status, even while Nova copies.
 // That is too late once the server has changed sides.
-func (c ResetVolume) giveUp(s *State) bool {
-	mg, ok := s.Migration(c.ID)
-	if made, _ := s.stored(mg.CopyID); !ok || mg.Switched || mg.swapped() || made.Status == StatusInUse || !c.endsMigration() {
-		return false
+func (mg *Migration) giveUp(s *State) error {
+	if made, _ := s.stored(mg.CopyID); mg.swapped() || made.Status == StatusInUse {
+		return refuseField(ErrConflict, VolumeMigrating, "volume_id", mg.VolumeID)
 	}
 	mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationCancelled))
-	s.putMigration(&mg)
-	return true
+	s.putMigration(mg)
+	return nil
 }
 
 func (c ResetVolume) endsMigration() bool {
