@@ -24,7 +24,7 @@ type causedError struct {
 // Unwrap returns the error without its mark.
 func (e *causedError) Unwrap() error { return e.error }
 
-// causeOf returns the cause of a failure, or "" if there is none for users.
+// causeOf returns the cause of a failure, or "" if users get no cause.
 func causeOf(failure error) fsm.Reason {
 	switch marked, ok := errors.AsType[*causedError](failure); {
 	case ok:

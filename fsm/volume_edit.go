@@ -124,17 +124,8 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 		return mg.giveUp(s)
 	}
 	return s.editVolumeWith(c.ID, m, func(v, _ *Volume) error {
-		if v.busy() {
-			return busyRefusal(v.Status)
-		}
-		if c.Status == StatusInUse && !s.attached(v.ID) && s.has(checksInUse) {
-			return refuseField(ErrConflict, VolumeNotAttached, "status", c.Status)
-		}
-		if _, offered := s.transferOf.Get(v.ID); offered && c.Status != "" && v.KeyID != "" {
-			return refuseField(ErrConflict, KeyInTransfer, "volume_id", v.ID)
-		}
-		if v.unplaced() && c.Status.healthy() {
-			return refuseField(ErrConflict, VolumeNotCreated, "volume_id", v.ID)
+		if err := c.check(s, v); err != nil {
+			return err
 		}
 		if c.Status != "" {
 			s.resetStatus(v, c.Status)
@@ -152,6 +143,22 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 		}
 		return nil
 	})
+}
+
+func (c ResetVolume) check(s *State, v *Volume) error {
+	if v.busy() {
+		return busyRefusal(v.Status)
+	}
+	if c.Status == StatusInUse && !s.attached(v.ID) && s.has(checksInUse) {
+		return refuseField(ErrConflict, VolumeNotAttached, "status", c.Status)
+	}
+	if _, offered := s.transferOf.Get(v.ID); offered && c.Status != "" && v.KeyID != "" {
+		return refuseField(ErrConflict, KeyInTransfer, "volume_id", v.ID)
+	}
+	if v.unplaced() && c.Status.healthy() {
+		return refuseField(ErrConflict, VolumeNotCreated, "volume_id", v.ID)
+	}
+	return nil
 }
 
 // resetStatus gives a volume the status that an administrator asks for. One who marks it usable

@@ -10,7 +10,7 @@ import (
 // list, bill or count of losses. Drivers see an ordinary volume, so a failover needs no rule for it.
 type VolumeRole string
 
-// The roles. The volumes of users have none.
+// The roles. The volumes of users have no role.
 const (
 	RoleCopy    VolumeRole = "copy"    // at the destination of a [Migration]
 	RoleCache   VolumeRole = "cache"   // holds an image, see [ImageCache]

@@ -130,7 +130,7 @@ func (e MigrationEnd) left(s *State) bool {
 	return cl.SiteEpoch != e.SiteEpoch
 }
 
-// trouble returns why a migration cannot go on, or nil. Once the copy is checked, the source's site no
+// trouble returns why a migration cannot continue, or nil. Once the copy is checked, the source's site no
 // longer matters: a volume that was being protected survives the loss of it.
 func (mg *Migration) trouble(s *State, now Time) *Refusal {
 	_, exists := s.volumes.Get(mg.VolumeID)

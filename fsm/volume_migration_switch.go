@@ -81,7 +81,7 @@ func (mg *Migration) finish(s *State, m Meta) {
 }
 
 // release gives the volume of a failed migration its status. A replica that was promoted before it had all
-// of Nova's copy looks like a volume, and is none.
+// of Nova's copy only looks whole.
 func (mg *Migration) release(s *State, v *Volume) {
 	switch {
 	case !mg.Switched:

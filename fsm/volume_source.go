@@ -22,6 +22,11 @@ func (s *State) checkSource(v *Volume) error {
 	if from == "" {
 		return nil
 	}
+	return s.checkOriginal(v, from)
+}
+
+// checkOriginal looks at the volume that a new one copies, or whose snapshot it does.
+func (s *State) checkOriginal(v *Volume, from string) error {
 	source, ok := s.Volume(from)
 	if !ok {
 		return noVolume(from)

@@ -93,12 +93,7 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 		if f.Backup.ID == "" {
 			return notFound("volume_id", asked.VolumeID, fmt.Sprintf("volume %q was not left behind, or has no backup within reach; type: lockstep volume backup rescue %s --plan", web.Cut(asked.VolumeID), cluster))
 		}
-		if f.Backup.KeyID != "" || f.Volume.KeyID != "" { // it may have had another encryption then
-			t, _ := x.State.VolumeType(f.Backup.TypeID)
-			if t.Name != "" || f.Backup.KeyID == "" {
-				f.Volume.VolumeType = t.Name
-			}
-		}
+		f.Volume.VolumeType = typeToRestore(x.State, &f.Volume, &f.Backup)
 		v := likeOriginal(x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
 		v.ID, v.Description, v.Metadata = id, originOf(&f).description, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
 		v.KeyID = f.Backup.KeyID // an operator could not copy it
@@ -107,4 +102,15 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 		}
 	}
 	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+}
+
+// typeToRestore returns the type of a volume, unless that may have had another encryption at the time of a backup.
+func typeToRestore(state *fsm.State, v *fsm.Volume, b *fsm.VolumeBackup) string {
+	switch then, _ := state.VolumeType(b.TypeID); {
+	case b.KeyID != "":
+		return cmp.Or(then.Name, v.VolumeType)
+	case v.KeyID != "":
+		return ""
+	}
+	return v.VolumeType
 }
