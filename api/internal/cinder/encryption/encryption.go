@@ -36,7 +36,7 @@ func specs(e *fsm.Encryption) map[string]any {
 }
 
 // showOfType answers GET types/{id}/encryption, with or without the name of a field. Any user may learn
-// that a type has none.
+// that a type has no encryption.
 func showOfType(x *kit.Exchange) error {
 	t, err := typeInPath(x)
 	row, e := map[string]any{}, &t.Encryption

@@ -148,7 +148,7 @@ func (k Keys) ask(what string, call func() error) error {
 	case refused && r.Status == http.StatusNotFound:
 		return web.BadRequest("Key manager error: cannot %s, because Barbican does not have it. Use a backup or an image with another one.", what)
 	case refused:
-		return web.BadRequest("Key manager error: cannot %s. %s. Ask as a user of its project who has Barbican's role creator or member.", what, web.Cut(strings.TrimSuffix(r.Error(), ".")))
+		return web.BadRequest("Key manager error: cannot %s. %s. Ask as a user of its project with Barbican's role creator or member.", what, web.Cut(strings.TrimSuffix(r.Error(), ".")))
 	}
 	k.x.Log.Warn("key service unavailable", "request", k.x.ID, "error", err)
 	return web.NewFault(http.StatusServiceUnavailable, "Barbican does not answer, and the node's log says why. Repeat the request later.")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -107,7 +108,11 @@ func destination(x *kit.Exchange, host, cluster string) (placement.Place, error)
 	if _, ok := x.State.Cluster(name); !ok { // the list of pools names clusters, so one may come as a host
 		return placement.Place{}, web.BadRequest("Invalid host: No available service named '%s'", web.Cut(host+cluster))
 	}
-	return placement.Named(x.State, name, host+cluster)
+	at, err := placement.Named(x.State, name, host+cluster)
+	if _, pool, _ := strings.Cut(host+cluster, "#"); err == nil && pool != at.Pool && name+"#"+pool != kit.WithPool(name) {
+		return at, web.BadRequest("Invalid host: %s has no pool '%s'. Name it without one.", name, web.Cut(pool))
+	}
+	return at, err
 }
 
 // migrate begins the migration of a volume to a type and a place. The zero place is any in the volume's zone.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +18,16 @@ func volumeRetypeCommand(a *term.App) *cobra.Command {
 		Use: "retype VOLUME TYPE", Short: "Give a volume another type, such as a replicated one", Args: term.Arguments("VOLUME", "TYPE"),
 		Example: "  lockstep volume retype db replicated --migrate --wait",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
-		return w.move(ctx, args[0], func(id string) error { return w.RetypeVolume(ctx, id, client.Retype{Type: args[1], Migrate: migrate}) })
+		return w.move(ctx, args[0], func(v client.Volume) error {
+			if v.VolumeType == args[1] {
+				return term.Usage("the volume has that type already")
+			}
+			err := w.RetypeVolume(ctx, v.ID, client.Retype{Type: args[1], Migrate: migrate})
+			if err != nil && strings.Contains(err.Error(), "policy on-demand") {
+				return fmt.Errorf("%w For that, add --migrate", err)
+			}
+			return err
+		})
 	})
 	cmd.Flags().BoolVar(&migrate, "migrate", false, "copy the volume if the type needs that: the migration policy on-demand")
 	return cmd
@@ -29,17 +39,26 @@ func volumeMigrateCommand(a *term.App) *cobra.Command {
 		Long: "Move a volume to another backend or pool that serves its type. It keeps its id.\n" +
 			"The source is deleted once the copy is checked, and has reached its replica.",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
-		return w.move(ctx, args[0], func(id string) error { return w.MigrateVolume(ctx, id, args[1]) })
+		return w.move(ctx, args[0], func(v client.Volume) error {
+			name, pool, _ := strings.Cut(args[1], "#")
+			if _, err := w.Cluster(ctx, name); err != nil {
+				return err
+			}
+			if at := cmp.Or(v.ClusterName, v.Host); at == args[1] || pool == "" && strings.HasPrefix(at, name+"#") {
+				return term.Usage("the volume is there already")
+			}
+			return w.MigrateVolume(ctx, v.ID, args[1])
+		})
 	})
 }
 
 // move begins a retype or a migration, and shows the volume. A failure leaves its status as it was.
-func (w *jobWatch) move(ctx context.Context, name string, begin func(id string) error) error {
+func (w *jobWatch) move(ctx context.Context, name string, begin func(client.Volume) error) error {
 	was, err := findVolume(ctx, w.Client, name, term.ToChange)
 	if err != nil {
 		return err
 	}
-	if err := begin(was.ID); err != nil {
+	if err := begin(was); err != nil {
 		return err
 	}
 	var v client.Volume
