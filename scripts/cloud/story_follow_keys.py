@@ -24,7 +24,7 @@ def tell(lab: Lab, _: argparse.Namespace) -> None:
     until("the replicas", lambda: all(map(backend.replicated, volumes)))
     console.ready(TARGET)
 
-    for command in ("failover", console.name, TARGET, "--plan"), ("drill", console.name, "--wait"):
+    for command in ("failover", console.name, TARGET, "--plan"), ("drill", console.name, "--yes", "--wait"):
         said = json.dumps(console.type(*command, codes=(0, 1, PARTLY))[1])
         expect(k.of(volumes[2]) in said and k.of(volumes[0]) not in said, f"lockstep {command[0]} does not name the one key: {said}")
     say("ok   the plan and a drill name the volume whose key is out of reach")

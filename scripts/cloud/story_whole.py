@@ -3,6 +3,7 @@ import json
 import os
 
 import amqp
+import pymysql
 
 import nodes
 from keys import Keys
@@ -18,10 +19,14 @@ class Whole:
     def __init__(self, tenant: Tenant) -> None:
         self.t, self.keys = tenant, Keys(tenant, replication_enabled="<is> True")
         self.last: dict[str, tuple[int, bytes]] = {}  # the last block of each volume: Cinder's lies beyond the volume's size
-        self.add("default")
+        self.add("default", by_cinder=True)
 
-    def add(self, site: str) -> str:
+    def add(self, site: str, by_cinder: bool) -> str:
         volume, block = self.keys.volume(), os.urandom(BLOCK)
+        if by_cinder and isinstance(self.t.backend, nodes.Ceph):  # Cinder 21 forgets this for an encrypted volume, and the import says so
+            self.t.backend.mirror(volume, site)
+            with pymysql.connect(unix_socket=str(self.t.lab.dir / "mariadb.sock"), user="lab", database="cinder", autocommit=True) as database:
+                database.cursor().execute("UPDATE volumes SET replication_status = 'enabled' WHERE id = %s", [volume])
         self.last[volume] = self.keys.size(volume, site) - BLOCK, block
         self.keys.write(volume, block, site, self.last[volume][0])
         self.backup = self.t.backup(volume), volume
@@ -50,7 +55,7 @@ class Whole:
         self.restores(*self.backup, site)
         if not by_cinder:
             self.restores(t.backup(theirs), theirs, site)
-        volume = self.add(site)
+        volume = self.add(site, by_cinder)
         got = t.user.ask("cinder", "POST", f"/volumes/{volume}/action", {"os-update_readonly_flag": {"readonly": True}})
         expect(got.status_code == 403, f"the policy file forbids this, but the answer is {got.status_code}")
         until("the notification", lambda: self.told("volume.create.end", volume))
