@@ -65,6 +65,7 @@ func (l *log) everything(format uint8) {
 		l.backsUp()
 		l.places()
 		l.migrates()
+		l.setsAPolicy()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

@@ -93,8 +93,10 @@ func (s slot) bound() int {
 		return 1000
 	case strings.Contains(s.path, ".Signature.") && s.leaf != "Hash":
 		return 4096
-	case s.path == "CompleteMigration.Refused":
+	case s.path == "CompleteMigration.Refused", s.path == "JudgeAuto.Verdict.Checks[].Message":
 		return 1024
+	case s.path == "SetAuto.Terms.Clusters", s.path == "JudgeAuto.Verdict.Contacts":
+		return 256
 	case known:
 		return most
 	case s.list:

@@ -402,6 +402,14 @@ const (
 	KeyInTransfer       Reason = "key_in_transfer"
 	SnapshotsNeedTheKey Reason = "snapshots_need_the_key"
 
+	AutoNotFound      Reason = "auto_not_found"
+	TooManyPolicies   Reason = "too_many_policies"
+	ClusterHasPolicy  Reason = "cluster_has_policy"
+	AutoWithoutTarget Reason = "auto_without_target"
+	AutoAtWork        Reason = "auto_at_work"
+	AutoWithdrawn     Reason = "auto_withdrawn"
+	AutoFenceLapsed   Reason = "auto_fence_lapsed"
+
 	// The causes of failed operations.
 	KeyUnavailable     Reason = "key_unavailable"
 	SignatureWrong     Reason = "signature_wrong"

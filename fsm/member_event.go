@@ -15,11 +15,12 @@ const (
 	KindRun      = "run"      // a run has another state, or one of its steps has ended
 	KindDrill    = "drill"    // the same for a drill
 	KindPromise  = "promise"  // a site breaks the promise of its cluster, or keeps it again
+	KindAuto     = "auto"     // the verdict about a policy for automatic failovers has changed
 )
 
 // EventKinds returns the kinds of events.
 func EventKinds() []string {
-	return []string{KindFailover, KindCluster, KindTarget, KindQuorum, KindRun, KindDrill, KindPromise}
+	return []string{KindFailover, KindCluster, KindTarget, KindQuorum, KindRun, KindDrill, KindPromise, KindAuto}
 }
 
 // maxEvents is how many events the state keeps for webhooks that have not got them yet.
@@ -42,6 +43,8 @@ type Event struct {
 
 	Run    *RunEvent `cbor:"11,keyasint,omitempty" json:",omitempty" since:"3"` // for KindRun and KindDrill
 	Breach Breach    `cbor:"12,keyasint,omitempty" json:",omitempty" since:"3"` // for KindPromise, with BackendID and Reason
+
+	Auto *AutoEvent `cbor:"13,keyasint,omitempty" json:",omitempty" since:"4"` // for KindAuto, whose What is an [AutoState]
 }
 
 // Quorum says who leads, and how many voters are up.

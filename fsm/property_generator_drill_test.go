@@ -9,6 +9,9 @@ import (
 
 // drill returns a command that opens a drill or disturbs it, or one about a promise.
 func (g *generator) drill(s *fsm.State) fsm.Command {
+	if s.Format() > 3 && g.odds(4) {
+		return g.auto(s)
+	}
 	g.made++
 	id := fmt.Sprint("d", g.made)
 	r, _ := s.OpenDrill(dev)
@@ -23,6 +26,16 @@ func (g *generator) drill(s *fsm.State) fsm.Command {
 		fsm.ReportPromise{Host: g.host(), BackendID: g.target(), Breach: pick(g, fsm.Breaches()...), Broken: g.odds(2)},
 		fsm.CancelRun{ID: r.ID}, fsm.AbandonDrill{ID: r.ID}, reserveTwin,
 	)
+}
+
+// auto returns a command about a policy for automatic failovers.
+func (g *generator) auto(s *fsm.State) fsm.Command {
+	p, exists := s.AutoPolicy("p")
+	if !exists {
+		return fsm.SetAuto{Name: "p", Terms: fsm.AutoTerms{Clusters: []string{dev}, Target: g.target(), Mode: fsm.AutoAdvise, After: time.Minute}}
+	}
+	verdict := fsm.AutoVerdict{State: pick(g, fsm.AutoDue, fsm.AutoReady, fsm.AutoActing), Version: p.Version, Term: g.term}
+	return pick[fsm.Command](g, fsm.ArmAuto{Name: "p"}, fsm.JudgeAuto{Name: "p", Verdict: verdict})
 }
 
 // checkDrills checks G19.

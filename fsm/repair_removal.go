@@ -117,6 +117,7 @@ func (s *State) forgetCluster(cluster string) {
 	s.forgetOldSites(cluster)
 	s.forgetInitiators(cluster)
 	s.forgetRuns(cluster)
+	s.leavePolicy(cluster)
 }
 
 // ForgetSite removes the binding of a site whose storage was replaced, so that the next

@@ -100,6 +100,9 @@ func (s *State) mayBegin(r *Run, i int, m Meta) bool {
 			return false
 		}
 	}
+	if r.awaitsRelease() && r.Steps[i].Kind != StepFence { //mutant:failover-without-a-second-verdict
+		return false
+	}
 	if r.Steps[i].Kind == StepFailover {
 		return r.inTurn(i) && !s.awaitsPartners(r, m)
 	}
@@ -119,6 +122,8 @@ func (r *Run) holdsUp(earlier *Step, later StepKind) bool {
 		return earlier.State == StepWaiting || earlier.State.active() //mutant:clean-up-beside-a-copy
 	case earlier.State.passed():
 		return false
+	case r.Auto != nil && earlier.Kind == StepFence:
+		return true
 	case earlier.State == StepFailed && (earlier.Kind == StepFence || earlier.Kind == StepMove):
 		return false // some hosts or servers must not keep all others from working
 	case r.Mode == Planned:
@@ -188,6 +193,7 @@ func (s *State) abandonRun(r Run, outcome RunState, why *Refusal, m Meta) {
 // outdateRun cancels the open run and the drill of a cluster, because the state may not tell what has
 // happened since.
 func (s *State) outdateRun(cluster string, m Meta) {
+	s.disarm(cluster, m)
 	if r, ok := s.OpenRun(cluster); ok {
 		s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
 	}
@@ -195,6 +201,9 @@ func (s *State) outdateRun(cluster string, m Meta) {
 }
 
 func (s *State) outdateRuns(m Meta) {
+	for _, p := range slices.Collect(s.AutoPolicies()) {
+		s.disarm(p.Terms.Clusters[0], m)
+	}
 	for _, r := range slices.Collect(values(s.liveRuns)) {
 		s.outdateRun(r.Cluster, m)
 	}

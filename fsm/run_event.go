@@ -36,6 +36,7 @@ func (s *State) recordRun(r *Run, m Meta) {
 func (s *State) addRunEvent(r *Run, what string, st *Step, m Meta) {
 	e := &RunEvent{Run: *r, Step: st, Servers: len(r.Servers), Followed: r.Count(ServerFollowed), Failed: r.Count(ServerFailed, ServerBlocked)}
 	e.Run.Steps, e.Run.Servers, e.Run.Fenced, e.Run.Options.LostHosts, e.Run.Options.Leave, e.Run.Options.With = nil, nil, nil, nil, nil, nil
+	e.Run.Auto = nil
 	kind := KindRun
 	if d := r.Drill; d != nil {
 		kind, e.Run.Drill = KindDrill, &Drill{Asked: d.Asked, Scheduled: d.Scheduled, Chosen: d.Chosen}

@@ -12,6 +12,10 @@ func (s *State) Expiring(cmd Command) (id string, ok bool) {
 		id = c.ID
 	case RetryRun:
 		id = c.ID
+	case JudgeAuto:
+		if c.Release != "" {
+			id = c.ID
+		}
 	case SkipStep:
 		id = c.ID
 	}
@@ -41,6 +45,7 @@ func (s *State) pendingSince(id string) (term uint64) {
 	f, begun := s.failovers.Get(id)
 	r, isRun := s.runs.Get(id)
 	switch {
+	case isRun && r.awaitsRelease(): // the leader judges it again
 	case begun && f.Phase == Draining && !isRun:
 		return f.AskedTerm
 	case begun && f.Phase == Draining:

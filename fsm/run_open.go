@@ -121,10 +121,7 @@ func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
 		c.begin(s, cl, m)
 		return
 	}
-	r := &Run{
-		ID: c.ID, Cluster: cl.Name, Kind: RunFailover, From: cl.ActiveBackendID, Target: c.target(s), Mode: c.Mode,
-		Reason: c.Reason, RequestedBy: c.RequestedBy, Options: c.options(s, cl), Contact: c.Contact, Steps: steps,
-	}
+	r := c.run(s, cl, steps)
 	if c.idle(s, cl) {
 		r.Mode = Forced // as in a run that follows
 		s.inherit(r, cl, m)
@@ -139,6 +136,13 @@ func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
 		c.begin(s, cl, m)
 	}
 	s.addRun(r, m)
+}
+
+func (c RequestFailover) run(s *State, cl *Cluster, steps []Step) *Run {
+	return &Run{
+		ID: c.ID, Cluster: cl.Name, Kind: RunFailover, From: cl.ActiveBackendID, Target: c.target(s), Mode: c.Mode,
+		Reason: c.Reason, RequestedBy: c.RequestedBy, Options: c.options(s, cl), Contact: c.Contact, Steps: steps,
+	}
 }
 
 func (s *State) supersede(cluster, by string, m Meta) {

@@ -79,6 +79,8 @@ type Run struct {
 
 	// AskedTerm is the term of the request's log entry, until the leader decides about a step. See [State.Pending].
 	AskedTerm uint64 `cbor:"25,keyasint,omitempty" json:"asked_term,omitempty" since:"4"`
+
+	Auto *RunAuto `cbor:"26,keyasint,omitempty" json:"auto,omitempty" since:"4"` // if a policy has opened it
 }
 
 // Frozen returns the run without its index, and whether it has ended. Then it never changes again.

@@ -8,7 +8,7 @@ type StepKind string
 // The kinds of steps. The first three are operators' programs.
 const (
 	StepBefore   StepKind = "before"   // before a planned failover
-	StepFence    StepKind = "fence"    // beside a forced failover
+	StepFence    StepKind = "fence"    // beside a forced failover, or before an automatic one
 	StepAfter    StepKind = "after"    // after either
 	StepList     StepKind = "list"     // commits the list of servers
 	StepStop     StepKind = "stop"     // stops them before a planned failover
@@ -206,6 +206,9 @@ func (c ClaimStep) apply(s *State, m Meta) error {
 	r, st, err := s.editStep(c.Task, StepAssigned)
 	if err != nil {
 		return err
+	}
+	if r.awaitsVerdict(m) {
+		return c.Task.stale()
 	}
 	st.enter(StepRunning, nil, m)
 	r.Halted = r.Halted || st.Kind == StepStop

@@ -30,8 +30,11 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 	if st.Kind == StepKeep || st.Kind == StepForecast {
 		return true
 	}
+	if r.awaitsRelease() && !s.SpeaksFor(svc.Host, r.Target) { // the fence might power off its own member
+		return false
+	}
 	if st.Kind == StepRestore {
-		return s.speaksFor(svc, r.Target)
+		return s.SpeaksFor(svc.Host, r.Target)
 	}
 	if st.Kind == StepBoot || st.Kind == StepClean && r.Drill.Boot != nil {
 		return svc.Offer.Nova && svc.drills(r.Target) // also behind a closed gate: a failover needs the room of the twins
@@ -42,8 +45,9 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 	return st.Kind == StepCopy || st.Kind == StepClean || svc.Offer.Runs(st)
 }
 
-// speaksFor reports whether a member stands at a site, or no member of its cluster does.
-func (s *State) speaksFor(svc *Service, site string) bool {
+// SpeaksFor reports whether a member stands at a site, or no member of its cluster does.
+func (s *State) SpeaksFor(host, site string) bool {
+	svc, _ := s.Service(host)
 	others := false
 	for member := range s.Members(svc.ClusterName()) {
 		if node, _ := s.Node(member.Node); node.Site == site {

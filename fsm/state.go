@@ -46,6 +46,7 @@ type State struct {
 	suspectTable
 	backupTable
 	migrationTable
+	autoTable
 	operationTable
 	outboxTable
 	requests requests
@@ -94,6 +95,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.serverEventTable, stays},
 		{&s.moveTable, stays},
 		{&s.runTable, stays},
+		{&s.autoTable, stays},
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},

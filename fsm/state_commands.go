@@ -168,6 +168,9 @@ var commands = [...]declaration{
 	147: bounded(theLeader[DeleteRemains]).since(4),
 	148: grows(aUser[SetEncryption]).since(4),
 	149: bounded(aUser[ClearImageCache]).since(4),
+	150: bounded(aUser[SetAuto]).since(4),
+	151: bounded(aUser[ArmAuto]).since(4),
+	152: bounded(theLeader[JudgeAuto]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -1,0 +1,215 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+)
+
+// AutoMode says what a policy does when its site is lost.
+type AutoMode string
+
+// The modes.
+const (
+	AutoOff    AutoMode = "off"
+	AutoAdvise AutoMode = "advise" // it only says what it would do
+	AutoOn     AutoMode = "on"
+)
+
+// DefaultPatience is [AutoTerms.After] unless an operator sets it.
+const DefaultPatience = time.Minute
+
+const (
+	leastPatience = 30 * time.Second // longer than an election and a lease
+	longestPause  = 30 * 24 * time.Hour
+	maxPolicies   = 64
+)
+
+// AutoTerms is what an operator asks of a policy. The most that a cluster may lose is in its [Promise].
+type AutoTerms struct {
+	Clusters []string      `cbor:"1,keyasint,omitempty" items:"256"` // in the order in which they fail over
+	Target   string        `cbor:"2,keyasint,omitempty"`
+	Mode     AutoMode      `cbor:"3,keyasint,omitempty"`
+	After    time.Duration `cbor:"4,keyasint,omitempty"` // how long the site must be silent
+	Servers  bool          `cbor:"5,keyasint,omitempty"` // as in [RunOptions]
+	Enable   bool          `cbor:"6,keyasint,omitempty"`
+}
+
+// AutoPolicy lets the leader fail over some clusters together when their site is lost (G22).
+type AutoPolicy struct {
+	Name        string    `cbor:"1,keyasint,omitempty"`
+	Terms       AutoTerms `cbor:"2,keyasint,omitzero"`
+	Version     uint64    `cbor:"3,keyasint,omitempty"` // log index of its last change; a verdict is about one version
+	ChangedBy   string    `cbor:"4,keyasint,omitempty"`
+	PausedUntil Time      `cbor:"5,keyasint,omitempty"`
+	Disarmed    bool      `cbor:"6,keyasint,omitempty"` // it has acted, or a restore may have forgotten that
+
+	Run     string   `cbor:"7,keyasint,omitempty"` // the last one that it has opened, which has the fence
+	Pending []string `cbor:"8,keyasint,omitempty"` // the clusters that this run has not released yet
+
+	Verdict AutoVerdict   `cbor:"9,keyasint,omitzero"`
+	History []AutoVerdict `cbor:"10,keyasint,omitempty"` // the last ones about a silent site, the newest first
+}
+
+// Request returns the failover of one of the policy's clusters.
+func (p *AutoPolicy) Request(cluster string) RequestFailover {
+	o := RunOptions{Servers: p.Terms.Servers, Enable: p.Terms.Enable}
+	if o.Servers {
+		o.With = allBut(p.Terms.Clusters, cluster)
+	}
+	return RequestFailover{Cluster: cluster, Target: p.Terms.Target, Mode: Forced, Reason: "the site is silent", RequestedBy: "policy " + p.Name, Run: &o}
+}
+
+func allBut(names []string, name string) (rest []string) {
+	for _, other := range names {
+		if other != name {
+			rest = append(rest, other)
+		}
+	}
+	return rest
+}
+
+type autoTable struct {
+	policies tree[string, *AutoPolicy]
+}
+
+func (t *autoTable) copyFrom(s *State) { t.policies = copyOf(s.policies) }
+
+func (t *autoTable) sections(*State) []section {
+	return []section{sectionOf(47, t.policies, t.putPolicy)}
+}
+
+func (t *autoTable) putPolicy(p *AutoPolicy) { t.policies.Set(p.Name, p) }
+
+// AutoPolicy returns the policy with a name.
+func (s *State) AutoPolicy(name string) (AutoPolicy, bool) { return deref(s.policies.Get(name)) }
+
+// AutoPolicies yields all policies, by name.
+func (s *State) AutoPolicies() iter.Seq[AutoPolicy] { return values(s.policies) }
+
+// AutoPolicyOf returns the policy that has a cluster.
+func (s *State) AutoPolicyOf(cluster string) (AutoPolicy, bool) {
+	for p := range s.AutoPolicies() {
+		if slices.Contains(p.Terms.Clusters, cluster) {
+			return p, true
+		}
+	}
+	return AutoPolicy{}, false
+}
+
+// SetAuto creates a policy, or replaces its terms. Without clusters it removes the policy. It ends no pause,
+// and does not arm a policy that has acted.
+type SetAuto struct {
+	Name  string    `cbor:"1,keyasint,omitempty"`
+	Terms AutoTerms `cbor:"2,keyasint,omitzero"`
+	By    string    `cbor:"3,keyasint,omitempty"`
+}
+
+func (c SetAuto) apply(s *State, m Meta) error {
+	p, exists := s.AutoPolicy(c.Name)
+	if err := cmp.Or(s.CheckAuto(c), s.interrupt(&p)); err != nil {
+		return err
+	}
+	if !exists && len(c.Terms.Clusters) == 0 {
+		return noPolicy(c.Name)
+	}
+	p.Name, p.Terms = c.Name, c.Terms
+	s.changePolicy(&p, c.By, m)
+	return nil
+}
+
+func noPolicy(name string) error { return refuseField(ErrNotFound, AutoNotFound, "name", name) }
+
+// CheckAuto returns what is wrong with the terms of a command.
+func (s *State) CheckAuto(c SetAuto) error {
+	switch _, exists := s.policies.Get(c.Name); {
+	case len(c.Terms.Clusters) == 0:
+		return nil
+	case !exists && s.policies.Len() >= maxPolicies:
+		return refuse(ErrConflict, TooManyPolicies, maxPolicies)
+	case c.Terms.Mode != AutoOff && c.Terms.Mode != AutoAdvise && c.Terms.Mode != AutoOn:
+		return refuseField(ErrInvalid, RuleInvalid, "mode", c.Terms.Mode).allowing(string(AutoOff), string(AutoAdvise), string(AutoOn))
+	}
+	for i, name := range c.Terms.Clusters {
+		_, known := s.clusters.Get(name)
+		switch other, taken := s.AutoPolicyOf(name); {
+		case !known:
+			return refuseField(ErrNotFound, ClusterOrHostNotFound, "clusters", name)
+		case taken && other.Name != c.Name, slices.Index(c.Terms.Clusters, name) < i:
+			return refuseField(ErrConflict, ClusterHasPolicy, "clusters", name, cmp.Or(other.Name, c.Name))
+		case len(s.Targets(name)) == 0, !slices.Contains(s.BackendIDs(name), c.Terms.Target):
+			return refuseField(ErrInvalid, AutoWithoutTarget, "target", c.Terms.Target, name).allowing(s.BackendIDs(name)...)
+		}
+	}
+	return cmp.Or(checkName("name", c.Name), checkSpan("after", cmp.Or(c.Terms.After, 1), leastPatience, 24*time.Hour))
+}
+
+// ArmAuto lets a policy act again, or else pauses it.
+type ArmAuto struct {
+	Name  string        `cbor:"1,keyasint,omitempty"`
+	Pause time.Duration `cbor:"2,keyasint,omitempty"`
+	By    string        `cbor:"3,keyasint,omitempty"`
+}
+
+func (c ArmAuto) apply(s *State, m Meta) error {
+	p, ok := s.AutoPolicy(c.Name)
+	if !ok {
+		return noPolicy(c.Name)
+	}
+	if err := cmp.Or(checkSpan("duration", c.Pause, time.Second, longestPause), s.interrupt(&p)); err != nil {
+		return err
+	}
+	if p.PausedUntil = m.At.add(c.Pause); c.Pause == 0 {
+		p.PausedUntil, p.Disarmed = 0, false
+	}
+	s.changePolicy(&p, c.By, m)
+	return nil
+}
+
+// interrupt returns an error if it is too late for an operator to change a policy, because its fence has begun.
+func (s *State) interrupt(p *AutoPolicy) error {
+	if s.fencesFor(p) {
+		return refuseField(ErrConflict, AutoAtWork, "name", p.Name, p.Run)
+	}
+	return nil
+}
+
+// fencesFor reports whether a policy's run has begun its fence, and waits for its release.
+func (s *State) fencesFor(p *AutoPolicy) bool {
+	r, _ := s.Run(p.Run)
+	stage := s.AutoStage(p.Name)
+	return stage == AutoFencing || stage == AutoFenced && r.awaitsRelease()
+}
+
+func (s *State) changePolicy(p *AutoPolicy, by string, m Meta) {
+	if s.AutoStage(p.Name) == AutoOpened { //mutant:pause-does-not-stop-the-fence
+		s.withdraw(p, "an operator has changed it", m)
+	}
+	p.Version, p.ChangedBy, p.Pending = m.Index, by, nil
+	if s.putPolicy(p); len(p.Terms.Clusters) == 0 {
+		s.policies.Delete(p.Name)
+	}
+}
+
+// disarm follows a restore or an adoption, because the state may not tell that a cluster's policy has acted.
+func (s *State) disarm(cluster string, m Meta) {
+	if p, ok := s.AutoPolicyOf(cluster); ok && p.Terms.Mode == AutoOn {
+		if r, _ := s.Run(p.Run); s.fencesFor(&p) {
+			s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
+		}
+		s.changePolicy(&p, p.ChangedBy, m)
+		p.Disarmed = true //mutant:restored-policy-acts-again
+		s.putPolicy(&p)
+	}
+}
+
+// leavePolicy follows the removal of a cluster.
+func (s *State) leavePolicy(cluster string) {
+	if p, ok := s.AutoPolicyOf(cluster); ok {
+		p.Terms.Clusters, p.Pending = allBut(p.Terms.Clusters, cluster), allBut(p.Pending, cluster)
+		if s.putPolicy(&p); len(p.Terms.Clusters) == 0 {
+			s.policies.Delete(p.Name)
+		}
+	}
+}
