@@ -171,6 +171,7 @@ type Capabilities struct {
 	Owners          bool // [OwnerKeeper]
 	Blocks          bool // [BlockDriver]
 	Drafts          bool // [Drafter]; needs Blocks
+	Testify         bool // [SiteReport].Silent and Pulse, for automatic failovers
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

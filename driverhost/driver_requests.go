@@ -137,6 +137,14 @@ type SiteReport struct {
 	Volumes uint64 // number of volumes at the site
 	Error   string // why the site cannot be reached or, if Identity is set, cannot be written; empty if neither
 	Aside   Aside
+
+	// Only a driver with the capability Testify sets these. Silent says that the storage has given no answer at all. A
+	// refusal or a late answer is no silence.
+	Silent bool
+	// Pulse takes a new value whenever replication has contact with another site, also while nothing is written. It must be read
+	// at this site, and is empty if that fails. PulseEvery is the usual time between two values.
+	Pulse      string
+	PulseEvery time.Duration
 }
 
 // OpenRequest are the parameters for opening a driver.

@@ -53,6 +53,7 @@ type worker struct {
 	driverSites  atomic.Pointer[SiteReader]   // of the open driver; nil without one
 	capabilities atomic.Pointer[Capabilities] // of the last driver that was opened; nil before the first
 
+	testifiedAt  time.Time     // only [Host.Sites] uses it
 	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
 	endedAt      uint64        // the epoch in which a driver last ended while it was told its site; likewise
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first

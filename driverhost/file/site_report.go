@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -17,6 +18,7 @@ import (
 type siteReader struct {
 	mu   sync.Mutex
 	busy map[string]*siteRead // running reads, by directory
+	late map[string]time.Time // when each has last answered too late for its report
 }
 
 // siteRead is one read of a site. Every caller that asks for the site meanwhile gets its
@@ -27,10 +29,13 @@ type siteRead struct {
 	report driverhost.SiteReport // valid once ended is closed
 }
 
-func newSiteReader() *siteReader { return &siteReader{busy: map[string]*siteRead{}} }
+func newSiteReader() *siteReader {
+	return &siteReader{busy: map[string]*siteRead{}, late: map[string]time.Time{}}
+}
 
-// read returns reports on sites, in the order of ids.
-func (l *siteReader) read(ctx context.Context, sites map[string]*site, ids []string) []driverhost.SiteReport {
+// read returns reports on sites, in the order of the configuration.
+func (l *siteReader) read(ctx context.Context, sites map[string]*site, cfg Config) []driverhost.SiteReport {
+	ids := cfg.siteIDs()
 	reports := make([]driverhost.SiteReport, len(ids))
 	begun := make([]*siteRead, len(ids))
 	for i, id := range ids {
@@ -39,11 +44,24 @@ func (l *siteReader) read(ctx context.Context, sites map[string]*site, ids []str
 	for i, id := range ids {
 		if begun[i].answers(ctx, id) {
 			reports[i] = begun[i].report
+			reports[i].PulseEvery = cfg.ReplicationInterval
 		} else {
-			reports[i] = driverhost.SiteReport{BackendID: id, Error: fmt.Sprintf("site %s: %s does not answer", id, sites[id].dir)}
+			reports[i] = driverhost.SiteReport{BackendID: id, Error: fmt.Sprintf("site %s: %s does not answer", id, sites[id].dir), Silent: !l.slow(sites[id])}
 		}
 	}
 	return reports
+}
+
+// slow reports whether a site answers, although too late.
+func (l *siteReader) slow(s *site) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(l.late[s.dir]) < driverhost.SlowSite
+}
+
+// unanswered reports whether an error is that of a file system that is not mounted, or whose server or disk is gone.
+func unanswered(err error) bool {
+	return slices.ContainsFunc([]error{fs.ErrNotExist, syscall.EIO, syscall.ETIMEDOUT, syscall.ENOTCONN, syscall.EHOSTDOWN}, func(gone error) bool { return errors.Is(err, gone) })
 }
 
 // begin starts to read a site, or returns an earlier read that is still running.
@@ -59,6 +77,9 @@ func (l *siteReader) begin(s *site) *siteRead {
 		k.report = s.report()
 		l.mu.Lock()
 		delete(l.busy, s.dir)
+		if !k.report.Silent && time.Since(k.began) > answerWithin {
+			l.late[s.dir] = time.Now()
+		}
 		l.mu.Unlock()
 		close(k.ended)
 	}()
@@ -92,6 +113,7 @@ func (k *siteRead) answers(ctx context.Context, site string) bool {
 func (s *site) report() driverhost.SiteReport {
 	r := driverhost.SiteReport{BackendID: s.id}
 	st, err := s.readState()
+	silent := unanswered(err)
 	if err == nil {
 		r.Token, r.Volumes, err = s.most(st)
 	}
@@ -103,9 +125,12 @@ func (s *site) report() driverhost.SiteReport {
 		err = s.notSetUp(err)
 	}
 	if err != nil {
-		return driverhost.SiteReport{BackendID: s.id, Error: err.Error()}
+		return driverhost.SiteReport{BackendID: s.id, Error: err.Error(), Silent: silent}
 	}
 	r.Identity, r.InUse, r.Aside = st.ID, st.opened(), s.describeAside(aside)
+	if last, err := s.lastSync(); err == nil && !last.Started.IsZero() {
+		r.Pulse = last.Started.UTC().Format(time.RFC3339Nano)
+	}
 	if r.InUse {
 		r.Since = st.Opened
 	}
@@ -151,7 +176,7 @@ func (s *site) most(st siteState) (token driverhost.Token, volumes uint64, err e
 
 // Sites implements [driverhost.Driver].
 func (d *Driver) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
-	return d.reader.read(ctx, d.sites, d.cfg.siteIDs()), nil
+	return d.reader.read(ctx, d.sites, d.cfg), nil
 }
 
 // NewReader returns a function that reads the sites of a backend without a driver. A
@@ -162,6 +187,6 @@ func NewReader() func(ctx context.Context, cfg Config) ([]driverhost.SiteReport,
 		if err := cfg.Validate(); err != nil {
 			return nil, err
 		}
-		return all.read(ctx, newSites(cfg), cfg.siteIDs()), nil
+		return all.read(ctx, newSites(cfg), cfg), nil
 	}
 }

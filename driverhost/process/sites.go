@@ -88,6 +88,7 @@ func readSites(ctx context.Context, driver driverpb.DriverClient, options []byte
 		return driverhost.SiteReport{
 			BackendID: s.GetBackendId(), Identity: s.GetIdentity(), Token: tokenOf(s.GetToken()),
 			InUse: s.GetInUse(), Since: tokenOf(s.GetSince()), Volumes: s.GetVolumes(), Error: s.GetError(),
+			Silent: s.GetSilent(), Pulse: s.GetPulse(), PulseEvery: time.Duration(s.GetPulseEvery()),
 			Aside: driverhost.Aside{Copies: s.GetAside().GetCopies(), Mark: s.GetAside().GetMark(), Where: s.GetAside().GetWhere()},
 		}
 	}), nil
@@ -100,6 +101,7 @@ func (s *server) Sites(ctx context.Context, req *driverpb.SitesRequest) (*driver
 		return &driverpb.Site{
 			BackendId: utf8Of(r.BackendID), Identity: utf8Of(r.Identity), Token: tokenToWire(r.Token),
 			InUse: r.InUse, Since: tokenToWire(r.Since), Volumes: r.Volumes, Error: utf8Of(r.Error),
+			Silent: r.Silent, Pulse: utf8Of(r.Pulse), PulseEvery: int64(r.PulseEvery),
 			Aside: &driverpb.Aside{Copies: r.Aside.Copies, Mark: utf8Of(r.Aside.Mark), Where: utf8Of(r.Aside.Where)},
 		}
 	})}, nil

@@ -19,6 +19,7 @@ const (
 	codeNotEmpty    = -39  // ENOTEMPTY
 	codeUnsupported = -95  // EOPNOTSUPP
 	codeBlocklisted = -108 // ESHUTDOWN
+	codeTimedOut    = -110 // ETIMEDOUT
 	codeQuota       = -122 // EDQUOT
 )
 

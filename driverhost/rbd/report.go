@@ -38,7 +38,7 @@ func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteRepor
 			defer cancel()
 			r, err := sites[id].report(ctx)
 			if err != nil {
-				r = driverhost.SiteReport{Error: err.Error()}
+				r = driverhost.SiteReport{Error: err.Error(), Silent: sites[id].mute(err)}
 			}
 			r.BackendID = id
 			all[i] = r
@@ -82,10 +82,12 @@ func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 				s.asked = time.Time{}
 			}()
 		}
+		asked := time.Now()
 		r, err = s.read(ctx)
 		if code(err) == codeBlocklisted { // the next call connects again
 			r, err = s.read(ctx)
 		}
+		s.noteEnd(asked, err)
 		return r, err
 	})
 }
@@ -117,6 +119,7 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 		}
 		r.Volumes, r.Aside = uint64(len(names)), groups.aside(aside)
 		r.Identity, r.Token, r.InUse = p.identity, rec.Token, rec.Open
+		r.Pulse, r.PulseEvery = p.pulse(), greetsEvery
 		if rec.Open {
 			r.Since = rec.Since
 		}

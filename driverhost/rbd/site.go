@@ -25,15 +25,16 @@ type site struct {
 	cfg   SiteConfig
 	names naming
 
-	mu       sync.Mutex
-	identity string // of the storage that the site is bound to; empty if it is not bound
-	pool     *pool  // nil if not connected
-	dialing  *dial  // the running attempt to connect, or nil
-	closed   bool
-	asked    time.Time      // when the oldest question without an answer was asked; see report
-	old      []*pool        // blocklisted connections; calls may still use them
-	users    sync.WaitGroup // calls that use a connection
-	handles  sync.Map       // of jobs, as keys, while their images are open
+	mu           sync.Mutex
+	identity     string // of the storage that the site is bound to; empty if it is not bound
+	pool         *pool  // nil if not connected
+	dialing      *dial  // the running attempt to connect, or nil
+	closed       bool
+	asked        time.Time      // when the oldest question without an answer was asked; see report
+	answeredLate time.Time      // when a question was last answered after its report
+	old          []*pool        // blocklisted connections; calls may still use them
+	users        sync.WaitGroup // calls that use a connection
+	handles      sync.Map       // of jobs, as keys, while their images are open
 }
 
 // pool is a connection to a site.

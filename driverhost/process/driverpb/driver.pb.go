@@ -2507,6 +2507,7 @@ type Capabilities struct {
 	Saves           bool `protobuf:"varint,32,opt,name=saves,proto3" json:"saves,omitempty"`                                            // NextSave
 	Blocks          bool `protobuf:"varint,33,opt,name=blocks,proto3" json:"blocks,omitempty"`                                          // the service Blocks
 	Drafts          bool `protobuf:"varint,34,opt,name=drafts,proto3" json:"drafts,omitempty"`                                          // BlocksJob.draft and PublishBlocks; needs blocks
+	Testify         bool `protobuf:"varint,35,opt,name=testify,proto3" json:"testify,omitempty"`                                        // Site.silent and Site.pulse, for automatic failovers
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2775,6 +2776,13 @@ func (x *Capabilities) GetBlocks() bool {
 func (x *Capabilities) GetDrafts() bool {
 	if x != nil {
 		return x.Drafts
+	}
+	return false
+}
+
+func (x *Capabilities) GetTestify() bool {
+	if x != nil {
+		return x.Testify
 	}
 	return false
 }
@@ -5570,13 +5578,17 @@ type Site struct {
 	// UTF-8. It must stay the same while the storage keeps its data, and be the same
 	// for every member. No other site of any cluster may have it. It is empty if the
 	// site is unreachable or not set up yet.
-	Identity      string `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
-	Token         *Token `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`               // greatest token that the site has seen, including tokens of replication groups
-	InUse         bool   `protobuf:"varint,4,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"` // the storage accepts writes at this site
-	Since         *Token `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`               // token with which the site was last opened for writes
-	Volumes       uint64 `protobuf:"varint,6,opt,name=volumes,proto3" json:"volumes,omitempty"`          // number of volumes at the site
-	Error         string `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`               // why the site cannot be reached or, if identity is set, cannot be written, for people; empty if neither
-	Aside         *Aside `protobuf:"bytes,8,opt,name=aside,proto3" json:"aside,omitempty"`
+	Identity string `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	Token    *Token `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`               // greatest token that the site has seen, including tokens of replication groups
+	InUse    bool   `protobuf:"varint,4,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"` // the storage accepts writes at this site
+	Since    *Token `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`               // token with which the site was last opened for writes
+	Volumes  uint64 `protobuf:"varint,6,opt,name=volumes,proto3" json:"volumes,omitempty"`          // number of volumes at the site
+	Error    string `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`               // why the site cannot be reached or, if identity is set, cannot be written, for people; empty if neither
+	Aside    *Aside `protobuf:"bytes,8,opt,name=aside,proto3" json:"aside,omitempty"`
+	// Only with the capability testify.
+	Silent        bool   `protobuf:"varint,9,opt,name=silent,proto3" json:"silent,omitempty"`                            // the storage has given no answer at all; a refusal or a late answer is no silence
+	Pulse         string `protobuf:"bytes,10,opt,name=pulse,proto3" json:"pulse,omitempty"`                              // read at this site; takes a new value whenever replication has contact with another, also while idle
+	PulseEvery    int64  `protobuf:"varint,11,opt,name=pulse_every,json=pulseEvery,proto3" json:"pulse_every,omitempty"` // the usual time between two values, in nanoseconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5665,6 +5677,27 @@ func (x *Site) GetAside() *Aside {
 		return x.Aside
 	}
 	return nil
+}
+
+func (x *Site) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
+func (x *Site) GetPulse() string {
+	if x != nil {
+		return x.Pulse
+	}
+	return ""
+}
+
+func (x *Site) GetPulseEvery() int64 {
+	if x != nil {
+		return x.PulseEvery
+	}
+	return 0
 }
 
 // Aside describes data that only one site had when replication was about to overwrite them.
@@ -7679,7 +7712,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa6\a\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -7718,7 +7751,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06owners\x18\x1f \x01(\bR\x06owners\x12\x14\n" +
 	"\x05saves\x18  \x01(\bR\x05saves\x12\x16\n" +
 	"\x06blocks\x18! \x01(\bR\x06blocks\x12\x16\n" +
-	"\x06drafts\x18\" \x01(\bR\x06drafts\"3\n" +
+	"\x06drafts\x18\" \x01(\bR\x06drafts\x12\x18\n" +
+	"\atestify\x18# \x01(\bR\atestify\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -7983,7 +8017,7 @@ const file_driver_proto_rawDesc = "" +
 	"\aawaited\x18\x02 \x03(\tR\aawaited\"v\n" +
 	"\rSitesResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12.\n" +
-	"\x05sites\x18\x02 \x03(\v2\x18.lockstep.driver.v1.SiteR\x05sites\"\x9b\x02\n" +
+	"\x05sites\x18\x02 \x03(\v2\x18.lockstep.driver.v1.SiteR\x05sites\"\xea\x02\n" +
 	"\x04Site\x12\x1d\n" +
 	"\n" +
 	"backend_id\x18\x01 \x01(\tR\tbackendId\x12\x1a\n" +
@@ -7993,7 +8027,12 @@ const file_driver_proto_rawDesc = "" +
 	"\x05since\x18\x05 \x01(\v2\x19.lockstep.driver.v1.TokenR\x05since\x12\x18\n" +
 	"\avolumes\x18\x06 \x01(\x04R\avolumes\x12\x14\n" +
 	"\x05error\x18\a \x01(\tR\x05error\x12/\n" +
-	"\x05aside\x18\b \x01(\v2\x19.lockstep.driver.v1.AsideR\x05aside\"I\n" +
+	"\x05aside\x18\b \x01(\v2\x19.lockstep.driver.v1.AsideR\x05aside\x12\x16\n" +
+	"\x06silent\x18\t \x01(\bR\x06silent\x12\x14\n" +
+	"\x05pulse\x18\n" +
+	" \x01(\tR\x05pulse\x12\x1f\n" +
+	"\vpulse_every\x18\v \x01(\x03R\n" +
+	"pulseEvery\"I\n" +
 	"\x05Aside\x12\x16\n" +
 	"\x06copies\x18\x01 \x01(\x04R\x06copies\x12\x12\n" +
 	"\x04mark\x18\x02 \x01(\tR\x04mark\x12\x14\n" +

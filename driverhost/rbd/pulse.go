@@ -1,0 +1,51 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// The mirror daemon of each site greets the pool of the other, also while no image changes. The pool keeps the time in
+// its record of that peer. librbd's C interface omits it, so the driver compares the stored records.
+const (
+	mirroringObject = "rbd_mirroring"
+	peerPrefix      = "mirror_peer_"
+	greetsEvery     = 30 * time.Second
+	maxPeers        = 16
+)
+
+// pulse is [driverhost.SiteReport].Pulse. It is empty if the pool has no peer, or does not tell.
+func (p *pool) pulse() string {
+	peers, err := p.io.GetOmapValues(mirroringObject, "", peerPrefix, maxPeers)
+	if err != nil || len(peers) == 0 {
+		return ""
+	}
+	sum := fnv.New64a()
+	_, _ = fmt.Fprint(sum, peers) // it sorts the keys, and never fails
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+// unanswered reports whether an error lacks any word of the cluster. A wrong key or a missing pool is an answer.
+func unanswered(err error) bool { return errors.Is(err, errNoAnswer) || code(err) == codeTimedOut }
+
+// mute is [driverhost.SiteReport].Silent for a read that has failed. A slow cluster answers after its report.
+func (s *site) mute(err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return unanswered(err) && time.Since(s.answeredLate) > driverhost.SlowSite
+}
+
+func (s *site) noteEnd(asked time.Time, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !unanswered(err) && time.Since(asked) > answerWithin {
+		s.answeredLate = time.Now()
+	}
+}

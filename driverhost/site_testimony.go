@@ -1,0 +1,25 @@
+package driverhost
+
+import (
+	"context"
+	"time"
+)
+
+// unopenedEvery is how often [Host.Sites] starts a process for a member without a driver.
+const unopenedEvery = 10 * time.Second
+
+// Sites reads the sites of this node's service in a cluster. It works without a lease, because a member that is cut
+// off from the leader may be the only one to know that its site lives. Only one goroutine may call it for a cluster.
+func (h *Host) Sites(ctx context.Context, cluster string) ([]SiteReport, error) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return nil, err
+	}
+	if w.driverSites.Load() == nil && time.Since(w.testifiedAt) < unopenedEvery {
+		return nil, ErrDriverLost
+	}
+	w.testifiedAt = time.Now()
+	ctx, cancel := context.WithTimeout(ctx, sitesTimeout)
+	defer cancel()
+	return w.sitesNow(ctx)
+}
