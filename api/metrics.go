@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -237,6 +238,11 @@ func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.Sta
 func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
 	failing := slices.ContainsFunc(state.OpenDrills(cl.Name), func(r fsm.Run) bool { return r.CleanUpError() != nil })
 	gauge(out, "lockstep_drill_clean_up_failing", "1 while a drill of the cluster cannot remove its copies.", oneIf(failing), "cluster", cl.Name)
+	shown := client.AutoVerdict{State: string(fsm.AutoOff)}
+	if p, ok := state.AutoPolicyOf(cl.Name); ok {
+		shown = v1.AutoView(&p).AutoVerdict
+	}
+	gauge(out, "lockstep_auto_state", "1 for the state of the cluster's policy for automatic failovers, as lockstep auto show names it.", 1, "cluster", cl.Name, "state", shown.State)
 	gauge(out, "lockstep_promise_max_loss_seconds", "The longest span of writes that a forced failover may lose; 0 if nothing is promised.", cl.Promise.MaxLoss.Seconds(), "cluster", cl.Name)
 	for _, p := range preflight.Pledges(state, cl, c.exchange.Evidence(cl.Name, c.live)) {
 		gauge(out, "lockstep_drill_passed_timestamp_seconds", "Unix time of the last drill of the site that has passed with as many volumes as promised; 0 if none has.",

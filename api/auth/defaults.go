@@ -26,7 +26,7 @@ func defaults() map[string][]string {
 // administration returns the policies for changes that affect every project.
 func administration() []string {
 	return []string{
-		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
+		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:auto:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
 		"volume_extension:volume_type_encryption:create", "volume_extension:volume_type_encryption:get",
 		"volume_extension:volume_type_encryption:update", "volume_extension:volume_type_encryption:delete",
@@ -45,7 +45,7 @@ func administration() []string {
 func operation() []string {
 	return []string{
 		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update", "lockstep:drills:create", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
-		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue", "lockstep:jobs:get", "lockstep:jobs:update",
+		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue", "lockstep:jobs:get", "lockstep:jobs:update", "lockstep:auto:arm",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
 		"clusters:update",

@@ -40,6 +40,7 @@ type Status struct {
 	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
 
 	Notifications *Notifications `json:"notifications,omitempty"` // nil while they are off
+	Auto          []AutoPolicy   `json:"auto,omitempty"`          // without checks and history
 	StalledJobs   int            `json:"stalled_jobs,omitempty"`  // see [Job].Waits
 }
 

@@ -40,6 +40,10 @@ type Run struct {
 
 	// Record holds the facts of a run that has ended, as [Failover.Record] does.
 	Record json.RawMessage `json:"record,omitempty"`
+
+	// Only an automatic failover has these.
+	Policy   string      `json:"policy,omitempty"`
+	Evidence []AutoCheck `json:"evidence,omitempty"`
 }
 
 // Kinds of a run.

@@ -67,6 +67,8 @@ components:
         lost_at?: {is: instant, description: When the old site was last seen to work. Absent in a planned run.}
         index: number
         steps: [run_step]
+        policy?: {is: text, description: The policy that has opened it.}
+        evidence?: [auto_check]
         fenced_hosts?: {is: [text], description: Compute hosts that a fence step has powered off.}
         server_counts: {type: object, additionalProperties: number, description: The number of servers in each state.}
         servers?: {is: [run_server], description: The highest priority first. Lists and events leave them out.}

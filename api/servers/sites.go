@@ -122,6 +122,21 @@ func (j *judge) locate(at site) {
 	}
 }
 
+// HasHostAt reports whether a compute host takes servers at a site. If the site has no hosts of its own, any counts.
+func (v *Survey) HasHostAt(state *fsm.State, cluster, id string) bool {
+	j := judge{Survey: v, state: state, atlas: atlas{hostsAt: map[site]hostSet{}}}
+	if v.cloud != nil {
+		j.locate(site{cluster, id})
+	}
+	there, known := j.hostsAt[site{cluster, id}]
+	for name, h := range v.hosts.byName {
+		if h.Up && !h.Disabled && !h.ForcedDown && (there[name] || !known) {
+			return true
+		}
+	}
+	return false
+}
+
 // addRoute ignores a cluster that has no site to go to.
 func (j *judge) addRoute(cluster, from, to string) *route {
 	r := &route{from: from, to: to, zone: j.state.Zone(cluster, to)}

@@ -34,6 +34,20 @@ func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 	return v, v.read(ctx, time.Now())
 }
 
+// AskHosts returns a survey without servers, for [Survey.HasHostAt].
+func AskHosts(ctx context.Context, nova Compute) (*Survey, error) {
+	v := &Survey{nova: nova}
+	err := v.hosts.read(ctx, nova, time.Now())
+	if placer, ok := nova.(Placer); ok && err == nil {
+		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName))}
+		err = v.readAggregates(ctx, placer)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return v, nil
+}
+
 // read asks for everything at once, because the list of servers alone may take a minute.
 // Heartbeats count from since.
 func (v *Survey) read(ctx context.Context, since time.Time) error {

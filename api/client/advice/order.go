@@ -71,6 +71,7 @@ func gone(site string) string { return "gone " + site }
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
 	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
+	needs = append(needs, autoNeeds(q.status.Auto)...)
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
 	}

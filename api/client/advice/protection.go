@@ -97,7 +97,7 @@ func volumeRemedy(c client.Cause) Step {
 	status := Step{Action: "take the next step of", Command: "lockstep status"}
 	escape := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
 	return map[preflight.Cause]Step{
-		preflight.NoTarget:         {Action: "add a second site to the backend on each node, and then give the volumes a replicated type"},
+		preflight.NoTarget:         {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; or move each with `lockstep volume retype --migrate`"},
 		preflight.Unreplicated:     {Action: "give each volume a replicated type", Command: "openstack volume set --type TYPE VOLUME"},
 		preflight.LeftBehind:       {Action: "fail over to " + c.Site + " when it works; if it will not return", Command: "lockstep volume forget VOLUME " + c.Site},
 		preflight.Switched:         {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},

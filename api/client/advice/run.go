@@ -43,6 +43,9 @@ func underWay(r client.Run) string {
 	for _, s := range StepsIn(r, client.StepRunning) {
 		names = join(" and ", names, "step "+s.Name)
 	}
+	if names == "" && r.Policy != "" && r.Failover == "" {
+		return "waiting for the checks of policy " + r.Policy
+	}
 	if names == "" {
 		return "waiting for a member that can do its next step"
 	}
@@ -189,6 +192,9 @@ func Skipping(r client.Run) string {
 	if !ok {
 		return "The run continues without a step that has failed."
 	}
+	if r.Policy != "" && failed.Stage == client.StageFence {
+		return "The failover begins without a fence. Servers that still run at the old site lose their writes."
+	}
 	return cmp.Or(map[string]string{
 		client.StageFence: "The hosts of step " + failed.Name + " do not count as powered off, and may still write.",
 		client.StageList:  "No server follows.",
@@ -207,6 +213,8 @@ func Cancelling(r client.Run) string {
 		return "Its copies are removed, with all that tests have written to them."
 	case failed.Stage == client.StageStart:
 		return Skipping(r)
+	case r.Policy != "" && !Switched(r):
+		return "The failover does not happen. Hosts that the fence has powered off stay off."
 	case Switched(r):
 		return "The volumes stay at " + r.Target + ". Servers that have not followed stay as they are, and may not work."
 	}

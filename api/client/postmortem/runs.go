@@ -140,6 +140,12 @@ func writeRun(page *strings.Builder, run client.Run) {
 	for _, s := range run.Steps {
 		writeRow(page, s.Name, s.Stage, s.State, advice.RunStep(s).More)
 	}
+	if run.Policy != "" {
+		page.WriteString("\n| check of the policy | what the leader knew before the fence |\n|---|---|\n")
+	}
+	for _, c := range run.Evidence {
+		writeRow(page, c.Name, c.Message)
+	}
 	gap := "\n"
 	for _, s := range run.Servers {
 		if s.State == client.ServerBlocked || s.State == client.ServerFailed { // the table of servers has only their last state

@@ -54,11 +54,12 @@ func below(prefix, html string) string {
 // functions returns what the templates can call.
 func (h *Handlers) functions() template.FuncMap {
 	return template.FuncMap{
-		"asset":      h.link,
-		"clock":      func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
-		"date":       func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
-		"iso":        func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
-		"count":      explain.Count[int],
+		"asset": h.link,
+		"clock": func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
+		"date":  func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
+		"iso":   func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
+		"count": explain.Count[int],
+		"auto":  advice.Auto, "autoCheck": advice.AutoCheck,
 		"checkLevel": checkLevel,
 		"ago":        ago,
 		"after":      strings.TrimPrefix,

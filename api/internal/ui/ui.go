@@ -62,7 +62,7 @@ func New(cfg Config) (*Handlers, error) {
 	}
 	for _, name := range pages {
 		h.pages[name] = sync.OnceValues(func() (*template.Template, error) {
-			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", "shared/lag", "shared/volumes", name)
+			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", "shared/lag", "shared/auto", "shared/volumes", name)
 		})
 	}
 	return h, nil
@@ -98,6 +98,7 @@ func views() []view {
 		{name: "drills", path: "/clusters/:name/drills", policies: []string{"lockstep:runs:get"}, show: showDrills},
 		{name: "rescue", path: "/clusters/:name/rescues/:id", policies: []string{mayListLost}, show: showRescue},
 		{name: "site", path: "/sites/:site", show: showSite},
+		{name: "auto", path: "/auto", show: showAuto},
 		{name: "nodes", path: "/nodes", show: showNodes},
 		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, show: showAttachments},
 	}

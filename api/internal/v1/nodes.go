@@ -36,7 +36,7 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 		"leader": st.Leader, "leading": st.Leader != "" && st.Leader == st.Node, "term": st.Term,
 		"applied_index": st.AppliedIndex, "commit_index": st.CommitIndex, "failure_tolerance": st.Tolerance, "ready": notReady == "", "not_ready": notReady, "disk": st.Disk, "expelled": st.Expelled, "refused_peers": append([]web.RefusedPeer{}, st.Refused...),
 		"not_started": st.NotStarted, "clusters": clusters, "services": services, "volumes": state.VolumeCount(), "unfinished_failovers": unfinished,
-		"stalled_jobs": stalledJobs(state),
+		"stalled_jobs": stalledJobs(state), "auto": autoSummaries(state, st.Leader),
 	}
 	if left, expires := x.Expiry(); expires {
 		answer["requests_expire_in"] = left.String()

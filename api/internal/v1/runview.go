@@ -23,6 +23,9 @@ func runView(r *fsm.Run) client.Run {
 	if isDrill(r) {
 		v.Drill = drillView(r)
 	}
+	if r.Auto != nil {
+		v.Policy, v.Evidence = r.Auto.Policy, autoChecks(r.Auto.Checks)
+	}
 	if r.Mode == fsm.Forced {
 		v.LostAt = r.Contact.At.Time()
 	}

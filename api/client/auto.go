@@ -1,0 +1,73 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// AutoTerms is what an operator asks of a policy for automatic failovers.
+type AutoTerms struct {
+	Clusters []string `json:"clusters"` // in the order in which they fail over
+	Target   string   `json:"target"`
+	Mode     string   `json:"mode,omitempty"`  // off, advise or on; default: off
+	After    string   `json:"after,omitempty"` // how long the site must be silent; default: 1m
+	Servers  bool     `json:"servers"`
+	Enable   bool     `json:"enable"`
+}
+
+// AutoPolicy is such a policy, with the leader's last verdict.
+type AutoPolicy struct {
+	AutoTerms
+	AutoVerdict
+
+	Name        string        `json:"name"`
+	ChangedBy   string        `json:"changed_by"`
+	PausedUntil time.Time     `json:"paused_until,omitzero"`
+	Run         string        `json:"run,omitempty"`     // the last one that it has opened
+	Command     string        `json:"command"`           // does its failover by hand
+	History     []AutoVerdict `json:"history,omitempty"` // about a silent site, the newest first
+}
+
+// AutoVerdict is what the leader has found. It is recorded when the result of a check changes.
+type AutoVerdict struct {
+	State    string      `json:"state"`         // off, unknown, ready, unready, paused, disarmed, waiting, refused, due or acting
+	Why      string      `json:"why,omitempty"` // for unready, disarmed and refused
+	JudgedAt time.Time   `json:"judged_at,omitzero"`
+	Checks   []AutoCheck `json:"checks,omitempty"`
+}
+
+// AutoCheck is one condition of an automatic failover.
+type AutoCheck struct {
+	Name    string `json:"name"`
+	Passed  bool   `json:"passed"`
+	Message string `json:"message"`
+}
+
+// AutoUnknown is the state of a policy that no leader has judged since it was changed.
+const AutoUnknown = "unknown"
+
+// AutoPolicies returns all policies.
+func (c *Client) AutoPolicies(ctx context.Context) ([]AutoPolicy, error) {
+	return askField[[]AutoPolicy](ctx, c, "policies", request{method: http.MethodGet, path: "/v1/auto"})
+}
+
+// SetAuto creates a policy, or replaces its terms.
+func (c *Client) SetAuto(ctx context.Context, name string, t AutoTerms) error {
+	return c.do(ctx, request{method: http.MethodPut, path: "/v1/auto/" + segment(name), body: t}, nil)
+}
+
+// RemoveAuto removes a policy.
+func (c *Client) RemoveAuto(ctx context.Context, name string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/auto/" + segment(name)}, nil)
+}
+
+// PauseAuto keeps a policy from acting for a duration, such as 2h.
+func (c *Client) PauseAuto(ctx context.Context, name, duration string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/auto/" + segment(name) + "/pause", body: map[string]string{"duration": duration}}, nil)
+}
+
+// ArmAuto ends a pause, and lets a policy act again that has acted.
+func (c *Client) ArmAuto(ctx context.Context, name string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/auto/" + segment(name) + "/arm"}, nil)
+}

@@ -1,0 +1,171 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func (h *Handlers) autoRoutes() []web.Route {
+	const one, done = "/v1/auto/:name", http.StatusNoContent
+	set, arm := web.Needs("lockstep:auto:set"), web.Needs("lockstep:auto:arm")
+	return []web.Route{
+		{Method: http.MethodGet, Path: "/v1/auto", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.listAuto)},
+		{Method: http.MethodPut, Path: one, Access: set, Done: done, Handle: h.setAuto},
+		{Method: http.MethodDelete, Path: one, Access: set, Done: done, Handle: removeAuto},
+		{Method: http.MethodPost, Path: one + "/pause", Access: arm, Done: done, Handle: h.pauseAuto},
+		{Method: http.MethodPost, Path: one + "/arm", Access: arm, Done: done, Handle: h.armAuto},
+	}
+}
+
+// listAuto answers GET /v1/auto.
+func (h *Handlers) listAuto(x *web.Exchange) (any, error) {
+	t, err := h.fresh(x)
+	if err != nil {
+		return nil, err
+	}
+	all := []client.AutoPolicy{}
+	for p := range t.AutoPolicies() {
+		if t.live == nil {
+			p.Verdict = fsm.AutoVerdict{}
+		}
+		all = append(all, AutoView(&p))
+	}
+	return map[string]any{"policies": all}, nil
+}
+
+// autoSummaries returns the policies as the status has them, without checks and history.
+func autoSummaries(state *fsm.State, leader string) []client.AutoPolicy {
+	all := []client.AutoPolicy{}
+	for p := range state.AutoPolicies() {
+		if leader == "" {
+			p.Verdict = fsm.AutoVerdict{}
+		}
+		v := AutoView(&p)
+		v.Checks, v.History = nil, nil
+		all = append(all, v)
+	}
+	return all
+}
+
+// AutoView returns a policy as /v1 shows it.
+func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
+	t := p.Terms
+	v := client.AutoPolicy{
+		AutoTerms: client.AutoTerms{Clusters: t.Clusters, Target: t.Target, Mode: string(t.Mode), After: t.After.String(), Servers: t.Servers, Enable: t.Enable},
+		Name:      p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
+	}
+	switch {
+	case t.Mode == fsm.AutoOff:
+		v.State = v.Mode
+	case p.Verdict.Version != p.Version:
+		v.State = client.AutoUnknown
+	default:
+		v.AutoVerdict = verdictView(&p.Verdict)
+	}
+	for _, past := range p.History {
+		v.History = append(v.History, verdictView(&past))
+	}
+	return v
+}
+
+func verdictView(of *fsm.AutoVerdict) client.AutoVerdict {
+	v := client.AutoVerdict{State: string(of.State), JudgedAt: of.At.Time(), Checks: autoChecks(of.Checks)}
+	if of.State == fsm.AutoUnready || of.State == fsm.AutoDisarmed || of.State == fsm.AutoRefused {
+		v.Why = of.Objection()
+	}
+	return v
+}
+
+func autoChecks(checks []fsm.AutoCheck) (all []client.AutoCheck) {
+	for _, c := range checks {
+		all = append(all, client.AutoCheck(c))
+	}
+	return all
+}
+
+// setAuto answers PUT /v1/auto/{name}.
+func (h *Handlers) setAuto(x *web.Exchange) error {
+	var asked client.AutoTerms
+	if err := x.Decode(h.schemas, "auto_set", &asked); err != nil {
+		return err
+	}
+	after, err := spanOf("after", cmp.Or(asked.After, fsm.DefaultPatience.String()))
+	cmd := fsm.SetAuto{Name: x.Param("name"), By: x.User, Terms: fsm.AutoTerms{
+		Clusters: asked.Clusters, Target: asked.Target, Mode: cmp.Or(fsm.AutoMode(asked.Mode), fsm.AutoOff), After: after, Servers: asked.Servers, Enable: asked.Enable,
+	}}
+	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
+		return err
+	}
+	if err := cmp.Or(x.State.Supports(cmd), x.State.CheckAuto(cmd)); err != nil {
+		return err
+	}
+	return h.commitIfFit(x, &fsm.AutoPolicy{Name: cmd.Name, Terms: cmd.Terms}, cmd)
+}
+
+// armAuto answers POST /v1/auto/{name}/arm.
+func (h *Handlers) armAuto(x *web.Exchange) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	p, _ := x.State.AutoPolicy(x.Param("name"))
+	return h.commitIfFit(x, &p, fsm.ArmAuto{Name: x.Param("name"), By: x.User})
+}
+
+// commitIfFit refuses to arm a policy that could not act, and names all causes.
+func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Command) error {
+	if p.Terms.Mode != fsm.AutoOn {
+		return commitAuto(x, cmd)
+	}
+	t, err := h.fresh(x)
+	peers, noPeers := h.Node.Peers(x.Context())
+	if err := cmp.Or(err, noPeers); err != nil {
+		return err
+	}
+	var causes []string
+	for i, r := range preflight.Unfit(t.State, p, &preflight.Hearing{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
+		causes = append(causes, fmt.Sprintf("(%d) %s", i+1, explain.Ruling(p, r)))
+	}
+	if causes != nil {
+		return &web.Fault{Code: fsm.ErrConflict, Field: "mode", Value: string(fsm.AutoOn), Message: "policy " + p.Name + " cannot be armed: " + strings.Join(causes, "; ")}
+	}
+	return commitAuto(x, cmd)
+}
+
+// pauseAuto answers POST /v1/auto/{name}/pause.
+func (h *Handlers) pauseAuto(x *web.Exchange) error {
+	var asked struct {
+		Duration string `json:"duration"`
+	}
+	if err := x.Decode(h.schemas, "auto_pause", &asked); err != nil {
+		return err
+	}
+	span, err := spanOf("duration", asked.Duration)
+	if err != nil {
+		return err
+	}
+	if span == 0 {
+		return web.FieldFault("duration", asked.Duration, "a pause needs a duration, such as 2h: to end one, arm the policy")
+	}
+	return commitAuto(x, fsm.ArmAuto{Name: x.Param("name"), Pause: span, By: x.User})
+}
+
+// removeAuto answers DELETE /v1/auto/{name}.
+func removeAuto(x *web.Exchange) error {
+	return commitAuto(x, fsm.SetAuto{Name: x.Param("name"), By: x.User})
+}
+
+func commitAuto(x *web.Exchange, cmd fsm.Command) error {
+	if err := x.Commit(x.Param("name"), cmd); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

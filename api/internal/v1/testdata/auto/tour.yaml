@@ -1,0 +1,6 @@
+- {request: "GET /v1/auto", then: upgrade}
+- {request: "PUT /v1/auto/berlin", body: '{"clusters": ["mycluster@aa"], "target": "site-b", "mode": "advise"}'}
+- {request: "POST /v1/auto/berlin/pause", body: '{"duration": "2h"}'}
+- {request: "GET /v1/auto"}
+- {request: "POST /v1/auto/berlin/arm"}
+- {request: "DELETE /v1/auto/berlin"}

@@ -1,0 +1,47 @@
+tag: deployment
+paths:
+  /v1/auto:
+    get:
+      summary: List the policies for automatic failovers, with their checks
+      query: [consistency]
+      answers: {200: {record: {policies: [auto_policy]}}}
+  /v1/auto/{name}:
+    put:
+      summary: Create a policy, or replace its terms
+      description: The mode `on` is refused, with all causes, if the policy could not act.
+      body: auto_set
+      answers: {204: }
+    delete:
+      summary: Remove a policy
+      answers: {204: }
+  /v1/auto/{name}/pause:
+    post:
+      summary: Keep a policy from acting for a while
+      body: auto_pause
+      answers: {204: }
+  /v1/auto/{name}/arm:
+    post:
+      summary: End a pause, and let a policy act again
+      answers: {204: }
+components:
+  schemas:
+    auto_check:
+      record: {name: text, passed: boolean, message: text}
+    auto_policy:
+      record:
+        name: text
+        clusters: [text]
+        target: text
+        mode: {enum: ["off", advise, "on"]}
+        after: text
+        servers: boolean
+        enable: boolean
+        changed_by: text
+        paused_until?: {type: string, format: date-time}
+        run?: {is: text, description: The last run that it has opened.}
+        command: {is: text, description: Does its failover by hand.}
+        state: {enum: ["off", unknown, ready, unready, paused, disarmed, waiting, refused, due, acting]}
+        why?: text
+        judged_at?: {type: string, format: date-time}
+        checks?: [auto_check]
+        history?: [{record: {state: text, why?: text, judged_at: {type: string, format: date-time}, checks: [auto_check]}}]
