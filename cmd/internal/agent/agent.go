@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
+	"github.com/lockstep-storage/lockstep/cmd/internal/auto"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/notify"
@@ -59,9 +60,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 	known.cloud.keepKeys(process.Applied, logger)
 	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
-	around := known.cloud.forDrivers(cfg, logger)
-	around.Lenders = members.Lenders{Process: process, Peers: at.peers}
-	hosts, err := newHosts(cfg, process, held, drivers, around, kept, logger)
+	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.Lenders{Process: process, Peers: at.peers}, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
@@ -80,6 +79,10 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
 	addLastParts(parts, cfg, node, held, known, logger)
+	return runParts(ctx, parts, process)
+}
+
+func runParts(ctx context.Context, parts *lifecycle, process *raftnode.Process) error {
 	if err := parts.run(ctx); !errors.Is(err, errAbandoned) {
 		return err
 	}
@@ -110,6 +113,9 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 		return nil
 	})
 	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
+	policies := &auto.Node{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
+	policies.Ask = node.members.Testimony(policies.Said)
+	parts.add("auto", policies.Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		node.Leave(ctx) //mutant:stopped-leader-leads-on

@@ -77,8 +77,8 @@ func (c *cloud) keepKeys(state func() *fsm.State, logger hclog.Logger) {
 }
 
 // forDrivers returns what the members need of the cloud.
-func (c *cloud) forDrivers(cfg config.Config, logger hclog.Logger) driverhost.Config {
-	around := driverhost.Config{Images: c.images(cfg, logger)}
+func (c *cloud) forDrivers(cfg config.Config, lenders driverhost.Lenders, logger hclog.Logger) driverhost.Config {
+	around := driverhost.Config{Images: c.images(cfg, logger), Lenders: lenders}
 	if c.keys != nil {
 		around.Key = c.keys.Key
 	}

@@ -36,6 +36,8 @@ func (o *Outcome) Subject() string {
 		return fmt.Sprintf("server %s (%s)", o.Server, o.Name)
 	case o.Attempt > 0:
 		return fmt.Sprintf("step %s, attempt %d on %s", o.Step, o.Attempt, o.Member)
+	case o.Step != "" && o.Name != "": // a check of a policy
+		return o.Step + ": " + o.Name
 	case o.Step != "":
 		return "step " + o.Step
 	case o.State == abridged:
@@ -103,6 +105,12 @@ func outcomes(r *fsm.Run, hash string) (all []Record) {
 	add := func(at fsm.Time, o Outcome) {
 		o.Run = r.ID
 		all = append(all, Record{Decision: api.Decision{At: cmp.Or(at, r.FinishedAt).Time()}, Outcome: &o})
+	}
+	if r.Auto != nil {
+		for _, c := range r.Auto.Checks {
+			add(r.Auto.JudgedAt, Outcome{Step: "check " + c.Name, State: string(fsm.StepDone), Name: c.Message})
+			all[len(all)-1].User = r.RequestedBy
+		}
 	}
 	for _, s := range r.Steps {
 		last := ""

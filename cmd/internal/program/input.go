@@ -69,12 +69,18 @@ func (s Steps) input(task fsm.StepTask, copies []drills.Copy) input {
 			in.Attachments = append(in.Attachments, attachment{ID: a.ID, Volume: volume, Server: a.Instance, Host: a.HostName, Stale: stale})
 		}
 	}
-	for v := range state.ReplicatedVolumes(run.Cluster) {
-		in.Volumes = append(in.Volumes, v.ID)
-		attached(v.ID)
+	clusters := []string{run.Cluster}
+	if run.Auto != nil && task.Kind == fsm.StepFence { // it fences for all
+		clusters = run.Auto.Clusters
 	}
-	for v := range state.UnreplicatedVolumes(run.Cluster) {
-		attached(v.ID)
+	for _, name := range clusters {
+		for v := range state.ReplicatedVolumes(name) {
+			in.Volumes = append(in.Volumes, v.ID)
+			attached(v.ID)
+		}
+		for v := range state.UnreplicatedVolumes(name) {
+			attached(v.ID)
+		}
 	}
 	return in
 }

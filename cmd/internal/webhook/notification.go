@@ -95,6 +95,16 @@ type promisePayload struct {
 	Breach fsm.Breach `json:"breach"`
 }
 
+type autoPayload struct {
+	Number   uint64          `json:"number"`
+	Policy   string          `json:"policy"`
+	Mode     fsm.AutoMode    `json:"mode"`
+	Clusters []string        `json:"clusters"`
+	Target   string          `json:"target"`
+	Checks   []fsm.AutoCheck `json:"checks"`
+	Command  string          `json:"command"`
+}
+
 type clusterPayload struct {
 	Number  uint64 `json:"number"`
 	Cluster string `json:"cluster"`
@@ -138,6 +148,9 @@ func payload(e *fsm.Event) any {
 		return newDrillPayload(e.Number, e.Run)
 	case e.Kind == fsm.KindPromise:
 		return promisePayload{targetPayload{e.Number, e.Cluster, e.BackendID, e.Reason}, e.Breach}
+	case e.Auto != nil:
+		t := e.Auto.Terms
+		return autoPayload{e.Number, e.Auto.Name, t.Mode, t.Clusters, t.Target, e.Auto.Checks, explain.ByHand(t)}
 	case e.Run != nil:
 		return newRunPayload(e.Number, e.Run)
 	case e.Kind == fsm.KindTarget:
@@ -151,9 +164,11 @@ func payload(e *fsm.Event) any {
 // priority returns one of the priorities of OpenStack's notifications.
 func priority(e *fsm.Event) string {
 	switch {
-	case e.What == fsm.EventHeld, e.What == string(fsm.Failed), e.What == fsm.EventStepFailed, e.What == string(fsm.RunStopped):
+	case e.What == fsm.EventHeld, e.What == string(fsm.Failed), e.What == fsm.EventStepFailed, e.What == string(fsm.RunStopped),
+		e.What == string(fsm.AutoRefused), e.What == string(fsm.AutoDue), e.What == string(fsm.AutoActing):
 		return "ERROR"
-	case e.What == fsm.EventNotReady, e.What == fsm.EventBroken, e.Kind == fsm.KindQuorum && e.Quorum.Tolerance() < 1:
+	case e.What == fsm.EventNotReady, e.What == fsm.EventBroken, e.Kind == fsm.KindQuorum && e.Quorum.Tolerance() < 1,
+		e.Auto != nil && e.What != string(fsm.AutoReady):
 		return "WARN"
 	}
 	return "INFO"

@@ -14,6 +14,6 @@ func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
 		term.Under(term.GroupDisaster, failoverCommand(a), failoversCommand(a), serversCommand(a), runCommand(a)),
 		term.Under(term.GroupRepair, failbackCommand(a), reprotectCommand(a)),
-		term.Under(term.GroupLook, drillCommand(a), drillsCommand(a), promiseCommand(a), freezeCommand(a), thawCommand(a)),
+		term.Under(term.GroupLook, drillCommand(a), drillsCommand(a), promiseCommand(a), autoCommand(a), freezeCommand(a), thawCommand(a)),
 	)
 }

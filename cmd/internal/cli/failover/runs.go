@@ -103,6 +103,7 @@ func printRun(w *term.Screen, r client.Run) {
 		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), here(said.More))
 	}
 	w.Table(steps)
+	printAutoChecks(w, "BEFORE THE FENCE", r.Evidence)
 	printRunServers(w, r)
 	if !r.Finished() {
 		w.Blank()

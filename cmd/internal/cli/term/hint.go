@@ -159,7 +159,7 @@ func adviceOnMissing(message, command string) string {
 	for noun, list := range map[string]string{
 		"run ": "lockstep run list", "failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
 		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep node list", "Group ": "openstack volume group list",
-		"Backup ": "lockstep volume backup list", "job ": "lockstep volume job list",
+		"Backup ": "lockstep volume backup list", "job ": "lockstep volume job list", "policy ": "lockstep auto show",
 	} {
 		if strings.HasPrefix(message, noun) && (noun != "Volume " || !strings.HasPrefix(message, "Volume type ")) {
 			return fmt.Sprintf("'%s' shows the valid ids", list)

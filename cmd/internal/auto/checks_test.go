@@ -1,0 +1,137 @@
+package auto_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
+	t.Parallel()
+	lose := func(cmds ...fsm.Command) func(*world) { return func(w *world) { w.do(cmds...); w.loseSite() } }
+	for _, c := range []struct {
+		state fsm.AutoState
+		why   string
+		story func(*world)
+	}{
+		{fsm.AutoDue, "", func(w *world) { w.set(func(t *fsm.AutoTerms) { t.Mode = fsm.AutoAdvise }); w.loseSite() }},
+		{fsm.AutoPaused, "is paused", lose(fsm.ArmAuto{Name: policy, Pause: time.Hour})},
+		{fsm.AutoRefused, "frozen", lose(fsm.SetFrozen{Cluster: second, Frozen: true})},
+		{fsm.AutoRefused, "no limit of loss", lose(fsm.SetPromise{Cluster: first})},
+		{fsm.AutoRefused, "has no fence", lose(fsm.AnnounceSteps{Host: "a@second"}, fsm.AnnounceSteps{Host: "b@second"})},
+		{fsm.AutoRefused, "can run the fence step power", lose(fsm.AnnounceSteps{Host: "b@first"})},
+		{fsm.AutoRefused, "lacks the capability", lose(fsm.ReportAbilities{Host: "b@first"})},
+		{fsm.AutoRefused, "already", func(w *world) { w.set(func(t *fsm.AutoTerms) { t.Target = home }); w.loseSite() }},
+		{fsm.AutoRefused, "c@second has answered", func(w *world) { w.lost[0] = true }},
+		{fsm.AutoRefused, "has answered a@first", func(w *world) { w.elect(w.b); w.unlinked, w.b.noHome, w.b.cut[0] = true, true, true }},
+		{fsm.AutoRefused, "has had contact", func(w *world) { w.a.noHome, w.b.noHome = true, true }},
+		{fsm.AutoRefused, "reaches the storage", func(w *world) { w.b.noTarget = true; w.loseSite() }},
+		{fsm.AutoRefused, "Nova", func(w *world) { w.noNova = true; w.loseSite() }},
+		{fsm.AutoUnready, "no drill", func(w *world) { w.do(fsm.SetPromise{Cluster: first, Promise: fsm.Promise{MaxLoss: time.Hour}}) }},
+		{fsm.AutoReady, "", func(w *world) { w.refuses, w.unlinked = true, true }},
+		{fsm.AutoUnready, "three sites", func(w *world) { w.witness.site = target }},
+		{fsm.AutoUnready, "too few voters are left", func(w *world) { w.witness.dead = true }},
+		{fsm.AutoUnready, "signs of replication", func(w *world) { w.unlinked = true; w.pass(11 * time.Minute) }},
+		{fsm.AutoRefused, "may lack only 10m", func(w *world) {
+			w.unlinked, w.b.noHome = true, true
+			w.pass(11 * time.Minute)
+			w.loseSite()
+			w.b.restart()
+			w.witness.restart()
+		}},
+		{fsm.AutoDisarmed, "restored", func(w *world) {
+			w.state, _ = fsm.Recover(w.state, fsm.Recovery{Node: "a", Index: w.state.Index() + 1, At: fsm.TimeOf(w.now)}, fsm.Directory{})
+		}},
+	} {
+		t.Run(c.why, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, first, second)
+			c.story(w)
+			w.pass(3 * patience)
+			if w.is(c.state, c.why); w.fences > 0 {
+				t.Error("it has fenced")
+			}
+		})
+	}
+}
+
+func (w *world) reach(stage fsm.AutoStage) {
+	w.Helper()
+	for end := w.now.Add(time.Hour); w.state.AutoStage(policy) != stage; w.pass(tick) {
+		if w.now.After(end) {
+			w.Fatalf("it does not get to %q: %+v", stage, w.policy())
+		}
+	}
+}
+
+func TestG22_APolicyJudgesAgainBeforeEachStep(t *testing.T) {
+	t.Parallel()
+	const nothing, fenced, all = "0 []", "1 []", "1 [c@first c@second]"
+	withoutQuorum := func(w *world) { w.witness.dead = true; w.pass(time.Hour); w.heal() }
+	for name, c := range map[string]struct {
+		at    fsm.AutoStage
+		event func(*world)
+		want  string
+	}{
+		"the site stays lost":         {fsm.AutoOpened, func(*world) {}, all},
+		"it returns before the fence": {fsm.AutoOpened, (*world).heal, nothing},
+		"it returns after the fence":  {fsm.AutoFenced, (*world).heal, all},
+		"the fence fails":             {fsm.AutoOpened, func(w *world) { w.noFence = true }, fenced},
+		"the target is lost":          {fsm.AutoFenced, func(w *world) { w.b.noTarget = true }, fenced},
+		"the fence gets old":          {fsm.AutoFenced, withoutQuorum, fenced},
+		"the verdict gets old":        {fsm.AutoOpened, func(w *world) { w.pass(tick); withoutQuorum(w) }, nothing},
+		"the claim commits late":      {fsm.AutoOpened, func(w *world) { w.pass(tick); w.disk = tick; w.pass(tick); withoutQuorum(w) }, nothing},
+		"an operator pauses":          {fsm.AutoOpened, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, nothing},
+		"a pause overtakes the verdict": {fsm.AutoIdle, func(w *world) {
+			w.pass(patience)
+			w.disk = 2 * tick
+			w.pass(tick)
+			w.disk = 0
+			w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour})
+			if w.pass(patience); w.policy().Run != "" {
+				w.Error("a run was opened")
+			}
+		}, nothing},
+		"a retry comes after its return": {fsm.AutoOpened, func(w *world) {
+			w.noFence = true
+			w.pass(patience)
+			w.heal()
+			w.pass(patience)
+			w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
+		}, fenced},
+		"a pause comes between the clusters": {fsm.AutoFenced, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, "1 [c@first]"},
+		"only the witness hears the target":  {fsm.AutoIdle, func(w *world) { w.a.dead, w.a.cut[1], w.b.cut[0] = false, true, true }, all},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, first, second)
+			w.loseSite()
+			w.reach(c.at)
+			c.event(w)
+			if w.pass(5 * patience); fmt.Sprint(w.fences, w.failovers) != c.want {
+				t.Errorf("got %d fences and %v: %+v", w.fences, w.failovers, w.policy().Verdict)
+			}
+		})
+	}
+}
+
+func TestG22_AStallIsNoSilenceAndAMinorityNoHearing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.loseSite()
+	w.pass(tick)
+	w.b.stalled = true
+	w.pass(5 * patience)
+	w.b.stalled = false
+	if w.pass(tick); w.policy().Run != "" {
+		t.Fatal("it acts after two questions")
+	}
+	w.witness.dead = true
+	w.pass(patience)
+	if d := preflight.Decide(w.state, w.policy(), w.hearing(w.b)); d.Rulings[2].Fault != preflight.FewHeard {
+		t.Errorf("got %+v", d)
+	}
+}

@@ -1,0 +1,331 @@
+package auto_test
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/auto"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+const (
+	tick, patience, lease = 2 * time.Second, 30 * time.Second, 20 * time.Second
+	policy, home, target  = "berlin", fsm.DefaultBackendID, "site-b"
+	first, second         = "c@first", "c@second"
+)
+
+// process is what a node loses when it restarts.
+type process struct {
+	watches [2]auto.Watch
+	minutes auto.Minutes
+	judge   auto.Judge
+	waits   map[string]bool // the loops that wait for a commit
+	knows   time.Time       // the site's last answer that it could know of; only the oracle reads it
+}
+
+type node struct {
+	*process
+
+	name, site       string
+	dead, stalled    bool
+	cut              [3]bool // its questions to these nodes get no answer
+	noHome, noTarget bool    // it does not reach that storage
+	leasedAt         time.Time
+	contact          fsm.Contact // on its disk
+}
+
+func (n *node) runs() bool                 { return !n.dead && !n.stalled }
+func (n *node) restart()                   { n.process = &process{waits: map[string]bool{}} }
+func (n *node) host(cluster string) string { return n.name + cluster[1:] }
+
+type entry struct {
+	meta  fsm.Meta
+	cmd   fsm.Command
+	due   time.Time
+	ended func(error)
+}
+
+// world has a member at each of two sites, a witness, and a server that writes at the first site until a fence
+// stops it. The state machine and this package are real. The log, the leases and the storage are models.
+type world struct {
+	*testing.T
+
+	state         *fsm.State
+	now           time.Time
+	clusters      []string
+	a, b, witness *node
+	nodes         []*node
+
+	leader *node
+	term   uint64
+	queue  []entry               // appended, and not committed
+	disk   time.Duration         // for a commit
+	forget func(entries int) int // how many of the queue a new leader lacks
+
+	lost                               [2]bool // the storage of each cluster at the first site
+	unlinked, refuses, noFence, noNova bool
+	synced                             time.Time
+	serverOff                          bool
+
+	justified time.Time // when a leader last had the right to fence
+	fences    int
+	failovers []string // their clusters
+}
+
+func newWorld(t *testing.T, clusters ...string) *world {
+	t.Helper()
+	w := &world{T: t, state: fsm.NewState(), now: time.Unix(1e9, 0), clusters: clusters, term: 1, forget: func(int) int { return 0 }}
+	w.a, w.b, w.witness = &node{name: "a", site: home}, &node{name: "b", site: target}, &node{name: "w", site: "third"}
+	w.nodes, w.leader = []*node{w.a, w.b, w.witness}, w.a
+	w.do(fsm.FinalizeFormat{Format: fsm.Format})
+	for _, n := range w.nodes {
+		n.restart()
+		w.do(fsm.RegisterNode{Node: fsm.Node{ID: n.name, Site: n.site}})
+	}
+	for _, cluster := range clusters {
+		for _, n := range w.nodes[:2] {
+			host := n.host(cluster)
+			w.do(fsm.RegisterService{Host: host, Node: n.name, Cluster: cluster, Targets: []string{target}},
+				fsm.ReportSites{Host: host, Sites: []fsm.SiteReport{{BackendID: home, Identity: cluster + home, InUse: true}, {BackendID: target, Identity: cluster + target}}},
+				fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: home},
+				fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Drill: true, Testify: true}},
+				fsm.AnnounceSteps{Host: host, Offer: fsm.Offer{Nova: true, Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence}}}})
+		}
+		w.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: 10 * time.Minute, Every: time.Hour, Sample: 1}},
+			fsm.RequestDrill{ID: "drill" + cluster, Cluster: cluster, Target: target, Options: fsm.DrillOptions{Sample: 1}})
+	}
+	w.pass(30 * time.Second)
+	w.set(func(*fsm.AutoTerms) {})
+	w.pass(10 * time.Second)
+	w.is(fsm.AutoReady, "")
+	return w
+}
+
+func (w *world) set(change func(*fsm.AutoTerms)) {
+	terms := fsm.AutoTerms{Clusters: w.clusters, Target: target, Mode: fsm.AutoOn, After: patience, Servers: true}
+	change(&terms)
+	w.do(fsm.SetAuto{Name: policy, Terms: terms})
+}
+
+func (w *world) meta() fsm.Meta {
+	return fsm.Meta{Index: w.state.Index() + 1, Term: w.term, At: fsm.TimeOf(w.now)}
+}
+
+func (w *world) do(cmds ...fsm.Command) {
+	w.Helper()
+	for _, cmd := range cmds {
+		if err := w.state.Apply(w.meta(), cmd); err != nil {
+			w.Fatalf("%+v: %v", cmd, err)
+		}
+	}
+}
+
+func (w *world) policy() *fsm.AutoPolicy {
+	p, _ := w.state.AutoPolicy(policy)
+	return &p
+}
+
+func (w *world) is(state fsm.AutoState, why string) {
+	w.Helper()
+	if v := w.policy().Verdict; v.State != state || !strings.Contains(v.Objection(), why) {
+		w.Fatalf("want %s with %q, got %+v", state, why, v)
+	}
+}
+
+func (w *world) asks(from, to *node) bool {
+	return to != nil && from.runs() && to.runs() && (from == to || !from.cut[slices.Index(w.nodes, to)])
+}
+
+func (w *world) canLead(n *node) bool {
+	return n != nil && slices.ContainsFunc(w.nodes, func(other *node) bool { return other != n && w.asks(n, other) })
+}
+
+func (w *world) elect(n *node) {
+	w.leader, w.term = n, w.term+1
+	kept := len(w.queue) - w.forget(len(w.queue))
+	for _, e := range w.queue[kept:] {
+		e.ended(fsm.ErrNoLeader)
+	}
+	w.queue = w.queue[:kept]
+}
+
+func (w *world) pass(span time.Duration) {
+	for range span / tick {
+		if w.now = w.now.Add(tick); !w.lost[0] && !w.unlinked {
+			w.synced = w.now
+		}
+		if i := slices.IndexFunc(w.nodes, w.canLead); i < 0 {
+			w.leader = nil
+		} else if !w.canLead(w.leader) {
+			w.elect(w.nodes[i])
+		}
+		for _, n := range w.nodes[:2] {
+			for i := 0; i < len(w.clusters) && n.runs(); i++ {
+				w.read(n, i)
+				w.work(n, n.host(w.clusters[i]))
+			}
+		}
+		if w.collect(); w.leader != nil {
+			w.lead(w.leader)
+			w.commit()
+		}
+	}
+}
+
+func (w *world) read(n *node, i int) {
+	cluster := w.clusters[i]
+	old := driverhost.SiteReport{BackendID: home, Silent: w.lost[i] || n.noHome}
+	if !old.Silent {
+		if n.knows = w.now; !w.refuses {
+			old.Identity, n.contact = cluster+home, fsm.Contact{At: fsm.TimeOf(w.now), LagKnown: true, LagMS: w.now.Sub(w.synced).Milliseconds()}
+		}
+	}
+	there := driverhost.SiteReport{BackendID: target, Identity: cluster + target, Pulse: strconv.FormatInt(w.synced.Unix(), 10), PulseEvery: tick}
+	if n.noTarget {
+		there = driverhost.SiteReport{BackendID: target, Silent: true}
+	}
+	said := n.watches[i].Note(w.now, w.state, n.host(cluster), cmp.Or(w.policy().Terms.Target, target),
+		auto.Reading{Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, HostsLeft: !w.noNova})
+	n.minutes.Add(w.state, n.name, w.now, []preflight.Testimony{said})
+}
+
+func (w *world) collect() {
+	for _, to := range w.nodes {
+		answer := to.minutes.Said(w.now)
+		for _, from := range w.nodes {
+			if !w.asks(from, to) {
+				continue
+			}
+			if from.minutes.Add(w.state, to.name, w.now, answer); to.knows.After(from.knows) {
+				from.knows = to.knows
+			}
+		}
+	}
+}
+
+// propose appends a command, unless that loop of the node still waits for an earlier one.
+func (w *world) propose(n *node, loop string, cmd fsm.Command, then func()) {
+	p := n.process
+	if p.waits[loop] || !w.asks(n, w.leader) {
+		return
+	}
+	p.waits[loop] = true
+	w.queue = append(w.queue, entry{w.meta(), cmd, w.now.Add(w.disk), func(err error) {
+		if p.waits[loop] = false; err == nil && then != nil && p == n.process && n.runs() {
+			then()
+		}
+	}})
+}
+
+// commit also watches for failovers. It aborts each, so that nothing but the policy prevents a second one.
+func (w *world) commit() {
+	for len(w.queue) > 0 && !w.queue[0].due.After(w.now) {
+		e := w.queue[0]
+		w.queue, e.meta.Index = w.queue[1:], w.state.Index()+1
+		e.ended(w.state.Apply(e.meta, e.cmd))
+		for _, cluster := range w.clusters {
+			f, begun := w.state.Unfinished(cluster)
+			if !begun {
+				continue
+			}
+			if run, _ := w.state.Run(f.ID); !w.serverOff || len(run.Fenced) == 0 {
+				w.Fatalf("two writers: %s fails over without a fence", cluster)
+			}
+			w.failovers = append(w.failovers, cluster)
+			w.do(fsm.AbortFailover{ID: f.ID})
+		}
+	}
+}
+
+func (w *world) work(n *node, host string) {
+	if w.asks(n, w.leader) {
+		n.leasedAt = w.now
+	}
+	for _, owed := range w.state.StepsOf(host) {
+		if asked := w.now; owed.Claimed {
+			w.propose(n, host, fsm.EndStep{Task: owed.Task, Interrupted: true}, nil)
+		} else {
+			w.propose(n, host, fsm.ClaimStep{Task: owed.Task}, func() {
+				if w.now.Sub(asked) < lease {
+					w.propose(n, host, w.execute(owed.Task), nil)
+				}
+			})
+		}
+	}
+}
+
+func (w *world) execute(task fsm.StepTask) fsm.EndStep {
+	if task.Kind == fsm.StepCopy {
+		w.do(fsm.ReportDrill{Task: task, Chosen: 1, Volumes: []fsm.DrilledVolume{{ID: "v"}}})
+	}
+	if task.Kind != fsm.StepFence {
+		return fsm.EndStep{Task: task}
+	}
+	if age := w.now.Sub(w.justified); age > fsm.VerdictLasts+lease {
+		w.Fatalf("a fence begins %v after the last verdict", age)
+	}
+	w.fences++
+	w.serverOff = w.serverOff || !w.noFence
+	return fsm.EndStep{Task: task, Failed: w.noFence, Fenced: []string{"compute"}}
+}
+
+func (w *world) hearing(leader *node) *preflight.Hearing {
+	h := &preflight.Hearing{Now: w.now, Live: map[string]bool{}, Said: leader.minutes.Said(w.now)}
+	for _, n := range w.nodes {
+		h.Nodes = append(h.Nodes, preflight.Node{ID: n.name, Site: n.site, Voter: true, Alive: leader.minutes.Heard(n.name, w.now)})
+		for _, cluster := range w.clusters {
+			h.Live[n.host(cluster)] = w.now.Sub(n.leasedAt) < lease
+		}
+	}
+	return h
+}
+
+func (w *world) lead(n *node) {
+	h, p := w.hearing(n), w.policy()
+	o := fsm.Observation{Term: w.term, Now: fsm.TimeOf(w.now), Node: n.name, Live: h.Live, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits()}
+	for host, live := range h.Live {
+		o.LeaseExpired[host] = !live
+	}
+	for _, cmd := range w.state.Plan(o) {
+		if assign, is := cmd.(fsm.AssignStep); is {
+			w.propose(n, assign.Task.Run, cmd, nil)
+		}
+	}
+	if p.Name == "" || n.waits["judge"] {
+		return
+	}
+	switch cmd, better := n.judge.Next(w.state, p, h, w.term, strconv.FormatInt(w.now.Unix(), 10)); {
+	case better != "":
+		w.elect(w.nodes[strings.Index("abw", better)])
+	case cmd != nil:
+		acts, silent := cmd.Verdict.State == fsm.AutoActing, w.now.Sub(n.knows) >= patience
+		if acts && !silent && (cmd.Stage == fsm.AutoIdle || cmd.Stage == fsm.AutoOpened) {
+			w.Fatalf("%s acts although a member that it hears reaches the site", n.name)
+		}
+		if cmd.Verdict.State == fsm.AutoRefused && cmd.Verdict.Objection() == "" {
+			w.Fatalf("a refusal has no reason: %+v", cmd.Verdict)
+		}
+		if acts && silent {
+			w.justified = w.now
+		}
+		w.propose(n, "judge", *cmd, nil)
+	}
+}
+
+func (w *world) loseSite() { w.lost, w.a.dead = [2]bool{true, true}, true }
+
+func (w *world) heal() {
+	for _, n := range w.nodes {
+		if n.dead {
+			n.restart()
+		}
+		n.dead, n.stalled, n.cut, n.noHome, n.noTarget = false, false, [3]bool{}, false, false
+	}
+	w.disk, w.lost, w.unlinked, w.refuses, w.noFence, w.noNova = 0, [2]bool{}, false, false, false, false
+}

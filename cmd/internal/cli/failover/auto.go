@@ -1,0 +1,153 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func autoCommand(a *term.App) *cobra.Command {
+	change := func(use, short, done string, do func(context.Context, *client.Client, []string) error) *cobra.Command {
+		return a.TakesReason(&cobra.Command{
+			Use: use, Short: short, Args: term.Arguments(strings.Fields(use)[1:]...),
+			RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+				if err := do(ctx, c, args); err != nil {
+					return err
+				}
+				return a.Done("policy %s is %s", args[0], done)
+			}),
+		})
+	}
+	return term.Parent("auto", "Let a failover start by itself when a site is lost", autoSetCommand(a), autoShowCommand(a),
+		change("pause NAME DURATION", "Keep a policy from acting during maintenance", "paused",
+			func(ctx context.Context, c *client.Client, args []string) error {
+				return c.PauseAuto(ctx, args[0], args[1])
+			}),
+		change("arm NAME", "End a pause, and let a policy act again", "armed now",
+			func(ctx context.Context, c *client.Client, args []string) error { return c.ArmAuto(ctx, args[0]) }),
+		change("remove NAME", "Remove a policy", "removed",
+			func(ctx context.Context, c *client.Client, args []string) error { return c.RemoveAuto(ctx, args[0]) }),
+	)
+}
+
+func autoSetCommand(a *term.App) *cobra.Command {
+	var asked client.AutoTerms
+	cmd := &cobra.Command{
+		Use: "set NAME", Short: "Create or change a policy", Args: term.Arguments("NAME"),
+		Long: `Change what the flags name, and keep the rest. With --mode advise, the policy only says
+what it would do. With --mode on, it powers off a silent site through your fence step,
+and forces a failover, once. 'lockstep promise set --max-loss' limits what it may lose.`,
+		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --servers --enable",
+	}
+	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+		all, err := c.AutoPolicies(ctx)
+		if err != nil {
+			return err
+		}
+		if found := policiesNamed(all, args[0]); len(found) > 0 {
+			asked = keepingTerms(cmd, asked, found[0].AutoTerms)
+		}
+		if len(asked.Clusters) == 0 || asked.Target == "" {
+			return term.Usage("a new policy needs --clusters and --to; 'lockstep auto show' lists those that exist")
+		}
+		if err := c.SetAuto(ctx, args[0], asked); err != nil {
+			return err
+		}
+		return a.Done("policy %s has the mode %s; 'lockstep auto show' has its checks within 10 s", args[0], cmp.Or(asked.Mode, "off"))
+	})
+	cmd.Flags().StringSliceVar(&asked.Clusters, "clusters", nil, "the clusters of one site, the most urgent first")
+	cmd.Flags().StringVar(&asked.Target, "to", "", "the site to fail over to")
+	cmd.Flags().StringVar(&asked.Mode, "mode", "", "off, advise or on; a new policy is off")
+	cmd.Flags().StringVar(&asked.After, "after", "", "how long the site must be silent; a new policy waits for 1m")
+	cmd.Flags().BoolVar(&asked.Servers, "servers", false, "let Nova's servers follow")
+	cmd.Flags().BoolVar(&asked.Enable, "enable", false, "let the clusters take new volumes at the target")
+	return a.TakesReason(cmd)
+}
+
+// keepingTerms fills in what no flag has named.
+func keepingTerms(cmd *cobra.Command, t, was client.AutoTerms) client.AutoTerms {
+	if !cmd.Flags().Changed("clusters") {
+		t.Clusters = was.Clusters
+	}
+	t.Target, t.Mode, t.After = cmp.Or(t.Target, was.Target), cmp.Or(t.Mode, was.Mode), cmp.Or(t.After, was.After)
+	t.Servers = t.Servers || was.Servers && !cmd.Flags().Changed("servers")
+	t.Enable = t.Enable || was.Enable && !cmd.Flags().Changed("enable")
+	return t
+}
+
+func policiesNamed(all []client.AutoPolicy, name string) []client.AutoPolicy {
+	return slices.DeleteFunc(all, func(p client.AutoPolicy) bool { return p.Name != name })
+}
+
+func autoShowCommand(a *term.App) *cobra.Command {
+	return a.MayBeStale(&cobra.Command{
+		Use: "show [NAME]", Short: "Show each check of the policies, and what they have decided", Args: cobra.MaximumNArgs(1),
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+			all, err := c.AutoPolicies(ctx)
+			if err != nil {
+				return err
+			}
+			if len(args) > 0 {
+				if all = policiesNamed(all, args[0]); len(all) == 0 {
+					return fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0])
+				}
+			}
+			return a.Show(all, func(w *term.Screen) { printPolicies(w, all) })
+		}),
+	})
+}
+
+func printPolicies(w *term.Screen, all []client.AutoPolicy) {
+	if len(all) == 0 {
+		w.Say("There is no policy, so an operator starts each failover. See 'lockstep auto set --help'.")
+	}
+	for i, p := range all {
+		if i > 0 {
+			w.Blank()
+		}
+		printPolicy(w, p)
+	}
+}
+
+func printPolicy(w *term.Screen, p client.AutoPolicy) {
+	w.Say(advice.Auto(p).Text)
+	w.Blank()
+	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "SERVERS", "ENABLE", "CLUSTERS"}}
+	terms.Add(p.State, p.Mode, p.Target, p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "))
+	w.Table(terms)
+	printAutoChecks(w, "AS FOUND AT "+term.Clock(p.JudgedAt), p.Checks)
+	if len(p.History) > 0 {
+		past := term.Table{Header: []string{"SITE SILENT AT", "VERDICT", "WHY"}}
+		for _, v := range p.History {
+			past.Add(term.Clock(v.JudgedAt), v.State, v.Why)
+		}
+		w.Blank()
+		w.Table(past)
+	}
+	if p.Run != "" {
+		w.Printf("\nIts last run: lockstep run show %s\n", p.Run)
+	}
+	if advice.Auto(p).Level == advice.Bad {
+		w.Printf("\nIf you know that the site is lost: %s\n", p.Command)
+	}
+}
+
+func printAutoChecks(w *term.Screen, title string, checks []client.AutoCheck) {
+	if len(checks) == 0 {
+		return
+	}
+	t := term.Table{Header: []string{"CHECK", "RESULT", title}}
+	for _, c := range checks {
+		t.Add(c.Name, advice.AutoCheck(c).Text, c.Message)
+	}
+	w.Blank()
+	w.Table(t)
+}
