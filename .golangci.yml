@@ -2,7 +2,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [attack, backups, badday, clients, compat, contract, disaster, diskfaults, keep, keystone, monitoring, move, openapi, placement, policy, qemu, root, terminal, ui] # make lint-tags has the others
+  build-tags: [attack, backups, badday, clients, compat, contract, decide, disaster, diskfaults, keep, keystone, monitoring, move, openapi, placement, policy, qemu, root, terminal, ui] # make lint-tags has the others
   allow-parallel-runners: true # several checkouts of one machine
 
 linters:

@@ -50,6 +50,7 @@ BARBICAN         := $(PYTHON_LIBRARIES)/barbican=python3-barbican openstack=pyth
 NEEDS_tempest    := $(CLOUD) $(BARBICAN) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
 NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
 NEEDS_nova       := $(CLOUD) $(BARBICAN) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
+NEEDS_decide     := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmitool jq=jq /usr/lib/python3/dist-packages/pyghmi=python3-pyghmi
 NEEDS_follow     := $(CLOUD)
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
@@ -489,6 +490,13 @@ ifeq ($(filter -short,$(FOLLOW)),)
 else
 	scripts/cloud/run follow $(FOLLOW)
 endif
+
+.PHONY: decide
+decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, between network namespaces, and under a real Nova on Ceph
+	$(INSTALL) $(NEEDS_decide)
+	go test -count=1 -timeout=0 ./cmd/internal/auto -histories=10000
+	go test -count=1 -tags=decide -timeout=20m ./scripts/decide -bin=$(CURDIR)/bin/lockstep
+	bin/ceph-lab scripts/cloud/run decide
 
 .PHONY: guest
 guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a failback between two Ceph clusters

@@ -125,6 +125,12 @@ class Ceph:
     def has(self, volume: str) -> bool:
         return bool(self.tail(volume, "default"))
 
+    def mirror(self, volume: str, site: str) -> None:
+        with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}") as image:
+            if lacking := (self.rbd.RBD_FEATURE_EXCLUSIVE_LOCK | self.rbd.RBD_FEATURE_JOURNALING) & ~image.features():
+                image.update_features(lacking, True)
+            image.mirror_image_enable()
+
     def write(self, volume: str, data: bytes, offset: int, site: str) -> None:
         with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}") as image:
             image.write(data, offset)
@@ -167,7 +173,7 @@ def configure(lab: Lab, backends: list[Backend]) -> None:
     (lab.dir / "backups").mkdir(exist_ok=True)
     listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
     for node in NAMES:
-        lab.render("node.yaml", f"{node}.yaml", node=node, backends=listed, more=lab.values.get("more_configuration", ""),
+        lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed, more=lab.values.get("more_configuration", ""),
                    api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
 
 

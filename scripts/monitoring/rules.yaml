@@ -219,6 +219,25 @@ groups:
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: lockstep-drills
     rules:
+      - alert: LockstepAutoRefused
+        expr: 'max by (job, cluster) (lockstep_auto_state{state="refused"}) == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: "The site of cluster {{ $labels.cluster }} is silent, and its policy does not fail over."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
+      - alert: LockstepAutoDue
+        expr: 'max by (job, cluster) (lockstep_auto_state{state="due"}) == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: "The policy of cluster {{ $labels.cluster }} advises a failover."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
+      - alert: LockstepAutoUnready
+        expr: 'max by (job, cluster) (lockstep_auto_state{state=~"unready|disarmed|unknown"}) == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The policy of cluster {{ $labels.cluster }} could not fail over today."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
       - alert: LockstepPromiseBroken
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="loss"}) == 1'
         for: 5m

@@ -541,6 +541,48 @@ tests:
             exp_annotations:
               summary: "A group of cluster prod@files works at another site, and its replicas are over 5 minutes behind."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+  - name: LockstepAutoRefused
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_auto_state{state="ready", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '1+0x9 stale'}
+      - {series: 'lockstep_auto_state{state="refused", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '_x10 1+0x20'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: LockstepAutoRefused}
+      - eval_time: 11m
+        alertname: LockstepAutoRefused
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "The site of cluster prod@files is silent, and its policy does not fail over."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
+  - name: LockstepAutoDue
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_auto_state{state="ready", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '1+0x9 stale'}
+      - {series: 'lockstep_auto_state{state="due", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '_x10 1+0x20'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: LockstepAutoDue}
+      - eval_time: 11m
+        alertname: LockstepAutoDue
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "The policy of cluster prod@files advises a failover."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
+  - name: LockstepAutoUnready
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_auto_state{state="ready", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '1+0x9 stale'}
+      - {series: 'lockstep_auto_state{state="unready", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '_x10 1+0x20'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: LockstepAutoUnready}
+      - eval_time: 16m
+        alertname: LockstepAutoUnready
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "The policy of cluster prod@files could not fail over today."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
   - name: LockstepPromiseBroken
     interval: 1m
     input_series:

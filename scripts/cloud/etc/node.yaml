@@ -1,5 +1,6 @@
 node: $node
 deployment: lab
+site: "$site"
 data_dir: $dir/$node
 bootstrap_expect: 3
 auth:

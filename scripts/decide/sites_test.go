@@ -1,0 +1,179 @@
+//go:build decide
+
+// Package decide_test runs a policy on three nodes with default settings, each in a network of its own.
+package decide_test
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
+)
+
+var binary = flag.String("bin", "", "absolute path of lockstep")
+
+func TestMain(m *testing.M) {
+	done, code, err := lab.Enter()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	if !done {
+		code = m.Run()
+	}
+	os.Exit(code)
+}
+
+// The nodes, and the address of this process in their network.
+const (
+	home, away, witness = 1, 2, 3
+	bmcAddress          = "10.77.0.254"
+)
+
+type sites struct {
+	*testing.T
+	*lab.Lab
+
+	dir string
+}
+
+func (s sites) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s sites) path(format string, args ...any) string {
+	return filepath.Join(s.dir, fmt.Sprintf(format, args...))
+}
+
+// reach gives a node its way to a storage, and lose takes it.
+func (s sites) reach(node int, site string) {
+	at := s.path("%d-%s", node, site)
+	s.must(os.Mkdir(at, 0o750))
+	s.must(syscall.Mount(s.SiteDir(site), at, "", syscall.MS_BIND, ""))
+	s.Cleanup(func() { _ = syscall.Unmount(at, syscall.MNT_DETACH) }) // it may be lost already
+}
+
+func (s sites) lose(node int, site string) {
+	s.must(syscall.Unmount(s.path("%d-%s", node, site), syscall.MNT_DETACH))
+}
+
+func start(t *testing.T) sites {
+	t.Helper()
+	s := sites{T: t, dir: t.TempDir()}
+	var err error
+	s.Lab, err = lab.New(t.Context(), lab.Options{Dir: s.dir, Binary: *binary, Nodes: 3})
+	s.must(err)
+	t.Cleanup(func() { s.must(s.Close(t.Context())) })
+	s.installFence()
+	for i, n := range s.Nodes {
+		text, err := os.ReadFile(n.Config())
+		s.must(err)
+		text, _, _ = bytes.Cut(text, []byte("backends:"))
+		if text = fmt.Appendf(text, "site: %s\n", lab.Sites()[i]); n.ID != witness {
+			text = fmt.Appendf(text, "steps: [{name: power, when: fence, exec: %s}]\n"+
+				"backends: [{name: aa, cluster: %s, driver: file, options: {sites: {default: %s-default, site-b: %[3]s-site-b}}}]\n", s.path("fence"), lab.Cluster, s.path("%d", n.ID))
+		}
+		for _, site := range lab.Sites()[:2] {
+			s.must(os.MkdirAll(s.SiteDir(site), 0o750))
+			s.reach(n.ID, site)
+		}
+		s.must(os.WriteFile(n.Config(), text, 0o600))
+		s.must(n.Start(t.Context()))
+	}
+	return s
+}
+
+// installFence takes the program from the manual, and starts the BMC of one host.
+func (s sites) installFence() {
+	page, err := os.ReadFile("../../docs/auto.md")
+	s.must(err)
+	_, program, _ := strings.Cut(string(page), "```sh\n")
+	program, _, _ = strings.Cut(program, "```")
+	for name, text := range map[string]string{
+		"fence": strings.ReplaceAll(program, "/etc/lockstep", s.dir), "bmcs-default": "compute1 " + bmcAddress, "bmc-password": "secret", "known": "secret", "power": "",
+	} {
+		s.must(os.WriteFile(s.path("%s", name), []byte(text), 0o700))
+	}
+	bmc := exec.CommandContext(s.Context(), "/usr/bin/python3", "bmc.py", s.path("power"), bmcAddress, s.path("known"))
+	bmc.Stderr = os.Stderr
+	s.must(bmc.Start())
+	s.Cleanup(func() { _ = bmc.Wait() }) // the end of the test kills it
+}
+
+// await repeats a command at the second site until its output has a text, or it succeeds if that is empty.
+func (s sites) await(command, want string) string {
+	s.Helper()
+	for end := time.Now().Add(150 * time.Second); ; <-time.After(time.Second) {
+		cmd := exec.CommandContext(s.Context(), *binary, strings.Fields(command)...)
+		cmd.Env = append(os.Environ(), "LOCKSTEP_ADDR=http://"+s.Network.Address(away, lab.API))
+		out, err := cmd.CombinedOutput()
+		if (err == nil || want != "") && strings.Contains(string(out), want) {
+			s.Logf("$ lockstep %s\n%s", command, out)
+			return string(out)
+		}
+		if time.Now().After(end) {
+			log, _ := os.ReadFile(s.Nodes[away-1].Log())
+			s.Fatalf("lockstep %s lacks %q: %v\n%s\n%s", command, want, err, out, log[max(len(log)-4000, 0):])
+		}
+	}
+}
+
+func (s sites) hostIsOn() bool {
+	_, err := os.Stat(s.path("power"))
+	return err == nil
+}
+
+func (s sites) nothingHasMoved() {
+	s.Helper()
+	if strings.Contains(s.await("failovers list", ""), lab.Cluster) || !s.hostIsOn() {
+		s.Fatal("the policy has acted")
+	}
+}
+
+func TestOnlyALostSiteFailsOver(t *testing.T) {
+	s := start(t)
+	for _, command := range []string{
+		"type create mirrored --replicated", "volume create --size 1 --type mirrored --wait", "drill chaos@aa site-b --yes --wait",
+		"promise set chaos@aa --max-loss 10m", "auto set berlin --clusters chaos@aa --to site-b --mode on",
+	} {
+		s.await(command, "")
+	}
+	s.await("auto show", "would fail over")
+
+	s.Nodes[witness-1].Kill()
+	s.await("auto show", "too few voters are left")
+	s.nothingHasMoved()
+	s.must(s.Nodes[witness-1].Start(t.Context()))
+	s.await("auto show", "would fail over")
+
+	s.await("node transfer node2", "") // the first site then loses its lease, and only the witness hears it
+	s.Network.Break(lab.Rule{From: []int{home, away}, To: []int{home, away}, Cut: true})
+	s.lose(home, "site-b")
+	s.lose(away, "default")
+	s.await("status", "does not fail over")
+	<-time.After(30 * time.Second) // until the last testimony under its lease is older than the patience
+	s.await("auto show", "has answered node1@aa")
+	s.nothingHasMoved()
+
+	s.must(os.WriteFile(s.path("bmc-password"), []byte("wrong"), 0o600))
+	s.Nodes[home-1].Kill()
+	_, run, _ := strings.Cut(s.await("auto show", "the fence has failed"), "Its last run: lockstep run show ")
+	s.nothingHasMoved()
+	s.must(os.WriteFile(s.path("bmc-password"), []byte("secret\n"), 0o600))
+	s.await("run retry --wait "+strings.Fields(run)[0], "")
+	if s.await("failovers export latest", "has had an answer"); s.hostIsOn() {
+		t.Error("the host is on")
+	}
+	s.await("auto show", "is disarmed")
+}
