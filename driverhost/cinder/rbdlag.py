@@ -11,7 +11,7 @@ def synced(state: dict[str, Any]) -> float:
     except ValueError:  # the first reports have no figures
         return 0
     if replay.get("entries_behind_primary") == 0:
-        return float(state["last_update"].replace(tzinfo=datetime.UTC).timestamp())
+        return float(state["last_update"].replace(tzinfo=datetime.timezone.utc).timestamp())
     return float(replay.get("local_snapshot_timestamp", 0))
 
 

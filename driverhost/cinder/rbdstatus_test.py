@@ -29,7 +29,7 @@ class Unreported(unittest.TestCase):
         self.assertEqual(self.pool.follow([NAME], {}), 1)
 
     def test_a_migration_waits_for_it(self):
-        level = {"description": 'replaying, {"entries_behind_primary":0}', "last_update": datetime.datetime.fromtimestamp(7, datetime.UTC)}
+        level = {"description": 'replaying, {"entries_behind_primary":0}', "last_update": datetime.datetime.fromtimestamp(7, datetime.timezone.utc)}
         progress = rbdlag.Progress()
         seen = [progress.last_sync(replicas, {NAME}, 9) for replicas in ({}, {NAME: rbdpool.UNREPORTED}, {NAME: level}, {NAME: rbdpool.UNREPORTED})]
         self.assertEqual(seen, [0, 0, 7e9, 7e9])
