@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,9 @@ func TestAVolumeMigratesThroughEveryDriver(t *testing.T) {
 		l.typed("volume retype " + db + " " + to + " --migrate")
 		job := l.awaitJob("the job has begun", func(j client.Job) bool { return j.ID != "" })
 		l.Must(l.api.SteerJob(l.Context(), job.ID, client.JobChange{Bandwidth: new(int64(1))}))
+		if shown := l.Run(l.Nodes[0], "volume", "show", db); !strings.Contains(shown, "job "+job.ID+" to "+to) {
+			t.Errorf("the volume is shown without its job:\n%s", shown)
+		}
 		l.killMember(l.awaitJob("the job is under way", func(j client.Job) bool { return j.Done > 0 }))
 		for _, n := range l.Nodes[2*slices.Index([]string{"files", "ceph", "hosted"}, from):][:2] { // one of them lends the source
 			l.Kill(n)

@@ -227,5 +227,8 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 			}
 		}
 		w.Table(t)
+		if b.Status != "available" {
+			printJobs(ctx, w, c, b.ID)
+		}
 	})
 }

@@ -161,14 +161,34 @@ func (w *jobWatch) sayProgress(ctx context.Context, id string) {
 	if w.askedAt = time.Now(); hidesClusters(err) { // only operators see jobs
 		w.askedAt = w.askedAt.Add(jobTimeout)
 	}
-	for _, j := range jobs {
-		line := fmt.Sprintf("job %s on %s, store %s: %s", j.ID, j.Member, j.Store, term.WithReason(progressOf(j), j.Waits))
-		if j.Cluster != "" {
-			line = fmt.Sprintf("job %s to %s: %s", j.ID, j.Cluster, term.WithReason(progressOf(j), j.Waits))
-		}
-		if (j.BackupID == id || j.VolumeID == id) && line != w.said {
+	for _, line := range jobLines(jobs, id) {
+		if line != w.said {
 			w.app.Err.Line(line)
 			w.said = line
 		}
 	}
+}
+
+// printJobs says what runs for a backup or a volume, if the user may see jobs.
+func printJobs(ctx context.Context, w *term.Screen, c *client.Client, id string) {
+	jobs, _ := c.Jobs(ctx) // the record is shown without them
+	for _, line := range jobLines(jobs, id) {
+		w.Say(line)
+	}
+}
+
+func jobLines(jobs []client.Job, id string) (lines []string) {
+	for _, j := range jobs {
+		if j.BackupID != id && j.VolumeID != id {
+			continue
+		}
+		place := "on " + j.Member
+		if j.Cluster != "" {
+			place = "to " + j.Cluster
+		} else if j.Store != "" {
+			place += ", store " + j.Store
+		}
+		lines = append(lines, fmt.Sprintf("job %s %s: %s", j.ID, place, term.WithReason(progressOf(j), j.Waits)))
+	}
+	return lines
 }

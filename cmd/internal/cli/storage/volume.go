@@ -18,7 +18,7 @@ import (
 )
 
 func volumeCommand(a *term.App) *cobra.Command {
-	return term.Parent("volume", "Create, list, extend, snapshot, back up and delete volumes",
+	return term.Parent("volume", "Create, list, extend, snapshot, back up, move and delete volumes",
 		volumeCreateCommand(a),
 		volumeListCommand(a),
 		a.MayBeStale(&cobra.Command{
@@ -231,6 +231,9 @@ func printVolume(w *term.Screen, v client.Volume, reason string) {
 	}
 	t.Add("size", fmt.Sprintf("%d GiB", v.Size))
 	t.Add("type", v.VolumeType)
+	if v.Encrypted {
+		t.Add("encrypted", "yes")
+	}
 	t.Add("replication", v.ReplicationStatus)
 	t.Add("cluster", v.ClusterName)
 	t.Add("host", v.Host)
@@ -270,6 +273,9 @@ func volumeShow(ctx context.Context, a *term.App, c *client.Client, name string)
 	}{v, p.Reason, append([]client.SnapshotProblem{}, p.Snapshots...), p.Doubts}
 	return a.Show(document, func(w *term.Screen) {
 		printVolume(w, v, p.Reason)
+		if v.Status != "available" {
+			printJobs(ctx, w, c, v.ID)
+		}
 		for _, doubt := range p.Doubts {
 			w.Say("warning: " + doubt)
 		}
