@@ -96,11 +96,15 @@ func autoShowCommand(a *term.App) *cobra.Command {
 				return err
 			}
 			if len(args) > 0 {
-				if all = policiesNamed(all, args[0]); len(all) == 0 {
-					return fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0])
-				}
+				all = policiesNamed(all, args[0])
 			}
-			return a.Show(all, func(w *term.Screen) { printPolicies(w, all) })
+			switch {
+			case len(args) == 0, len(all) > 0:
+				return a.Show(all, func(w *term.Screen) { printPolicies(w, all) })
+			case a.Outdated != nil:
+				return fmt.Errorf("no policy %q is known: %w", args[0], a.Outdated.Exit())
+			}
+			return fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0])
 		}),
 	})
 }
