@@ -314,7 +314,7 @@ backends:
 #   pager:                  # its name in logs and metrics
 #     url: https://alerts.example.org/lockstep
 #     secret_file: /etc/lockstep/pager # key that signs each event, at least 16 bytes; chmod 600
-#     events: []            # failover, run, cluster, target or quorum; []: all
+#     events: []            # failover, run, drill, promise, auto, cluster, target or quorum; []: all
 #     expiry: 24h           # age at which an event is given up; 1m to 720h
 #     ca: ""                # CA of the receiver's certificate; default: the system's CAs
 #     insecure: false       # true allows http to other machines
