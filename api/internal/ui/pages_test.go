@@ -94,7 +94,7 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	wantText(t, b.open("/ui/failovers/f1/postmortem.md", nil), "# Failover of "+apitest.ClusterAA, "## Timeline")
 
 	inline := regexp.MustCompile(`(?i)<script>|<script [^>]*>[^<]|<style| style=| on[a-z]+=|https?://`)
-	for _, path := range []string{"/ui", "/ui/clusters/" + apitest.ClusterAA, "/ui/clusters/" + apitest.ClusterAA + "/failover", "/ui/failovers", "/ui/failovers/f1", "/ui/nodes", "/ui/attachments", "/ui/protection", "/ui/volumes"} {
+	for _, path := range []string{"/ui", "/ui/clusters/" + apitest.ClusterAA, "/ui/clusters/" + apitest.ClusterAA + "/failover", "/ui/failovers", "/ui/failovers/f1", "/ui/nodes", "/ui/auto", "/ui/attachments", "/ui/protection", "/ui/volumes"} {
 		r := httptest.NewRecorder()
 		s.Handler().ServeHTTP(r, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 		policy := r.Header().Get("Content-Security-Policy")
