@@ -114,7 +114,8 @@ class Cloud:
         made_by_cinder = self.tenant.show_volume(self.root)
         for heading in "Export", "Start Cinder":
             self.mover.type(heading)
-        self.unchanged(answers.differences(by_id(self.answers()), by_id(as_stored(lockstep, made_by_cinder))), images)
+        known = [*answers.KNOWN, answers.idle_since_failover(lambda volume: volume["id"] in self.whole.last)]
+        self.unchanged(answers.differences(by_id(self.answers()), by_id(as_stored(lockstep, made_by_cinder)), known), images)
         self.work()
 
     def replace_spare(self) -> None:

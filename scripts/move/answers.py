@@ -70,6 +70,11 @@ def collect(get: Get, owners: Iterable[str]) -> Answers:
     return answers
 
 
+def idle_since_failover(concerned: Callable[[Any], bool]) -> Known:
+    return Known(r"\.volumes?(\[[^]]*\])?\.updated_at$", lambda theirs, ours, volume: concerned(volume) and theirs < ours,
+                 "Lockstep shows the time of the last failover, without storing it in each volume")
+
+
 def differences(cinder: Answers, lockstep: Answers, known: Iterable[Known] = KNOWN) -> list[str]:
     """Return each field that differs, except for the known ones."""
     volumes = {row["id"]: row for row in lockstep["admin /volumes/detail?all_tenants=1"]["volumes"]}

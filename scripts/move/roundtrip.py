@@ -14,9 +14,7 @@ KNOWN_ON_RETURN = answers.KNOWN + [
     answers.Known(r"\.(os-vol-host-attr:host|cluster_name|service_uuid|shared_targets)$",
                   lambda theirs, _, volume: bool(theirs) and str(volume["os-vol-host-attr:host"]).startswith("node"),
                   "a volume that Lockstep has made gets a service and a pool of Cinder"),
-    answers.Known(r"\.volumes?(\[[^]]*\])?\.updated_at$",
-                  lambda theirs, ours, volume: (volume["volume_type"] == "gold" or volume["status"] == "error") and theirs < ours,
-                  "Lockstep shows the time of the last failover, without storing it in each volume"),
+    answers.idle_since_failover(lambda volume: volume["volume_type"] == "gold" or volume["status"] == "error"),
 ]
 KNOWN_AT_TARGET = answers.Known(r"\.group_snapshots?(\[[^]]*\])?\.status$", lambda theirs, ours, _: (theirs, ours) == ("available", "error"),
                                 "a group snapshot is in error while its snapshots are; Cinder marks only those")
