@@ -173,7 +173,8 @@ def configure(lab: Lab, backends: list[Backend]) -> None:
     (lab.dir / "backups").mkdir(exist_ok=True)
     listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
     for node in NAMES:
-        lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed, more=lab.values.get("more_configuration", ""),
+        lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed,
+                   more=lab.values.get("more_configuration", ""),
                    api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
 
 

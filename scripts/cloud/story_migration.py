@@ -24,7 +24,8 @@ def check_migration_under_a_server(t: Tenant) -> None:
     slow = t.lab.dir / "guests" / f"{server}.slow"
     slow.touch()
     t.change(volume, "os-retype", new_type=t.other.replicated, migration_policy="on-demand")
-    copy = until("Nova to begin", lambda: t.guest(server).get("copy"))["data"]["name"][-len(volume):]
+    connection: dict[str, dict[str, str]] = until("Nova to begin", lambda: t.guest(server).get("copy"))
+    copy = connection["data"]["name"][-len(volume):]
     source, target = ("json:" + json.dumps({"driver": "raw", "file": b.disk(name, "default")}) for b, name in ((t.backend, volume), (t.other.backend, copy)))
     t.lab.output("qemu-img", "qemu-img", "convert", "-n", "--target-is-zero", source, target)  # in place of the hypervisor
     slow.unlink()

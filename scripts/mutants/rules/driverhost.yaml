@@ -451,7 +451,7 @@
 - name: unchecked-draft-published
   guarantee: data
   rule: a volume gets no part of an image that has failed its check
-  new: 'if err := j.decide(ctx, func(ctx context.Context) error { return j.fetch(ctx, service, image, size) }); ctx.Err() != nil {'
+  new: 'if err := j.decide(ctx, write); ctx.Err() != nil {'
   tests: [./driverhost TestARawImageIsCopiedByAJob]
 
 - name: copy-not-compared
