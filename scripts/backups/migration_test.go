@@ -22,7 +22,7 @@ func newMigrationLab(t testing.TB, drivers ...string) (l *lab, of map[string]*la
 		of[driver] = emptyLab(t, setup{driver: driver})
 		backend := of[driver].backend()
 		for range 2 {
-			l.Configure(l.Add(""), fmt.Sprintf("deployment: moves\nbootstrap_expect: 3\nbackends:\n  - {name: %s, cluster: %[1]s@%[1]s, %s}\n", driver, backend))
+			l.Configure(l.Add(""), fmt.Sprintf("deployment: moves\nbootstrap_expect: %d\nbackends:\n  - {name: %s, cluster: %[2]s@%[2]s, %s}\n", 2*len(drivers), driver, backend))
 		}
 	}
 	l.start()
