@@ -2,6 +2,7 @@
 import json
 import subprocess
 from collections.abc import Callable
+from collections import Counter
 from typing import Any
 
 import nodes
@@ -53,7 +54,7 @@ class Console:
     def repair(self, *hosts: str) -> None:
         """Brings back what was lost, and waits until the primary site follows."""
         for host in hosts:
-            self.lab.revive(host)
+            self.revive(host)
         self.backend.control("start", "default")
         if isinstance(self.backend, nodes.Ceph):  # the file driver resumes by itself
             until("the old site to be closed", lambda: [old["state"] for old in self.cluster()["old_sites"]] == ["closed"])
@@ -61,6 +62,19 @@ class Console:
         for host in hosts:
             self.admit(host)
         self.ready("default")
+
+    def revive(self, host: str) -> None:
+        """Each start of a host closes one evacuation of each server. An API that has died in the call may have left another."""
+        def starts_owed() -> int:
+            records = self.admin.get("nova", f"/os-migrations?migration_type=evacuation&source_compute={host}")["migrations"]
+            return max(Counter(r["instance_uuid"] for r in records if r["status"] in ("accepted", "pre-migrating", "done")).values(), default=0)
+
+        while (owed := starts_owed()) > 1:
+            self.lab.revive(host)
+            self.lab.wait(f"{host} to close an evacuation", lambda: starts_owed() < owed)
+            say(f"{host} starts again, for a server with {owed} evacuations")
+            self.lab.kill(host)
+        self.lab.revive(host)
 
     def admit(self, host: str) -> None:
         """Waits until Nova uses a revived host. Nova refuses until that host has cleaned up after its evacuations."""
