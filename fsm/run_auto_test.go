@@ -27,4 +27,6 @@ func TestG22_AnOperatorDoesNotWaitForAPolicy(t *testing.T) {
 	l.do(fsm.RequestFailover{ID: "f", Cluster: "node1@auto", Mode: fsm.Forced})
 	run, _ := l.s.Run("auto")
 	equal(t, "the end", fmt.Sprintf("%s %s %q", l.failover("f").Phase, run.State, l.s.AutoStage("p")), `draining superseded ""`)
+	p, _ := l.s.AutoPolicy("p")
+	equal(t, "disarmed", p.Disarmed, true)
 }

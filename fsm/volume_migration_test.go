@@ -159,6 +159,18 @@ func TestG21_RecoveryKeepsBothSidesOfAMigration(t *testing.T) {
 	equal(t, "the end", l.ends(), "copy=copy error, v=v available")
 }
 
+// The new site may have only a part of the copy, and its replica would confirm that part.
+func TestG21_ACopyWithoutItsReplicaIsLostWithItsSite(t *testing.T) {
+	t.Parallel()
+	l := newMoving(t, otherHost)
+	l.do(migrationTo(n1))
+	for l.held["copy"] != "data" && l.step() {
+	}
+	l.loseSite()
+	equal(t, "the end", l.ends(), "v=v available")
+	equal(t, "it has waited for a replica", l.arrived, false)
+}
+
 func TestG21_ACheckedCopyOutlivesItsSource(t *testing.T) {
 	t.Parallel()
 	l := newMoving(t, otherHost)
