@@ -73,6 +73,7 @@ func TestAVolumeMigratesThroughEveryDriver(t *testing.T) {
 // BenchmarkMigration moves a half-empty volume from files to Ceph, between two nodes.
 func BenchmarkMigration(b *testing.B) {
 	l, of := newMigrationLab(b, "files", "ceph")
+	l.Pace.For = 30 * time.Minute // one command waits for the whole copy
 	db := l.typed(fmt.Sprintf("volume create --size %d --type files --wait", *gib))
 	of["files"].fill(db)
 	source, baseline, idle := of["files"].address(db), of["ceph"].address("baseline"), l.peakMiB()
