@@ -232,11 +232,7 @@ func (c SteerJob) steerMigration(s *State, mg Migration) error {
 	if mg.Bandwidth = *cmp.Or(c.Bandwidth, &mg.Bandwidth); c.Cancel {
 		mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationCancelled))
 	}
-	if op, ok := s.Operation(mg.Work); ok {
-		op.Job.Bandwidth = mg.Bandwidth
-		s.replaceOperation(&op)
-	}
-	s.putMigration(&mg)
+	mg.steerWork(s, func(j *Job) { j.Bandwidth = mg.Bandwidth })
 	return nil
 }
 

@@ -192,9 +192,14 @@ func (mg *Migration) awaitReplica(s *State, m Meta) {
 
 // stopWork has the members close what they have open.
 func (mg *Migration) stopWork(s *State, _ Meta) {
+	mg.steerWork(s, func(j *Job) { j.Cancelled = true })
+}
+
+// steerWork changes the jobs at both ends, and stores the migration.
+func (mg *Migration) steerWork(s *State, change func(*Job)) {
 	for _, id := range [...]uint64{mg.Loan, mg.Work} {
 		if op, ok := s.Operation(id); ok {
-			op.Job.Cancelled = true
+			change(&op.Job)
 			s.replaceOperation(&op)
 		}
 	}

@@ -202,6 +202,21 @@ func TestG21_AMigratingVolumeDoesNotChange(t *testing.T) {
 	l.refused(fsm.MigrateVolume{ID: "v", CopyID: "copy", Host: otherHost}, fsm.ErrExists)
 }
 
+func TestAThrottleChangesBothEndsOfAMigration(t *testing.T) {
+	t.Parallel()
+	l := newMoving(t, otherHost)
+	l.do(migrationTo(n1))
+	mg, _ := l.s.Migration("v")
+	l.do(fsm.SteerJob{Operation: mg.ID, Bandwidth: new(int64(1))})
+	for mg.Phase != fsm.MigrationCopying && l.step() {
+		mg, _ = l.s.Migration("v")
+	}
+	l.do(fsm.SteerJob{Operation: mg.ID, Bandwidth: new(int64(50))})
+	loan, _ := l.s.Operation(mg.Loan)
+	work, _ := l.s.Operation(mg.Work)
+	equal(t, "the limits", fmt.Sprint(loan.Job.Bandwidth, work.Job.Bandwidth), "50 50")
+}
+
 func TestARetypeThatTheDriverCannotDoMigrates(t *testing.T) {
 	t.Parallel()
 	l := newMoving(t, n1)
