@@ -137,3 +137,18 @@ func TestG22_AStallIsNoSilenceAndAMinorityNoHearing(t *testing.T) {
 		t.Errorf("got %+v", d)
 	}
 }
+
+// A refusal is an answer, but no contact that the member has on its disk.
+func TestG22_APolicyRemembersAnAnswerThatItsMemberForgets(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.refuses, w.unlinked, w.a.noHome = true, true, true
+	w.pass(2 * patience)
+	w.b.noHome = true
+	w.b.restart()
+	w.pass(patience - tick)
+	w.is(fsm.AutoRefused, "has answered b@first")
+	if w.pass(patience); len(w.failovers) != 1 {
+		t.Errorf("the failovers after the patience are %v", w.failovers)
+	}
+}

@@ -24,6 +24,18 @@ type dated struct {
 	at time.Time
 }
 
+// merge returns the newer of a member's two testimonies, with the site's last answer in either. A member that has
+// restarted knows only the contact on its disk, which may be older.
+func (d dated) merge(other dated) dated {
+	if other.at.After(d.at) {
+		d, other = other, d
+	}
+	if d.Cluster == other.Cluster && d.SiteEpoch == other.SiteEpoch { //mutant:restart-forgets-an-answer
+		d.Answered = min(d.Answered, d.at.Sub(other.at.Add(-other.Answered)))
+	}
+	return d
+}
+
 // Add notes the answer of a node. It counts from the time of the question, so that no testimony gets younger on its way.
 func (m *Minutes) Add(state *fsm.State, from string, asked time.Time, answer []preflight.Testimony) {
 	m.mu.Lock()
@@ -39,8 +51,8 @@ func (m *Minutes) Add(state *fsm.State, from string, asked time.Time, answer []p
 			t.Via = from
 		}
 		trusted := known && svc.ClusterName() == t.Cluster && (t.Via == "" || speaker.Vote != fsm.VoteNever) //mutant:testimony-not-passed-on
-		if at := asked.Add(-max(t.Age, 0)); trusted && at.After(m.said[t.Host].at) {
-			m.said[t.Host] = dated{t, at}
+		if trusted {
+			m.said[t.Host] = m.said[t.Host].merge(dated{t, asked.Add(-max(t.Age, 0))})
 		}
 	}
 }

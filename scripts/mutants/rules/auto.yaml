@@ -172,6 +172,12 @@
   new: 'trusted := known && t.Via == "" && speaker.Vote != fsm.VoteNever'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
+- name: restart-forgets-an-answer
+  guarantee: G22
+  rule: a voter remembers the site's last answer when the member restarts
+  new: 'if false {'
+  tests: [./cmd/internal/auto G22_A(Policy|Stall)]
+
 - name: leader-keeps-a-target-out
   guarantee: G22
   rule: a leader that does not hear the target hands over
