@@ -110,8 +110,8 @@ func Decide(private *fsm.State, p *fsm.AutoPolicy, h *Hearing) (d Decision) {
 			fit = fit && fsm.AutoCheck{Name: r.name}.Triggers()
 		}
 		if found.Fault == AtTarget {
-			break
-		} // the other checks would be about the wrong site
+			break // the other checks would be about the wrong site
+		}
 	}
 	switch armed := d.Rulings[0].Fault; {
 	case due && p.Terms.Mode == fsm.AutoOn: //mutant:advice-acts
@@ -185,12 +185,13 @@ func failed(r Ruling) bool { return r.Fault != "" }
 // Unfit returns why a policy must not be armed. It needs no testimony.
 func Unfit(state *fsm.State, p *fsm.AutoPolicy, h *Hearing) (why []Ruling) {
 	needs := slices.DeleteFunc(autoRules(), func(r autoRule) bool { return r.only != toArm })
-	if found := trialsOf(state, p, h).rule(autoRule{name: "request", judge: (*trial).elsewhere}); failed(found) {
+	all := trialsOf(state, p, h)
+	if found := all.rule(autoRule{name: "request", judge: (*trial).elsewhere}); failed(found) {
 		return []Ruling{found}
 	}
 	needs = append(needs, autoRule{name: "servers", judge: (*trial).knowsNova}, autoRule{name: "driver", judge: (*trial).testifies}, autoRule{name: "loss", judge: (*trial).promised})
 	for _, r := range needs {
-		if found := trialsOf(state, p, h).rule(r); failed(found) {
+		if found := all.rule(r); failed(found) {
 			why = append(why, found)
 		}
 	}
