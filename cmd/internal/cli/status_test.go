@@ -173,6 +173,10 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 			_, _ = w.Write([]byte(`{"drill": {}, "steps": [{}]}`))
 			return
 		}
+		if r.URL.Path == "/v1/auto" {
+			_, _ = w.Write([]byte(`{"policies": [{"name": "` + volume.ID + `"}]}`))
+			return
+		}
 		_, _ = w.Write([]byte("{}"))
 	}))
 	t.Cleanup(s.Close)
@@ -199,6 +203,11 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 	look(cli.Commands())
 	if found < 15 {
 		t.Errorf("only %d commands found", found)
+	}
+	for _, noun := range []string{"auto", "volume"} {
+		if code, _, stderr := run(t, s.URL, noun, "show", "newer"); code == term.ExitDone || !strings.Contains(stderr, "the output may be old") {
+			t.Errorf("%s show of an unknown name: exit code %d: %s", noun, code, stderr)
+		}
 	}
 }
 

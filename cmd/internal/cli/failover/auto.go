@@ -15,26 +15,19 @@ import (
 )
 
 func autoCommand(a *term.App) *cobra.Command {
-	change := func(use, short, done string, do func(context.Context, *client.Client, []string) error) *cobra.Command {
-		return a.TakesReason(&cobra.Command{
-			Use: use, Short: short, Args: term.Arguments(strings.Fields(use)[1:]...),
-			RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
-				if err := do(ctx, c, args); err != nil {
-					return err
-				}
-				return a.Done("policy %s is %s", args[0], done)
-			}),
-		})
+	change := func(use, short string, run func(*cobra.Command, []string) error) *cobra.Command {
+		return a.TakesReason(&cobra.Command{Use: use, Short: short, Args: term.Arguments(strings.Fields(use)[1:]...), RunE: run})
+	}
+	pause := func(ctx context.Context, c *client.Client, args []string) error {
+		if err := c.PauseAuto(ctx, args[0], args[1]); err != nil {
+			return err
+		}
+		return a.Done("policy %s is paused", args[0])
 	}
 	return term.Parent("auto", "Let a failover start by itself when a site is lost", autoSetCommand(a), autoShowCommand(a),
-		change("pause NAME DURATION", "Keep a policy from acting during maintenance", "paused",
-			func(ctx context.Context, c *client.Client, args []string) error {
-				return c.PauseAuto(ctx, args[0], args[1])
-			}),
-		change("arm NAME", "End a pause, and let a policy act again", "armed now",
-			func(ctx context.Context, c *client.Client, args []string) error { return c.ArmAuto(ctx, args[0]) }),
-		change("remove NAME", "Remove a policy", "removed",
-			func(ctx context.Context, c *client.Client, args []string) error { return c.RemoveAuto(ctx, args[0]) }),
+		change("pause NAME DURATION", "Keep a policy from acting during maintenance", a.Asking(pause)),
+		change("arm NAME", "End a pause, and let a policy act again", a.Changing("policy %s is armed now", (*client.Client).ArmAuto)),
+		change("remove NAME", "Remove a policy", a.Changing("policy %s is removed", (*client.Client).RemoveAuto)),
 	)
 }
 
@@ -98,11 +91,8 @@ func autoShowCommand(a *term.App) *cobra.Command {
 			if len(args) > 0 {
 				all = policiesNamed(all, args[0])
 			}
-			switch {
-			case len(args) == 0, len(all) > 0:
+			if len(args) == 0 || len(all) > 0 {
 				return a.Show(all, func(w *term.Screen) { printPolicies(w, all) })
-			case a.Outdated != nil:
-				return fmt.Errorf("no policy %q is known: %w", args[0], a.Outdated.Exit())
 			}
 			return fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0])
 		}),

@@ -90,10 +90,7 @@ func (a *App) start(cmd *cobra.Command) error {
 
 // Finish prints the error of a command, if it has one, and returns its exit code.
 func (a *App) Finish(ctx context.Context, cmd *cobra.Command, err error) int {
-	if err == nil && a.Outdated != nil {
-		err = a.Outdated.Exit()
-	}
-	if err == nil {
+	if err = a.withAge(err); err == nil {
 		return ExitDone
 	}
 	if !a.started {
@@ -107,6 +104,18 @@ func (a *App) Finish(ctx context.Context, cmd *cobra.Command, err error) int {
 	}
 	a.explain(err, cmd.CommandPath())
 	return ExitCode(err)
+}
+
+// withAge tells that a command has read an old state, which may be why it has not found a record. An error
+// keeps its exit code.
+func (a *App) withAge(err error) error {
+	switch {
+	case a.Outdated == nil, ExitCode(err) == ExitNoLeader, late(err): // diagnose explains those errors
+		return err
+	case err == nil:
+		return a.Outdated.Exit()
+	}
+	return Exit(ExitCode(err), errors.Join(err, a.Outdated.Exit()))
 }
 
 // TakesReason adds the flag --reason to a command whose requests have no field for a reason.
