@@ -54,6 +54,13 @@ type BlockDriver interface {
 	CloseBlocks(ctx context.Context, req BlocksJob) error
 }
 
+// Summer is a [BlockDriver] in another process, which can compare a range without sending it. The package
+// process offers this for every driver.
+type Summer interface {
+	// SumBlocks returns the XXH64 of what ReadBlocks would read.
+	SumBlocks(ctx context.Context, req BlocksRequest) (uint64, error)
+}
+
 // Drafter is a [BlockDriver] with the capability Drafts.
 type Drafter interface {
 	// PublishBlocks makes the flushed draft of a job the volume, and succeeds if it has done that before.

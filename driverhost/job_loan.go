@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -60,7 +58,7 @@ func (j *job) lend(ctx context.Context) error {
 
 // LentExtents is [Disk].Extents for a volume that a member of this node has lent.
 func (h *Host) LentExtents(ctx context.Context, req LoanRequest) (used []Extent, _ error) {
-	err := h.onLoan(ctx, req, func(d Disk) (err error) {
+	err := h.onLoan(ctx, req, func(d sizedDisk) (err error) {
 		used, err = d.Extents(ctx, req.Extent)
 		return err
 	})
@@ -69,28 +67,28 @@ func (h *Host) LentExtents(ctx context.Context, req LoanRequest) (used []Extent,
 
 // ReadLent is [Disk].Read for such a volume.
 func (h *Host) ReadLent(ctx context.Context, req LoanRequest, into []byte) error {
-	return h.onLoan(ctx, req, func(d Disk) error { return d.Read(ctx, into, req.Offset) })
+	return h.onLoan(ctx, req, func(d sizedDisk) error { return d.Read(ctx, into, req.Offset) })
 }
 
-// SumLent returns the XXH64 of a range of such a volume, so that a comparison need not fetch it again.
-func (h *Host) SumLent(ctx context.Context, req LoanRequest) (uint64, error) {
-	sum, buffer := xxhash.New(), make([]byte, 512<<10)
-	for part := range req.Split(int64(len(buffer))) {
-		if err := h.ReadLent(ctx, LoanRequest{part, req.Loan}, buffer[:part.Length]); err != nil {
-			return 0, err
-		}
-		_, _ = sum.Write(buffer[:part.Length]) // it never fails
+// SumLent returns the XXH64 of at most [MaxBlocks] of such a volume, so that a comparison need not fetch them again.
+func (h *Host) SumLent(ctx context.Context, req LoanRequest) (sum uint64, _ error) {
+	if req.Length > MaxBlocks {
+		return 0, fmt.Errorf("sum of %d bytes: %w", req.Length, fsm.ErrTooLarge)
 	}
-	return sum.Sum64(), nil
+	err := h.onLoan(ctx, req, func(d sizedDisk) (err error) {
+		sum, err = d.sum(ctx, req.Extent)
+		return err
+	})
+	return sum, err
 }
 
-func (h *Host) onLoan(ctx context.Context, req LoanRequest, use func(Disk) error) error {
+func (h *Host) onLoan(ctx context.Context, req LoanRequest, use func(sizedDisk) error) error {
 	found, _ := h.loans.Load(req.Loan)
 	l, open := found.(loan)
 	if !open || req.Offset < 0 || req.Length > min(MaxSpan, l.size-req.Offset) {
 		return errNotLent
 	}
-	err := use(l)
+	err := use(l.sizedDisk)
 	select {
 	case <-l.ended:
 		return errNotLent
@@ -125,17 +123,6 @@ func (d borrowedDisk) Read(ctx context.Context, into []byte, offset int64) error
 		return awayUnlessRefused(d.job.host.ReadLent(ctx, req, into))
 	}
 	return awayUnlessRefused(d.job.cfg.Lenders.Read(ctx, node, req, into))
-}
-
-// holds reports whether the source has some bytes at an offset.
-func (d borrowedDisk) holds(ctx context.Context, data []byte, offset int64) (same bool, err error) {
-	var sum uint64
-	if node, req := d.lender(), (LoanRequest{Extent{Offset: offset, Length: int64(len(data))}, d.loan}); node == "" {
-		sum, err = d.job.host.SumLent(ctx, req)
-	} else {
-		sum, err = d.job.cfg.Lenders.Sum(ctx, node, req)
-	}
-	return sum == xxhash.Sum64(data), awayUnlessRefused(err)
 }
 
 // lender returns the node to ask, or "" for this one.

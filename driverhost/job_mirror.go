@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -28,14 +29,14 @@ type chunk struct {
 // mirroring makes a disk equal to another, which counts as zeros beyond its end.
 type mirroring struct {
 	from, to sizedDisk
-	buffers  chan []byte // one for each worker, of two chunks
+	buffers  chan []byte // one for each worker
 }
 
 // mirror copies a disk, and then reads both again and compares them. Its progress counts each pass as half.
 func mirror(ctx context.Context, from, to sizedDisk, flush func(context.Context) error, progress Progress) error {
 	m := mirroring{from, to, make(chan []byte, mirrorWorkers)}
 	for range mirrorWorkers {
-		m.buffers <- make([]byte, 2*MaxBlocks)
+		m.buffers <- make([]byte, MaxBlocks)
 	}
 	for i, pass := range []func(context.Context, chunk, []byte) error{m.write, m.compare} { //mutant:copy-not-compared
 		for span := range (Extent{Length: to.size}).Split(mirrorSpan) {
@@ -111,20 +112,20 @@ func (m mirroring) write(ctx context.Context, c chunk, buffer []byte) error {
 }
 
 func (m mirroring) compare(ctx context.Context, c chunk, buffer []byte) error {
-	got := buffer[MaxBlocks:][:c.Length]
-	if err := m.to.Read(ctx, got, c.Offset); err != nil {
+	got, err := m.to.sum(ctx, c.Extent)
+	if err != nil {
 		return err
 	}
-	if same, err := m.sourceHolds(ctx, c, got, buffer); err != nil || same {
+	if want, err := m.sourceSum(ctx, c, buffer); err != nil || got == want {
 		return err
 	}
 	return Because(fsm.CopyDiffers, fmt.Errorf("the %d bytes at %d: check both storages, and that no server writes to the volume", c.Length, c.Offset))
 }
 
-func (m mirroring) sourceHolds(ctx context.Context, c chunk, data, buffer []byte) (bool, error) {
-	if lent, asStored := m.from.Disk.(borrowedDisk); asStored && c.inSource && c.End() <= m.from.size {
-		return lent.holds(ctx, data, c.Offset)
+func (m mirroring) sourceSum(ctx context.Context, c chunk, buffer []byte) (uint64, error) {
+	if c.inSource && c.End() <= m.from.size {
+		return m.from.sum(ctx, c.Extent)
 	}
 	want, err := m.source(ctx, c, buffer)
-	return bytes.Equal(data, want), err
+	return xxhash.Sum64(want), err
 }

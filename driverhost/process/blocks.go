@@ -1,17 +1,23 @@
 package process
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io/fs"
 
+	"github.com/cespare/xxhash/v2"
 	"google.golang.org/grpc"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
-var _ driverhost.BlockDriver = (*remote)(nil)
+var (
+	_ driverhost.BlockDriver = (*remote)(nil)
+	_ driverhost.Summer      = (*remote)(nil)
+)
 
 // OpenBlocks implements [driverhost.BlockDriver].
 func (r *remote) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (none driverhost.OpenedBlocks, _ error) {
@@ -64,10 +70,28 @@ func (r *remote) ReadBlocks(ctx context.Context, req driverhost.BlocksRequest, i
 		return err
 	}
 	out, err := r.driver.ReadBlocks(ctx, rangeToWire(req), readingInto(into), grpc.MaxCallRecvMsgSize(maxBlocksAnswer))
-	if err == nil && len(out.GetData()) != len(into) {
-		return fmt.Errorf("the driver returned %d bytes for a read of %d at %d", len(out.GetData()), req.Length, req.Offset)
+	return cmp.Or(err, checkRead(req.Extent, out.GetData()))
+}
+
+// SumBlocks implements [driverhost.Summer].
+func (r *remote) SumBlocks(ctx context.Context, req driverhost.BlocksRequest) (uint64, error) {
+	if err := checkRange(req.Extent, driverhost.MaxBlocks); err != nil {
+		return 0, err
 	}
-	return err
+	wire := rangeToWire(req)
+	wire.Sum = true
+	out, err := r.driver.ReadBlocks(ctx, wire, grpc.MaxCallRecvMsgSize(maxBlocksAnswer))
+	if len(out.GetSum()) == 8 {
+		return binary.BigEndian.Uint64(out.GetSum()), err
+	}
+	return xxhash.Sum64(out.GetData()), cmp.Or(err, checkRead(req.Extent, out.GetData()))
+}
+
+func checkRead(e driverhost.Extent, data []byte) error {
+	if int64(len(data)) != e.Length {
+		return fmt.Errorf("the driver returned %d bytes for a read of %d at %d", len(data), e.Length, e.Offset)
+	}
+	return nil
 }
 
 // WriteBlocks implements [driverhost.BlockDriver].

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
@@ -35,8 +36,11 @@ func (a answers) Extents(context.Context, *driverpb.BlocksRequest, ...grpc.CallO
 }
 
 func (a answers) ReadBlocks(_ context.Context, _ *driverpb.BlocksRequest, options ...grpc.CallOption) (*driverpb.ReadBlocksResponse, error) {
-	codec, _ := options[0].(grpc.ForceCodecV2CallOption)
+	codec, forced := options[0].(grpc.ForceCodecV2CallOption)
 	out := &driverpb.ReadBlocksResponse{Failure: &driverpb.Failure{Message: "of an earlier try"}}
+	if !forced {
+		codec.CodecV2 = encoding.GetCodecV2("proto")
+	}
 	if err := codec.CodecV2.Unmarshal(mem.BufferSlice{mem.SliceBuffer(a.read[:1]), mem.SliceBuffer(a.read[1:])}, out); err != nil {
 		return nil, err
 	}
@@ -93,6 +97,40 @@ func TestAReadOfBlocksFillsItsBufferOrFails(t *testing.T) {
 		err = answers{read: encoded}.remote().ReadBlocks(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Length: 4}}, got)
 		if (err == nil) != sound || sound && string(got) != "data" {
 			t.Errorf("%v: got %q, %v", answer, got, err)
+		}
+	}
+}
+
+// abc is a disk with these three bytes, whose XXH64 is sumOfABC.
+type abc struct {
+	driverhost.Driver
+	driverhost.BlockDriver
+}
+
+const sumOfABC = 0x44bc2cf5ad770999
+
+func (abc) ReadBlocks(_ context.Context, req driverhost.BlocksRequest, into []byte) error {
+	_, err := strings.NewReader("abc").ReadAt(into, req.Offset)
+	return err
+}
+
+func TestASumIsTheSameWhicheverSideComputesIt(t *testing.T) {
+	t.Parallel()
+	for heard, sound := range map[*driverpb.BlocksRequest]bool{
+		{Length: 3, Sum: true}: true, {Length: 3}: true, {Length: 2}: false, {}: false, {Offset: 1, Length: 3, Sum: true}: false,
+	} {
+		answer, err := (&server{driver: abc{}}).ReadBlocks(t.Context(), heard)
+		if err != nil || heard.GetSum() && answer.GetData() != nil {
+			t.Fatalf("%v: the answer is %v, %v", heard, answer, err)
+		}
+		encoded, err := answerCodec{encoding.GetCodecV2("proto")}.Marshal(answer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		withUnknownField := append(encoded.Materialize(), 15<<3, 1)
+		got, err := answers{read: withUnknownField}.remote().SumBlocks(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Length: 3}})
+		if (err == nil) != sound || sound && got != sumOfABC {
+			t.Errorf("%v: got %x, %v", heard, got, err)
 		}
 	}
 }

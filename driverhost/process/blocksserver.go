@@ -2,6 +2,10 @@ package process
 
 import (
 	"context"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+	"google.golang.org/grpc/mem"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -28,9 +32,9 @@ func (s *server) ChangedExtents(ctx context.Context, req *driverpb.BlocksRequest
 // ReadBlocks implements [driverpb.BlocksServer].
 func (s *server) ReadBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.ReadBlocksResponse, error) {
 	read := func(d driverhost.BlockDriver, ctx context.Context, part driverhost.BlocksRequest) ([]byte, error) {
-		data := make([]byte, part.Length)
+		data := *mem.DefaultBufferPool().Get(int(part.Length))
 		if err := d.ReadBlocks(ctx, part, data); err != nil {
-			return nil, err
+			return nil, err // the buffer is not reused, because the storage may still fill it
 		}
 		return data, nil
 	}
@@ -38,6 +42,10 @@ func (s *server) ReadBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*
 	err := checkRange(rangeOf(req).Extent, driverhost.MaxBlocks)
 	if err == nil {
 		data, err = optional(ctx, s.driver, read, rangeOf(req))
+	}
+	if err == nil && req.GetSum() {
+		defer mem.DefaultBufferPool().Put(&data)
+		return &driverpb.ReadBlocksResponse{Sum: binary.BigEndian.AppendUint64(nil, xxhash.Sum64(data))}, nil
 	}
 	return &driverpb.ReadBlocksResponse{Failure: failureOf(err), Data: data}, nil
 }

@@ -1,15 +1,6 @@
 package process
 
 import (
-	"bytes"
-	"io"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	grpcproto "google.golang.org/grpc/encoding/proto"
-	"google.golang.org/grpc/mem"
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
@@ -54,45 +45,3 @@ func extentToWire(e driverhost.Extent) *driverpb.Extent {
 func extentOf(e *driverpb.Extent) driverhost.Extent {
 	return driverhost.Extent{Offset: e.GetOffset(), Length: e.GetLength()}
 }
-
-// readCodec decodes the data of a read straight into the caller's buffer. The usual codec would copy
-// them twice more, and leave the agent as much garbage as the volume has bytes.
-type readCodec struct {
-	encoding.CodecV2
-
-	into []byte
-}
-
-func readingInto(buffer []byte) grpc.CallOption {
-	return grpc.ForceCodecV2(readCodec{encoding.GetCodecV2(grpcproto.Name), buffer})
-}
-
-// Unmarshal implements [encoding.CodecV2].
-func (c readCodec) Unmarshal(message mem.BufferSlice, response any) error {
-	out, ok := response.(*driverpb.ReadBlocksResponse)
-	if ok && c.takeData(message, out.ProtoReflect().Descriptor().Fields().ByName("data").Number()) {
-		*out = driverpb.ReadBlocksResponse{Data: c.into}
-		return nil
-	}
-	err := c.CodecV2.Unmarshal(message, response)
-	copy(c.into, out.GetData())
-	return err
-}
-
-// takeData fills the buffer and returns true, if the message is just one field of the buffer's length.
-func (c readCodec) takeData(message mem.BufferSlice, field protowire.Number) bool {
-	want := protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.BytesType), uint64(len(c.into)))
-	if message.Len() != len(want)+len(c.into) {
-		return false
-	}
-	reader, head := message.Reader(), make([]byte, len(want))
-	defer func() { _ = reader.Close() }()
-	if _, err := io.ReadFull(reader, head); err != nil || !bytes.Equal(head, want) {
-		return false
-	}
-	_, err := io.ReadFull(reader, c.into)
-	return err == nil
-}
-
-// Name implements [encoding.CodecV2]. Without a name, the content type is that of all other calls.
-func (readCodec) Name() string { return "" }

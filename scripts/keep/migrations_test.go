@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -198,6 +200,13 @@ func (l lenders) Sum(ctx context.Context, _ string, req driverhost.LoanRequest) 
 
 func (l lenders) Read(ctx context.Context, _ string, req driverhost.LoanRequest, into []byte) error {
 	return l.ReadLent(ctx, req, into)
+}
+
+// SumBlocks is what the protocol adds to a real process.
+func (p *process) SumBlocks(ctx context.Context, req driverhost.BlocksRequest) (uint64, error) {
+	data := make([]byte, req.Length)
+	err := p.ReadBlocks(ctx, req, data)
+	return xxhash.Sum64(data), err
 }
 
 // WriteBlocks lets the storage have a flaw.

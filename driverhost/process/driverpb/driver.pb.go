@@ -7291,6 +7291,7 @@ type BlocksRequest struct {
 	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"` // in bytes, like the length
 	Length        int64                  `protobuf:"varint,4,opt,name=length,proto3" json:"length,omitempty"`
 	Data          []byte                 `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"` // for WriteBlocks: the whole range
+	Sum           bool                   `protobuf:"varint,6,opt,name=sum,proto3" json:"sum,omitempty"`  // for ReadBlocks: the sum would do; a driver may ignore this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7358,6 +7359,13 @@ func (x *BlocksRequest) GetData() []byte {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *BlocksRequest) GetSum() bool {
+	if x != nil {
+		return x.Sum
+	}
+	return false
 }
 
 type Extent struct {
@@ -7468,6 +7476,7 @@ type ReadBlocksResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`       // the whole range
+	Sum           []byte                 `protobuf:"bytes,3,opt,name=sum,proto3" json:"sum,omitempty"`         // in place of the data, if asked for: their XXH64 with the seed 0, big-endian
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7512,6 +7521,13 @@ func (x *ReadBlocksResponse) GetFailure() *Failure {
 func (x *ReadBlocksResponse) GetData() []byte {
 	if x != nil {
 		return x.Data
+	}
+	return nil
+}
+
+func (x *ReadBlocksResponse) GetSum() []byte {
+	if x != nil {
+		return x.Sum
 	}
 	return nil
 }
@@ -8179,22 +8195,24 @@ const file_driver_proto_rawDesc = "" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x12\n" +
 	"\x04note\x18\x03 \x01(\tR\x04note\x12\x14\n" +
-	"\x05again\x18\x04 \x01(\bR\x05again\"\x93\x01\n" +
+	"\x05again\x18\x04 \x01(\bR\x05again\"\xa5\x01\n" +
 	"\rBlocksRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12\x16\n" +
 	"\x06length\x18\x04 \x01(\x03R\x06length\x12\x12\n" +
-	"\x04data\x18\x05 \x01(\fR\x04data\"8\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\x12\x10\n" +
+	"\x03sum\x18\x06 \x01(\bR\x03sum\"8\n" +
 	"\x06Extent\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x03R\x06offset\x12\x16\n" +
 	"\x06length\x18\x02 \x01(\x03R\x06length\"~\n" +
 	"\x0fExtentsResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x124\n" +
-	"\aextents\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.ExtentR\aextents\"_\n" +
+	"\aextents\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.ExtentR\aextents\"q\n" +
 	"\x12ReadBlocksResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data*\xa6\x02\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\x12\x10\n" +
+	"\x03sum\x18\x03 \x01(\fR\x03sum*\xa6\x02\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12#\n" +
 	"\x1fCODE_INVALID_REPLICATION_TARGET\x10\x01\x12\x1c\n" +
