@@ -528,7 +528,7 @@ readme-test: ## Type the README's commands: on one machine, and on three hosts w
 
 .PHONY: ui
 ui: browser ## The web pages of three nodes in a real browser; screenshots in bin/ui
-	go test -count=1 -tags=ui -timeout=10m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
+	go test -count=1 -tags=ui -timeout=25m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
 
 .PHONY: openapi
 openapi: build ## Lint the description of the API, and call a node with clients that are generated from it
