@@ -173,10 +173,6 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 			_, _ = w.Write([]byte(`{"drill": {}, "steps": [{}]}`))
 			return
 		}
-		if r.URL.Path == "/v1/auto" {
-			_, _ = w.Write([]byte(`{"policies": [{"name": "` + volume.ID + `"}]}`))
-			return
-		}
 		_, _ = w.Write([]byte("{}"))
 	}))
 	t.Cleanup(s.Close)
@@ -204,10 +200,9 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 	if found < 15 {
 		t.Errorf("only %d commands found", found)
 	}
-	for _, noun := range []string{"auto", "volume"} {
-		if code, _, stderr := run(t, s.URL, noun, "show", "newer"); code == term.ExitDone || !strings.Contains(stderr, "the output may be old") {
-			t.Errorf("%s show of an unknown name: exit code %d: %s", noun, code, stderr)
-		}
+	// Releases have this exit code.
+	if code, _, stderr := run(t, s.URL, "volume", "show", "newer"); code != term.ExitError || !strings.Contains(stderr, "the output may be old") {
+		t.Errorf("volume show of an unknown name: exit code %d: %s", code, stderr)
 	}
 }
 

@@ -91,8 +91,11 @@ func autoShowCommand(a *term.App) *cobra.Command {
 			if len(args) > 0 {
 				all = policiesNamed(all, args[0])
 			}
-			if len(args) == 0 || len(all) > 0 {
+			switch {
+			case len(args) == 0, len(all) > 0:
 				return a.Show(all, func(w *term.Screen) { printPolicies(w, all) })
+			case a.Outdated != nil:
+				return fmt.Errorf("no policy %q is known: %w", args[0], a.Outdated.Exit())
 			}
 			return fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0])
 		}),
