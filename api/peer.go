@@ -210,6 +210,19 @@ func (c *PeerClient) isNode(node string, resp *http.Response) error {
 // refuses, the error wraps a [*fsm.Refusal]. If it does not answer completely, the error
 // wraps [ErrUnreachable].
 func (c *PeerClient) Ask(ctx context.Context, node, address, method string, body []byte) ([]byte, error) {
+	return c.ask(ctx, node, address, method, body, nil)
+}
+
+// AskInto is like [PeerClient.Ask] for an answer of a known length, which it reads into a buffer.
+func (c *PeerClient) AskInto(ctx context.Context, node, address, method string, body, into []byte) error {
+	answer, err := c.ask(ctx, node, address, method, body, into)
+	if err == nil && len(answer) != len(into) {
+		return fmt.Errorf("node %s has sent %d of %d bytes", node, len(answer), len(into))
+	}
+	return err
+}
+
+func (c *PeerClient) ask(ctx context.Context, node, address, method string, body, into []byte) ([]byte, error) {
 	url := c.base(address) + peerPath + method
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
@@ -226,9 +239,7 @@ func (c *PeerClient) Ask(ctx context.Context, node, address, method string, body
 	if err := c.isNode(node, resp); err != nil {
 		return nil, fmt.Errorf("%w: %s at %s: %w", ErrUnreachable, node, address, err)
 	}
-	read := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), maxPeerBody)+bytes.MinRead))
-	_, err = read.ReadFrom(io.LimitReader(resp.Body, maxPeerBody+1))
-	answer := read.Bytes()
+	answer, err := readAnswer(resp, into)
 	if err != nil {
 		return nil, fmt.Errorf("%w: read the answer of %s: %w", ErrUnreachable, url, err)
 	}
@@ -239,6 +250,18 @@ func (c *PeerClient) Ask(ctx context.Context, node, address, method string, body
 		return answer, nil
 	}
 	return nil, fmt.Errorf("ask %s: %w", url, peerRefusal(resp, answer))
+}
+
+// readAnswer reads at most one byte more than is allowed, and uses the buffer if the answer has its length.
+func readAnswer(resp *http.Response, into []byte) ([]byte, error) {
+	if resp.ContentLength == int64(len(into)) && len(into) > 0 {
+		_, err := io.ReadFull(resp.Body, into)
+		return into, err
+	}
+	read := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), maxPeerBody)+bytes.MinRead))
+	_, err := read.ReadFrom(io.LimitReader(resp.Body, maxPeerBody+1))
+	copy(into, read.Bytes())
+	return read.Bytes(), err
 }
 
 // peerRefusal returns the refusal in an answer, or an internal error if the answer

@@ -245,6 +245,12 @@ func TestPeers(t *testing.T) {
 	if got, err := client.Ask(t.Context(), "node1", address, "echo", []byte{0, 1, 2}); err != nil || string(got) != "\x00\x01\x02" {
 		t.Errorf("echo: got %v, %v", got, err)
 	}
+	for sent, fits := range map[string]bool{"abc": true, "ab": false, "abcd": false, "": false} {
+		into := make([]byte, 3)
+		if err := client.AskInto(t.Context(), "node1", address, "echo", []byte(sent), into); (err == nil) != fits || fits && string(into) != sent {
+			t.Errorf("an answer %q into three bytes: %q, %v", sent, into, err)
+		}
+	}
 	_, err := client.Ask(t.Context(), "node1", address, "refuse", nil)
 	if r, ok := errors.AsType[*fsm.Refusal](err); !ok || !errors.Is(err, fsm.ErrFailingOver) || r.Field != "cluster" || r.Allowed[0] != "x" || r.Message != "busy" {
 		t.Errorf("refuse: got %v", err)

@@ -35,10 +35,10 @@ type BlockDriver interface {
 	// ChangedExtents is like Extents, for the parts that may differ from what the job Since has read.
 	ChangedExtents(ctx context.Context, req BlocksRequest) ([]Extent, error)
 
-	// ReadBlocks fills a buffer of the range's length.
+	// ReadBlocks fills a buffer of the range's length. The caller reuses it once the call has succeeded.
 	ReadBlocks(ctx context.Context, req BlocksRequest, into []byte) error
 
-	// WriteBlocks writes data of the range's length.
+	// WriteBlocks writes data of the range's length. The caller reuses them once the call has succeeded.
 	WriteBlocks(ctx context.Context, req BlocksRequest, data []byte) error
 
 	// ZeroBlocks makes a range read as zeros.

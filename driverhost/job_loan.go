@@ -76,7 +76,7 @@ func (h *Host) SumLent(ctx context.Context, req LoanRequest) (sum uint64, _ erro
 		return 0, fmt.Errorf("sum of %d bytes: %w", req.Length, fsm.ErrTooLarge)
 	}
 	err := h.onLoan(ctx, req, func(d sizedDisk) (err error) {
-		sum, err = d.sum(ctx, req.Extent)
+		sum, err = d.sum(ctx, req.Extent, nil)
 		return err
 	})
 	return sum, err

@@ -112,7 +112,7 @@ func (m mirroring) write(ctx context.Context, c chunk, buffer []byte) error {
 }
 
 func (m mirroring) compare(ctx context.Context, c chunk, buffer []byte) error {
-	got, err := m.to.sum(ctx, c.Extent)
+	got, err := m.to.sum(ctx, c.Extent, buffer)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (m mirroring) compare(ctx context.Context, c chunk, buffer []byte) error {
 
 func (m mirroring) sourceSum(ctx context.Context, c chunk, buffer []byte) (uint64, error) {
 	if c.inSource && c.End() <= m.from.size {
-		return m.from.sum(ctx, c.Extent)
+		return m.from.sum(ctx, c.Extent, buffer)
 	}
 	want, err := m.source(ctx, c, buffer)
 	return xxhash.Sum64(want), err

@@ -2,13 +2,14 @@ package driverhost
 
 import (
 	"context"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 )
 
 // sum returns the XXH64 of at most [MaxBlocks]. It is computed as near to the storage as possible, because
-// passing bytes between processes costs more than reading them.
-func (d sizedDisk) sum(ctx context.Context, part Extent) (uint64, error) {
+// passing bytes between processes costs more than reading them. Otherwise it uses the buffer, which may be nil.
+func (d sizedDisk) sum(ctx context.Context, part Extent, buffer []byte) (uint64, error) {
 	switch disk := d.Disk.(type) {
 	case borrowedDisk:
 		return disk.sumAtLender(ctx, part)
@@ -17,7 +18,7 @@ func (d sizedDisk) sum(ctx context.Context, part Extent) (uint64, error) {
 			return disk.sumAtDriver(ctx, driver, part)
 		}
 	}
-	data := make([]byte, part.Length)
+	data := slices.Grow(buffer[:0], int(part.Length))[:part.Length]
 	err := d.Read(ctx, data, part.Offset)
 	return xxhash.Sum64(data), err
 }

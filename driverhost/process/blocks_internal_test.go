@@ -1,6 +1,7 @@
 package process
 
 import (
+	"bytes"
 	"context"
 	"math"
 	"reflect"
@@ -123,7 +124,7 @@ func TestASumIsTheSameWhicheverSideComputesIt(t *testing.T) {
 		if err != nil || heard.GetSum() && answer.GetData() != nil {
 			t.Fatalf("%v: the answer is %v, %v", heard, answer, err)
 		}
-		encoded, err := answerCodec{encoding.GetCodecV2("proto")}.Marshal(answer)
+		encoded, err := serverCodec{encoding.GetCodecV2("proto")}.Marshal(answer)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,6 +132,43 @@ func TestASumIsTheSameWhicheverSideComputesIt(t *testing.T) {
 		got, err := answers{read: withUnknownField}.remote().SumBlocks(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Length: 3}})
 		if (err == nil) != sound || sound && got != sumOfABC {
 			t.Errorf("%v: got %x, %v", heard, got, err)
+		}
+	}
+}
+
+func TestARequestForBlocksDecodesAsProtobufWould(t *testing.T) {
+	t.Parallel()
+	data := bytes.Repeat([]byte("abc"), 5000)
+	write := func(job string, length int, data []byte) []byte {
+		encoded, err := proto.Marshal(&driverpb.BlocksRequest{Call: &driverpb.Call{Id: 1}, Job: job, Offset: 7, Length: int64(length), Data: data})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return encoded
+	}
+	usual := write("job", len(data), data)
+	for name, tt := range map[string]struct {
+		encoded []byte
+		inPlace bool
+	}{
+		"usual":                 {usual, true},
+		"small":                 {write("job", 3, data[:3]), false},
+		"without data":          {write("job", len(data), nil), false},
+		"another length":        {write("job", len(data)-1, data), false},
+		"a negative length":     {write("job", -1, data), false},
+		"a long name":           {write(string(data), len(data), data), false},
+		"a field after it":      {append(bytes.Clone(usual), 15<<3, 1), false},
+		"cut off":               {usual[:len(usual)-1], false},
+		"a name that is broken": {bytes.Replace(usual, []byte("job"), []byte("\xffob"), 1), false},
+	} {
+		message := mem.BufferSlice{mem.SliceBuffer(tt.encoded[:5]), mem.SliceBuffer(tt.encoded[5:])}
+		var got, want driverpb.BlocksRequest
+		err, wantErr := serverCodec{encoding.GetCodecV2("proto")}.Unmarshal(message, &got), proto.Unmarshal(tt.encoded, &want)
+		if (err == nil) != (wantErr == nil) || err == nil && !proto.Equal(&got, &want) {
+			t.Errorf("%s: got %d bytes and %v, want %d and %v", name, len(got.GetData()), err, len(want.GetData()), wantErr)
+		}
+		if inPlace := takeWrite(message, &got); inPlace != tt.inPlace {
+			t.Errorf("%s: decoded in place: %v", name, inPlace)
 		}
 	}
 }

@@ -53,7 +53,11 @@ func (s *server) ReadBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*
 // WriteBlocks implements [driverpb.BlocksServer].
 func (s *server) WriteBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.Done, error) {
 	write := func(d driverhost.BlockDriver, ctx context.Context, part driverhost.BlocksRequest) error {
-		return d.WriteBlocks(ctx, part, req.GetData())
+		if err := d.WriteBlocks(ctx, part, req.GetData()); err != nil {
+			return err // the buffer is not reused, because the storage may still read it
+		}
+		mem.DefaultBufferPool().Put(&req.Data)
+		return nil
 	}
 	return optionalDone(ctx, s.driver, write, rangeOf(req))
 }

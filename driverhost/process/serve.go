@@ -85,7 +85,7 @@ func (p Program) Serve(ctx context.Context) error {
 		HandshakeConfig: h, Logger: logger,
 		Plugins: plugin.PluginSet{pluginName: &grpcPlugin{server: s}},
 		GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
-			g := grpc.NewServer(append(opts, grpc.MaxRecvMsgSize(maxMessage), grpc.UnaryInterceptor(s.intercept), answeringInPlace())...)
+			g := grpc.NewServer(append(opts, grpc.MaxRecvMsgSize(maxMessage), grpc.UnaryInterceptor(s.intercept), reusingBuffers())...)
 			context.AfterFunc(ctx, g.Stop)
 			return g
 		},

@@ -33,55 +33,60 @@ const (
 // Lenders implements [driverhost.Lenders]. It is no part of [Members], because the drivers need it first.
 type Lenders struct {
 	Process *raftnode.Process
-	Peers   raftnode.Asker
+	Peers   interface {
+		raftnode.Asker
+		AskInto(ctx context.Context, node, address, method string, body, into []byte) error
+	}
 }
 
 // Extents implements [driverhost.Lenders].
 func (l Lenders) Extents(ctx context.Context, node string, req driverhost.LoanRequest) (used []driverhost.Extent, _ error) {
-	answer, err := l.ask(ctx, node, methodExtents, req)
-	if err == nil {
-		err = json.Unmarshal(answer, &used)
-	}
+	err := l.askJSON(ctx, node, methodExtents, req, &used)
 	return used, err
 }
 
 // Sum implements [driverhost.Lenders].
 func (l Lenders) Sum(ctx context.Context, node string, req driverhost.LoanRequest) (sum uint64, _ error) {
-	answer, err := l.ask(ctx, node, methodSum, req)
-	if err == nil {
-		err = json.Unmarshal(answer, &sum)
-	}
+	err := l.askJSON(ctx, node, methodSum, req, &sum)
 	return sum, err
 }
 
 // Read implements [driverhost.Lenders].
 func (l Lenders) Read(ctx context.Context, node string, req driverhost.LoanRequest, into []byte) error {
 	for part := range req.Split(maxLoanRead) {
-		answer, err := l.ask(ctx, node, methodRead, driverhost.LoanRequest{Extent: part, Loan: req.Loan})
-		if err != nil {
+		if err := l.ask(ctx, node, driverhost.LoanRequest{Extent: part, Loan: req.Loan}, func(ctx context.Context, address string, body []byte) error {
+			return l.Peers.AskInto(ctx, node, address, methodRead, body, into[part.Offset-req.Offset:][:part.Length])
+		}); err != nil {
 			return err
 		}
-		if int64(len(answer)) != part.Length {
-			return fmt.Errorf("node %s has sent %d of %d bytes", node, len(answer), part.Length)
-		}
-		into = into[copy(into, answer):]
 	}
 	return nil
 }
 
-func (l Lenders) ask(ctx context.Context, node, method string, req driverhost.LoanRequest) ([]byte, error) {
+func (l Lenders) askJSON(ctx context.Context, node, method string, req driverhost.LoanRequest, into any) error {
+	return l.ask(ctx, node, req, func(ctx context.Context, address string, body []byte) error {
+		answer, err := l.Peers.Ask(ctx, node, address, method, body)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(answer, into)
+	})
+}
+
+// ask gives send the address of a node, the encoded request and a deadline.
+func (l Lenders) ask(ctx context.Context, node string, req driverhost.LoanRequest, send func(context.Context, string, []byte) error) error {
 	ctx, cancel := context.WithTimeout(ctx, loanTimeout)
 	defer cancel()
 	peers, err := l.Process.Peers()
 	i := slices.IndexFunc(peers, func(p raftnode.PeerStatus) bool { return p.ID == node })
 	if i < 0 {
-		return nil, errors.Join(fmt.Errorf("node %s has no address", node), err)
+		return errors.Join(fmt.Errorf("node %s has no address", node), err)
 	}
 	body, err := json.Marshal(req)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return l.Peers.Ask(ctx, node, peers[i].API, method, body)
+	return send(ctx, peers[i].API, body)
 }
 
 // answerLoan gives a volume's bytes only to the node that the log has told to copy them.
