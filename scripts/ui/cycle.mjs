@@ -102,6 +102,35 @@ async function protectedAtHome(page) {
   say("Both volumes are protected, and the lag is within the promise.");
 }
 
+// policy waits until the page of policies has a headline, and takes a picture.
+async function policy(page, text, picture) {
+  await follow(page, "Protection");
+  await follow(page, "Automatic failover");
+  await headline(page, text);
+  await shoot(page, picture);
+}
+
+async function changePolicy(page, method, data) {
+  const answer = await page.request.fetch(`${home}/v1/auto/berlin`, { method, data, headers: { "X-Auth-Token": tokens.admin } });
+  assert.ok(answer.ok(), await answer.text());
+}
+
+// Only one of the two clusters has a promise, so the policy must refuse when the site is lost.
+async function advise(page) {
+  await policy(page, "No policy is in use", "auto-none");
+  await changePolicy(page, "PUT", { clusters: ["prod@db", "prod@web"], target: "site-b", mode: "advise", after: "30s" });
+  await policy(page, "Policy berlin could not act today.", "auto-unready");
+  await page.getByRole("listitem").filter({ hasText: /^\s*failed\s+loss/ }).getByText("prod@web").waitFor();
+}
+
+async function refused(page) {
+  await policy(page, "Policy berlin finds its site silent, and does not fail over.", "auto-refused");
+  await page.getByRole("heading", { name: "When the site was silent" }).waitFor();
+  await changePolicy(page, "DELETE");
+  await follow(page, "Clusters");
+  say("The policy has said why it would not act.");
+}
+
 async function unprotectedAway(page) {
   await protection(page, "2 volumes are not protected");
   await page.getByText("Make default reachable again").first().waitFor();
@@ -218,7 +247,9 @@ export async function cycle() {
   await promise(admin);
   await drill(page);
   await protectedAtHome(page);
+  await advise(page);
   await loseSite(page);
+  await refused(page);
   await failOver(page);
   await unprotectedAway(page);
   const rescued = await rescue(page);
