@@ -29,7 +29,10 @@ var (
 	autoFaults = map[preflight.Fault]string{
 		preflight.Paused:          "the policy is paused: to end that, run `lockstep auto arm {policy}`",
 		preflight.Disarmed:        "the policy has acted, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
-		preflight.Occupied:        "{cluster} is frozen, held, failing over, or has an open run: see `lockstep cluster show {cluster}`",
+		preflight.ClusterFrozen:   "{cluster} is frozen: to end that, run `lockstep thaw {cluster}`",
+		preflight.ClusterHeld:     "{cluster} is held after a failed failover: see `lockstep cluster show {cluster}`",
+		preflight.ClusterMoves:    "{cluster} is failing over: see `lockstep cluster show {cluster}`",
+		preflight.RunOpen:         "{cluster} has an open run: see `lockstep run show {who}`",
 		preflight.TargetOld:       "{target} does not follow {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
 		preflight.AtTarget:        "{cluster} works at {target} already: fail back, or choose another target",
 		preflight.Scattered:       "{cluster} and {who} work at different sites: give each a policy of its own",

@@ -15,7 +15,10 @@ type Fault string
 const (
 	Paused          Fault = "paused"
 	Disarmed        Fault = "disarmed"
-	Occupied        Fault = "occupied"
+	ClusterFrozen   Fault = "cluster_frozen"
+	ClusterHeld     Fault = "cluster_held"
+	ClusterMoves    Fault = "cluster_moves"
+	RunOpen         Fault = "run_open"
 	TargetOld       Fault = "target_old"
 	AtTarget        Fault = "at_target"
 	Scattered       Fault = "scattered"
@@ -41,11 +44,19 @@ const (
 	NoDrill         Fault = "no_drill"
 )
 
-// occupied reports whether an operator has stopped the cluster, or works on it.
-func (t *trial) occupied() bool {
+// occupied fails if an operator works on the cluster, or has to.
+func (t *trial) occupied() Ruling {
+	_, moves := t.state.Unfinished(t.cl.Name)
 	run, open := t.state.OpenRun(t.cl.Name)
-	own := t.stage != fsm.AutoIdle && run.ID == t.policy.Run
-	return t.cl.Held || t.cl.Failover != "" || open && !own
+	switch own := t.stage != fsm.AutoIdle && run.ID == t.policy.Run; {
+	case moves:
+		return Ruling{Fault: ClusterMoves}
+	case t.cl.Held:
+		return Ruling{Fault: ClusterHeld}
+	case open && !own:
+		return Ruling{Fault: RunOpen, Who: run.ID}
+	}
+	return Ruling{}
 }
 
 func (t *trial) armed() Ruling {
@@ -54,8 +65,10 @@ func (t *trial) armed() Ruling {
 		return Ruling{Fault: Paused}
 	case t.policy.Disarmed && t.stage == fsm.AutoIdle:
 		return Ruling{Fault: Disarmed}
-	case t.cl.Frozen, t.occupied(): //mutant:policy-overrules-an-operator
-		return Ruling{Fault: Occupied}
+	case t.cl.Frozen: //mutant:policy-overrules-an-operator
+		return Ruling{Fault: ClusterFrozen}
+	case failed(t.occupied()):
+		return t.occupied()
 	}
 	for old := range t.state.OldSites(t.cl.Name) {
 		if old.BackendID == t.policy.Terms.Target {
@@ -79,8 +92,8 @@ func (t *trial) request() Ruling {
 	if r := Try(t.state, t.policy.Request(t.cl.Name)); r.Refused != nil {
 		return Ruling{Fault: LogRefuses, Err: r.Refused}
 	}
-	if t.stage != fsm.AutoIdle && t.occupied() {
-		return Ruling{Fault: Occupied}
+	if t.stage != fsm.AutoIdle && failed(t.occupied()) {
+		return t.occupied()
 	}
 	return t.elsewhere()
 }

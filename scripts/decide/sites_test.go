@@ -59,7 +59,7 @@ func (s sites) path(format string, args ...any) string {
 // reach gives a node its way to a storage, and lose takes it.
 func (s sites) reach(node int, site string) {
 	at := s.path("%d-%s", node, site)
-	s.must(os.Mkdir(at, 0o750))
+	s.must(os.MkdirAll(at, 0o750))
 	s.must(syscall.Mount(s.SiteDir(site), at, "", syscall.MS_BIND, ""))
 	s.Cleanup(func() { _ = syscall.Unmount(at, syscall.MNT_DETACH) }) // it may be lost already
 }
@@ -158,7 +158,7 @@ func TestOnlyALostSiteFailsOver(t *testing.T) {
 	s.await("auto show", "would fail over")
 
 	s.await("node transfer node2", "") // the first site then loses its lease, and only the witness hears it
-	s.Network.Break(lab.Rule{From: []int{home, away}, To: []int{home, away}, Cut: true})
+	mend := s.Network.Break(lab.Rule{From: []int{home, away}, To: []int{home, away}, Cut: true})
 	s.lose(home, "site-b")
 	s.lose(away, "default")
 	s.await("status", "does not fail over")
@@ -176,4 +176,25 @@ func TestOnlyALostSiteFailsOver(t *testing.T) {
 		t.Error("the host is on")
 	}
 	s.await("auto show", "is disarmed")
+
+	mend()
+	s.reach(home, "site-b")
+	s.reach(away, "default")
+	s.must(s.Nodes[home-1].Start(t.Context()))
+	s.actsAgainAfterTheFailback()
+}
+
+// actsAgainAfterTheFailback types what the manual says, and loses the site a second time.
+func (s sites) actsAgainAfterTheFailback() {
+	s.must(os.WriteFile(s.path("power"), nil, 0o600))
+	for _, command := range []string{"failback chaos@aa --yes --wait", "drill chaos@aa site-b --yes --wait", "auto arm berlin"} {
+		s.await(command, "")
+	}
+	s.await("auto show", "would fail over")
+	s.Nodes[home-1].Kill()
+	s.lose(away, "default")
+	s.await("auto show", "is disarmed")
+	if s.await("cluster show chaos@aa -o json", `"active_backend_id": "site-b"`); s.hostIsOn() {
+		s.Error("the host is on after the second failover")
+	}
 }

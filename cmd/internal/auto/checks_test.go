@@ -19,7 +19,7 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 	}{
 		{fsm.AutoDue, "", func(w *world) { w.set(func(t *fsm.AutoTerms) { t.Mode = fsm.AutoAdvise }); w.loseSite() }},
 		{fsm.AutoPaused, "is paused", lose(fsm.ArmAuto{Name: policy, Pause: time.Hour})},
-		{fsm.AutoRefused, "frozen", lose(fsm.SetFrozen{Cluster: second, Frozen: true})},
+		{fsm.AutoRefused, "lockstep thaw c@second", lose(fsm.SetFrozen{Cluster: second, Frozen: true})},
 		{fsm.AutoRefused, "no limit of loss", lose(fsm.SetPromise{Cluster: first})},
 		{fsm.AutoRefused, "has no fence", lose(fsm.AnnounceSteps{Host: "a@second"}, fsm.AnnounceSteps{Host: "b@second"})},
 		{fsm.AutoRefused, "can run the fence step power", lose(fsm.AnnounceSteps{Host: "b@first"})},
@@ -117,6 +117,32 @@ func TestG22_APolicyJudgesAgainBeforeEachStep(t *testing.T) {
 				t.Errorf("got %d fences and %v: %+v", w.fences, w.failovers, w.policy().Verdict)
 			}
 		})
+	}
+}
+
+func TestG22_APolicyActsAgainOnceItIsArmed(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first, second)
+	for round := 1; round <= 2; round++ {
+		w.loseSite()
+		if w.pass(5 * patience); w.fences != round || len(w.failovers) != 2*round {
+			t.Fatalf("loss %d: got %d fences and %v: %+v", round, w.fences, w.failovers, w.policy().Verdict)
+		}
+		w.heal()
+		w.pass(patience)
+		w.is(fsm.AutoDisarmed, "has acted")
+		w.do(fsm.ArmAuto{Name: policy})
+		w.pass(patience)
+		w.is(fsm.AutoReady, "")
+	}
+}
+
+func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.do(fsm.RequestFailover{ID: "by-hand", Cluster: first, Target: target, Mode: fsm.Forced})
+	if d := preflight.Decide(w.state, w.policy(), w.hearing(w.a)); d.Rulings[0].Fault != preflight.ClusterMoves {
+		t.Errorf("got %+v", d)
 	}
 }
 

@@ -72,7 +72,7 @@
 
 - name: policy-overrules-an-operator
   guarantee: G22
-  rule: a policy leaves a frozen or busy cluster alone
+  rule: a policy leaves a frozen cluster alone
   new: 'case false:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
