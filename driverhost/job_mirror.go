@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
@@ -15,7 +16,7 @@ import (
 const (
 	// mirrorWorkers is how many chunks a migration handles at once.
 	mirrorWorkers = 3
-	// mirrorSpan is how far it gets between two reports.
+	// mirrorSpan is for how many bytes it asks the extents at once. An interruption repeats the begun span.
 	mirrorSpan = 128 << 20
 )
 
@@ -39,15 +40,15 @@ func mirror(ctx context.Context, from, to sizedDisk, flush func(context.Context)
 		m.buffers <- make([]byte, MaxBlocks)
 	}
 	for i, pass := range []func(context.Context, chunk, []byte) error{m.write, m.compare} { //mutant:copy-not-compared
+		bytesAt := func(offset int64) int64 { return (int64(i)*to.size + offset) / 2 }
+		reached := func(offset int64) { progress.Reached(max(bytesAt(offset), progress.From), to.size) }
 		for span := range (Extent{Length: to.size}).Split(mirrorSpan) {
-			reached := (int64(i)*to.size + span.End()) / 2
-			if reached <= progress.From {
+			if bytesAt(span.End()) <= progress.From {
 				continue
 			}
-			if err := m.eachChunk(ctx, span, pass); err != nil {
+			if err := m.eachChunk(ctx, span, pass, reached); err != nil {
 				return err
 			}
-			progress.Reached(reached, to.size)
 		}
 		if err := flush(ctx); err != nil {
 			return err
@@ -56,29 +57,56 @@ func mirror(ctx context.Context, from, to sizedDisk, flush func(context.Context)
 	return nil
 }
 
-// eachChunk skips the chunks that are holes in both disks.
-func (m mirroring) eachChunk(ctx context.Context, span Extent, do func(context.Context, chunk, []byte) error) error {
-	source, err := m.from.used(ctx, span)
+// eachChunk skips the chunks that are holes in both disks. It tells reached the offset before which all are done.
+func (m mirroring) eachChunk(ctx context.Context, span Extent, do func(context.Context, chunk, []byte) error, reached func(int64)) error {
+	chunks, err := m.chunksOf(ctx, span)
 	if err != nil {
 		return err
 	}
-	made, err := m.to.used(ctx, span)
-	if err != nil {
-		return err
+	var mu sync.Mutex
+	owed := slices.Clone(chunks)
+	strike := func(done chunk) {
+		mu.Lock()
+		defer mu.Unlock()
+		if owed = slices.DeleteFunc(owed, func(c chunk) bool { return c == done }); len(owed) > 0 {
+			reached(owed[0].Offset)
+		}
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(mirrorWorkers)
+	for _, c := range chunks {
+		group.Go(func() error {
+			buffer := <-m.buffers
+			defer func() { m.buffers <- buffer }()
+			err := do(ctx, c, buffer)
+			if err == nil {
+				strike(c)
+			}
+			return err
+		})
+	}
+	if err = group.Wait(); err == nil {
+		reached(span.End())
+	}
+	return err
+}
+
+func (m mirroring) chunksOf(ctx context.Context, span Extent) (chunks []chunk, _ error) {
+	source, err := m.from.used(ctx, span)
+	if err != nil {
+		return nil, err
+	}
+	made, err := m.to.used(ctx, span)
+	if err != nil {
+		return nil, err
+	}
 	for part := range span.Split(MaxBlocks) {
 		touches := func(e Extent) bool { return e.Offset < part.End() && part.Offset < e.End() }
 		if c := (chunk{part, slices.ContainsFunc(source, touches), slices.ContainsFunc(made, touches)}); c.inSource || c.inCopy {
-			group.Go(func() error {
-				buffer := <-m.buffers
-				defer func() { m.buffers <- buffer }()
-				return do(ctx, c, buffer)
-			})
+			chunks = append(chunks, c)
 		}
 	}
-	return group.Wait()
+	return chunks, nil
 }
 
 func (d sizedDisk) used(ctx context.Context, span Extent) ([]Extent, error) {
