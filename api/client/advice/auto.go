@@ -25,7 +25,7 @@ func Auto(p client.AutoPolicy) Sentence {
 	case fsm.AutoWaiting:
 		return say(Busy, "%s finds its site silent, and waits for %s.", name, p.After)
 	case fsm.AutoRefused:
-		return say(Bad, "%s finds its site silent, and does not fail over.", name).with(p.Why)
+		return say(Bad, "%s has found its site silent, and does not fail over.", name).with(p.Why)
 	case fsm.AutoDue:
 		return say(Bad, "%s advises a failover to %s.", name, p.Target)
 	case fsm.AutoActing:

@@ -3,8 +3,10 @@ package v1_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func TestG22_ArmingNamesEveryCause(t *testing.T) {
@@ -31,5 +33,22 @@ func TestG22_ArmingNamesEveryCause(t *testing.T) {
 		{"a second policy", set("q", "mode", "off"), 409, "already"},
 		{"an empty pause", c.Do(http.MethodPost, "/v1/auto/p/pause", `{"duration": "0"}`), 400, "such as 2h"},
 		{"no such policy", c.Do(http.MethodPost, "/v1/auto/q/arm", nil), 404, "does not exist"},
+	})
+}
+
+func TestAFenceThatAwaitsItsVerdictIsNotShownAsRunning(t *testing.T) {
+	t.Parallel()
+	const host, id = "node1@auto", "7b0f3c1e-5d52-4c0a-9f6b-2a41d8e97c35"
+	n := apitest.NewNode(t)
+	n.Upgraded(t)
+	n.Do(t, fsm.RegisterService{Host: host, Node: "node1", Targets: []string{"site-b"}})
+	n.Do(t, fsm.AnnounceSteps{Host: host, Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence}}}})
+	n.Do(t, fsm.SetAuto{Name: "p", Terms: fsm.AutoTerms{Clusters: []string{host}, Target: "site-b", Mode: fsm.AutoOn, After: time.Minute}})
+	verdict := fsm.AutoVerdict{State: fsm.AutoActing, Version: n.Known().Index(), Term: 1, At: 1}
+	n.Do(t, fsm.JudgeAuto{Name: "p", ID: id, Verdict: verdict, Epochs: n.Known().AutoEpochs("p")})
+	run := apitest.NewClient(t, apitest.NewServer(t, n)).Do(http.MethodGet, "/v1/runs/"+id, nil)
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"state", run, 200, `"stage":"fence","state":"waiting"`},
+		{"cause", run, 200, "only while the site is silent"},
 	})
 }

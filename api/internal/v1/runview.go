@@ -30,7 +30,11 @@ func runView(r *fsm.Run) client.Run {
 		v.LostAt = r.Contact.At.Time()
 	}
 	for _, st := range r.Steps {
-		v.Steps = append(v.Steps, stepView(&st))
+		step := stepView(&st)
+		if st.Kind == fsm.StepFence && step.State == client.StepRunning && st.State != fsm.StepRunning && r.FenceInDoubt() {
+			step.State, step.Message = string(fsm.StepWaiting), "it begins only while the site is silent: see `lockstep auto show "+r.Auto.Policy+"`"
+		}
+		v.Steps = append(v.Steps, step)
 	}
 	for i := range r.Servers {
 		v.Counts[string(r.Servers[i].State)]++
