@@ -138,7 +138,9 @@ func (s *State) CheckAuto(c SetAuto) error {
 			return refuseField(ErrNotFound, ClusterOrHostNotFound, "clusters", name)
 		case taken && other.Name != c.Name, slices.Index(c.Terms.Clusters, name) < i:
 			return refuseField(ErrConflict, ClusterHasPolicy, "clusters", name, cmp.Or(other.Name, c.Name))
-		case len(s.Targets(name)) == 0, !slices.Contains(s.BackendIDs(name), c.Terms.Target):
+		case len(s.Targets(name)) == 0:
+			return refuseField(ErrInvalid, AutoWithoutTarget, "target", c.Terms.Target, name)
+		case !slices.Contains(s.BackendIDs(name), c.Terms.Target):
 			return refuseField(ErrInvalid, AutoWithoutTarget, "target", c.Terms.Target, name).allowing(s.BackendIDs(name)...)
 		}
 	}

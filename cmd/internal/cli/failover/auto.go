@@ -22,11 +22,11 @@ func autoCommand(a *term.App) *cobra.Command {
 		if err := c.PauseAuto(ctx, args[0], args[1]); err != nil {
 			return err
 		}
-		return a.Done("policy %s is paused", args[0])
+		return a.Done("policy %s is paused for %s", args[0], args[1])
 	}
 	return term.Parent("auto", "Let a failover start by itself when a site is lost", autoSetCommand(a), autoShowCommand(a),
 		change("pause NAME DURATION", "Keep a policy from acting during maintenance", a.Asking(pause)),
-		change("arm NAME", "End a pause, and let a policy act again", a.Changing("policy %s is armed now", (*client.Client).ArmAuto)),
+		change("arm NAME", "End a pause, and let a policy act again", a.Changing("policy %s is armed now; 'lockstep auto show' has its checks within 10 s", (*client.Client).ArmAuto)),
 		change("remove NAME", "Remove a policy", a.Changing("policy %s is removed", (*client.Client).RemoveAuto)),
 	)
 }

@@ -188,7 +188,11 @@ func jobLines(jobs []client.Job, id string) (lines []string) {
 		} else if j.Store != "" {
 			place += ", store " + j.Store
 		}
-		lines = append(lines, fmt.Sprintf("job %s %s: %s", j.ID, place, term.WithReason(progressOf(j), j.Waits)))
+		what := "job " + j.ID + " " + place
+		if j.ID == "" {
+			what = j.Kind + " in " + j.Cluster
+		}
+		lines = append(lines, what+": "+term.WithReason(progressOf(j), j.Waits))
 	}
 	return lines
 }
