@@ -28,13 +28,13 @@ var (
 	}
 	autoFaults = map[preflight.Fault]string{
 		preflight.Paused:          "the policy is paused: to end that, run `lockstep auto arm {policy}`",
-		preflight.Disarmed:        "the policy has acted, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
+		preflight.Disarmed:        "the policy has acted, its run was cancelled, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
 		preflight.ClusterFrozen:   "{cluster} is frozen: to end that, run `lockstep thaw {cluster}`",
 		preflight.ClusterHeld:     "{cluster} is held after a failed failover: see `lockstep cluster show {cluster}`",
 		preflight.ClusterMoves:    "{cluster} is failing over: see `lockstep cluster show {cluster}`",
 		preflight.RunOpen:         "{cluster} has an open run: see `lockstep run show {who}`",
 		preflight.TargetOld:       "{target} does not follow {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
-		preflight.AtTarget:        "{cluster} works at {target} already: fail back, or choose another target",
+		preflight.AtTarget:        "{cluster} works at {target} already: bring it back, or turn the policy round with `lockstep auto set {policy} --to SITE`",
 		preflight.Scattered:       "{cluster} and {who} work at different sites: give each a policy of its own",
 		preflight.LogRefuses:      "the log would refuse the failover of {cluster}: {error}",
 		preflight.FewHeard:        "too few voters have answered the leader: see `lockstep quorum show`",
@@ -53,9 +53,11 @@ var (
 		preflight.NoFence:         "{cluster} has no fence: add a step with `when: fence` to the configuration of its nodes",
 		preflight.FenceMissing:    "no live member of {first} at {target} can run the fence step {who}: install it there",
 		preflight.FenceFailed:     "the fence has failed, so nothing was promoted: see `lockstep run show {who}`",
+		preflight.SiteBack:        "the site of {cluster} answers again, and nothing was promoted: run `lockstep run cancel {who}`, power on what the fence has reached, and run `lockstep auto arm {policy}`",
 		preflight.NoThirdSite:     "the voters stand at fewer than three sites: add a witness at a third one, and set `site` on every node",
 		preflight.NoMajority:      "without {who}, too few voters are left: see `lockstep quorum show`",
 		preflight.NoDrill:         "no drill of {cluster} has passed at {target}: run `lockstep drill {cluster} {target}`",
+		preflight.FaultyReplica:   "a drill has found a faulty replica of {cluster} at {target}: see `lockstep drills show {who}`, mend it, and drill again",
 	}
 )
 

@@ -152,8 +152,11 @@ func (all trials) continued(d Decision) Decision {
 	}
 	d.State, d.Rulings = fsm.AutoActing, []Ruling{fence}
 	for _, r := range autoRules() {
-		if (r.only == always || r.only == untilOff && run.FenceInDoubt()) && len(staying) > 0 {
-			d.Rulings = append(d.Rulings, staying.rule(r))
+		if (r.only == always || r.only == untilOff && (run.FenceInDoubt() || failed(fence))) && len(staying) > 0 {
+			found := staying.rule(r)
+			if d.Rulings = append(d.Rulings, found); found.Fault == Answers {
+				d.Rulings[0] = Ruling{Check: fence.Check, Cluster: found.Cluster, Fault: SiteBack, Who: run.ID}
+			}
 		}
 	}
 	if slices.ContainsFunc(d.Rulings, failed) {
@@ -182,7 +185,7 @@ func (all trials) pending(from string) (staying trials, next string) {
 
 func failed(r Ruling) bool { return r.Fault != "" }
 
-// Unfit returns why a policy must not be armed. It needs no testimony.
+// Unfit returns why a policy must not be armed, for each of its clusters. It needs no testimony.
 func Unfit(state *fsm.State, p *fsm.AutoPolicy, h *Hearing) (why []Ruling) {
 	needs := slices.DeleteFunc(autoRules(), func(r autoRule) bool { return r.only != toArm })
 	all := trialsOf(state, p, h)
@@ -191,8 +194,10 @@ func Unfit(state *fsm.State, p *fsm.AutoPolicy, h *Hearing) (why []Ruling) {
 	}
 	needs = append(needs, autoRule{name: "servers", judge: (*trial).knowsNova}, autoRule{name: "driver", judge: (*trial).testifies}, autoRule{name: "loss", judge: (*trial).promised})
 	for _, r := range needs {
-		if found := all.rule(r); failed(found) {
-			why = append(why, found)
+		for _, t := range all {
+			if found := (trials{t}).rule(r); failed(found) {
+				why = append(why, found)
+			}
 		}
 	}
 	return why

@@ -39,9 +39,11 @@ const (
 	NoFence         Fault = "no_fence"
 	FenceMissing    Fault = "fence_missing"
 	FenceFailed     Fault = "fence_failed"
+	SiteBack        Fault = "site_back"
 	NoThirdSite     Fault = "no_third_site"
 	NoMajority      Fault = "no_majority"
 	NoDrill         Fault = "no_drill"
+	FaultyReplica   Fault = "faulty_replica"
 )
 
 // occupied fails if an operator works on the cluster, or has to.
@@ -256,5 +258,20 @@ func (t *trial) drill() Ruling {
 	if t.state.Standing(&t.cl, t.policy.Terms.Target).Passed == "" { //mutant:armed-without-a-drill
 		return Ruling{Fault: NoDrill}
 	}
+	for f := range t.state.Suspects(t.cl.Name, "", t.policy.Terms.Target) {
+		if t.copiedWhileUp(f.Drill) { //mutant:faulty-replica-promoted-by-a-policy
+			return Ruling{Fault: FaultyReplica, Who: f.Drill}
+		}
+	}
 	return Ruling{}
+}
+
+// copiedWhileUp reports whether a drill had its findings before the site fell silent. Later ones may only show
+// the loss of the site, and must not prevent its failover.
+func (t *trial) copiedWhileUp(drill string) bool {
+	answered, _ := t.said.answered()
+	r, _ := t.state.Run(drill) // one that the history has dropped is old
+	return !slices.ContainsFunc(r.Steps, func(st fsm.Step) bool {
+		return st.Kind == fsm.StepCopy && (st.FinishedAt == 0 || t.Now.Sub(st.FinishedAt.Time())-HeardWithin < answered)
+	})
 }

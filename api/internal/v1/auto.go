@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -130,8 +131,12 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 		return err
 	}
 	var causes []string
-	for i, r := range preflight.Unfit(t.State, p, &preflight.Hearing{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
-		causes = append(causes, fmt.Sprintf("(%d) %s", i+1, explain.Ruling(p, r)))
+	for _, r := range preflight.Unfit(t.State, p, &preflight.Hearing{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
+		causes = append(causes, explain.Ruling(p, r))
+	}
+	causes = slices.Compact(causes) // some are about the whole site
+	for i, cause := range causes {
+		causes[i] = fmt.Sprintf("(%d) %s", i+1, cause)
 	}
 	if causes != nil {
 		return &web.Fault{Code: fsm.ErrConflict, Field: "mode", Value: string(fsm.AutoOn), Message: "policy " + p.Name + " cannot be armed: " + strings.Join(causes, "; ")}

@@ -137,6 +137,61 @@ func TestG22_APolicyActsAgainOnceItIsArmed(t *testing.T) {
 	}
 }
 
+func TestAPolicySaysThatItsSiteIsBackAfterAFailedFence(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first, second)
+	w.noFence = true
+	w.loseSite()
+	w.pass(3 * patience)
+	w.is(fsm.AutoRefused, "the fence has failed")
+	w.heal()
+	w.pass(patience)
+	w.is(fsm.AutoRefused, "answers again")
+	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
+	w.pass(patience)
+	w.is(fsm.AutoRefused, "lockstep run cancel "+w.policy().Run)
+}
+
+func TestG22_APolicyPromotesNoReplicaThatWasKnownToBeFaulty(t *testing.T) {
+	t.Parallel()
+	for before, fences := range map[time.Duration]int{patience: 0, 0: 1} {
+		w := newWorld(t, first)
+		w.faultyReplica(first)
+		if w.pass(before); before > 0 {
+			w.is(fsm.AutoUnready, "faulty replica")
+		}
+		w.loseSite()
+		if w.pass(5 * patience); w.fences != fences {
+			t.Errorf("a drill %v before the loss: got %d fences: %+v", before, w.fences, w.policy().Verdict)
+		}
+	}
+}
+
+// faultyReplica creates a volume, and begins a drill that will find fault with it.
+func (w *world) faultyReplica(cluster string) {
+	w.Helper()
+	w.finding = "its data differ"
+	host := w.a.host(cluster)
+	w.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Host: host, Size: 1, Replicated: true}})
+	w.do(fsm.EndOperation{Operation: w.state.Owed(host, 1)[0].ID, Host: host, Epoch: 1},
+		fsm.RequestDrill{ID: "again", Cluster: cluster, Target: target, Options: fsm.DrillOptions{Sample: 1}})
+}
+
+func TestArmingNamesTheCausesOfEveryCluster(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first, second)
+	w.do(fsm.SetPromise{Cluster: first}, fsm.SetPromise{Cluster: second})
+	var unpromised []string
+	for _, r := range preflight.Unfit(w.state, w.policy(), w.hearing(w.a)) {
+		if r.Fault == preflight.NoPromise {
+			unpromised = append(unpromised, r.Cluster)
+		}
+	}
+	if fmt.Sprint(unpromised) != "[c@first c@second]" {
+		t.Errorf("got %v", unpromised)
+	}
+}
+
 func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, first)

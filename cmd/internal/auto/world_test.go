@@ -72,6 +72,7 @@ type world struct {
 	unlinked, refuses, noFence, noNova bool
 	synced                             time.Time
 	serverOff                          bool
+	finding                            string // of a drill about the volume v
 
 	justified time.Time // when a leader last had the right to fence
 	fences    int
@@ -262,7 +263,7 @@ func (w *world) work(n *node, host string) {
 
 func (w *world) execute(task fsm.StepTask) fsm.EndStep {
 	if task.Kind == fsm.StepCopy {
-		w.do(fsm.ReportDrill{Task: task, Chosen: 1, Volumes: []fsm.DrilledVolume{{ID: "v"}}})
+		w.do(fsm.ReportDrill{Task: task, Chosen: 1, Volumes: []fsm.DrilledVolume{{ID: "v", Problem: w.finding}}})
 	}
 	if task.Kind != fsm.StepFence {
 		return fsm.EndStep{Task: task}

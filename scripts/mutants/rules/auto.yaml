@@ -76,6 +76,12 @@
   new: 'case false:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
+- name: faulty-replica-promoted-by-a-policy
+  guarantee: G17
+  rule: a policy promotes no replica that a drill has found faulty
+  new: 'if false {'
+  tests: [./cmd/internal/auto G22_APolicyPromotesNo]
+
 - name: policy-fences-its-target
   guarantee: G22
   rule: a policy does not act at its target
