@@ -112,6 +112,9 @@ func stoppedRun(r client.Run) []Step {
 		Action: "fix the cause, then try again", Command: "lockstep run retry " + r.ID + " --wait",
 	}}
 	failed, _ := Culprit(r)
+	if r.Policy != "" && failed.Stage == client.StageFence {
+		steps = append(steps, Step{Level: Warn, Action: "before any of these, see whether the site is still silent", Command: "lockstep auto show " + r.Policy})
+	}
 	if replaceable(r) && !r.Asked.HostsOff && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
 		steps = append(steps, Step{
 			Level: Warn, Action: "or, if a compute host is lost and you know that it is powered off",
@@ -193,7 +196,8 @@ func Skipping(r client.Run) string {
 		return "The run continues without a step that has failed."
 	}
 	if r.Policy != "" && failed.Stage == client.StageFence {
-		return "The failover begins without a fence. Servers that still run at the old site lose their writes."
+		return "All clusters of policy " + r.Policy + " fail over without a fence, even if their site answers again: see 'lockstep auto show'. " +
+			"Servers that still run at the old site lose their writes."
 	}
 	return cmp.Or(map[string]string{
 		client.StageFence: "The hosts of step " + failed.Name + " do not count as powered off, and may still write.",
@@ -214,7 +218,7 @@ func Cancelling(r client.Run) string {
 	case failed.Stage == client.StageStart:
 		return Skipping(r)
 	case r.Policy != "" && !Switched(r):
-		return "The failover does not happen. Hosts that the fence has powered off stay off."
+		return "The failover does not happen. Hosts that the fence has powered off stay off. The policy stays disarmed until 'lockstep auto arm " + r.Policy + "'."
 	case Switched(r):
 		return "The volumes stay at " + r.Target + ". Servers that have not followed stay as they are, and may not work."
 	}

@@ -201,7 +201,7 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 		t.Errorf("only %d commands found", found)
 	}
 	// Releases have this exit code.
-	if code, _, stderr := run(t, s.URL, "volume", "show", "newer"); code != term.ExitError || !strings.Contains(stderr, "the output may be old") {
+	if code, _, stderr := run(t, s.URL, "volume", "show", "newer"); code != term.ExitRefused || !strings.Contains(stderr, "the output may be old") {
 		t.Errorf("volume show of an unknown name: exit code %d: %s", code, stderr)
 	}
 }

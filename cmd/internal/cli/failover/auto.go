@@ -97,7 +97,7 @@ func autoShowCommand(a *term.App) *cobra.Command {
 			case a.Outdated != nil:
 				return fmt.Errorf("no policy %q is known: %w", args[0], a.Outdated.Exit())
 			}
-			return fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0])
+			return term.Exit(term.ExitRefused, fmt.Errorf("there is no policy %q: 'lockstep auto show' lists all", args[0]))
 		}),
 	})
 }

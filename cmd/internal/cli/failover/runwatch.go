@@ -73,7 +73,7 @@ func (j *journal) note(r client.Run) {
 		}
 	}
 	for _, s := range r.Steps {
-		if s.State != client.StepWaiting {
+		if s.State != client.StepWaiting || s.Message != "" && s.Stage == client.StageFence {
 			j.say(r, s.Stage+" "+s.Name, "step "+s.Name, advice.RunStep(s))
 		}
 	}
@@ -102,7 +102,7 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 	var err error
 	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.await(ctx, c, id) })
 	if err != nil {
-		return outOfSight(id, err)
+		return outOfSight(ctx, id, err)
 	}
 	if err := a.Show(record(j), j.printEnd); err != nil {
 		return err
@@ -113,7 +113,10 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 }
 
 // outOfSight is the error for a run that was accepted, and that this command no longer follows.
-func outOfSight(id string, cause error) error {
+func outOfSight(ctx context.Context, id string, cause error) error {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the cause would blame the node that was asked last
+		cause = errors.New("--timeout has passed")
+	}
 	return term.Exit(term.ExitRunning, fmt.Errorf("run %[1]s continues without this command (%[2]s): watch it with lockstep run watch %[1]s", id, cause.Error()))
 }
 
