@@ -125,7 +125,7 @@ async function advise(page) {
 
 async function refused(page) {
   await policy(page, "Policy berlin has found its site silent, and does not fail over.", "auto-refused");
-  await page.getByRole("heading", { name: "When the site was silent" }).waitFor();
+  await page.getByRole("heading", { name: "When the site of berlin was silent" }).waitFor();
   await changePolicy(page, "DELETE");
   await follow(page, "Clusters");
   say("The policy has said why it would not act.");

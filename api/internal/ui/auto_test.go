@@ -18,7 +18,7 @@ func TestThePageListsEachCheckOfAPolicy(t *testing.T) {
 	wantText(t, b.open("/ui/auto", nil), "has no verdict yet")
 	checks := []fsm.AutoCheck{{Name: "silent", Passed: true, Message: "no answer"}, {Name: "loss", Message: "too much"}}
 	n.Do(t, fsm.JudgeAuto{Name: "berlin", Verdict: fsm.AutoVerdict{State: fsm.AutoRefused, Checks: checks, Version: n.Known().Index(), Term: 1, At: 1}})
-	wantText(t, b.open("/ui/auto", nil), "does not fail over", "no answer", "too much")
+	wantText(t, b.open("/ui/auto", nil), "does not fail over", "no answer", "too much", "When the site of berlin was silent")
 	wantText(t, b.open("/ui", nil), "lockstep auto show berlin")
 	wantText(t, b.open("/metrics", nil), `lockstep_auto_state{cluster="mycluster@aa",state="refused"} 1`)
 }
