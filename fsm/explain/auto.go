@@ -56,7 +56,7 @@ var (
 		preflight.SiteBack:        "the site of {cluster} answers again, and nothing was promoted: run `lockstep run cancel {who}`, power on what the fence has reached, and run `lockstep auto arm {policy}`",
 		preflight.NoThirdSite:     "the voters stand at fewer than three sites: add a witness at a third one, and set `site` on every node",
 		preflight.NoMajority:      "without {who}, too few voters are left: see `lockstep quorum show`",
-		preflight.NoDrill:         "no drill of {cluster} has passed at {target}: run `lockstep drill {cluster} {target}`",
+		preflight.NoDrill:         "no drill of {cluster} has passed at {target} since its last switch, or none as large as its promise asks: run `lockstep drill {cluster} {target}`",
 		preflight.FaultyReplica:   "a drill has found a faulty replica of {cluster} at {target}: see `lockstep drills show {who}`, mend it, and drill again",
 	}
 )
