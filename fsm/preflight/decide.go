@@ -69,6 +69,7 @@ type trial struct {
 	stage  fsm.AutoStage
 	cl     fsm.Cluster
 	said   testimonies
+	arming bool // nothing was said, and the site counts as working
 }
 
 type trials []*trial
@@ -76,7 +77,7 @@ type trials []*trial
 func trialsOf(state *fsm.State, p *fsm.AutoPolicy, h *Hearing) (all trials) {
 	for _, name := range p.Terms.Clusters {
 		cl, _ := state.Cluster(name)
-		all = append(all, &trial{h, state, p, state.AutoStage(p.Name), cl, h.about(&cl, p.Terms.Target)})
+		all = append(all, &trial{Hearing: h, state: state, policy: p, stage: state.AutoStage(p.Name), cl: cl, said: h.about(&cl, p.Terms.Target)})
 	}
 	return all
 }
@@ -189,6 +190,9 @@ func failed(r Ruling) bool { return r.Fault != "" }
 func Unfit(state *fsm.State, p *fsm.AutoPolicy, h *Hearing) (why []Ruling) {
 	needs := slices.DeleteFunc(autoRules(), func(r autoRule) bool { return r.only != toArm })
 	all := trialsOf(state, p, h)
+	for _, t := range all {
+		t.arming = true
+	}
 	if found := all.rule(autoRule{name: "request", judge: (*trial).elsewhere}); failed(found) {
 		return []Ruling{found}
 	}

@@ -62,15 +62,15 @@ func (t *trial) occupied() Ruling {
 }
 
 func (t *trial) armed() Ruling {
-	switch {
+	switch occupied := t.occupied(); {
 	case fsm.TimeOf(t.Now) < t.policy.PausedUntil: //mutant:paused-policy-acts
 		return Ruling{Fault: Paused}
 	case t.policy.Disarmed && t.stage == fsm.AutoIdle:
 		return Ruling{Fault: Disarmed}
-	case t.cl.Frozen: //mutant:policy-overrules-an-operator
+	case t.cl.Frozen: //mutant:policy-moves-a-frozen-cluster
 		return Ruling{Fault: ClusterFrozen}
-	case failed(t.occupied()):
-		return t.occupied()
+	case failed(occupied): //mutant:policy-overrules-an-operator
+		return occupied
 	}
 	for old := range t.state.OldSites(t.cl.Name) {
 		if old.BackendID == t.policy.Terms.Target {
@@ -94,8 +94,8 @@ func (t *trial) request() Ruling {
 	if r := Try(t.state, t.policy.Request(t.cl.Name)); r.Refused != nil {
 		return Ruling{Fault: LogRefuses, Err: r.Refused}
 	}
-	if t.stage != fsm.AutoIdle && failed(t.occupied()) {
-		return t.occupied()
+	if occupied := t.occupied(); t.stage != fsm.AutoIdle && failed(occupied) {
+		return occupied
 	}
 	return t.elsewhere()
 }
@@ -259,7 +259,7 @@ func (t *trial) drill() Ruling {
 		return Ruling{Fault: NoDrill}
 	}
 	for f := range t.state.Suspects(t.cl.Name, "", t.policy.Terms.Target) {
-		if t.copiedWhileUp(f.Drill) { //mutant:faulty-replica-promoted-by-a-policy
+		if t.arming || t.copiedWhileUp(f.Drill) { //mutant:faulty-replica-promoted-by-a-policy
 			return Ruling{Fault: FaultyReplica, Who: f.Drill}
 		}
 	}

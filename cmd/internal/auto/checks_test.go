@@ -2,10 +2,12 @@ package auto_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -159,6 +161,11 @@ func TestG22_APolicyPromotesNoReplicaThatWasKnownToBeFaulty(t *testing.T) {
 		w.faultyReplica(first)
 		if w.pass(before); before > 0 {
 			w.is(fsm.AutoUnready, "faulty replica")
+			unheard := w.hearing(w.a)
+			unheard.Said = nil
+			if why := preflight.Unfit(w.state, w.policy(), unheard); len(why) != 1 || why[0].Fault != preflight.FaultyReplica {
+				t.Errorf("arming is refused for %+v", why)
+			}
 		}
 		w.loseSite()
 		if w.pass(5 * patience); w.fences != fences {
@@ -194,10 +201,22 @@ func TestArmingNamesTheCausesOfEveryCluster(t *testing.T) {
 
 func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, first)
-	w.do(fsm.RequestFailover{ID: "by-hand", Cluster: first, Target: target, Mode: fsm.Forced})
-	if d := preflight.Decide(w.state, w.policy(), w.hearing(w.a)); d.Rulings[0].Fault != preflight.ClusterMoves {
-		t.Errorf("got %+v", d)
+	byHand := fsm.RequestFailover{ID: "by-hand", Cluster: first, Target: target, Mode: fsm.Forced}
+	planned := byHand
+	planned.Mode, planned.Run = fsm.Planned, &fsm.RunOptions{Servers: true}
+	for says, story := range map[string]func(*world){
+		"c@first is failing over":   func(w *world) { w.do(byHand) },
+		"lockstep run show by-hand": func(w *world) { w.do(planned) },
+		"c@first is held": func(w *world) {
+			w.do(byHand, fsm.Assign{Failover: byHand.ID, Executor: "b@first", Term: w.term}, fsm.Claim{Failover: byHand.ID, Attempt: 1, Host: "b@first"})
+			w.do(fsm.GiveUp{Failover: byHand.ID, Attempt: 1, ClaimIndex: w.state.Index(), Term: w.term})
+		},
+	} {
+		w := newWorld(t, first)
+		story(w)
+		if got := explain.Ruling(w.policy(), preflight.Decide(w.state, w.policy(), w.hearing(w.a)).Rulings[0]); !strings.Contains(got, says) {
+			t.Errorf("want %q, got %q", says, got)
+		}
 	}
 }
 

@@ -70,11 +70,17 @@
   new: 'case false:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
-- name: policy-overrules-an-operator
+- name: policy-moves-a-frozen-cluster
   guarantee: G22
   rule: a policy leaves a frozen cluster alone
   new: 'case false:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
+
+- name: policy-overrules-an-operator
+  guarantee: G22
+  rule: a policy leaves a cluster alone that is held, fails over or has an open run
+  new: 'case false:'
+  tests: [./cmd/internal/auto G22_APolicyLeaves]
 
 - name: faulty-replica-promoted-by-a-policy
   guarantee: G17
