@@ -56,7 +56,8 @@ func (s Step) String() string { return join(", ", join(": ", s.Action, s.Command
 // Continues reports whether the step is an alternative to the one before, or follows from it.
 func (s Step) Continues() bool {
 	word, _, _ := strings.Cut(s.Action, " ")
-	return s.Problem == "" && (word == "or" || word == "or," || word == "then")
+	word = strings.TrimSuffix(word, ",")
+	return s.Problem == "" && (word == "or" || word == "then")
 }
 
 // Text returns the remedy for a screen that shows the command on its own, below the text.

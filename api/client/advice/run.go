@@ -113,7 +113,8 @@ func stoppedRun(r client.Run) []Step {
 	}}
 	failed, _ := Culprit(r)
 	if r.Policy != "" && failed.Stage == client.StageFence {
-		steps = append(steps, Step{Level: Warn, Action: "before any of these, see whether the site is still silent", Command: "lockstep auto show " + r.Policy})
+		steps = append(steps, Step{Level: Warn, Action: "then, if it is, " + steps[0].Action, Command: steps[0].Command})
+		steps[0].Action, steps[0].Command = "see whether the site is still silent", "lockstep auto show "+r.Policy
 	}
 	if replaceable(r) && !r.Asked.HostsOff && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
 		steps = append(steps, Step{

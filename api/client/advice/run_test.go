@@ -82,3 +82,22 @@ func TestASiteWithHostsIsAdvisedAsAWhole(t *testing.T) {
 		}
 	}
 }
+
+func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
+	t.Parallel()
+	r := client.Run{ID: "r", Cluster: "c", Policy: "p", State: client.RunStopped, Steps: []client.RunStep{
+		{Stage: client.StageFence, State: client.StepFailed}, {Stage: client.StageFailover, State: client.StepWaiting},
+	}}
+	var got strings.Builder
+	for i, s := range advice.RunSteps(r) {
+		if got.WriteString(s.Command + ";"); s.Continues() != (i > 0) {
+			t.Errorf("the steps are not one paragraph: %+v", s)
+		}
+	}
+	if got.String() != "lockstep auto show p;lockstep run retry r --wait;lockstep run skip r --wait;lockstep run cancel r --wait;" {
+		t.Errorf("got %q", &got)
+	}
+	if warning := advice.Skipping(r); !strings.Contains(warning, "All clusters of policy p") {
+		t.Errorf("a skip warns only of this: %s", warning)
+	}
+}
