@@ -30,11 +30,7 @@ func runView(r *fsm.Run) client.Run {
 		v.LostAt = r.Contact.At.Time()
 	}
 	for _, st := range r.Steps {
-		step := stepView(&st)
-		if st.Kind == fsm.StepFence && step.State == client.StepRunning && st.State != fsm.StepRunning && r.FenceInDoubt() {
-			step.State, step.Message = string(fsm.StepWaiting), "it begins only while the site is silent: see `lockstep auto show "+r.Auto.Policy+"`"
-		}
-		v.Steps = append(v.Steps, step)
+		v.Steps = append(v.Steps, stepView(r, &st))
 	}
 	for i := range r.Servers {
 		v.Counts[string(r.Servers[i].State)]++
@@ -50,13 +46,16 @@ func runError(r *fsm.Run) *fsm.Refusal {
 	return r.Error
 }
 
-func stepView(st *fsm.Step) client.RunStep {
+func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	v := client.RunStep{
 		Name: st.Name, Stage: string(st.Kind), State: string(st.State), Executor: st.Host, Attempt: st.Attempt,
 		Message: cmp.Or(explain.Refusal(st.Error), st.Message), RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
 		StartedAt: st.StartedAt.Time(), FinishedAt: st.FinishedAt.Time(),
 	}
-	if st.State == fsm.StepDue || st.State == fsm.StepAssigned { // its attempts tell these apart
+	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
+	case begins && st.Kind == fsm.StepFence && r.FenceInDoubt():
+		v.State, v.Message = client.StepWaiting, "it begins only while the site is silent: see `lockstep auto show "+r.Auto.Policy+"`"
+	case begins: // its attempts tell these apart
 		v.State = client.StepRunning
 	}
 	if st.State == fsm.StepDue || st.State == fsm.StepWaiting { // the member of an earlier attempt may be lost
