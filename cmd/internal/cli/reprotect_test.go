@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -102,5 +103,23 @@ func TestReprotectDoesNotChooseASite(t *testing.T) {
 		if code, _, stderr := run(t, addr, "reprotect", "dev@files", "-y"); code == term.ExitDone || *asked != "" || !strings.Contains(stderr, says) {
 			t.Errorf("exit code %d, requested site %q: %s", code, *asked, stderr)
 		}
+	}
+}
+
+func TestReprotectSaysThatASiteHasFollowedByItself(t *testing.T) {
+	t.Parallel()
+	var looks atomic.Int64
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			t.Errorf("it requests %s", r.URL)
+		}
+		_ = json.NewEncoder(w).Encode(client.Cluster{
+			Name: "dev@files", ActiveBackendID: "site-b", LastFailover: "f1", Replication: []client.Replication{{BackendID: "default", Healthy: looks.Add(1) > 3}},
+		})
+	}))
+	defer s.Close()
+	code, stdout, stderr := run(t, s.URL, "reprotect", "dev@files", "-y", "--wait")
+	if code != term.ExitDone || !strings.Contains(stdout+stderr, "site default of dev@files follows again, and nothing was discarded") {
+		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -83,6 +83,31 @@ func TestWaitingContinuesThroughARestart(t *testing.T) {
 	}
 }
 
+func TestATimeoutOfARunBlamesNoNode(t *testing.T) {
+	t.Parallel()
+	for command, kind := range map[string]string{"run watch r1": "run", "drills watch r1": "drill"} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			r := client.Run{ID: "r1", Cluster: "dev@files", State: client.RunRunning}
+			if kind == "drill" {
+				r.Kind, r.Drill = client.KindDrill, &client.Drill{}
+			}
+			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				if req.URL.Query().Has("index") {
+					<-req.Context().Done()
+				}
+				_ = json.NewEncoder(w).Encode(r)
+			}))
+			defer s.Close()
+			code, _, errs := run(t, s.URL, strings.Fields(command+" --timeout 2s")...)
+			want := kind + " r1 continues without this command (--timeout has passed): watch it with lockstep " + command
+			if code != term.ExitRunning || !strings.Contains(errs, want) {
+				t.Errorf("exit code %d\n%s", code, errs)
+			}
+		})
+	}
+}
+
 // After a failover with an unknown outcome no member serves. The command says so, and how to
 // end it. Storage that is ahead of the log refuses every failover until it is adopted.
 func TestFailedFailoverSaysWhatToDo(t *testing.T) {

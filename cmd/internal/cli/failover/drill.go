@@ -111,7 +111,7 @@ func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) e
 	var err error
 	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.awaitDrill(ctx, c, id) })
 	if err != nil {
-		return term.Exit(term.ExitRunning, fmt.Errorf("drill %[1]s continues without this command (%[2]s): watch it with lockstep drills watch %[1]s", id, err.Error()))
+		return outOfSight(ctx, "drill", "drills watch", id, err)
 	}
 	r := j.run
 	if err := a.Show(r, func(w *term.Screen) { w.Blank(); printDrill(w, r, fewVolumes) }); err != nil {

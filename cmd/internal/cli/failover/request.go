@@ -146,7 +146,7 @@ func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Clien
 	case asked:
 		r, err := c.Run(ctx, record.Run)
 		if err != nil {
-			return outOfSight(ctx, record.Run, err)
+			return outOfSight(ctx, "run", "run watch", record.Run, err)
 		}
 		return showAccepted(a, r)
 	}

@@ -102,7 +102,7 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 	var err error
 	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.await(ctx, c, id) })
 	if err != nil {
-		return outOfSight(ctx, id, err)
+		return outOfSight(ctx, "run", "run watch", id, err)
 	}
 	if err := a.Show(record(j), j.printEnd); err != nil {
 		return err
@@ -112,12 +112,12 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 	return cmp.Or(runVerdict(j.run), verdict(j.failover))
 }
 
-// outOfSight is the error for a run that was accepted, and that this command no longer follows.
-func outOfSight(ctx context.Context, id string, cause error) error {
+// outOfSight is the error for a run or a drill that was accepted, and that this command no longer follows.
+func outOfSight(ctx context.Context, kind, watch, id string, cause error) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the cause would blame the node that was asked last
 		cause = errors.New("--timeout has passed")
 	}
-	return term.Exit(term.ExitRunning, fmt.Errorf("run %[1]s continues without this command (%[2]s): watch it with lockstep run watch %[1]s", id, cause.Error()))
+	return term.Exit(term.ExitRunning, fmt.Errorf("%s %s continues without this command (%s): watch it with lockstep %s %[2]s", kind, id, cause.Error(), watch))
 }
 
 func (j *journal) printEnd(w *term.Screen) {
