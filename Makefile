@@ -337,10 +337,12 @@ keep: build ## Random histories of writes, lost sites and restores, simulated an
 	$(INSTALL) $(NEEDS_keep)
 	go test -count=1 -tags=keep -parallel=6 -timeout=0 ./scripts/keep -bin=$(CURDIR)/bin/lockstep $(KEEP)
 
+# A mount namespace that another program opens meanwhile would keep a file system that has lost its
+# power, and the next mount would get that dead one. So the test has a namespace of its own.
 .PHONY: diskfaults
 diskfaults: ## Kill the file driver, or fail its system call, at each change of a file
 	$(INSTALL) $(NEEDS_diskfaults)
-	go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
+	$$(unshare --mount true 2>/dev/null && echo unshare --mount) go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
 
 .PHONY: attack
 attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
