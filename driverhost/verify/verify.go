@@ -184,7 +184,13 @@ func (r *run) attempt(ctx context.Context, c check) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- c.run(ctx) }() // if it is stuck, it ends with this program
+	go func() { // if it is stuck, it ends with this program
+		err := c.run(ctx)
+		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			err = fmt.Errorf("the check has not ended within %v; see whether the storage and its replication work: %w", callTimeout, err)
+		}
+		done <- err
+	}()
 	select {
 	case err := <-done:
 		return err
