@@ -143,6 +143,9 @@ func (c JudgeAuto) release(s *State, p *AutoPolicy, m Meta) error {
 		}
 	case !slices.Contains(p.Pending, c.Release):
 	case cl.Name == first.Cluster:
+		if last := c.Verdict.Contact(0); last.At > first.Contact.At { // the site was back while the run had stopped
+			first.Contact = last
+		}
 		s.letGo(&first, *first.Auto, m)
 		s.putRun(&first, m)
 	case cl.ActiveBackendID == first.From: // or an operator has moved it
