@@ -28,13 +28,13 @@ var (
 	}
 	autoFaults = map[preflight.Fault]string{
 		preflight.Paused:          "the policy is paused: to end that, run `lockstep auto arm {policy}`",
-		preflight.Disarmed:        "the policy has acted, its run was cancelled, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
+		preflight.Disarmed:        "the policy has acted or tried to, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
 		preflight.ClusterFrozen:   "{cluster} is frozen: to end that, run `lockstep thaw {cluster}`",
 		preflight.ClusterHeld:     "{cluster} is held after a failed failover: see `lockstep cluster show {cluster}`",
 		preflight.ClusterMoves:    "{cluster} is failing over: see `lockstep cluster show {cluster}`",
 		preflight.RunOpen:         "{cluster} has an open run: see `lockstep run show {who}`",
 		preflight.TargetOld:       "{target} does not follow {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
-		preflight.AtTarget:        "{cluster} works at {target} already: bring it back, or turn the policy round with `lockstep auto set {policy} --to SITE`",
+		preflight.AtTarget:        "{cluster} works at {target} already: name another target with `lockstep auto set {policy} --to SITE`, or fail back if it has failed over",
 		preflight.Scattered:       "{cluster} and {who} work at different sites: give each a policy of its own",
 		preflight.LogRefuses:      "the log would refuse the failover of {cluster}: {error}",
 		preflight.FewHeard:        "too few voters have answered the leader: see `lockstep quorum show`",
@@ -57,7 +57,7 @@ var (
 		preflight.NoThirdSite:     "the voters stand at fewer than three sites: add a witness at a third one, and set `site` on every node",
 		preflight.NoMajority:      "without {who}, too few voters are left: see `lockstep quorum show`",
 		preflight.NoDrill:         "no drill of {cluster} has passed at {target} since its last switch, or none as large as its promise asks: run `lockstep drill {cluster} {target}`",
-		preflight.FaultyReplica:   "a drill has found a faulty replica of {cluster} at {target}: see `lockstep drills show {who}`, mend it, and drill again",
+		preflight.FaultyReplica:   "a drill has found a faulty replica of {cluster} at {target}: do what `lockstep drills show {who}` says, and drill again",
 	}
 )
 

@@ -78,7 +78,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SiteForgotten:   `site "{value}" of "{1}" was forgotten, and no storage there follows the active site: connect its new storage and restart the members; they close it, and then say how it can follow: lockstep cluster show {1}`,
 	fsm.SiteActive:      `site "{value}" of "{1}" is the active one: other sites follow it`,
 	fsm.SiteProtected:   `no failover has left site "{value}" of "{1}": there is nothing to resynchronise`,
-	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: for one that is still away, add --wait`,
+	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: --wait waits for one that is away, and lockstep site list shows whether each one follows`,
 	fsm.OldSiteNotNamed: `"{1}" has {2} old sites: name one of {allowed}`,
 
 	// Failovers.
@@ -346,7 +346,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.TooManyPolicies:   "a deployment may have {1} policies: give the clusters of a site one together",
 	fsm.ClusterHasPolicy:  "cluster {value} is in policy {1} already: name each cluster once, in one policy",
 	fsm.AutoWithoutTarget: "cluster {1} does not replicate to {value}: leave it out, or take a site from `lockstep cluster show {1}`",
-	fsm.AutoAtWork:        "policy {value} has begun to fence its site: wait, or run `lockstep run cancel {1}`",
+	fsm.AutoAtWork:        "policy {value} has begun to fence its site: its run must end or be cancelled first; type: lockstep run show {1}",
 	fsm.AutoWithdrawn:     "policy {1} has withdrawn it before the fence: {2}",
 	fsm.AutoFenceLapsed:   "the fence began more than {1} minutes ago, so the hosts may be on again: check that, and fail over by hand",
 	fsm.RunRestored:       "the state was restored or recovered, or the storage adopted, during the run; to see which servers must still follow, type: lockstep servers list {1}",

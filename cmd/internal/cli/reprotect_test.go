@@ -97,7 +97,7 @@ func TestReprotectDoesNotChooseASite(t *testing.T) {
 	t.Parallel()
 	for says, sites := range map[string][]client.OldSite{
 		"name one of default, site-c": {{BackendID: "default"}, {BackendID: "site-c"}},
-		"is still away, add --wait":   nil,
+		"waits for one that is away":  nil,
 	} {
 		addr, asked := resyncing(t, "site-b", sites)
 		if code, _, stderr := run(t, addr, "reprotect", "dev@files", "-y"); code == term.ExitDone || *asked != "" || !strings.Contains(stderr, says) {

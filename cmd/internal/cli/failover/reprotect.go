@@ -93,10 +93,7 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	case len(args) == 2:
 		return cl, args[1], nil
 	case len(sites) == 0:
-		next := "for one that is still away, add --wait"
-		if waited, _ := cmd.Flags().GetBool("wait"); waited {
-			next = "'lockstep site list' shows whether each one follows"
-		}
+		const next = "--wait waits for one that is away, and 'lockstep site list' shows whether each one follows"
 		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no site of %s is known to have data of its own: %s", args[0], next))
 	case len(sites) == 1:
 		return cl, sites[0], nil
