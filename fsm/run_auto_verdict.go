@@ -50,6 +50,17 @@ func (v *AutoVerdict) Objection() string {
 	return ""
 }
 
+// StoppedAtFence reports whether the fence of the policy's run needs an operator. That check comes first only once
+// the fence has begun.
+func (v *AutoVerdict) StoppedAtFence() bool {
+	return len(v.Checks) > 0 && v.Checks[0].Name == "fence" && !v.Checks[0].Passed
+}
+
+// Fails reports whether a check was made, and has not passed.
+func (v *AutoVerdict) Fails(check string) bool {
+	return slices.ContainsFunc(v.Checks, func(c AutoCheck) bool { return c.Name == check && !c.Passed })
+}
+
 func (v *AutoVerdict) silent() bool {
 	return slices.ContainsFunc(v.Checks, func(c AutoCheck) bool { return c.Triggers() && c.Passed })
 }

@@ -26,6 +26,7 @@ type AutoPolicy struct {
 	PausedUntil time.Time     `json:"paused_until,omitzero"`
 	Run         string        `json:"run,omitempty"`     // the last one that it has opened
 	Command     string        `json:"command"`           // does its failover by hand
+	Fence       string        `json:"fence,omitempty"`   // while that run waits for an operator: [FenceFailed] or [FenceInDoubt]
 	History     []AutoVerdict `json:"history,omitempty"` // about a silent site, the newest first
 }
 
@@ -46,6 +47,12 @@ type AutoCheck struct {
 
 // AutoUnknown is the state of a policy that no leader has judged since it was changed.
 const AutoUnknown = "unknown"
+
+// Why the fence of a policy needs an operator.
+const (
+	FenceFailed  = "failed"   // and the site is still silent
+	FenceInDoubt = "in_doubt" // the site does not count as silent any more
+)
 
 // AutoPolicies returns all policies.
 func (c *Client) AutoPolicies(ctx context.Context) ([]AutoPolicy, error) {

@@ -39,6 +39,7 @@ components:
         changed_by: text
         paused_until?: {type: string, format: date-time}
         run?: {is: text, description: The last run that it has opened.}
+        fence?: {enum: [failed, in_doubt], description: "Why that run waits for an operator. With `in_doubt`, the site does not count as silent any more."}
         command: {is: text, description: Does its failover by hand.}
         state: {enum: ["off", unknown, ready, unready, paused, disarmed, waiting, refused, due, acting]}
         why?: text

@@ -19,12 +19,15 @@ func Auto(p client.AutoPolicy) Sentence {
 	case fsm.AutoUnready:
 		return say(Warn, "%s could not act today.", name).with(p.Why)
 	case fsm.AutoPaused:
-		return say(Warn, "%s is paused until %s UTC.", name, p.PausedUntil.UTC().Format(time.DateTime))
+		return say(Warn, "%s is paused until %s UTC, and decides at once if its site is silent then.", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
 	case fsm.AutoWaiting:
 		return say(Busy, "%s finds its site silent, and waits for %s.", name, p.After)
 	case fsm.AutoRefused:
+		if p.Fence == client.FenceInDoubt {
+			return say(Bad, "%s has stopped at its fence, and no longer finds its site silent.", name).with(p.Why)
+		}
 		return say(Bad, "%s has found its site silent, and does not fail over.", name).with(p.Why)
 	case fsm.AutoDue:
 		return say(Bad, "%s advises a failover to %s.", name, p.Target)
@@ -53,6 +56,12 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	said := Auto(p)
 	step := Step{Level: said.Level, Problem: join(": ", "p"+strings.TrimSuffix(said.Text[1:], "."), p.Why), Action: "see its checks", Command: "lockstep auto show " + p.Name}
 	switch state := fsm.AutoState(p.State); {
+	case p.Fence == client.FenceFailed:
+		step.Action, step.Command = "mend the fence, then try again", "lockstep run retry "+p.Run+" --wait"
+		return []Step{step, {Level: Warn, Action: "or power off the hosts of the site yourself, and continue", Command: "lockstep run skip " + p.Run + " --wait"}}
+	case p.Fence == client.FenceInDoubt:
+		step.Action, step.Command = "if the site works, give up the failover", "lockstep run cancel "+p.Run+" --wait"
+		return []Step{step, {Level: Warn, Action: "then power on what the fence has reached, and arm the policy", Command: "lockstep auto arm " + p.Name}}
 	case state == fsm.AutoDue:
 		step.Action, step.Command = "make sure that the site is lost, then fail over", p.Command
 	case state == fsm.AutoActing:
@@ -69,7 +78,22 @@ func autoNeeds(policies []client.AutoPolicy) (needs []need) {
 		if Auto(p).Level == Warn {
 			urgency = rankUpkeep
 		}
-		needs = append(needs, urgency.each(AutoSteps(p)...)...)
+		if steps := AutoSteps(p); p.Fence != "" { // unlike its run, the policy knows whether the site is back
+			needs = append(needs, urgency.effectOf(ofPolicy(p.Run), steps...))
+		} else {
+			needs = append(needs, urgency.each(steps...)...)
+		}
 	}
 	return needs
+}
+
+// ofPolicy is the cause of all that waits for a run which a policy has opened.
+func ofPolicy(run string) string { return "run " + run }
+
+func followingNeeds(cl client.Cluster) []need {
+	steps := Following(cl)
+	if len(steps) > 0 && cl.Run != nil && cl.Run.Policy != "" {
+		return []need{rankServers.effectOf(ofPolicy(cl.Run.ID), steps...)}
+	}
+	return rankServers.together(steps...)
 }

@@ -126,7 +126,11 @@ func stoppedRun(r client.Run) []Step {
 		steps = append(steps, Step{Level: Warn, Action: "or, if no host with a blocked server is lost after all", Command: followAgain(r) + " --wait"})
 	}
 	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
-		steps = append(steps, Step{Level: Warn, Action: "or continue without step " + failed.Name, Command: "lockstep run skip " + r.ID + " --wait"})
+		action := "or continue without step " + failed.Name
+		if failed.Stage == client.StageFence {
+			action = "or power off its hosts yourself, and continue without step " + failed.Name
+		}
+		steps = append(steps, Step{Level: Warn, Action: action, Command: "lockstep run skip " + r.ID + " --wait"})
 	}
 	if !Switched(r) && failed.Stage != client.StageStart {
 		steps = append(steps, Step{Level: Warn, Action: "or give up the failover", Command: "lockstep run cancel " + r.ID + " --wait"})

@@ -69,7 +69,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	case p.Verdict.Version != p.Version:
 		v.State = client.AutoUnknown
 	default:
-		v.AutoVerdict = verdictView(&p.Verdict)
+		v.AutoVerdict, v.Fence = verdictView(&p.Verdict), fenceView(&p.Verdict)
 	}
 	for _, past := range p.History {
 		v.History = append(v.History, verdictView(&past))
@@ -83,6 +83,16 @@ func verdictView(of *fsm.AutoVerdict) client.AutoVerdict {
 		v.Why = of.Objection()
 	}
 	return v
+}
+
+func fenceView(of *fsm.AutoVerdict) string {
+	switch {
+	case !of.StoppedAtFence():
+		return ""
+	case of.Fails("silent"):
+		return client.FenceInDoubt
+	}
+	return client.FenceFailed
 }
 
 func autoChecks(checks []fsm.AutoCheck) (all []client.AutoCheck) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -51,4 +52,18 @@ func TestAFenceThatAwaitsItsVerdictIsNotShownAsRunning(t *testing.T) {
 		{"state", run, 200, `"stage":"fence","state":"waiting"`},
 		{"cause", run, 200, "only while the site is silent"},
 	})
+}
+
+func TestAPolicyTellsWhyItsFenceNeedsAnOperator(t *testing.T) {
+	t.Parallel()
+	for want, checks := range map[string][]fsm.AutoCheck{
+		"":         {{Name: "armed", Passed: true}, {Name: "silent"}, {Name: "fence"}},
+		"failed":   {{Name: "fence"}, {Name: "silent", Passed: true}},
+		"in_doubt": {{Name: "fence"}, {Name: "silent"}},
+	} {
+		p := fsm.AutoPolicy{Terms: fsm.AutoTerms{Clusters: []string{"c"}, Mode: fsm.AutoOn}, Verdict: fsm.AutoVerdict{State: fsm.AutoRefused, Checks: checks}}
+		if got := v1.AutoView(&p).Fence; got != want {
+			t.Errorf("want %q, got %q", want, got)
+		}
+	}
 }

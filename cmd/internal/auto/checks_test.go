@@ -146,12 +146,33 @@ func TestAPolicySaysThatItsSiteIsBackAfterAFailedFence(t *testing.T) {
 	w.loseSite()
 	w.pass(3 * patience)
 	w.is(fsm.AutoRefused, "the fence has failed")
+	failed := w.policy().Verdict
 	w.heal()
 	w.pass(patience)
 	w.is(fsm.AutoRefused, "answers again")
+	if back := w.policy().Verdict; !failed.StoppedAtFence() || failed.Fails("silent") || !back.StoppedAtFence() || !back.Fails("silent") {
+		t.Errorf("no screen can tell these apart: %+v and %+v", failed, back)
+	}
 	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
 	w.pass(patience)
 	w.is(fsm.AutoRefused, "lockstep run cancel "+w.policy().Run)
+}
+
+func TestTheFailoverOfAPolicyKnowsTheLastContactBeforeItsFence(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.noFence = true
+	w.loseSite()
+	w.pass(3 * patience)
+	w.heal()
+	w.pass(patience)
+	lostAgain := w.now
+	w.loseSite()
+	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
+	w.pass(3 * patience)
+	if f, _ := w.state.Failover(w.policy().Run); f.Contact.At.Time().Sub(lostAgain).Abs() > tick {
+		t.Errorf("the site was lost again at %v, but the last contact is %v", lostAgain, f.Contact.At.Time())
+	}
 }
 
 func TestG22_APolicyPromotesNoReplicaThatWasKnownToBeFaulty(t *testing.T) {

@@ -68,6 +68,7 @@ func TestExitCodes(t *testing.T) {
 		"quorum simulate --lose north":                      {term.ExitFragile, "no leader: 0 of 1 voter left, 1 needed"},
 		"quorum simulate --lose node2":                      {term.ExitDone, "1 of 1 voter left without node2"},
 		"quorum simulate --lose mars":                       {term.ExitUsage, "must be a node, or the key site of one: node2, north"},
+		"auto set berlin --mode yes":                        {term.ExitUsage, `--mode "yes": must be off, advise or on`},
 		"quorum simulate":                                   {term.ExitUsage, "lose"},
 		"cluster show nope":                                 {term.ExitRefused, "cluster list"},
 		"failovers show none":                               {term.ExitRefused, "failovers list"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -41,6 +42,9 @@ and forces a failover, once. 'lockstep promise set --max-loss' limits what it ma
 		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --servers --enable",
 	}
 	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+		if !slices.Contains([]string{"", "off", "advise", "on"}, asked.Mode) {
+			return term.Usage("--mode %q: must be off, advise or on", asked.Mode)
+		}
 		all, err := c.AutoPolicies(ctx)
 		if err != nil {
 			return err
@@ -132,7 +136,11 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	if p.Run != "" {
 		w.Printf("\nIts last run: lockstep run show %s\n", p.Run)
 	}
-	if advice.Auto(p).Level == advice.Bad {
+	if p.Fence != "" {
+		steps := advice.AutoSteps(p)
+		steps[0].Problem = "" // it stands above
+		health.PrintSteps(w, steps)
+	} else if advice.Auto(p).Level == advice.Bad {
 		w.Printf("\nIf you know that the site is lost: %s\n", p.Command)
 	}
 }
