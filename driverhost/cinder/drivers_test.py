@@ -54,7 +54,8 @@ class Table(unittest.TestCase):
         with contextlib.chdir(pathlib.Path(cinder.__file__).parent.parent):  # Cinder looks for its drivers from here
             kinds = [kind.class_fqn for kind in util.get_volume_drivers() if kind.cls.SUPPORTS_ACTIVE_ACTIVE]
         rows = {}
-        for names, result in re.findall(r"^\| (`\w.*Driver`.*?) \| (.*) \|$", PAGE.read_text(), re.M):
+        table = PAGE.read_text().split("| driver | result |")[1].split("\n\n")[0]  # other tables name drivers too
+        for names, result in re.findall(r"^\| (`\w.*Driver`.*?) \| (.*) \|$", table, re.M):
             if "not active/active" not in names:
                 rows.update(dict.fromkeys(re.findall(r"(\w+Driver)`", names), result))
         names = {name.split(".")[-1] for name in kinds}
