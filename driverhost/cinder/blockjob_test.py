@@ -132,6 +132,7 @@ class Jobs(unittest.TestCase):
 
     def test_nfs_reads_a_snapshot_but_no_chain(self):
         share = self.use_nfs()
+        self.volume.details.admin_metadata["format"] = "raw"  # as the driver notes at a creation; Cinder 28 needs it for a snapshot
         self.write(self.open(self.job(write=True)), 5, b"data")
         snapshot = pb.Snapshot(id=str(uuid.uuid4()), size_gib=1, volume=self.volume)
         self.host.create_snapshot(pb.SnapshotRequest(snapshot=snapshot))
