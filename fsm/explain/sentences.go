@@ -78,7 +78,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SiteForgotten:   `site "{value}" of "{1}" was forgotten, and no storage there follows the active site: connect its new storage and restart the members; they close it, and then say how it can follow: lockstep cluster show {1}`,
 	fsm.SiteActive:      `site "{value}" of "{1}" is the active one: other sites follow it`,
 	fsm.SiteProtected:   `no failover has left site "{value}" of "{1}": there is nothing to resynchronise`,
-	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: --wait waits for one that is away, and lockstep site list shows whether each one follows`,
+	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: --wait waits for one that is away; to see them, type: lockstep cluster show {value}`,
 	fsm.OldSiteNotNamed: `"{1}" has {2} old sites: name one of {allowed}`,
 
 	// Failovers.
