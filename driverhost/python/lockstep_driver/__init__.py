@@ -18,10 +18,10 @@ import sys
 
 from . import driver_pb2 as pb
 from .drills import copy_name, fits
-from .lease import Failed, allowed, carried, passive, pause, run, token
+from .lease import Failed, allowed, carried, passive, pause, report_progress, run, token
 from .locks import lock
 
-__all__ = ["Driver", "Failed", "allowed", "carried", "copy_name", "fits", "lock", "passive", "pause", "pb", "run", "serve", "token"]
+__all__ = ["Driver", "Failed", "allowed", "carried", "copy_name", "fits", "lock", "passive", "pause", "pb", "report_progress", "run", "serve", "token"]
 
 
 class Driver:

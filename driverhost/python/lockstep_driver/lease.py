@@ -40,6 +40,17 @@ def current() -> "Call | None":
     return getattr(_thread, "call", None)
 
 
+def report_progress() -> None:
+    """Tell the agent that the current call has advanced, which restarts the call's timeout.
+
+    Call it after each finished unit of work, such as a volume, and never for waiting or
+    retrying. In another thread it counts only within carried().
+    """
+    call = current()
+    if call:
+        call.progress += 1
+
+
 @contextlib.contextmanager
 def turn(semaphore):
     """Wait for a semaphore, but not longer than the current call may run."""
@@ -130,6 +141,7 @@ class Call:
 
     def __init__(self, lease, token=None):
         self.token = token
+        self.progress = 0  # how often report_progress was called
         self.lease, self.reason, self.ended = lease, None, threading.Event()
         self._lock, self._stops = threading.Lock(), []
 

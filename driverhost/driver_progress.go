@@ -1,0 +1,24 @@
+package driverhost
+
+import "context"
+
+type progressKey struct{}
+
+// ReportProgress tells the agent that the driver call of ctx has advanced, which restarts the
+// call's timeout. A driver calls it after each finished unit of work, such as a volume, a client
+// or a block. It must not call it for waiting or retrying: a hung call would then never time out.
+// ReportProgress is cheap, does not block, and may be called from any goroutine.
+func ReportProgress(ctx context.Context) {
+	if notify, ok := ctx.Value(progressKey{}).(func()); ok {
+		notify()
+	}
+}
+
+// WithProgress returns a context in which [ReportProgress] calls notify, and then reports to the
+// parent context. The function must not block, and must be safe for concurrent use.
+func WithProgress(parent context.Context, notify func()) context.Context {
+	return context.WithValue(parent, progressKey{}, func() {
+		notify()
+		ReportProgress(parent)
+	})
+}
