@@ -1,6 +1,12 @@
 package driverhost
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
 
 type progressKey struct{}
 
@@ -21,4 +27,25 @@ func WithProgress(parent context.Context, notify func()) context.Context {
 		notify()
 		ReportProgress(parent)
 	})
+}
+
+// WithProgressTimeout returns a context that ends once timeout has passed without a call of
+// [ReportProgress] on it. Its [context.Cause] then wraps [context.DeadlineExceeded]. After a
+// report, the end may come up to a tenth of the timeout late. The caller must call cancel.
+func WithProgressTimeout(parent context.Context, timeout time.Duration) (ctx context.Context, cancel context.CancelFunc) {
+	ctx, end := context.WithCancelCause(parent)
+	ctx, stop := afterNoProgress(ctx, timeout, func() {
+		end(fmt.Errorf("no progress for %v: %w", timeout, context.DeadlineExceeded))
+	})
+	return ctx, sync.OnceFunc(func() {
+		end(context.Canceled)
+		stop()
+	})
+}
+
+// afterNoProgress is like [after], but each [ReportProgress] on the returned context restarts the wait.
+func afterNoProgress(parent context.Context, d time.Duration, act func()) (ctx context.Context, stop func()) {
+	var progressed atomic.Bool
+	ctx = WithProgress(parent, func() { progressed.Store(true) })
+	return ctx, afterRestartable(d, &progressed, act)
 }

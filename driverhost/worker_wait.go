@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -64,15 +65,25 @@ func (w *worker) awaitLease(ctx context.Context) (context.Context, error) {
 // in steps, so a stall costs one step: whatever it waits for has probably stalled, too. stop
 // waits for an act that is running.
 func after(d time.Duration, act func()) (stop func()) {
+	return afterRestartable(d, new(atomic.Bool), act)
+}
+
+// afterRestartable is like [after]. A step that finds restart set clears it, and restarts the wait.
+func afterRestartable(d time.Duration, restart *atomic.Bool, act func()) (stop func()) {
 	const steps = 10
 	stopped := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for range steps {
+		for left := steps; left > 0; {
 			select {
 			case <-time.After(d / steps):
 			case <-stopped:
 				return
+			}
+			left--
+			restarted := restart.Swap(false)
+			if restarted {
+				left = steps
 			}
 		}
 		act()
