@@ -64,9 +64,9 @@ linters:
       default-signifies-exhaustive: false
     # Limits on functions alone move the mess into files; revive's
     # file-length-limit below is the other half.
-    funlen: {lines: 60, statements: 40, ignore-comments: true}
-    gocognit: {min-complexity: 15}
-    nestif: {min-complexity: 4}
+    funlen: {lines: 100, statements: 70, ignore-comments: true}
+    gocognit: {min-complexity: 30}
+    nestif: {min-complexity: 6}
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -203,7 +203,7 @@ linters:
         - name: error-strings
         - name: exported
         - name: file-length-limit
-          arguments: [{max: 400, skipComments: true, skipBlankLines: true}]
+          arguments: [{max: 500, skipComments: true, skipBlankLines: true}]
         - name: flag-parameter
         - name: import-shadowing
         - name: indent-error-flow

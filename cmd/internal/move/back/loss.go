@@ -42,7 +42,7 @@ const (
 )
 
 // lossTexts returns the words for each kind.
-func lossTexts() []Loss { //nolint:funlen // one table
+func lossTexts() []Loss {
 	return []Loss{
 		lostBackend: {
 			What:   "volumes or groups on a backend for which Cinder has no service",
