@@ -14,6 +14,9 @@
 //	                      rbd-mirror; "stop a osd", "continue a osd" and "kill a mirror"
 //	                      signal one daemon; the answer is "ok" or an error
 //
+// The clusters use short intervals, so that tests finish sooner. That hides costs such as the
+// monitor's commit interval of one second; -default-timings restores them.
+//
 // It replaces a mirror daemon that hangs. Without a command, the clusters run until an
 // interrupt. If they do not start, it shows the Ceph command that failed, its output, and the
 // end of the log of each daemon that has ended.
@@ -35,18 +38,25 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
+// options are the settings that both sites share.
+type options struct {
+	address        netip.Addr // where the daemons listen
+	defaultTimings bool       // omits the short intervals of ceph.conf
+}
+
 func main() { os.Exit(run()) }
 
 func run() int {
 	dir := flag.String("dir", "", "empty folder for everything (default: a new one, removed at the end)")
-	var ip netip.Addr
-	flag.TextVar(&ip, "address", netip.MustParseAddr("127.0.0.1"), "IPv4 address of this machine at which the daemons listen")
+	var opts options
+	flag.TextVar(&opts.address, "address", netip.MustParseAddr("127.0.0.1"), "IPv4 address of this machine at which the daemons listen")
+	flag.BoolVar(&opts.defaultTimings, "default-timings", false, "keep Ceph's default intervals and timeouts, as a production cluster does")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	place, err := devcluster.EmptyDir(*dir)
 	if err == nil {
-		err = serve(ctx, place, ip, flag.Args())
+		err = serve(ctx, place, opts, flag.Args())
 	}
 	if *dir == "" {
 		_ = os.RemoveAll(place)
@@ -63,9 +73,9 @@ func run() int {
 }
 
 // serve runs the clusters until the command has ended.
-func serve(ctx context.Context, dir string, ip netip.Addr, command []string) error {
+func serve(ctx context.Context, dir string, opts options, command []string) error {
 	begin := time.Now()
-	pair, err := startPair(ctx, dir, ip)
+	pair, err := startPair(ctx, dir, opts)
 	if err != nil {
 		return fmt.Errorf("the clusters do not start (-dir keeps their logs):\n%w", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -26,7 +25,7 @@ type pair struct {
 	a, b *site
 }
 
-func startPair(ctx context.Context, dir string, ip netip.Addr) (*pair, error) {
+func startPair(ctx context.Context, dir string, opts options) (*pair, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, longestStart, fmt.Errorf("the clusters were not healthy within %v", longestStart))
 	defer cancel()
 	port, err := freeport.Find(ctx, 2)
@@ -35,10 +34,10 @@ func startPair(ctx context.Context, dir string, ip netip.Addr) (*pair, error) {
 	}
 	h := newHost()
 	p := &pair{}
-	if p.a, err = newSite(h, dir, "a", netip.AddrPortFrom(ip, uint16(port))); err != nil {
+	if p.a, err = newSite(h, dir, "a", port, opts); err != nil {
 		return nil, err
 	}
-	if p.b, err = newSite(h, dir, "b", netip.AddrPortFrom(ip, uint16(port+1))); err != nil {
+	if p.b, err = newSite(h, dir, "b", port+1, opts); err != nil {
 		return nil, err
 	}
 	err = p.both(func(s *site) error { return s.create(ctx) })

@@ -22,6 +22,25 @@ func fakeCeph(t *testing.T, scripts map[string]string) {
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 
+func TestDefaultTimingsOmitTheShortIntervals(t *testing.T) {
+	for _, defaults := range []bool{false, true} {
+		opts := options{address: netip.MustParseAddr("127.0.0.1"), defaultTimings: defaults}
+		s, err := newSite(nil, t.TempDir(), "a", 3300, opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		conf, err := os.ReadFile(s.path("ceph.conf"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range []string{"mon_lease", "paxos_propose_interval", "rbd_journal_commit_age"} {
+			if got := strings.Contains(string(conf), key); got == defaults {
+				t.Errorf("default timings %v: ceph.conf sets %s: got %v, want %v", defaults, key, got, !defaults)
+			}
+		}
+	}
+}
+
 func TestStartSaysWhyItFails(t *testing.T) {
 	const dies = `case "$*" in *' -f '*) for log; do :; done; seq -f 'line %g.' 100 >"$log"; echo aborted >&2; exit 3; esac`
 	for name, c := range map[string]struct {
@@ -43,7 +62,7 @@ func TestStartSaysWhyItFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fakeCeph(t, c.scripts)
-			p, err := startPair(t.Context(), t.TempDir(), netip.MustParseAddr("127.0.0.1"))
+			p, err := startPair(t.Context(), t.TempDir(), options{address: netip.MustParseAddr("127.0.0.1")})
 			if err == nil {
 				p.kill()
 				t.Fatal("the clusters have started")

@@ -35,7 +35,8 @@ type site struct {
 }
 
 // newSite writes the files of a site.
-func newSite(h *host, dir, name string, monitor netip.AddrPort) (*site, error) {
+func newSite(h *host, dir, name string, port int, opts options) (*site, error) {
+	monitor := netip.AddrPortFrom(opts.address, uint16(port))
 	s := &site{name: name, dir: filepath.Join(dir, name), fsid: uuid.NewString(), monitor: monitor, host: h}
 	for _, sub := range []string{"mon", "mgr", "osd", "run", "log"} {
 		if err := os.MkdirAll(filepath.Join(s.dir, sub), 0o750); err != nil {
@@ -47,7 +48,15 @@ func newSite(h *host, dir, name string, monitor netip.AddrPort) (*site, error) {
 		return nil, err
 	}
 	var conf bytes.Buffer
-	if err := t.Execute(&conf, map[string]any{"FSID": s.fsid, "Monitor": monitor, "Network": netip.PrefixFrom(monitor.Addr(), 8).Masked(), "Dir": s.dir, "Classes": classes()}); err != nil {
+	values := map[string]any{
+		"FSID":           s.fsid,
+		"Monitor":        monitor,
+		"Network":        netip.PrefixFrom(monitor.Addr(), 8).Masked(),
+		"Dir":            s.dir,
+		"Classes":        classes(),
+		"DefaultTimings": opts.defaultTimings,
+	}
+	if err := t.Execute(&conf, values); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(s.path("ceph.conf"), conf.Bytes(), 0o600); err != nil {
