@@ -362,6 +362,10 @@ type VolumeResult struct {
 	Failed   bool   // the volume was not promoted
 	Error    string // why it was not promoted
 	VolumeUpdate
+
+	// RolledBack says that the volume was promoted with complete data that are older than its last
+	// [ReplicaStats].RecoveryPoint, by an unknown time.
+	RolledBack bool
 }
 
 // FailoverCompletedRequest tells a driver the active site.
@@ -422,9 +426,19 @@ type Stats struct {
 	// Pools are the parts of the backend that volumes are placed in. Without any, the backend is one
 	// pool whose space limits nothing until its configuration says so.
 	Pools []Pool
+
+	// Replicas has one entry for each replicated volume and each of its targets, including the volumes
+	// of Groups. It is empty if the driver does not measure single volumes.
+	Replicas []ReplicaStats
+
+	// SetupFaults are the mistakes in the replication setup of all sites that the driver reaches.
+	SetupFaults []SetupFault
 }
 
 // TargetStats describes how closely a replication target follows the active site.
+//
+// If the driver reports [Stats].Replicas, then Lag and LastSync cover only the replicating ones,
+// Unhealthy counts the broken ones, and Healthy is false only if the link as a whole fails.
 type TargetStats struct {
 	BackendID string
 	Group     string        // only in [Stats].Groups

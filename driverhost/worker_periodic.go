@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // Tender is a driver with the capability Tend.
@@ -23,6 +24,10 @@ type TendRequest struct {
 	// InUse has the volumes that servers use, some at a time, in the first calls to a driver.
 	// It restores their exports, if a restart of the node can lose them.
 	InUse []Volume
+
+	// RPOTarget is the longest replication lag that the cluster tolerates: its RPO target, or else 5
+	// minutes. A driver that replicates at intervals chooses them to meet it. Older agents send 0.
+	RPOTarget time.Duration
 }
 
 const (
@@ -47,7 +52,11 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 		}
 		some := used[:min(len(used), tendAtOnce)]
 		bounded, cancel := context.WithTimeout(admitted, tendTimeout)
-		err = tender.Tend(bounded, TendRequest{Token: token, InUse: w.describer(bounded, driver).inUse(some)})
+		err = tender.Tend(bounded, TendRequest{
+			Token:     token,
+			InUse:     w.describer(bounded, driver).inUse(some),
+			RPOTarget: w.rpoTarget(),
+		})
 		if admitted.Err() == nil {
 			used = used[len(some):]
 			if err != nil && logged.changes(err.Error()) {
@@ -57,6 +66,13 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 		cancel()
 		leave()
 	}
+}
+
+// rpoTarget returns the longest replication lag that the worker's cluster tolerates.
+func (w *worker) rpoTarget() time.Duration {
+	s := w.cfg.State.Applied()
+	cluster, _ := s.Cluster(w.clusterName(s))
+	return cmp.Or(cluster.Promise.MaxLoss, preflight.LongLag)
 }
 
 // usedVolumes returns the ids of the cluster's volumes that have attachments.

@@ -24,7 +24,15 @@ func TestTheWireLosesNoField(t *testing.T) {
 		Offers: map[string][]string{"tier": {"fast", "slow"}},
 		Groups: []driverhost.TargetStats{{BackendID: "default", Group: "g", Lag: 3, Volumes: 2, Unhealthy: 1}},
 		Strays: []driverhost.Stray{{StorageID: "v", OpenAt: "site-b", Twice: true}},
+		Replicas: []driverhost.ReplicaStats{
+			{StorageID: "a", BackendID: "site-b", State: driverhost.ReplicaReplicating, RecoveryPoint: timeOf(7)},
+			{StorageID: "b", BackendID: "site-b", State: driverhost.ReplicaSyncing},
+			{StorageID: "c", BackendID: "site-b", State: driverhost.ReplicaBroken, Error: "split brain"},
+		},
+		SetupFaults: []driverhost.SetupFault{{Code: driverhost.SetupPeer, BackendID: "default", Message: "no peer", Remedy: "add one"}},
 	}
+	result := driverhost.VolumeResult{VolumeID: "v", RolledBack: true}
+	same(resultOf(resultToWire(result)), result)
 	same(statsOf(statsToWire(stats, nil)), stats)
 	req := driverhost.ImageRequest{
 		Token: driverhost.Token{Epoch: 1, Claim: 2}, Replace: true, Path: "/raw", Locations: []string{"rbd://i"},

@@ -116,13 +116,7 @@ func (c censor) response(response any) {
 	case *driverpb.FailoverResponse:
 		c.results(r)
 	case *driverpb.StatsResponse:
-		c.failure(r.GetProblem())
-		for _, offer := range r.GetOffers() {
-			offer.Values = each(offer.GetValues(), c.Replace)
-		}
-		for _, t := range slices.Concat(r.GetTargets(), r.GetGroups()) {
-			t.Error = c.Replace(t.GetError())
-		}
+		c.stats(r)
 	case *driverpb.SitesResponse:
 		for _, site := range r.GetSites() {
 			site.Error = c.Replace(site.GetError())
@@ -137,6 +131,23 @@ func (c censor) response(response any) {
 		for _, v := range r.GetVolumes() {
 			v.Unsafe = c.Replace(v.GetUnsafe())
 		}
+	}
+}
+
+func (c censor) stats(r *driverpb.StatsResponse) {
+	c.failure(r.GetProblem())
+	for _, offer := range r.GetOffers() {
+		offer.Values = each(offer.GetValues(), c.Replace)
+	}
+	for _, t := range slices.Concat(r.GetTargets(), r.GetGroups()) {
+		t.Error = c.Replace(t.GetError())
+	}
+	for _, replica := range r.GetReplicas() {
+		replica.Error = c.Replace(replica.GetError())
+	}
+	for _, fault := range r.GetSetupFaults() {
+		fault.Message = c.Replace(fault.GetMessage())
+		fault.Remedy = c.Replace(fault.GetRemedy())
 	}
 }
 

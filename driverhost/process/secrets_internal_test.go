@@ -70,6 +70,7 @@ func TestSecretsInResponses(t *testing.T) {
 		&driverpb.Done{Failure: failure()}, &driverpb.OpenResponse{Failure: failure()}, &driverpb.VolumeResponse{Failure: failure()},
 		&driverpb.FailoverResponse{Failure: failure(), Volumes: []*driverpb.VolumeResult{{Error: said}, {Error: said, Update: update}}},
 		&driverpb.StatsResponse{Problem: failure(), Targets: []*driverpb.TargetStats{{Error: said}}},
+		&driverpb.StatsResponse{Replicas: []*driverpb.ReplicaStats{{Error: said}}, SetupFaults: []*driverpb.SetupFault{{Message: said, Remedy: said}}},
 		&driverpb.SitesResponse{Failure: failure(), Sites: []*driverpb.Site{{Error: said}}},
 		&driverpb.ResyncResponse{Failure: failure(), Note: said},
 		&driverpb.ManageableVolumesResponse{Failure: failure(), Volumes: []*driverpb.ManageableVolume{{Unsafe: said}}},

@@ -13,6 +13,7 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 		ProvisionedCapacityGib: s.ProvisionedGiB, Thin: s.Thin,
 		Offers: eachValue(s.Offers, offerToWire), Pools: each(s.Pools, poolToWire),
 		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
+		Replicas: each(s.Replicas, replicaToWire), SetupFaults: each(s.SetupFaults, setupFaultToWire),
 		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
 			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
 		}),
@@ -24,6 +25,7 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 		At: timeOf(r.GetAt()), TotalCapacityGiB: r.GetTotalCapacityGib(), FreeCapacityGiB: r.GetFreeCapacityGib(),
 		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(), Offers: eachValue(r.GetOffers(), (*driverpb.Offer).GetValues),
 		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf), Pools: each(r.GetPools(), poolOf),
+		Replicas: each(r.GetReplicas(), replicaOf), SetupFaults: each(r.GetSetupFaults(), setupFaultOf),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {
 			return driverhost.Stray{StorageID: v.GetStorageId(), OpenAt: v.GetOpenAt(), Twice: v.GetTwice()}
 		}),
@@ -64,5 +66,62 @@ func targetOf(t *driverpb.TargetStats) driverhost.TargetStats {
 		BackendID: t.GetBackendId(), Group: t.GetGroup(), Healthy: t.GetHealthy(), LastSync: timeOf(t.GetLastSync()),
 		Lag: time.Duration(t.GetLag()), Error: t.GetError(),
 		Unknown: t.GetUnknown(), ObservedAt: timeOf(t.GetObservedAt()), Volumes: t.GetVolumes(), Unhealthy: t.GetUnhealthy(),
+	}
+}
+
+func replicaToWire(r driverhost.ReplicaStats) *driverpb.ReplicaStats {
+	wire := &driverpb.ReplicaStats{
+		StorageId:     utf8Of(r.StorageID),
+		BackendId:     utf8Of(r.BackendID),
+		RecoveryPoint: nanos(r.RecoveryPoint),
+		Error:         utf8Of(r.Error),
+	}
+	switch r.State {
+	case driverhost.ReplicaReplicating:
+		wire.State = driverpb.ReplicaState_REPLICA_STATE_REPLICATING
+	case driverhost.ReplicaSyncing:
+		wire.State = driverpb.ReplicaState_REPLICA_STATE_SYNCING
+	case driverhost.ReplicaBroken:
+		wire.State = driverpb.ReplicaState_REPLICA_STATE_BROKEN
+	}
+	return wire
+}
+
+func replicaOf(r *driverpb.ReplicaStats) driverhost.ReplicaStats {
+	return driverhost.ReplicaStats{
+		StorageID:     r.GetStorageId(),
+		BackendID:     r.GetBackendId(),
+		State:         replicaStateOf(r.GetState()),
+		RecoveryPoint: timeOf(r.GetRecoveryPoint()),
+		Error:         r.GetError(),
+	}
+}
+
+func replicaStateOf(state driverpb.ReplicaState) driverhost.ReplicaState {
+	switch state {
+	case driverpb.ReplicaState_REPLICA_STATE_REPLICATING:
+		return driverhost.ReplicaReplicating
+	case driverpb.ReplicaState_REPLICA_STATE_BROKEN:
+		return driverhost.ReplicaBroken
+	case driverpb.ReplicaState_REPLICA_STATE_SYNCING, driverpb.ReplicaState_REPLICA_STATE_UNSPECIFIED:
+	}
+	return driverhost.ReplicaSyncing
+}
+
+func setupFaultToWire(f driverhost.SetupFault) *driverpb.SetupFault {
+	return &driverpb.SetupFault{
+		Code:      utf8Of(string(f.Code)),
+		BackendId: utf8Of(f.BackendID),
+		Message:   utf8Of(f.Message),
+		Remedy:    utf8Of(f.Remedy),
+	}
+}
+
+func setupFaultOf(f *driverpb.SetupFault) driverhost.SetupFault {
+	return driverhost.SetupFault{
+		Code:      driverhost.SetupFaultCode(f.GetCode()),
+		BackendID: f.GetBackendId(),
+		Message:   f.GetMessage(),
+		Remedy:    f.GetRemedy(),
 	}
 }

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -9,13 +10,21 @@ import (
 
 // Tend implements [driverhost.Tender].
 func (r *remote) Tend(ctx context.Context, req driverhost.TendRequest) error {
-	_, err := r.driver.Tend(ctx, &driverpb.TendRequest{Call: callWith(req.Token), InUse: each(req.InUse, volumeToWire)})
+	_, err := r.driver.Tend(ctx, &driverpb.TendRequest{
+		Call:      callWith(req.Token),
+		InUse:     each(req.InUse, volumeToWire),
+		RpoTarget: int64(req.RPOTarget),
+	})
 	return err
 }
 
 // Tend implements [driverpb.UpkeepServer].
 func (s *server) Tend(ctx context.Context, req *driverpb.TendRequest) (*driverpb.Done, error) {
-	return optionalDone(ctx, s.driver, driverhost.Tender.Tend, driverhost.TendRequest{Token: tokenIn(req), InUse: each(req.GetInUse(), volumeOf)})
+	return optionalDone(ctx, s.driver, driverhost.Tender.Tend, driverhost.TendRequest{
+		Token:     tokenIn(req),
+		InUse:     each(req.GetInUse(), volumeOf),
+		RPOTarget: time.Duration(req.GetRpoTarget()),
+	})
 }
 
 // Prepare implements [driverhost.Preparer].

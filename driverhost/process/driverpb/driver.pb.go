@@ -202,6 +202,58 @@ func (Code) EnumDescriptor() ([]byte, []int) {
 	return file_driver_proto_rawDescGZIP(), []int{0}
 }
 
+type ReplicaState int32
+
+const (
+	ReplicaState_REPLICA_STATE_UNSPECIFIED ReplicaState = 0 // treated as syncing, like any unknown value
+	ReplicaState_REPLICA_STATE_REPLICATING ReplicaState = 1 // the replica is complete, and receives new writes
+	ReplicaState_REPLICA_STATE_SYNCING     ReplicaState = 2 // the first copy is incomplete, or the replica is not measured yet
+	ReplicaState_REPLICA_STATE_BROKEN      ReplicaState = 3 // the replica receives no writes until it is repaired
+)
+
+// Enum value maps for ReplicaState.
+var (
+	ReplicaState_name = map[int32]string{
+		0: "REPLICA_STATE_UNSPECIFIED",
+		1: "REPLICA_STATE_REPLICATING",
+		2: "REPLICA_STATE_SYNCING",
+		3: "REPLICA_STATE_BROKEN",
+	}
+	ReplicaState_value = map[string]int32{
+		"REPLICA_STATE_UNSPECIFIED": 0,
+		"REPLICA_STATE_REPLICATING": 1,
+		"REPLICA_STATE_SYNCING":     2,
+		"REPLICA_STATE_BROKEN":      3,
+	}
+)
+
+func (x ReplicaState) Enum() *ReplicaState {
+	p := new(ReplicaState)
+	*p = x
+	return p
+}
+
+func (x ReplicaState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ReplicaState) Descriptor() protoreflect.EnumDescriptor {
+	return file_driver_proto_enumTypes[1].Descriptor()
+}
+
+func (ReplicaState) Type() protoreflect.EnumType {
+	return &file_driver_proto_enumTypes[1]
+}
+
+func (x ReplicaState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ReplicaState.Descriptor instead.
+func (ReplicaState) EnumDescriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{1}
+}
+
 // OldSite is what a failover knows about the site that was active before.
 type OldSite int32
 
@@ -239,11 +291,11 @@ func (x OldSite) String() string {
 }
 
 func (OldSite) Descriptor() protoreflect.EnumDescriptor {
-	return file_driver_proto_enumTypes[1].Descriptor()
+	return file_driver_proto_enumTypes[2].Descriptor()
 }
 
 func (OldSite) Type() protoreflect.EnumType {
-	return &file_driver_proto_enumTypes[1]
+	return &file_driver_proto_enumTypes[2]
 }
 
 func (x OldSite) Number() protoreflect.EnumNumber {
@@ -252,7 +304,7 @@ func (x OldSite) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OldSite.Descriptor instead.
 func (OldSite) EnumDescriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{1}
+	return file_driver_proto_rawDescGZIP(), []int{2}
 }
 
 type TendRequest struct {
@@ -260,7 +312,10 @@ type TendRequest struct {
 	Call  *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
 	// The first calls to a process name the volumes that servers use, some at a time. The driver
 	// restores their exports, if a restart of the node can lose them.
-	InUse         []*Volume `protobuf:"bytes,2,rep,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	InUse []*Volume `protobuf:"bytes,2,rep,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	// The longest replication lag that the cluster tolerates, in nanoseconds: its RPO target, or else
+	// 5 minutes. A driver that replicates at intervals chooses them to meet it. Older agents send 0.
+	RpoTarget     int64 `protobuf:"varint,3,opt,name=rpo_target,json=rpoTarget,proto3" json:"rpo_target,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -307,6 +362,13 @@ func (x *TendRequest) GetInUse() []*Volume {
 		return x.InUse
 	}
 	return nil
+}
+
+func (x *TendRequest) GetRpoTarget() int64 {
+	if x != nil {
+		return x.RpoTarget
+	}
+	return 0
 }
 
 // Group describes a group that the storage keeps.
@@ -6192,7 +6254,13 @@ type StatsResponse struct {
 	Strays []*Stray       `protobuf:"bytes,10,rep,name=strays,proto3" json:"strays,omitempty"` // with the capability settle
 	// The parts of the backend that volumes are placed in. Without any, the backend is one pool whose
 	// space limits nothing until its configuration says so.
-	Pools         []*Pool `protobuf:"bytes,11,rep,name=pools,proto3" json:"pools,omitempty"`
+	Pools []*Pool `protobuf:"bytes,11,rep,name=pools,proto3" json:"pools,omitempty"`
+	// One for each replicated volume and each of its targets, including the volumes of groups. Empty if
+	// the driver does not measure single volumes. Otherwise lag and last_sync of a TargetStats cover only
+	// the replicating ones, unhealthy counts the broken ones, and healthy is false only if the link as a
+	// whole fails.
+	Replicas      []*ReplicaStats `protobuf:"bytes,12,rep,name=replicas,proto3" json:"replicas,omitempty"`
+	SetupFaults   []*SetupFault   `protobuf:"bytes,13,rep,name=setup_faults,json=setupFaults,proto3" json:"setup_faults,omitempty"` // of all sites that the driver reaches
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6304,6 +6372,169 @@ func (x *StatsResponse) GetPools() []*Pool {
 	return nil
 }
 
+func (x *StatsResponse) GetReplicas() []*ReplicaStats {
+	if x != nil {
+		return x.Replicas
+	}
+	return nil
+}
+
+func (x *StatsResponse) GetSetupFaults() []*SetupFault {
+	if x != nil {
+		return x.SetupFaults
+	}
+	return nil
+}
+
+// ReplicaStats describes the replica of one volume at one replication target.
+type ReplicaStats struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	StorageId string                 `protobuf:"bytes,1,opt,name=storage_id,json=storageId,proto3" json:"storage_id,omitempty"` // the volume's name_id, or else its id
+	BackendId string                 `protobuf:"bytes,2,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"` // the site that holds the replica
+	State     ReplicaState           `protobuf:"varint,3,opt,name=state,proto3,enum=lockstep.driver.v1.ReplicaState" json:"state,omitempty"`
+	// The replica has every write that was acknowledged before this time: nanoseconds since 1970, UTC,
+	// on the clock of StatsResponse.at; 0 if unknown.
+	RecoveryPoint int64  `protobuf:"varint,4,opt,name=recovery_point,json=recoveryPoint,proto3" json:"recovery_point,omitempty"`
+	Error         string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"` // why the replica is broken, for people
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicaStats) Reset() {
+	*x = ReplicaStats{}
+	mi := &file_driver_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicaStats) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicaStats) ProtoMessage() {}
+
+func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
+func (*ReplicaStats) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *ReplicaStats) GetStorageId() string {
+	if x != nil {
+		return x.StorageId
+	}
+	return ""
+}
+
+func (x *ReplicaStats) GetBackendId() string {
+	if x != nil {
+		return x.BackendId
+	}
+	return ""
+}
+
+func (x *ReplicaStats) GetState() ReplicaState {
+	if x != nil {
+		return x.State
+	}
+	return ReplicaState_REPLICA_STATE_UNSPECIFIED
+}
+
+func (x *ReplicaStats) GetRecoveryPoint() int64 {
+	if x != nil {
+		return x.RecoveryPoint
+	}
+	return 0
+}
+
+func (x *ReplicaStats) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+// SetupFault is a mistake in the storage's configuration that prevents replication to a site. A
+// driver also reports faults of the active site, which must receive writes after a failover.
+type SetupFault struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                            // "pool_mode", "peer", "mirror_daemon", "schedule", or one of the driver's own
+	BackendId     string                 `protobuf:"bytes,2,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"` // the site that cannot receive, or whose setting is wrong
+	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`                      // what is wrong, as a phrase without a final period
+	Remedy        string                 `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`                        // what the operator should do, such as a command
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetupFault) Reset() {
+	*x = SetupFault{}
+	mi := &file_driver_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetupFault) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetupFault) ProtoMessage() {}
+
+func (x *SetupFault) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
+func (*SetupFault) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *SetupFault) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *SetupFault) GetBackendId() string {
+	if x != nil {
+		return x.BackendId
+	}
+	return ""
+}
+
+func (x *SetupFault) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *SetupFault) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // Pool has what Cinder's scheduler reads, by Cinder's names.
 type Pool struct {
 	state                    protoimpl.MessageState `protogen:"open.v1"`
@@ -6324,7 +6555,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6336,7 +6567,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6349,7 +6580,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Pool) GetName() string {
@@ -6438,7 +6669,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6450,7 +6681,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6463,7 +6694,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Offer) GetValues() []string {
@@ -6491,7 +6722,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6734,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6747,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -6614,7 +6845,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6626,7 +6857,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6639,7 +6870,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -6725,7 +6956,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6737,7 +6968,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6750,7 +6981,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *GroupMove) GetId() string {
@@ -6792,7 +7023,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6804,7 +7035,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6817,7 +7048,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -6843,18 +7074,21 @@ func (x *FailoverResponse) GetOldSite() OldSite {
 
 // VolumeResult is the outcome of a failover for one volume.
 type VolumeResult struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	VolumeId      string                 `protobuf:"bytes,1,opt,name=volume_id,json=volumeId,proto3" json:"volume_id,omitempty"`
-	Failed        bool                   `protobuf:"varint,2,opt,name=failed,proto3" json:"failed,omitempty"` // the volume was not promoted
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`    // why it was not promoted, for people
-	Update        *VolumeUpdate          `protobuf:"bytes,4,opt,name=update,proto3" json:"update,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	VolumeId string                 `protobuf:"bytes,1,opt,name=volume_id,json=volumeId,proto3" json:"volume_id,omitempty"`
+	Failed   bool                   `protobuf:"varint,2,opt,name=failed,proto3" json:"failed,omitempty"` // the volume was not promoted
+	Error    string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`    // why it was not promoted, for people
+	Update   *VolumeUpdate          `protobuf:"bytes,4,opt,name=update,proto3" json:"update,omitempty"`
+	// The volume was promoted with complete data that are older than its last
+	// ReplicaStats.recovery_point, by an unknown time.
+	RolledBack    bool `protobuf:"varint,5,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +7100,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +7113,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -6910,6 +7144,13 @@ func (x *VolumeResult) GetUpdate() *VolumeUpdate {
 	return nil
 }
 
+func (x *VolumeResult) GetRolledBack() bool {
+	if x != nil {
+		return x.RolledBack
+	}
+	return false
+}
+
 type FailoverCompletedRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Call            *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
@@ -6927,7 +7168,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6939,7 +7180,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6952,7 +7193,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -7006,7 +7247,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7018,7 +7259,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7031,7 +7272,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -7106,7 +7347,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7118,7 +7359,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7131,7 +7372,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -7227,7 +7468,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7239,7 +7480,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7252,7 +7493,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -7298,7 +7539,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7310,7 +7551,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7323,7 +7564,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -7378,7 +7619,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7390,7 +7631,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7403,7 +7644,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -7430,7 +7671,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7442,7 +7683,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7455,7 +7696,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -7483,7 +7724,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7495,7 +7736,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7508,7 +7749,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -7536,10 +7777,12 @@ var File_driver_proto protoreflect.FileDescriptor
 
 const file_driver_proto_rawDesc = "" +
 	"\n" +
-	"\fdriver.proto\x12\x12lockstep.driver.v1\"n\n" +
+	"\fdriver.proto\x12\x12lockstep.driver.v1\"\x8d\x01\n" +
 	"\vTendRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x121\n" +
-	"\x06in_use\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x05inUse\"\x87\x03\n" +
+	"\x06in_use\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x05inUse\x12\x1d\n" +
+	"\n" +
+	"rpo_target\x18\x03 \x01(\x03R\trpoTarget\"\x87\x03\n" +
 	"\x05Group\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -8086,7 +8329,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xf2\x04\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xf3\x05\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -8099,10 +8342,27 @@ const file_driver_proto_rawDesc = "" +
 	"\x06groups\x18\t \x03(\v2\x1f.lockstep.driver.v1.TargetStatsR\x06groups\x121\n" +
 	"\x06strays\x18\n" +
 	" \x03(\v2\x19.lockstep.driver.v1.StrayR\x06strays\x12.\n" +
-	"\x05pools\x18\v \x03(\v2\x18.lockstep.driver.v1.PoolR\x05pools\x1aT\n" +
+	"\x05pools\x18\v \x03(\v2\x18.lockstep.driver.v1.PoolR\x05pools\x12<\n" +
+	"\breplicas\x18\f \x03(\v2 .lockstep.driver.v1.ReplicaStatsR\breplicas\x12A\n" +
+	"\fsetup_faults\x18\r \x03(\v2\x1e.lockstep.driver.v1.SetupFaultR\vsetupFaults\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"\x99\x05\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"\xc1\x01\n" +
+	"\fReplicaStats\x12\x1d\n" +
+	"\n" +
+	"storage_id\x18\x01 \x01(\tR\tstorageId\x12\x1d\n" +
+	"\n" +
+	"backend_id\x18\x02 \x01(\tR\tbackendId\x126\n" +
+	"\x05state\x18\x03 \x01(\x0e2 .lockstep.driver.v1.ReplicaStateR\x05state\x12%\n" +
+	"\x0erecovery_point\x18\x04 \x01(\x03R\rrecoveryPoint\x12\x14\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\"q\n" +
+	"\n" +
+	"SetupFault\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x1d\n" +
+	"\n" +
+	"backend_id\x18\x02 \x01(\tR\tbackendId\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12\x16\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\"\x99\x05\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x12total_capacity_gib\x18\x02 \x01(\x01R\x10totalCapacityGib\x12*\n" +
@@ -8158,12 +8418,14 @@ const file_driver_proto_rawDesc = "" +
 	"\x10FailoverResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
 	"\avolumes\x18\x02 \x03(\v2 .lockstep.driver.v1.VolumeResultR\avolumes\x126\n" +
-	"\bold_site\x18\x03 \x01(\x0e2\x1b.lockstep.driver.v1.OldSiteR\aoldSite\"\x93\x01\n" +
+	"\bold_site\x18\x03 \x01(\x0e2\x1b.lockstep.driver.v1.OldSiteR\aoldSite\"\xb4\x01\n" +
 	"\fVolumeResult\x12\x1b\n" +
 	"\tvolume_id\x18\x01 \x01(\tR\bvolumeId\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x128\n" +
-	"\x06update\x18\x04 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\"\xe5\x01\n" +
+	"\x06update\x18\x04 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\x12\x1f\n" +
+	"\vrolled_back\x18\x05 \x01(\bR\n" +
+	"rolledBack\"\xe5\x01\n" +
 	"\x18FailoverCompletedRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12*\n" +
 	"\x11active_backend_id\x18\x02 \x01(\tR\x0factiveBackendId\x12\x1a\n" +
@@ -8227,7 +8489,12 @@ const file_driver_proto_rawDesc = "" +
 	"\rCODE_NO_SPACE\x10\n" +
 	"\x12\x14\n" +
 	"\x10CODE_UNSUPPORTED\x10\v\x12\x10\n" +
-	"\fCODE_INVALID\x10\f*e\n" +
+	"\fCODE_INVALID\x10\f*\x81\x01\n" +
+	"\fReplicaState\x12\x1d\n" +
+	"\x19REPLICA_STATE_UNSPECIFIED\x10\x00\x12\x1d\n" +
+	"\x19REPLICA_STATE_REPLICATING\x10\x01\x12\x19\n" +
+	"\x15REPLICA_STATE_SYNCING\x10\x02\x12\x18\n" +
+	"\x14REPLICA_STATE_BROKEN\x10\x03*e\n" +
 	"\aOldSite\x12\x18\n" +
 	"\x14OLD_SITE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fOLD_SITE_FENCED\x10\x01\x12\x18\n" +
@@ -8328,404 +8595,410 @@ func file_driver_proto_rawDescGZIP() []byte {
 	return file_driver_proto_rawDescData
 }
 
-var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
+var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
-	(OldSite)(0),                        // 1: lockstep.driver.v1.OldSite
-	(*TendRequest)(nil),                 // 2: lockstep.driver.v1.TendRequest
-	(*Group)(nil),                       // 3: lockstep.driver.v1.Group
-	(*ChangeGroupRequest)(nil),          // 4: lockstep.driver.v1.ChangeGroupRequest
-	(*GroupResponse)(nil),               // 5: lockstep.driver.v1.GroupResponse
-	(*Image)(nil),                       // 6: lockstep.driver.v1.Image
-	(*ImageRequest)(nil),                // 7: lockstep.driver.v1.ImageRequest
-	(*ManageSnapshotRequest)(nil),       // 8: lockstep.driver.v1.ManageSnapshotRequest
-	(*ManageSnapshotResponse)(nil),      // 9: lockstep.driver.v1.ManageSnapshotResponse
-	(*ManageableSnapshotsRequest)(nil),  // 10: lockstep.driver.v1.ManageableSnapshotsRequest
-	(*ManageableSnapshotsResponse)(nil), // 11: lockstep.driver.v1.ManageableSnapshotsResponse
-	(*ManageableSnapshot)(nil),          // 12: lockstep.driver.v1.ManageableSnapshot
-	(*GroupSnapshotRequest)(nil),        // 13: lockstep.driver.v1.GroupSnapshotRequest
-	(*GroupSnapshotResponse)(nil),       // 14: lockstep.driver.v1.GroupSnapshotResponse
-	(*InheritRequest)(nil),              // 15: lockstep.driver.v1.InheritRequest
-	(*InheritResponse)(nil),             // 16: lockstep.driver.v1.InheritResponse
-	(*PreviewRequest)(nil),              // 17: lockstep.driver.v1.PreviewRequest
-	(*Flaw)(nil),                        // 18: lockstep.driver.v1.Flaw
-	(*DrillRequest)(nil),                // 19: lockstep.driver.v1.DrillRequest
-	(*BeginDrillResponse)(nil),          // 20: lockstep.driver.v1.BeginDrillResponse
-	(*DrillCopy)(nil),                   // 21: lockstep.driver.v1.DrillCopy
-	(*ConnectDrillResponse)(nil),        // 22: lockstep.driver.v1.ConnectDrillResponse
-	(*Owner)(nil),                       // 23: lockstep.driver.v1.Owner
-	(*OwnerRequest)(nil),                // 24: lockstep.driver.v1.OwnerRequest
-	(*Stray)(nil),                       // 25: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 26: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 27: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 28: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 29: lockstep.driver.v1.RescueRequest
-	(*NextSaveRequest)(nil),             // 30: lockstep.driver.v1.NextSaveRequest
-	(*Save)(nil),                        // 31: lockstep.driver.v1.Save
-	(*PairChanges)(nil),                 // 32: lockstep.driver.v1.PairChanges
-	(*Capabilities)(nil),                // 33: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 34: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 35: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 36: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 37: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 38: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 39: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 40: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 41: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 42: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 43: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 44: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 45: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 46: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 47: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 48: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 49: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 50: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 51: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 52: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 53: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 54: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 55: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 56: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 57: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 58: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 59: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 60: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 61: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 62: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 63: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 64: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 65: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 66: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 67: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 68: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 69: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 70: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 71: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 72: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 73: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 74: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 75: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 76: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 77: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 78: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 79: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 80: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 81: lockstep.driver.v1.StatsResponse
-	(*Pool)(nil),                        // 82: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 83: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 84: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 85: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 86: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 87: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 88: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 89: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 90: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 91: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 92: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 93: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 94: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 95: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 96: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 97: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 98: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 99: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 100: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 101: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 102: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 103: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 104: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 105: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 106: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 107: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 108: lockstep.driver.v1.Pool.FiguresEntry
+	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
+	(OldSite)(0),                        // 2: lockstep.driver.v1.OldSite
+	(*TendRequest)(nil),                 // 3: lockstep.driver.v1.TendRequest
+	(*Group)(nil),                       // 4: lockstep.driver.v1.Group
+	(*ChangeGroupRequest)(nil),          // 5: lockstep.driver.v1.ChangeGroupRequest
+	(*GroupResponse)(nil),               // 6: lockstep.driver.v1.GroupResponse
+	(*Image)(nil),                       // 7: lockstep.driver.v1.Image
+	(*ImageRequest)(nil),                // 8: lockstep.driver.v1.ImageRequest
+	(*ManageSnapshotRequest)(nil),       // 9: lockstep.driver.v1.ManageSnapshotRequest
+	(*ManageSnapshotResponse)(nil),      // 10: lockstep.driver.v1.ManageSnapshotResponse
+	(*ManageableSnapshotsRequest)(nil),  // 11: lockstep.driver.v1.ManageableSnapshotsRequest
+	(*ManageableSnapshotsResponse)(nil), // 12: lockstep.driver.v1.ManageableSnapshotsResponse
+	(*ManageableSnapshot)(nil),          // 13: lockstep.driver.v1.ManageableSnapshot
+	(*GroupSnapshotRequest)(nil),        // 14: lockstep.driver.v1.GroupSnapshotRequest
+	(*GroupSnapshotResponse)(nil),       // 15: lockstep.driver.v1.GroupSnapshotResponse
+	(*InheritRequest)(nil),              // 16: lockstep.driver.v1.InheritRequest
+	(*InheritResponse)(nil),             // 17: lockstep.driver.v1.InheritResponse
+	(*PreviewRequest)(nil),              // 18: lockstep.driver.v1.PreviewRequest
+	(*Flaw)(nil),                        // 19: lockstep.driver.v1.Flaw
+	(*DrillRequest)(nil),                // 20: lockstep.driver.v1.DrillRequest
+	(*BeginDrillResponse)(nil),          // 21: lockstep.driver.v1.BeginDrillResponse
+	(*DrillCopy)(nil),                   // 22: lockstep.driver.v1.DrillCopy
+	(*ConnectDrillResponse)(nil),        // 23: lockstep.driver.v1.ConnectDrillResponse
+	(*Owner)(nil),                       // 24: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 25: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 26: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 27: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 28: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 29: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 30: lockstep.driver.v1.RescueRequest
+	(*NextSaveRequest)(nil),             // 31: lockstep.driver.v1.NextSaveRequest
+	(*Save)(nil),                        // 32: lockstep.driver.v1.Save
+	(*PairChanges)(nil),                 // 33: lockstep.driver.v1.PairChanges
+	(*Capabilities)(nil),                // 34: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 35: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 36: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 37: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 38: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 39: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 40: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 41: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 42: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 43: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 44: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 45: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 46: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 47: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 48: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 49: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 50: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 51: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 52: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 53: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 54: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 55: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 56: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 57: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 58: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 59: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 60: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 61: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 62: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 63: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 64: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 65: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 66: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 67: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 68: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 69: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 70: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 71: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 72: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 73: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 74: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 75: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 76: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 77: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 78: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 79: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 80: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 81: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 82: lockstep.driver.v1.StatsResponse
+	(*ReplicaStats)(nil),                // 83: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 84: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 85: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 86: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 87: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 88: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 89: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 90: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 91: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 92: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 93: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 94: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 95: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 96: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 97: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 98: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 99: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 100: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 101: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 102: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 103: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 104: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 105: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 106: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 107: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 108: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 109: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 110: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 111: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	35,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	37,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	37,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	35,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
-	3,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	38,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	38,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	36,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	35,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	42,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	43,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	35,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	42,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	12,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	35,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	3,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	42,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	97,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	35,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	42,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
-	18,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	38,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	42,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	35,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	36,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	21,  // 35: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	36,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 37: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 38: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
-	23,  // 39: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
-	35,  // 40: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 41: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	28,  // 42: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	35,  // 43: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 44: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 45: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 46: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	34,  // 47: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
-	41,  // 48: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	32,  // 49: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
-	32,  // 50: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	98,  // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
-	34,  // 52: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	36,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	38,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	38,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	36,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	4,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
+	39,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	39,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	37,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	36,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	7,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
+	36,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	43,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	36,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	43,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	13,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
+	36,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
+	43,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	100, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	36,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	43,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	19,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
+	39,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	43,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	36,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	37,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	22,  // 35: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
+	37,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	36,  // 37: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 38: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	24,  // 39: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	36,  // 40: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	37,  // 41: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	29,  // 42: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	36,  // 43: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 44: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	37,  // 45: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
+	43,  // 46: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	35,  // 47: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
+	42,  // 48: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	33,  // 49: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
+	33,  // 50: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
+	101, // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	35,  // 52: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
 	0,   // 53: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	99,  // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	100, // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	37,  // 56: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	101, // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	39,  // 58: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	102, // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	103, // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	40,  // 61: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	3,   // 62: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	38,  // 63: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	39,  // 64: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	35,  // 65: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	104, // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	36,  // 67: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	33,  // 68: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	46,  // 69: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	105, // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	36,  // 71: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 72: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 73: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	35,  // 74: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 75: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 76: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 77: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	35,  // 78: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 79: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	38,  // 80: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 81: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	35,  // 82: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 83: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	35,  // 84: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	42,  // 85: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 86: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	43,  // 87: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	35,  // 88: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 89: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 90: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 91: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	35,  // 92: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 93: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	36,  // 94: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	65,  // 95: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	35,  // 96: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 97: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	37,  // 98: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	42,  // 99: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	35,  // 100: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 101: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 102: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 103: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	35,  // 104: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 105: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	38,  // 106: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	36,  // 107: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 108: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	73,  // 109: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	34,  // 110: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	34,  // 111: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	74,  // 112: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	35,  // 113: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	35,  // 114: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 115: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	42,  // 116: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	78,  // 117: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	36,  // 118: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	79,  // 119: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	80,  // 120: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	78,  // 121: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	41,  // 122: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	23,  // 123: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
-	36,  // 124: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	84,  // 125: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	106, // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	84,  // 127: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	25,  // 128: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	82,  // 129: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	107, // 130: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	108, // 131: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	35,  // 132: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 133: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	86,  // 134: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	38,  // 135: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	3,   // 136: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	36,  // 137: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	88,  // 138: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,   // 139: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	41,  // 140: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	35,  // 141: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	78,  // 142: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	35,  // 143: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 144: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	86,  // 145: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	35,  // 146: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	38,  // 147: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 148: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 149: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 150: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 151: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	94,  // 152: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	36,  // 153: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	43,  // 154: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	83,  // 155: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	83,  // 156: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	44,  // 157: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	47,  // 158: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	48,  // 159: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	49,  // 160: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	71,  // 161: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	50,  // 162: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	52,  // 163: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	54,  // 164: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	54,  // 165: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	54,  // 166: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	55,  // 167: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	55,  // 168: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	58,  // 169: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	59,  // 170: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	59,  // 171: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	85,  // 172: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	89,  // 173: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	90,  // 174: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	57,  // 175: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	61,  // 176: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	55,  // 177: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	63,  // 178: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	66,  // 179: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	67,  // 180: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	67,  // 181: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	69,  // 182: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	69,  // 183: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	76,  // 184: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	75,  // 185: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	2,   // 186: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	90,  // 187: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	4,   // 188: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	7,   // 189: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 190: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 191: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	59,  // 192: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	8,   // 193: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	59,  // 194: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	10,  // 195: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	13,  // 196: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	13,  // 197: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	55,  // 198: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	15,  // 199: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	17,  // 200: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	19,  // 201: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	19,  // 202: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	19,  // 203: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	55,  // 204: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	26,  // 205: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	29,  // 206: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	24,  // 207: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	30,  // 208: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	91,  // 209: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	93,  // 210: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	93,  // 211: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	93,  // 212: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	93,  // 213: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	93,  // 214: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	93,  // 215: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	91,  // 216: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	91,  // 217: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	45,  // 218: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	53,  // 219: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	53,  // 220: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	53,  // 221: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	72,  // 222: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	51,  // 223: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	53,  // 224: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	81,  // 225: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	53,  // 226: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	53,  // 227: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	56,  // 228: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 229: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	56,  // 230: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	60,  // 231: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	53,  // 232: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	87,  // 233: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	53,  // 234: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	53,  // 235: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	56,  // 236: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	62,  // 237: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	53,  // 238: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	64,  // 239: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	56,  // 240: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	68,  // 241: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	53,  // 242: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	53,  // 243: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	70,  // 244: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	77,  // 245: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	53,  // 246: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	53,  // 247: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	53,  // 248: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	5,   // 249: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	56,  // 250: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 251: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	56,  // 252: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 253: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	9,   // 254: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	53,  // 255: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	11,  // 256: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	14,  // 257: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	53,  // 258: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	53,  // 259: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	16,  // 260: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	16,  // 261: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	20,  // 262: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	22,  // 263: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	53,  // 264: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	53,  // 265: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	27,  // 266: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	56,  // 267: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 268: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	31,  // 269: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	92,  // 270: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	95,  // 271: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	95,  // 272: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	96,  // 273: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	53,  // 274: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	53,  // 275: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	53,  // 276: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	53,  // 277: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 278: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	218, // [218:279] is the sub-list for method output_type
-	157, // [157:218] is the sub-list for method input_type
-	157, // [157:157] is the sub-list for extension type_name
-	157, // [157:157] is the sub-list for extension extendee
-	0,   // [0:157] is the sub-list for field type_name
+	102, // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	103, // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	38,  // 56: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	104, // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	40,  // 58: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	105, // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	106, // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	41,  // 61: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	4,   // 62: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	39,  // 63: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	40,  // 64: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	36,  // 65: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	107, // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	37,  // 67: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	34,  // 68: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	47,  // 69: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	108, // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	37,  // 71: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	37,  // 72: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	36,  // 73: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	36,  // 74: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 75: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	37,  // 76: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	42,  // 77: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	36,  // 78: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 79: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	39,  // 80: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	43,  // 81: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	36,  // 82: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 83: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	36,  // 84: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	43,  // 85: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 86: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 87: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	36,  // 88: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 89: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	37,  // 90: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	42,  // 91: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	36,  // 92: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 93: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	37,  // 94: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	66,  // 95: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	36,  // 96: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 97: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	38,  // 98: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	43,  // 99: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	36,  // 100: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 101: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	37,  // 102: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	42,  // 103: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	36,  // 104: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 105: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	39,  // 106: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	37,  // 107: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	37,  // 108: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	74,  // 109: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	35,  // 110: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	35,  // 111: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	75,  // 112: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	36,  // 113: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	36,  // 114: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 115: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	43,  // 116: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	79,  // 117: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	37,  // 118: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	80,  // 119: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	81,  // 120: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	79,  // 121: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	42,  // 122: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	24,  // 123: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	37,  // 124: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	87,  // 125: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	109, // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	87,  // 127: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	26,  // 128: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	85,  // 129: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	83,  // 130: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	84,  // 131: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	1,   // 132: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	110, // 133: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	111, // 134: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	36,  // 135: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 136: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	89,  // 137: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	39,  // 138: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 139: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	37,  // 140: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	91,  // 141: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 142: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	42,  // 143: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	36,  // 144: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	79,  // 145: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	36,  // 146: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 147: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	89,  // 148: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	36,  // 149: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	39,  // 150: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	43,  // 151: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 152: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	36,  // 153: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	37,  // 154: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	97,  // 155: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	37,  // 156: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 157: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	86,  // 158: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	86,  // 159: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	45,  // 160: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	48,  // 161: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	49,  // 162: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	50,  // 163: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	72,  // 164: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	51,  // 165: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	53,  // 166: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	55,  // 167: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	55,  // 168: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	55,  // 169: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	56,  // 170: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	56,  // 171: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	59,  // 172: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	60,  // 173: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	60,  // 174: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	88,  // 175: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	92,  // 176: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	93,  // 177: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	58,  // 178: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	62,  // 179: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	56,  // 180: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	64,  // 181: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	67,  // 182: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	68,  // 183: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	68,  // 184: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	70,  // 185: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	70,  // 186: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	77,  // 187: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	76,  // 188: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 189: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	93,  // 190: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 191: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 192: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 193: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 194: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	60,  // 195: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 196: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	60,  // 197: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 198: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 199: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 200: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	56,  // 201: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 202: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 203: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 204: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 205: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 206: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	56,  // 207: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	27,  // 208: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	30,  // 209: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	25,  // 210: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	31,  // 211: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	94,  // 212: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	96,  // 213: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	96,  // 214: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	96,  // 215: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	96,  // 216: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	96,  // 217: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	96,  // 218: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	94,  // 219: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	94,  // 220: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	46,  // 221: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	54,  // 222: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	54,  // 223: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	54,  // 224: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	73,  // 225: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	52,  // 226: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	54,  // 227: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	82,  // 228: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	54,  // 229: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	54,  // 230: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	57,  // 231: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	54,  // 232: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	57,  // 233: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	61,  // 234: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	54,  // 235: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	90,  // 236: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	54,  // 237: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	54,  // 238: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	57,  // 239: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	63,  // 240: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	54,  // 241: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	65,  // 242: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	57,  // 243: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 244: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	54,  // 245: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	54,  // 246: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	71,  // 247: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	78,  // 248: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	54,  // 249: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	54,  // 250: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	54,  // 251: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 252: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	57,  // 253: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	54,  // 254: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	57,  // 255: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	57,  // 256: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 257: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	54,  // 258: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 259: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 260: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	54,  // 261: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	54,  // 262: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 263: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 264: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 265: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 266: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	54,  // 267: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	54,  // 268: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	28,  // 269: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	57,  // 270: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	54,  // 271: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	32,  // 272: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	95,  // 273: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	98,  // 274: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	98,  // 275: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	99,  // 276: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	54,  // 277: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	54,  // 278: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	54,  // 279: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	54,  // 280: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	57,  // 281: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	221, // [221:282] is the sub-list for method output_type
+	160, // [160:221] is the sub-list for method input_type
+	160, // [160:160] is the sub-list for extension type_name
+	160, // [160:160] is the sub-list for extension extendee
+	0,   // [0:160] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -8743,8 +9016,8 @@ func file_driver_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   107,
+			NumEnums:      3,
+			NumMessages:   109,
 			NumExtensions: 0,
 			NumServices:   13,
 		},

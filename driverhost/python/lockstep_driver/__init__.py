@@ -66,6 +66,14 @@ class Driver:
         """Like targets, for each replication group that is at another site. Each entry names its group."""
         return []
 
+    def replica_stats(self) -> list[dict[str, object]]:
+        """Return the fields of ReplicaStats for each replicated volume and target. It is called after targets."""
+        return []
+
+    def setup_faults(self) -> list[dict[str, object]]:
+        """Return the fields of SetupFault for each mistake in the replication setup. It is called after targets."""
+        return []
+
     def freeze_backend(self, request):
         """Most storage does not need to know."""
 

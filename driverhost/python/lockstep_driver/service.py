@@ -130,6 +130,8 @@ class Service(grpc.GenericRpcHandler):
         try:
             answer["targets"] = self._driver.targets()
             answer["groups"] = self._driver.group_targets()
+            answer["replicas"] = self._driver.replica_stats()
+            answer["setup_faults"] = self._driver.setup_faults()
             answer.update(self._driver.stats(request))
         except Exception as error:  # whatever it is, the agent must know
             answer["problem"] = failure(error)

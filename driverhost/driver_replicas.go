@@ -1,0 +1,46 @@
+package driverhost
+
+import "time"
+
+// ReplicaStats describes the replica of one volume at one replication target.
+type ReplicaStats struct {
+	StorageID string // as in [Volume.StorageID]
+	BackendID string // the site that holds the replica
+	State     ReplicaState
+
+	// RecoveryPoint is a time such that the replica has every write that was acknowledged before
+	// it. It is on the clock of [Stats].At, and zero if unknown.
+	RecoveryPoint time.Time
+
+	Error string // why the replica is broken, for people
+}
+
+// ReplicaState is the condition of one replica. The agent treats an unknown value as [ReplicaSyncing].
+type ReplicaState string
+
+// Values of ReplicaState.
+const (
+	ReplicaReplicating ReplicaState = "replicating" // the replica is complete, and receives new writes
+	ReplicaSyncing     ReplicaState = "syncing"     // the first copy is incomplete, or the replica is not measured yet
+	ReplicaBroken      ReplicaState = "broken"      // the replica receives no writes until it is repaired
+)
+
+// SetupFault is a mistake in the storage's configuration that prevents replication to a site. A
+// driver also reports faults of the active site, which must receive writes after a failover.
+type SetupFault struct {
+	Code      SetupFaultCode
+	BackendID string // the site that cannot receive, or whose setting is wrong
+	Message   string // what is wrong, as a phrase without a final period
+	Remedy    string // what the operator should do, such as a command
+}
+
+// SetupFaultCode is the kind of a [SetupFault]. A driver may define further codes.
+type SetupFaultCode string
+
+// Values of SetupFaultCode.
+const (
+	SetupPoolMode     SetupFaultCode = "pool_mode"     // the pool's mirroring is disabled, or has an unsupported mode
+	SetupPeer         SetupFaultCode = "peer"          // the site has no peer from which it can receive
+	SetupMirrorDaemon SetupFaultCode = "mirror_daemon" // no mirror daemon runs at the site
+	SetupSchedule     SetupFaultCode = "schedule"      // mirror snapshots are missing, or too rare for the RPO target
+)
