@@ -11,7 +11,8 @@ export GOFLAGS     := $(shell go env GOFLAGS) -trimpath -buildvcs=false
 # The version is stamped here and not by Go's own look at the repository, which
 # fails the build where git distrusts the owner of a mounted checkout.
 VERSION := $(shell scripts/packages/version)
-GOBUILD := go build -ldflags '-s -w -X main.version=$(VERSION)'
+STAMP   := -ldflags '-s -w -X main.version=$(VERSION)'
+GOBUILD := go build $(STAMP)
 BIN     := bin
 LINT    := go tool -modfile=scripts/tools/go.mod golangci-lint
 
@@ -89,9 +90,9 @@ TEMPEST ?=
 NOVA ?=
 #: MOVE=-short leaves out newer Cinders, the cloud and Ceph; -hold keeps the cloud
 MOVE ?=
-#: TWIN=-short is what CI runs, without the newest Cinder; -run and -action choose parts; -seed and -walks search further
+#: TWIN=-short is a quick form, without the newest Cinder; -run and -action choose parts; -seed and -walks search further
 TWIN ?=
-#: FOLLOW=-short is what CI runs; -run chooses parts; -hold keeps the cloud
+#: FOLLOW=-short is a quick form; -run chooses parts; -hold keeps the cloud
 FOLLOW ?=
 #: A command that moves servers, with which bench-follow compares
 BASELINE ?=
@@ -167,6 +168,10 @@ IMAGES ?= 100
 .PHONY: build
 build: ## Build bin/lockstep
 	$(GOBUILD) -o $(BIN)/ ./cmd/lockstep
+
+.PHONY: install
+install: ## Install lockstep into Go's bin directory, or into GOBIN
+	go install $(STAMP) ./cmd/lockstep
 
 # Four packages run at once, so that tests which compute fill the pauses of those which wait.
 .PHONY: test
@@ -254,19 +259,6 @@ compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: 
 .PHONY: contract
 contract: build ## Replay what a running Cinder was asked, and compare the answers
 	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
-
-.PHONY: twin
-twin: build ## Send the same requests to Lockstep and to a real Cinder, this machine's and the newest; each difference needs a reason
-	$(INSTALL) $(NEEDS_twin)
-	scripts/twin/run $(TWIN)
-ifeq ($(filter -short,$(TWIN)),)
-	scripts/hosted/root forky scripts/twin/run $(TWIN)
-endif
-
-.PHONY: policy
-policy: ## Compare the decisions on random policy files with those of Cinder and oslo.policy
-	$(INSTALL) $(NEEDS_policy)
-	go test -count=1 -tags=policy -timeout=0 -run=OsloDecidesAlike ./api/auth $(POLICY)
 
 .PHONY: needs
 needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'
@@ -429,6 +421,19 @@ clients: build ## OpenStack's own cinder and openstack, installed from Debian's 
 	$(INSTALL) $(NEEDS_clients)
 	go test -count=1 -run=OpenstackSends ./cmd/internal/openrc -openstack="$$(command -v openstack)"
 	$(TESTCLIENTS) $(CLIENTS)
+
+.PHONY: twin
+twin: build ## Send the same requests to Lockstep and to a real Cinder, this machine's and the newest; each difference needs a reason
+	$(INSTALL) $(NEEDS_twin)
+	scripts/twin/run $(TWIN)
+ifeq ($(filter -short,$(TWIN)),)
+	scripts/hosted/root forky scripts/twin/run $(TWIN)
+endif
+
+.PHONY: policy
+policy: ## Compare the decisions on random policy files with those of Cinder and oslo.policy
+	$(INSTALL) $(NEEDS_policy)
+	go test -count=1 -tags=policy -timeout=0 -run=OsloDecidesAlike ./api/auth $(POLICY)
 
 .PHONY: images
 images: ## Stage sound and hostile images with the real qemu-img
