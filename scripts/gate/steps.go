@@ -47,17 +47,17 @@ func everyday() []step {
 
 		{name: "compat", ci: "compat"},
 		{name: "contract", ci: "contract"},
-		{name: "twin", ci: "twin TWIN=-short", all: "twin", limit: time.Hour},
-		{name: "policy", ci: "policy", all: "policy POLICY=-worlds=400"},
-		{name: "placement", ci: "placement", all: "placement PLACEMENT=-rounds=1000"},
-		{name: "move", ci: "move MOVE=-short", all: "move", limit: time.Hour},
-		{name: "follow", ci: "follow FOLLOW=-short", all: "follow guest", limit: time.Hour},
 	}
 }
 
 // suites returns the later steps, which CI omits.
 func suites() []step {
 	return []step{
+		{name: "twin", all: "twin", limit: time.Hour},
+		{name: "policy", all: "policy POLICY=-worlds=400"},
+		{name: "placement", all: "placement PLACEMENT=-rounds=1000"},
+		{name: "move", all: "move", limit: time.Hour},
+		{name: "follow", all: "follow guest", limit: time.Hour},
 		{name: "demo", all: "demo"},
 		{name: "disaster", all: "disaster DISASTER=-parallel=4"},
 		{name: "chaos", all: "chaos DURATION=30s SEED=1"},
