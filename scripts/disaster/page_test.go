@@ -36,9 +36,15 @@ type step struct {
 var prompt = regexp.MustCompile(`^(node\d|all)?\$ (.+)$`)
 
 // readRunbooks reads the page.
-func readRunbooks(t *testing.T) (all []*runbook) {
+func readRunbooks(t *testing.T) []*runbook {
 	t.Helper()
-	page, err := os.ReadFile(runbooksPage)
+	return readSections(t, runbooksPage)
+}
+
+// readSections reads any page that shows terminal sessions in the format of the runbooks.
+func readSections(t *testing.T, path string) (all []*runbook) {
+	t.Helper()
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
