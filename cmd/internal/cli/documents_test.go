@@ -20,11 +20,11 @@ func TestTheCommandsOfThePagesExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reference, err := filepath.Glob("../../../docs/reference/*.md")
+	nested, err := filepath.Glob("../../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages = append(pages, reference...)
+	pages = append(pages, nested...)
 	typed := regexp.MustCompile("(?m)(?:^ {4,}|^\\w*[$] (?:sudo -u lockstep )?|&& |; do |`)lockstep ([a-z][^\n#;&|`]*)")
 	found := 0
 	for _, path := range append(pages, "../../../README.md") {
