@@ -1,0 +1,139 @@
+package cls
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+)
+
+// MirroringObject lists the mirrored images of a pool, with the status of each.
+const MirroringObject = "rbd_mirroring"
+
+// State is what a mirror daemon is doing with an image.
+type State uint8
+
+// The states that "rbd mirror image status" shows.
+const (
+	StateUnknown State = iota
+	StateError
+	StateSyncing
+	StateStarting
+	StateReplaying
+	StateStopping
+	StateStopped
+)
+
+// Status is one mirror daemon's report about an image. Daemons renew it every 30 seconds.
+type Status struct {
+	MirrorUUID  string // of the daemon's pool; empty for the local daemon
+	State       State
+	Description string
+	Updated     time.Time // zero if the daemon has not reported
+	Up          bool      // the daemon is still connected
+}
+
+// SplitBrain reports whether the daemon's image has data that its source does not descend from.
+func (s Status) SplitBrain() bool {
+	return s.State == StateError && strings.Contains(s.Description, "split-brain")
+}
+
+// NeedsResync reports whether the daemon has given up on its image until that is copied again.
+func (s Status) NeedsResync() bool {
+	disconnected := s.State == StateError && strings.Contains(s.Description, "disconnected")
+	return disconnected || s.SplitBrain()
+}
+
+// LastSnapshot returns when the source took the newest mirror snapshot that has arrived
+// completely. It returns zero during the first copy, and with journal mirroring.
+func (s Status) LastSnapshot() time.Time {
+	_, figures, _ := strings.Cut(s.Description, ", ")
+	var replay struct {
+		Taken int64 `json:"local_snapshot_timestamp"`
+	}
+	if json.Unmarshal([]byte(figures), &replay) != nil || replay.Taken == 0 {
+		return time.Time{}
+	}
+	return time.Unix(replay.Taken, 0)
+}
+
+// MirroredImage is an image with mirroring.
+type MirroredImage struct {
+	ID      string
+	Journal bool   // it has journal mirroring, not snapshot mirroring
+	Local   Status // from the daemon of this site
+	Remote  Status // from the daemon of the peer; the newest one, if former peers have left theirs
+}
+
+// MirroredImages returns up to limit images whose ids follow after, in order.
+func (read Reader) MirroredImages(after string, limit int) ([]MirroredImage, error) {
+	const modeJournal = 0
+	var images []MirroredImage
+	call := Call{"rbd", "mirror_image_status_list", encoder{}.string(after).uint64(uint64(limit))}
+	err := read.decode(MirroringObject, call, func(d *decoder) {
+		indexes := map[string]int{}
+		for i := range d.length() {
+			image := MirroredImage{ID: d.string()}
+			d.structure(2, func(d *decoder) {
+				d.string() // global id
+				d.uint8()  // enabled, or in transition
+				image.Journal = d.uint8() == modeJournal
+			})
+			indexes[image.ID] = i
+			images = append(images, image)
+		}
+
+		// The statuses follow in a second map, which omits images without one.
+		for range d.length() {
+			i, listed := indexes[d.string()]
+			d.structure(2, func(d *decoder) {
+				if listed {
+					images[i].decodeStatuses(d)
+				}
+			})
+		}
+	})
+	return images, err
+}
+
+func (image *MirroredImage) decodeStatuses(d *decoder) {
+	local := decodeStatus(d, "")
+	hasLocal := d.bool()
+	if hasLocal {
+		image.Local = local
+	}
+	for range d.length() {
+		mirrorUUID := d.string()
+		remote := decodeStatus(d, mirrorUUID)
+		if remote.Updated.After(image.Remote.Updated) {
+			image.Remote = remote
+		}
+	}
+}
+
+func decodeStatus(d *decoder, mirrorUUID string) Status {
+	s := Status{MirrorUUID: mirrorUUID}
+	s.State = State(d.uint8())
+	s.Description = d.string()
+	s.Updated = d.time()
+	s.Up = d.bool()
+	return s
+}
+
+// RemoteStatusPrefix begins the keys of [MirroringObject] that store the reports of a peer's daemons.
+const RemoteStatusPrefix = "remote_status_global_"
+
+// StatusAuthor returns the client id of the daemon that has written a stored status.
+func StatusAuthor(stored []byte) (client uint64, ok bool) {
+	d := &decoder{data: stored}
+	d.structure(1, func(d *decoder) {
+		d.uint8() // entity type
+		client = d.uint64()
+	})
+	return client, d.err == nil
+}
+
+// LeaderObject is watched by every mirror daemon that replicates into the pool.
+const LeaderObject = "rbd_mirror_leader"
+
+// Ping returns a notification of an unknown type, which mirror daemons acknowledge and ignore.
+func Ping() []byte { return encoder{}.structure(encoder{}.uint32(1<<32 - 1)) }

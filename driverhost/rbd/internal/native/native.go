@@ -1,0 +1,137 @@
+//go:build ceph
+
+// Package native binds the few functions of librados and librbd that go-ceph's stable API lacks.
+package native
+
+/*
+#cgo LDFLAGS: -lrados -lrbd
+#include <stdlib.h>
+#include <rados/librados.h>
+#include <rbd/librbd.h>
+
+// librados keeps the pointers to the output between two calls, which cgo forbids for Go's memory.
+static int read_exec(rados_ioctx_t io, const char *object, const char *class, const char *method,
+		const char *input, size_t input_size, char **output, size_t *output_size) {
+	rados_read_op_t op = rados_create_read_op();
+	rados_read_op_exec(op, class, method, input, input_size, output, output_size, NULL);
+	int result = rados_read_op_operate(op, io, object, 0);
+	rados_release_read_op(op);
+	return result;
+}
+
+static int ignore_progress(uint64_t done, uint64_t total, void *unused) { return 0; }
+
+static int rebuild_object_map(rados_ioctx_t io, const char *name) {
+	rbd_image_t image;
+	int result = rbd_open(io, name, &image, NULL);
+	if (result < 0) {
+		return result;
+	}
+	result = rbd_rebuild_object_map(image, ignore_progress, NULL);
+	rbd_close(image);
+	return result;
+}
+*/
+import "C"
+
+import (
+	"syscall"
+	"unsafe"
+
+	"github.com/ceph/go-ceph/rados"
+
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+)
+
+// cephError is a negative errno value, with the same method as the errors of go-ceph.
+type cephError int
+
+func (e cephError) Error() string { return syscall.Errno(-e).Error() }
+
+// ErrorCode returns the negative errno value.
+func (e cephError) ErrorCode() int { return int(e) }
+
+func errorOf(result C.int) error {
+	if result < 0 {
+		return cephError(result)
+	}
+	return nil
+}
+
+// cStrings owns the C strings of one call.
+type cStrings []*C.char
+
+func (s *cStrings) add(text string) *C.char {
+	copied := C.CString(text)
+	*s = append(*s, copied)
+	return copied
+}
+
+func (s *cStrings) free() {
+	for _, copied := range *s {
+		C.free(unsafe.Pointer(copied))
+	}
+}
+
+func handle(io *rados.IOContext) C.rados_ioctx_t { return C.rados_ioctx_t(io.Pointer()) }
+
+// Reader returns a reader for the objects of a pool.
+func Reader(io *rados.IOContext) cls.Reader {
+	return func(object string, call cls.Call) ([]byte, error) {
+		var s cStrings
+		defer s.free()
+		var output *C.char
+		var size C.size_t
+		result := C.read_exec(handle(io), s.add(object), s.add(call.Class), s.add(call.Method),
+			s.add(string(call.Input)), C.size_t(len(call.Input)), &output, &size)
+		defer C.rados_buffer_free(output)
+		return C.GoBytes(unsafe.Pointer(output), C.int(size)), errorOf(result)
+	}
+}
+
+// Write sends calls to an object, and sets extended attributes of it, in one transaction.
+func Write(io *rados.IOContext, object string, attributes map[string]string, calls ...cls.Call) error {
+	var s cStrings
+	defer s.free()
+	op := C.rados_create_write_op()
+	defer C.rados_release_write_op(op)
+	C.rados_write_op_assert_exists(op)
+	for _, call := range calls {
+		C.rados_write_op_exec(op, s.add(call.Class), s.add(call.Method), s.add(string(call.Input)), C.size_t(len(call.Input)), nil)
+	}
+	for name, value := range attributes {
+		C.rados_write_op_setxattr(op, s.add(name), s.add(value), C.size_t(len(value)))
+	}
+	return errorOf(C.rados_write_op_operate(op, handle(io), s.add(object), nil, 0))
+}
+
+// NewSnapshotID allocates a snapshot id in a pool.
+func NewSnapshotID(io *rados.IOContext) (uint64, error) {
+	var id C.rados_snap_t
+	result := C.rados_ioctx_selfmanaged_snap_create(handle(io), &id)
+	return uint64(id), errorOf(result)
+}
+
+// PreserveSnapshots makes all later writes through io keep the content of an image's snapshots.
+// There must be at least one, and the oldest comes first.
+func PreserveSnapshots(io *rados.IOContext, snapshots []cls.Snapshot) error {
+	newestFirst := make([]C.rados_snap_t, len(snapshots))
+	for i, snapshot := range snapshots {
+		newestFirst[len(snapshots)-1-i] = C.rados_snap_t(snapshot.ID)
+	}
+	return errorOf(C.rados_ioctx_selfmanaged_snap_set_write_ctx(handle(io), newestFirst[0], &newestFirst[0], C.int(len(newestFirst))))
+}
+
+// RollBack gives an object the content that it has in a snapshot. The data stay within the OSDs.
+func RollBack(io *rados.IOContext, object string, snapshotID uint64) error {
+	var s cStrings
+	defer s.free()
+	return errorOf(C.rados_ioctx_selfmanaged_snap_rollback(handle(io), s.add(object), C.rados_snap_t(snapshotID)))
+}
+
+// RebuildObjectMap makes the object map of an image agree with its objects.
+func RebuildObjectMap(io *rados.IOContext, image string) error {
+	var s cStrings
+	defer s.free()
+	return errorOf(C.rebuild_object_map(handle(io), s.add(image)))
+}
