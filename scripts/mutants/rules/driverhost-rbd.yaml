@@ -15,3 +15,21 @@
   rule: a write excuses only its own sectors of a suspect replica
   new: 'if bytes.Equal(before, after) && !bytes.Equal(before[at:end], replica[at:end]) {'
   tests: [./driverhost/rbd HidesNoDamage]
+
+- name: rbd-rolls-back-too-far
+  guarantee: G17
+  rule: a promotion during a copy keeps the data of the last complete copy
+  new: 'plan.To = plan.LastComplete.ID'
+  tests: [./driverhost/rbd/internal/replica NewestCompleteState]
+
+- name: rbd-rolls-back-to-a-mixture
+  guarantee: G17
+  rule: a snapshot into which the interrupted copy has written is never promoted
+  new: 'case true:'
+  tests: [./driverhost/rbd/internal/replica NewestCompleteState]
+
+- name: rbd-unsent-writes-count
+  guarantee: G17
+  rule: a recovery point covers only journal entries that the replica has applied
+  new: 'if false {'
+  tests: [./driverhost/rbd/internal/replica RecoveryPointIsTrue]
