@@ -150,7 +150,7 @@ func (d *Driver) discard(ctx context.Context, p *pool, s, home *site, mark strin
 		if len(one.Aside) == 0 {
 			continue
 		}
-		split, err := diverged(ctx, home, old, one)
+		split, err := diverged(ctx, home, (*site).look, old, one)
 		if err == nil {
 			err = d.startAgain(ctx, p, only(one.Aside).of(split))
 		}

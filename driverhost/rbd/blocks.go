@@ -92,7 +92,9 @@ func differences(ctx context.Context, has, wanted disk, found func(block []byte,
 			if err := compareBlock(at); err != nil {
 				return err
 			}
+			driverhost.ReportProgress(ctx)
 		}
+		driverhost.ReportProgress(ctx)
 	}
 	return nil
 }

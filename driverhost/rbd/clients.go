@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 // How long a blocklisted client stays so.
@@ -33,38 +34,55 @@ const (
 // has succeeded. The daemon starts again by itself. An executor that was killed also seems
 // to use its images for another 30 s, and each change of them waits 10 s for its answer.
 func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, blocked time.Duration) error {
+	readers := p.remoteDaemons()
 	var mu sync.Mutex
 	clients := map[string]bool{}
-	err := errors.Join(each(images, func(name string) error {
-		if err := driverhost.Allowed(ctx); err != nil {
-			return err
-		}
-		found, err := p.clientsOf(name)
+	err := errors.Join(each(images, step(ctx, func(name string) error {
+		found, err := p.clientsOf(name, readers)
 		mu.Lock()
 		defer mu.Unlock()
 		for _, address := range found {
 			clients[address] = true
 		}
 		return err
-	})...)
+	}))...)
 	if err != nil {
 		return err
 	}
-	for _, address := range slices.Sorted(maps.Keys(clients)) {
-		if err := driverhost.Allowed(ctx); err != nil {
-			return err
-		}
+
+	// The monitors put commands that arrive together into one map.
+	addresses := slices.Sorted(maps.Keys(clients))
+	err = cmp.Or(eachAtOnce(blocklistAtOnce, addresses, step(ctx, func(address string) error {
 		d.log.Info("blocklisting a client of the volumes", "address", address)
-		if err := p.blocklist(address, blocked); err != nil {
-			return err
-		}
+		return p.blocklist(address, blocked)
+	}))...)
+	if err != nil {
+		return err
 	}
 	return p.conn.WaitForLatestOSDMap()
 }
 
+// blocklistAtOnce is how many blocklist commands are in flight. Each occupies a thread.
+const blocklistAtOnce = 256
+
+// remoteDaemons returns the client ids of the other site's mirror daemons. They only read this
+// pool's images, and must stay connected to fetch the last writes. A daemon that is not
+// recognised is blocklisted like any client, which is safe.
+func (p *pool) remoteDaemons() map[uint64]bool {
+	const sample = 256 // statuses; each daemon has written many
+	statuses, _ := p.io.GetOmapValues(cls.MirroringObject, "", cls.RemoteStatusPrefix, sample)
+	daemons := map[uint64]bool{}
+	for _, status := range statuses {
+		if id, ok := cls.StatusAuthor(status); ok {
+			daemons[id] = true
+		}
+	}
+	return daemons
+}
+
 // clientsOf returns the addresses of the other clients that have locked or opened an image.
-// It returns none if the image does not exist.
-func (p *pool) clientsOf(name string) (addresses []string, err error) {
+// It omits readers that hold no lock, and returns none if the image does not exist.
+func (p *pool) clientsOf(name string, readers map[uint64]bool) (addresses []string, err error) {
 	own := p.conn.GetInstanceID()
 	err = p.view(name, func(i *rbd.Image) error {
 		_, owners, err := i.ListLockers()
@@ -81,7 +99,7 @@ func (p *pool) clientsOf(name string) (addresses []string, err error) {
 			return fmt.Errorf("list the clients of %s: %w", name, err)
 		}
 		for _, w := range watchers {
-			if uint64(w.Id) != own {
+			if uint64(w.Id) != own && !readers[uint64(w.Id)] {
 				addresses = append(addresses, w.Addr)
 			}
 		}

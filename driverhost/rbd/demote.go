@@ -13,11 +13,6 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// followWithin bounds how long a planned failover waits, before it closes the old site, for
-// proof that the target follows. Right after another failover, the mirror daemons need up to
-// 40 s to turn round.
-const followWithin = time.Minute
-
 // Demote closes the site in use, or the images of one group, for a planned failover. It asks the
 // users of the volumes to finish their writes. The data then arrive at the target while Failover
 // waits for them.
@@ -92,13 +87,13 @@ func (h handOver) awaitFollower(ctx context.Context) error {
 	if err := h.mark(ctx, left); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
-	_, err := h.unmarked(ctx, left, callWithin)
+	left, err := h.unmarked(ctx, left, callWithin)
 	if err == nil {
 		h.d.endWait(h.req.ID)
 		return nil
 	}
 	err = fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, h.target.id, err)
-	if h.d.mayWait(h.req.ID, followWithin) {
+	if h.d.mayWait(ctx, h.req.ID, h.target, left, dataStall) {
 		return driverhost.RetryAfter(time.Second, err)
 	}
 	return err
@@ -106,35 +101,25 @@ func (h handOver) awaitFollower(ctx context.Context) error {
 
 func (h handOver) mark(ctx context.Context, images []string) error {
 	return h.from.use(ctx, func(p *pool) error {
-		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(i, h.req.ID) })
+		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(ctx, i, h.req.ID) })
 	})
 }
 
 // unmarked returns the images whose marks are not at the target after a while, and why. What Prepare
 // has seen does not count for Demote, which has another token.
-func (h handOver) unmarked(ctx context.Context, images []string, within time.Duration) (left []string, err error) {
+func (h handOver) unmarked(ctx context.Context, images []string, stall time.Duration) (left []string, err error) {
 	left = images
-	end := time.Now().Add(within)
 	err = h.target.use(ctx, func(p *pool) error {
 		var errs []error
 		left, errs = h.d.followed.advance(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
-			return each(unseen, func(name string) error { return h.awaitMark(ctx, p, name, end) })
+			return retryEach(ctx, unseen, stall, func(name string) (bool, error) {
+				err := p.view(name, func(i *rbd.Image) error { return arrived(i, h.req.ID) })
+				return !replaced(err), err
+			})
 		})
 		return errors.Join(errs...)
 	})
 	return left, err
-}
-
-func (h handOver) awaitMark(ctx context.Context, p *pool, name string, end time.Time) error {
-	if err := driverhost.Allowed(ctx); err != nil {
-		return err
-	}
-	return p.view(name, func(i *rbd.Image) error {
-		return retry(ctx, time.Until(end), func() (bool, error) {
-			err := arrived(i, h.req.ID)
-			return !replaced(err), err
-		})
-	})
 }
 
 // refuseDiverged returns an error if an image is open at the target without all data of the old
@@ -163,11 +148,15 @@ func (h handOver) refuseDiverged(ctx context.Context) error {
 const markKey = "lockstep.failover"
 
 // mark notes a failover in an image that accepts writes.
-func mark(image *rbd.Image, failover string) error {
+func mark(ctx context.Context, image *rbd.Image, failover string) error {
 	if was, err := image.GetMetadata(markKey); err == nil && was == failover {
 		return nil
 	}
-	return send(image, markKey, failover)
+	if err := send(image, markKey, failover); err != nil {
+		return err
+	}
+	driverhost.ReportProgress(ctx)
+	return nil
 }
 
 // send sets metadata of an image, which reach the replica after all earlier writes.
@@ -209,7 +198,11 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 				return err
 			}
 		}
-		return i.MirrorDemote()
+		if err := i.MirrorDemote(); err != nil {
+			return err
+		}
+		driverhost.ReportProgress(ctx)
+		return nil
 	})
 	if err != nil {
 		return err
@@ -219,7 +212,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 
 // onPrimary calls do for those of the images that accept writes.
 func (p *pool) onPrimary(ctx context.Context, images []string, do func(*rbd.Image) error) error {
-	return errors.Join(each(images, func(name string) error {
+	return errors.Join(eachAtOnce(parallelCommits, images, func(name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}

@@ -47,6 +47,7 @@ type marked struct {
 	driverhost.DrillCopy
 
 	volume driverhost.Volume
+	mode   Mirroring
 	at     time.Time     // of the snapshot
 	unsent time.Duration // for how long the writes before it had waited for a mirror snapshot
 	err    error
@@ -103,10 +104,14 @@ func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	if err != nil {
 		return nil, err
 	}
-	each(images, func(name string) error { m := byImage[name]; m.err = o.mark(ctx, m); return nil })
-	until := time.Now().Add(o.req.Within)
-	each(images, func(name string) error { m := byImage[name]; m.err = cmp.Or(m.err, o.await(ctx, m, until)); return nil })
-	errs := each(images, func(name string) error { return o.test(ctx, byImage[name]) })
+	for i, err := range each(images, step(ctx, func(name string) error { return o.mark(byImage[name]) })) {
+		byImage[images[i]].err = err
+	}
+	for i, err := range retryEach(ctx, images, o.req.Within, func(name string) (bool, error) { return o.checkArrival(byImage[name]) }) {
+		m := byImage[images[i]]
+		m.err = cmp.Or(m.err, err)
+	}
+	errs := each(images, step(ctx, func(name string) error { return o.test(ctx, byImage[name]) }))
 	if i := slices.IndexFunc(errs, replaced); i >= 0 {
 		return nil, errs[i]
 	}
@@ -119,10 +124,7 @@ func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 }
 
 // mark takes the snapshot of a volume, and sends it on its way.
-func (o *drilling) mark(ctx context.Context, m *marked) error {
-	if err := driverhost.Allowed(ctx); err != nil {
-		return err
-	}
+func (o *drilling) mark(m *marked) error {
 	return o.from.with(o.imageOf(m.volume), func(i *rbd.Image) error {
 		mode, err := modeOf(i)
 		if err != nil || mode == "" {
@@ -131,7 +133,9 @@ func (o *drilling) mark(ctx context.Context, m *marked) error {
 		if err := o.own.mayLock(o.from, i); err != nil {
 			return err
 		}
-		if m.at = time.Now(); mode == Snapshot {
+		m.mode = mode
+		m.at = time.Now()
+		if mode == Snapshot {
 			m.unsent = sinceMirrorSnapshot(i)
 		}
 		if err = snapshot(i, o.snapshot); err == nil {
@@ -158,18 +162,16 @@ func sinceMirrorSnapshot(image *rbd.Image) time.Duration {
 	return 0
 }
 
-// await waits for the snapshot of a volume. Without a snapshot, it still looks whether the replica would follow.
-func (o *drilling) await(ctx context.Context, m *marked, until time.Time) error {
-	return retry(ctx, time.Until(until), func() (bool, error) {
-		err := o.to.view(o.imageOf(m.volume), func(i *rbd.Image) error { return o.received(i, m) })
-		if code(err) == codeNotFound {
-			m.Follows, err = false, fmt.Errorf("site %s has no replica of it: see rbd mirror image status", o.req.Target)
-		}
-		if err == nil && m.err == nil {
-			m.Age = m.unsent + time.Since(m.at)
-		}
-		return m.err == nil && !errors.Is(err, errSplit) && !replaced(err), err
-	})
+// checkArrival looks for the snapshot of a volume. Without a snapshot, it still looks whether the replica would follow.
+func (o *drilling) checkArrival(m *marked) (again bool, err error) {
+	err = o.to.view(o.imageOf(m.volume), func(i *rbd.Image) error { return o.received(i, m) })
+	if code(err) == codeNotFound {
+		m.Follows, err = false, fmt.Errorf("site %s has no replica of it: see rbd mirror image status", o.req.Target)
+	}
+	if err == nil && m.err == nil {
+		m.Age = m.unsent + time.Since(m.at)
+	}
+	return m.err == nil && !errors.Is(err, errSplit) && !replaced(err), err
 }
 
 // test examines a clone of the snapshot that has arrived.
@@ -185,9 +187,13 @@ func (o *drilling) test(ctx context.Context, m *marked) error {
 	if m.Location = pool + "/" + copied; err != nil {
 		return err
 	}
-	return viewSnapshot(o.from.io, name, o.snapshot, func(source disk) error {
+	err = viewSnapshot(o.from.io, name, o.snapshot, func(source disk) error {
 		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, o.racerOf(name), &m.DrillCopy) })
 	})
+	if err != nil || m.mode != Snapshot {
+		return err
+	}
+	return o.examinePromotion(ctx, name, &m.DrillCopy)
 }
 
 // received returns an error unless a replica is complete, and has the snapshot with its data.

@@ -226,18 +226,14 @@ func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 	})
 }
 
-// reportsUnmirrored checks that the target does not look healthy until a drill.
+// reportsUnmirrored checks that the volume does not look protected until a drill.
 func (d *drilled) reportsUnmirrored(v driverhost.Volume) {
 	d.Helper()
 	if d.program.name == hosted.name { // it tells no lag, so its volumes never count as protected
 		return
 	}
-	d.eventually(time.Minute, "the image is named", func() error {
-		stats, err := d.driver.Stats(d.leased())
-		if err == nil && (stats.Targets[0].Healthy || !strings.Contains(stats.Targets[0].Error, "no longer mirrored, such as volume-"+v.ID)) {
-			return fmt.Errorf("got %+v", stats.Targets[0])
-		}
-		return err
+	d.awaitReplica(v, "the image is named", func(r driverhost.ReplicaStats) bool {
+		return r.State == driverhost.ReplicaBroken && strings.Contains(r.Error, "no longer mirrored")
 	})
 }
 

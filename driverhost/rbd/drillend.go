@@ -90,15 +90,14 @@ func endDrill(ctx context.Context, left ledger, here, there *pool, req driverhos
 	if err := sweep(ctx, left, there, here); err != nil {
 		return err
 	}
-	stranded, err := strandedIn(here, there)
+	stranded, err := strandedIn(ctx, here, there)
 	if err != nil {
 		return err
 	}
 	maps.DeleteFunc(left, func(name, image string) bool { return stranded[image] && !strings.Contains(name, req.ID) })
 	_, images := left.copies()
-	until := time.Now().Add(req.Within)
 	for _, p := range []*pool{there, here} {
-		if err := cmp.Or(each(images, func(name string) error { return p.awaitClean(ctx, name, until, stranded) })...); err != nil {
+		if err := cmp.Or(p.awaitClean(ctx, images, req.Within, stranded)...); err != nil {
 			return err
 		}
 		if err := p.strike(left); err != nil {
@@ -120,10 +119,10 @@ func (p *pool) strike(done ledger) error {
 
 // strandedIn says of each mirrored image whether no site may change it. That of a volume which has missed
 // a failover keeps its snapshot until a failback. It stays in the ledger, and holds up no later drill.
-func strandedIn(pools ...*pool) (map[string]bool, error) {
+func strandedIn(ctx context.Context, pools ...*pool) (map[string]bool, error) {
 	stranded := map[string]bool{}
 	for _, p := range pools {
-		all, err := p.mirrored()
+		all, err := p.mirrored(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -160,7 +159,7 @@ func (p *pool) unmarkAll(ctx context.Context, images []string) error {
 	if err != nil {
 		return err
 	}
-	all, err := p.mirrored()
+	all, err := p.mirrored(ctx)
 	if err != nil {
 		return err
 	}
@@ -170,7 +169,7 @@ func (p *pool) unmarkAll(ctx context.Context, images []string) error {
 			replicas = append(replicas, one.name)
 		}
 	}
-	return cmp.Or(each(allBut(replicas).of(images), func(name string) error { return p.unmark(ctx, name, own) })...)
+	return cmp.Or(each(allBut(replicas).of(images), step(ctx, func(name string) error { return p.unmark(ctx, name, own) }))...)
 }
 
 func (p *pool) removeAll(ctx context.Context, copies []string) error {
@@ -239,8 +238,8 @@ func (l ledger) unlock(image *rbd.Image) error {
 }
 
 // awaitClean waits until an image has no snapshot of a drill. Only the mirror daemon can remove that of a replica.
-func (p *pool) awaitClean(ctx context.Context, name string, until time.Time, stranded map[string]bool) error {
-	return retry(ctx, time.Until(until), func() (bool, error) {
+func (p *pool) awaitClean(ctx context.Context, images []string, stall time.Duration, stranded map[string]bool) []error {
+	return retryEach(ctx, images, stall, func(name string) (bool, error) {
 		err := p.view(name, func(i *rbd.Image) error {
 			all, err := i.GetSnapshotNames()
 			switch {

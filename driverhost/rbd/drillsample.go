@@ -4,6 +4,7 @@ package rbd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,9 +59,59 @@ func examine(ctx context.Context, image *rbd.Image, source disk, racing racer, f
 		return fmt.Errorf("its copy accepts no write: %w", err)
 	}
 	if found.Writable = true; !found.Equal {
-		return fmt.Errorf("its replica is damaged: it differs from the volume near byte %d: run rbd mirror image resync at the target", max(differs, 0))
+		return damagedAt(max(differs, 0))
 	}
 	return nil
+}
+
+// examinePromotion compares the bytes that a forced promotion would yield with the mirror snapshot
+// that they are a copy of. With snapshot mirroring, those are not the bytes of the drill's snapshot.
+func (o *drilling) examinePromotion(ctx context.Context, name string, found *driverhost.DrillCopy) error {
+	differs := int64(-1)
+	err := o.to.view(name, func(image *rbd.Image) error {
+		// The daemon may begin or end a copy meanwhile, and remove the snapshots that are being read.
+		return retry(ctx, o.req.Within, func() (again bool, err error) {
+			differs, err = o.comparePromotion(ctx, image, found)
+			return !replaced(err), err
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("compare what a failover would promote: %w", err)
+	}
+	if differs >= 0 {
+		found.Equal = false
+		return damagedAt(differs)
+	}
+	return nil
+}
+
+var errCopying = errors.New("rbd-mirror is changing the replica: repeat the drill")
+
+func (o *drilling) comparePromotion(ctx context.Context, image *rbd.Image, found *driverhost.DrillCopy) (differs int64, err error) {
+	name := image.GetName()
+	plan, err := o.to.planRollback(image)
+	if err != nil || plan.Older {
+		return 0, cmp.Or(err, errCopying)
+	}
+	noRace := func(int64, []byte) (bool, error) { return false, nil }
+	err = o.from.viewSnapshotID(name, plan.LastComplete.SourceID, func(source disk) error {
+		return o.to.viewSnapshotID(name, plan.To, func(promoted disk) (err error) {
+			differs, err = compare(ctx, promoted, source, noRace, found)
+			return err
+		})
+	})
+	if err != nil {
+		return 0, err
+	}
+	after, err := o.to.planRollback(image)
+	if err != nil || after.To != plan.To || after.LastComplete.ID != plan.LastComplete.ID {
+		return 0, cmp.Or(err, errCopying)
+	}
+	return differs, nil
+}
+
+func damagedAt(offset int64) error {
+	return fmt.Errorf("its replica is damaged: it differs from the volume near byte %d: run rbd mirror image resync at the target", offset)
 }
 
 // compare returns the offset of a piece in which two disks differ, or -1.

@@ -23,10 +23,9 @@ type Driver struct {
 	driverhost.Defaults
 	naming
 
-	cfg      Config
-	log      hclog.Logger
-	sites    map[string]*site
-	lastData time.Duration // [lastDataWithin], unless a test needs all data to arrive
+	cfg   Config
+	log   hclog.Logger
+	sites map[string]*site
 
 	followed finished    // images whose marks have arrived at the target
 	writable finished    // images that are promoted and proven
@@ -37,9 +36,9 @@ type Driver struct {
 	mu      sync.Mutex
 	active  string                              // backend id of the site in use
 	told    driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
-	synced  map[string]time.Time                // last time at which Stats found no image behind, by group; "" is the site in use
+	synced  map[string]time.Time                // last recovery point of all replicating images, by group; "" is the site in use
 	sizes   map[string]sized                    // last known sizes of the images at the site in use
-	waits   map[string]time.Time                // when planned failovers and imports began to wait for their data, by id
+	waits   map[string]dataWait                 // of planned failovers and imports, by id
 	resyncs map[string]time.Time                // when images were last asked to start again, by name
 
 	unmirrored map[string]bool // images of the roster that the last Stats found without mirroring
@@ -61,8 +60,8 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
 	d := &Driver{
-		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID, lastData: lastDataWithin,
-		synced: map[string]time.Time{}, sizes: map[string]sized{}, waits: map[string]time.Time{}, resyncs: map[string]time.Time{},
+		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID,
+		synced: map[string]time.Time{}, sizes: map[string]sized{}, waits: map[string]dataWait{}, resyncs: map[string]time.Time{},
 	}
 	for id, s := range d.sites {
 		s.bind(req.Identities[id])
@@ -79,7 +78,7 @@ func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (
 func sitesOf(cfg Config) map[string]*site {
 	sites := map[string]*site{}
 	for id, c := range cfg.Sites {
-		sites[id] = &site{id: id, cfg: c, names: cfg.naming()}
+		sites[id] = &site{id: id, cfg: c, names: cfg.naming(), monitor: newMonitor()}
 	}
 	return sites
 }

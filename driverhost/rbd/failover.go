@@ -7,22 +7,25 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
-
-	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
+// A failover has no deadline, because its work grows with images and bytes. These are the times
+// for which a step may make no progress.
 const (
-	// proveWithin bounds how long a forced promotion waits until an image accepts writes.
-	proveWithin = 30 * time.Second
-	// arriveWithin bounds how long a planned failover waits for the last data.
-	arriveWithin = time.Minute
-	// callWithin bounds the part of that time that one call takes. The agent then repeats it.
+	// promoteStall applies to the promotion of images. Ceph takes 30 s to forget a dead client.
+	promoteStall = 45 * time.Second
+	// dataStall applies to waits for the mirror daemon. With Ceph's default settings, the daemon
+	// needs up to a minute to reverse its direction after a failover.
+	dataStall = 90 * time.Second
+	// lastDataStall applies to a forced failover whose old site could be closed. Only a finished
+	// image counts as progress there, so that a long backlog cannot hold up the recovery.
+	lastDataStall = 15 * time.Second
+	// callWithin is how long one call waits without progress before the agent repeats it.
 	callWithin = 5 * time.Second
-	// lastDataWithin is the same for a forced failover whose old site could be closed.
-	lastDataWithin = 8 * time.Second
 )
 
 // poolPromotion is one call of Failover at its target.
@@ -31,10 +34,11 @@ type poolPromotion struct {
 	p   *pool
 	req driverhost.FailoverRequest // without the volumes that stay away
 
-	all      []driverhost.Volume // with them
-	missed   map[string]bool     // images of the request that never left the target
-	resident []string            // images of the groups that work at the target already
-	away     []string            // images of the groups that stay at the other site, while the backend's is reopened
+	all        []driverhost.Volume          // with them
+	volumes    map[string]driverhost.Volume // those of req, by image
+	rolledBack sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
+	resident   []string                     // images of the groups that work at the target already
+	away       []string                     // images of the groups that stay at the other site, while the backend's is reopened
 }
 
 // Failover makes req.Target the site in use, or that of one group.
@@ -43,8 +47,8 @@ type poolPromotion struct {
 // the demotion of the other side has arrived, and with it all data. If an image cannot, the
 // driver undoes the others and refuses.
 //
-// A forced failover first tries to close the old site. If that succeeds, it waits a few
-// seconds for the last data. It forces what is left. A repeated call finds images that are
+// A forced failover first tries to close the old site. If that succeeds, it waits
+// while the last data arrive. It forces what is left. A repeated call finds images that are
 // promoted already, and only proves that they accept writes.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (res driverhost.FailoverResult, err error) {
 	target, err := d.site(req.Target)
@@ -118,20 +122,10 @@ func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
 	return o.refuseOutdated(ctx)
 }
 
-func (n naming) missedImages(volumes []driverhost.Volume) map[string]bool {
-	missed := map[string]bool{}
-	for _, v := range volumes {
-		if v.Missed {
-			missed[n.imageOf(v)] = true
-		}
-	}
-	return missed
-}
-
 // takeOver cuts off the executor of an earlier attempt from the images that it has promoted.
 // The volumes have no other users yet, unlike those that worked at the target before.
 func (o *poolPromotion) takeOver(ctx context.Context) error {
-	promoted, err := o.p.primary()
+	promoted, err := o.p.primary(ctx)
 	if err != nil {
 		return err
 	}
@@ -144,20 +138,20 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 // planned promotes all images or none.
 func (o *poolPromotion) planned(ctx context.Context) error {
 	images, this := o.d.imagesOf(o.req.Volumes), attempt{o.req.ID, o.req.Token}
-	_, errs := o.d.followed.advance(this, images, func(left []string) []error {
-		return each(left, func(name string) error { return o.p.view(name, o.arrived) })
+	pending, errs := o.d.followed.advance(this, images, func(left []string) []error {
+		return each(left, step(ctx, func(name string) error { return o.p.view(name, o.arrived) }))
 	})
 	if errors.Join(errs...) == nil {
 		if err := o.open(ctx); err != nil {
 			return err
 		}
-		_, errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete) })
+		pending, errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete) })
 	}
 	err := errors.Join(errs...)
 	if err != nil && (slices.ContainsFunc(errs, replaced) || driverhost.Allowed(ctx) != nil) {
 		return err
 	}
-	if err != nil && o.d.mayWait(o.req.ID, arriveWithin) {
+	if err != nil && o.d.mayWait(ctx, o.req.ID, o.d.sites[o.req.Target], pending, dataStall) {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the last data: %w", err))
 	}
 	o.d.endWait(o.req.ID)
@@ -174,25 +168,6 @@ func (o *poolPromotion) planned(ctx context.Context) error {
 		return fmt.Errorf("outcome unknown: %w", errors.Join(err, undo))
 	}
 	return fmt.Errorf("%w: %w", driverhost.ErrUnableToFailOver, err)
-}
-
-// mayWait reports whether a planned failover may wait any longer. Its first call begins the
-// wait.
-func (d *Driver) mayWait(failover string, within time.Duration) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	since, waits := d.waits[failover]
-	if !waits {
-		since = time.Now()
-		d.waits[failover] = since
-	}
-	return time.Since(since) < within
-}
-
-func (d *Driver) endWait(failover string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.waits, failover)
 }
 
 // forced promotes as many images as it can.
@@ -224,13 +199,14 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 			failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 		}
 	}
-	for i, err := range o.promote(ctx, left, proveWithin, o.force) {
-		if replaced(err) {
+	for i, err := range o.force(ctx, left) {
+		// A timeout says nothing about the image. It must not stay closed at both sites, so the call is repeated.
+		if replaced(err) || unanswered(err) {
 			return res, err
 		}
 		failed[left[i]] = err
 	}
-	res.Volumes = o.d.results(o.req.Volumes, failed)
+	res.Volumes = o.results(failed)
 	return res, driverhost.Allowed(ctx)
 }
 
@@ -238,9 +214,9 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 // the images whose last data arrive from a closed site, and those that are primary already.
 // When a site is reopened, its servers may still use the latter, and must not be cut off.
 func (o *poolPromotion) withoutForce(ctx context.Context, images []string, old driverhost.OldSite) (left []string, err error) {
-	tried, within := images, o.d.lastData
+	tried, within := images, lastDataStall
 	if old != driverhost.OldSiteFenced {
-		if tried, err = o.p.primary(); err != nil {
+		if tried, err = o.p.primary(ctx); err != nil {
 			return nil, err
 		}
 		tried, within = slices.DeleteFunc(tried, func(name string) bool { _, asked := slices.BinarySearch(images, name); return !asked }), 0
@@ -264,12 +240,15 @@ func (o *poolPromotion) existing() ([]string, error) {
 // replaced reports whether another executor has cut off this one.
 func replaced(err error) bool { return code(err) == codeBlocklisted }
 
-func (n naming) results(volumes []driverhost.Volume, failed map[string]error) []driverhost.VolumeResult {
-	all := make([]driverhost.VolumeResult, len(volumes))
-	for i, v := range volumes {
+func (o *poolPromotion) results(failed map[string]error) []driverhost.VolumeResult {
+	all := make([]driverhost.VolumeResult, len(o.req.Volumes))
+	for i, v := range o.req.Volumes {
+		name := o.d.imageOf(v)
 		all[i].VolumeID = v.ID
-		if err := failed[n.imageOf(v)]; err != nil {
-			all[i].Failed, all[i].Error = true, err.Error()
+		_, all[i].RolledBack = o.rolledBack.Load(name)
+		if err := failed[name]; err != nil {
+			all[i].Failed = true
+			all[i].Error = err.Error()
 		}
 	}
 	return all
@@ -310,89 +289,4 @@ func (o *poolPromotion) closeOld(ctx context.Context) (driverhost.OldSite, error
 		return state, err
 	}
 	return state, nil
-}
-
-// promote makes images primary, and proves that they accept writes: a promotion that has
-// succeeded can leave them read-only. It returns an error for each image.
-func (o *poolPromotion) promote(ctx context.Context, images []string, within time.Duration, how func(*rbd.Image) error) []error {
-	end := time.Now().Add(within)
-	return each(images, func(name string) error {
-		return retry(ctx, time.Until(end), func() (bool, error) {
-			proven := false
-			err := o.p.with(name, func(i *rbd.Image) error {
-				err := o.promoteOne(i, how)
-				proven = err == nil && prove(i) == nil
-				return err
-			})
-			if err == nil && !proven { // what was opened as a replica may stay read-only
-				err = o.p.with(name, prove)
-			}
-			return code(err) != codeNotFound && !replaced(err) && !errors.Is(err, errIncomplete), err
-		})
-	})
-}
-
-func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error) error {
-	info, err := image.GetMirrorImageInfo()
-	if err != nil {
-		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
-	}
-	if info.Primary {
-		return nil
-	}
-	if err := how(image); err != nil {
-		return fmt.Errorf("promote %s: %w", image.GetName(), err)
-	}
-	o.d.log.Debug("promoted", "image", image.GetName())
-	return nil
-}
-
-// complete promotes an image that has all data.
-func (o *poolPromotion) complete(image *rbd.Image) error {
-	if err := o.arrived(image); err != nil {
-		return err
-	}
-	return image.MirrorPromote(false)
-}
-
-// arrived returns an error unless the target has the last data of an image. A volume that has
-// missed the failover away from here has only older data elsewhere.
-func (o *poolPromotion) arrived(image *rbd.Image) error {
-	if o.missed[image.GetName()] {
-		return nil
-	}
-	return arrived(image, o.req.ID)
-}
-
-var errIncomplete = errors.New("copy is incomplete")
-
-// force promotes an image with the data that it has, unless they are incomplete. Ceph would promote
-// that too, and a resync would then overwrite the only whole one.
-func (o *poolPromotion) force(image *rbd.Image) error {
-	repeated := func(v driverhost.Volume) bool { return v.Rewriting && o.d.imageOf(v) == image.GetName() }
-	if err := whole(image, slices.ContainsFunc(o.req.Volumes, repeated)); err != nil {
-		return err
-	}
-	return image.MirrorPromote(true)
-}
-
-// whole returns an error if a replica has half of a copy, unless a member will repeat that.
-func whole(image *rbd.Image, repeated bool) error {
-	switch state, err := image.GetMetadata(wholeKey); {
-	case code(err) == codeNotFound:
-		return fmt.Errorf("its first %w: it lacks the metadata %s", errIncomplete, wholeKey)
-	case err != nil:
-		return err
-	case state == rewriting && !repeated:
-		return fmt.Errorf("its %w: only a part of a reimage or a revert has arrived", errIncomplete)
-	}
-	return nil
-}
-
-// prove takes the exclusive lock of an image, which only a writable one gives.
-func prove(image *rbd.Image) error {
-	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
-		return fmt.Errorf("%s accepts no writes: %w", image.GetName(), err)
-	}
-	return image.LockRelease()
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// fenceWithin bounds the attempt to close the old site in a forced failover, if the site
-// answers at all. It outlasts a stall, because a site that stays open takes writes that are lost.
-const fenceWithin = 30 * time.Second
+// fenceStall is for how long a forced failover lets the closing of the old site make no progress.
+// It outlasts a request's timeout, because a site that stays open takes writes that are lost.
+const fenceStall = operationTimeout + 5*time.Second
 
 // CloseSite implements [driverhost.Driver]. The images of a site that returns after a forced
 // failover are still primary, and Ceph does not close them. A group that works at the site stays
@@ -60,7 +60,7 @@ func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
 		if err := p.admit(ctx, c.token, func(r *record) { r.Open = r.Open && !c.backend }); err != nil {
 			return err
 		}
-		open, err := p.primary()
+		open, err := p.primary(ctx)
 		if err != nil {
 			return err
 		}
@@ -92,13 +92,13 @@ func (d *Driver) withoutClients(ctx context.Context, p *pool, images []string, d
 	return errors.Join(do(), p.conn.SetConfigOption(again, "true"))
 }
 
-// fenceSoon is fence for a site that may be lost. It returns after [fenceWithin] even if the
+// fenceSoon is fence for a site that may be lost. It returns after [fenceStall] if the
 // site hangs. A request that is still on its way can only close the site.
 func (d *Driver) fenceSoon(ctx context.Context, s *site, c closing) (driverhost.OldSite, error) {
-	if err := answers(ctx, s); err != nil {
+	if err := answers(ctx, s); err != nil && !s.isSlow() {
 		return driverhost.OldSiteUnreachable, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, fenceWithin, errNoAnswer)
+	ctx, cancel := driverhost.WithProgressTimeout(ctx, fenceStall)
 	defer cancel()
 	_, err := ask(ctx, func() (struct{}, error) { return struct{}{}, d.fence(ctx, s, c) })
 	if err != nil {

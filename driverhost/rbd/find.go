@@ -119,7 +119,7 @@ func (d *Driver) holdings(ctx context.Context, active string) (held map[string][
 	for _, id := range order {
 		s, err := d.site(id)
 		if err == nil {
-			err = s.use(ctx, func(p *pool) error { return p.hold(id, held) })
+			err = s.use(ctx, func(p *pool) error { return p.hold(ctx, id, held) })
 		}
 		if err != nil {
 			return nil, nil, err
@@ -129,19 +129,15 @@ func (d *Driver) holdings(ctx context.Context, active string) (held map[string][
 }
 
 // hold adds the images of a site to held.
-func (p *pool) hold(site string, held map[string][]holding) error {
+func (p *pool) hold(ctx context.Context, site string, held map[string][]holding) error {
 	names, err := p.volumes()
 	if err != nil {
 		return err
 	}
-	all, err := p.mirrored()
-	primary := make(map[string]bool, len(all))
-	for _, one := range all {
-		primary[one.name] = one.primary
-	}
+	all, err := p.mirrored(ctx)
 	for _, name := range names {
-		accepts, mirrored := primary[name]
-		held[name] = append(held[name], holding{site: site, mirrored: mirrored, writable: accepts || !mirrored})
+		image, mirrored := all[name]
+		held[name] = append(held[name], holding{site: site, mirrored: mirrored, writable: image.primary || !mirrored})
 	}
 	return err
 }

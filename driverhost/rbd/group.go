@@ -84,11 +84,14 @@ func (n naming) groupsAt(site string, volumes []driverhost.Volume) (images []str
 
 // newPromotion divides the volumes of a request. The promotion has no pool yet.
 func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
-	o := &poolPromotion{d: d, req: req, all: req.Volumes, missed: d.missedImages(req.Volumes)}
+	o := &poolPromotion{d: d, req: req, all: req.Volumes, volumes: map[string]driverhost.Volume{}}
 	o.away = d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.Target != req.Target })
 	o.resident = d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.Target })
 	away := only(o.away)
 	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return away(d.imageOf(v)) })
+	for _, v := range o.req.Volumes {
+		o.volumes[d.imageOf(v)] = v
+	}
 	return o
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 // flawError is what an operator must mend in an image. After any other error, the agent asks again.
@@ -127,7 +128,13 @@ func (in *inheritance) check(ctx context.Context, s *site, names []string) error
 		return err
 	}
 	wait := in.markOf(names[0])
-	if !in.preview && errors.Is(errors.Join(errs...), errBehind) && in.d.mayWait(wait, followWithin) {
+	var behind []string
+	for i, name := range names {
+		if errors.Is(errs[i], errBehind) {
+			behind = append(behind, name)
+		}
+	}
+	if !in.preview && len(behind) > 0 && in.d.mayWait(ctx, wait, other, behind, dataStall) {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the replicas at site %s", other.id))
 	}
 	in.d.endWait(wait)
@@ -215,7 +222,7 @@ func (p *pool) seal(image *rbd.Image, proof string) error {
 	}
 	err := image.SetMetadata(wholeKey, "true")
 	if err == nil {
-		err = mark(image, proof)
+		err = send(image, markKey, proof)
 	}
 	if code(err) == codeReadOnly || code(err) == codeUnsupported {
 		return errRefused
@@ -264,12 +271,12 @@ func (p *pool) received(image *rbd.Image, proof string) error {
 		_, err = image.GetMetadata(wholeKey)
 		return err
 	}
-	all, _ := image.GetGlobalMirrorStatus() // fails for a new replica
-	s, reported := mirrored{sites: all.SiteStatuses}.here()
-	if reported && (s.State == rbd.MirrorImageStatusStateError || !s.Up && s.LastUpdate > 0) {
+	s := localStatus(image)
+	daemonIsDown := !s.Up && !s.Updated.IsZero()
+	if s.State == cls.StateError || daemonIsDown {
 		return errBroken
 	}
-	if proof == "" && s.State != rbd.MirrorImageStatusStateSyncing {
+	if proof == "" && s.State != cls.StateSyncing {
 		return nil
 	}
 	return errBehind

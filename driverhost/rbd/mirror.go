@@ -39,6 +39,9 @@ func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driver
 	if err == nil {
 		err = driverhost.Allowed(ctx)
 	}
+	if err == nil && v.Replicated && has == "" {
+		err = p.requireImageMode()
+	}
 	switch {
 	case err == nil && v.Replicated:
 		err = d.replicate(ctx, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
@@ -150,70 +153,4 @@ func stopMirroring(image *rbd.Image) error {
 		return err
 	}
 	return image.UpdateFeatures(rbd.FeatureJournaling, false)
-}
-
-// mirrored is a volume's image that is mirrored.
-type mirrored struct {
-	name    string
-	primary bool
-	sites   []rbd.SiteMirrorImageStatus // what the mirror daemons report, up to 30 s late
-}
-
-// mirrored returns the mirrored images of all volumes. It needs two lists: only one of them
-// tells which images are primary. Asking for each image would take half a minute for 2,000.
-func (p *pool) mirrored() ([]mirrored, error) {
-	states, err := rbd.MirrorImageGlobalStatusList(p.io, "", 0)
-	if err != nil {
-		return nil, fmt.Errorf("list the state of the mirrored images: %w", err)
-	}
-	infos, err := rbd.MirrorImageInfoList(p.io, nil, "", 0) // later, so that it has all images of the first list
-	if err != nil {
-		return nil, fmt.Errorf("list the mirrored images: %w", err)
-	}
-	primary := map[string]bool{}
-	for _, i := range infos {
-		primary[i.ID] = i.Info.Primary
-	}
-	var all []mirrored
-	for _, s := range states {
-		accepts, exists := primary[s.ID]
-		if exists && p.isVolume(s.Status.Name) {
-			all = append(all, mirrored{name: s.Status.Name, primary: accepts, sites: s.Status.SiteStatuses})
-		}
-	}
-	return all, nil
-}
-
-// primary returns the names of the images that accept writes at this site, of all mirrored
-// volumes.
-func (p *pool) primary() (names []string, err error) {
-	all, err := p.mirrored()
-	for _, one := range all {
-		if one.primary {
-			names = append(names, one.name)
-		}
-	}
-	return names, err
-}
-
-// here returns what the mirror daemon of this site reports about the image.
-func (m mirrored) here() (status rbd.SiteMirrorImageStatus, ok bool) {
-	for _, s := range m.sites {
-		if s.MirrorUUID == "" {
-			return s, true
-		}
-	}
-	return status, false
-}
-
-// follows reports whether this site follows the other one.
-func (m mirrored) follows() bool {
-	s, ok := m.here()
-	return ok && s.Up && s.State == rbd.MirrorImageStatusStateReplaying
-}
-
-// split reports whether this site has data that the other one does not descend from.
-func (m mirrored) split() bool {
-	s, ok := m.here()
-	return ok && s.State == rbd.MirrorImageStatusStateError && strings.Contains(s.Description, "split-brain")
 }

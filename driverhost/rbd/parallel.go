@@ -11,15 +11,24 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// parallel is the number of images that a call works on at once. More make it no faster.
-const parallel = 16
+const (
+	// parallel is the number of images that a call works on at once. More do not make the OSDs faster.
+	parallel = 16
+	// parallelCommits replaces it for work that waits for the monitors, such as blocklisting and
+	// mirror snapshots. They commit all pending changes together, by default once a second.
+	parallelCommits = 64
+)
 
 // each calls do for all images, several at once, and returns the results in order.
 func each[T any](images []string, do func(string) T) []T {
+	return eachAtOnce(parallel, images, do)
+}
+
+func eachAtOnce[T any](workers int, images []string, do func(string) T) []T {
 	results := make([]T, len(images))
 	next := make(chan int)
 	var wg sync.WaitGroup
-	for range min(parallel, len(images)) {
+	for range min(workers, len(images)) {
 		wg.Go(func() {
 			for i := range next {
 				results[i] = do(images[i])
@@ -34,21 +43,95 @@ func each[T any](images []string, do func(string) T) []T {
 	return results
 }
 
+// step makes do a unit of a call's work: it begins only under the lease, and its success is progress.
+func step(ctx context.Context, do func(name string) error) func(name string) error {
+	return func(name string) error {
+		if err := driverhost.Allowed(ctx); err != nil {
+			return err
+		}
+		if err := do(name); err != nil {
+			return err
+		}
+		driverhost.ReportProgress(ctx)
+		return nil
+	}
+}
+
+// retryPause is the shortest time between two tries.
+const retryPause = 100 * time.Millisecond
+
+// retryEach calls try for all images, and again for those that ask for it. It gives up only after
+// a round that began when no image had succeeded for the stall time. So the last of many images
+// gets as much time as the first. It returns the last error of each image.
+func retryEach(ctx context.Context, images []string, stall time.Duration, try func(name string) (again bool, err error)) []error {
+	type outcome struct {
+		again bool
+		err   error
+	}
+	tryOne := func(name string) (o outcome) {
+		o.err = step(ctx, func(name string) (err error) {
+			o.again, err = try(name)
+			return err
+		})(name)
+		return o
+	}
+
+	last := make(map[string]error, len(images))
+	pending := images
+	lastSuccess := time.Now()
+	for {
+		began := time.Now()
+		var failed []string
+		for i, o := range eachAtOnce(parallelCommits, pending, tryOne) {
+			last[pending[i]] = o.err
+			if o.err == nil {
+				lastSuccess = time.Now()
+			} else if o.again {
+				failed = append(failed, pending[i])
+			}
+		}
+		pending = failed
+		if len(pending) == 0 || began.Sub(lastSuccess) >= stall {
+			break
+		}
+
+		// A longer round gets a longer pause, which leaves the OSDs time for the awaited data.
+		select {
+		case <-ctx.Done(): // the next round fails at once
+		case <-time.After(min(retryPause+time.Since(began), time.Second)):
+		}
+	}
+
+	errs := make([]error, len(images))
+	for i, name := range images {
+		errs[i] = last[name]
+	}
+	return errs
+}
+
 // retry calls try until it succeeds, its error is final, or the time is up.
 func retry(ctx context.Context, within time.Duration, try func() (again bool, err error)) error {
 	end := time.Now().Add(within)
+	return retryWhile(ctx, func() (bool, error) {
+		again, err := try()
+		return again && time.Now().Before(end), err
+	})
+}
+
+// retryWhile calls try until it succeeds, or its error is final.
+func retryWhile(ctx context.Context, try func() (again bool, err error)) error {
 	for {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
 		again, err := try()
-		if err == nil || !again || time.Now().After(end) {
+		if err == nil || !again {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(retryPause):
 		}
 	}
 }

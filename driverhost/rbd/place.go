@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync"
 	"time"
 )
 
@@ -78,5 +79,22 @@ func (p *pool) alone(do func() error) error {
 		return errOtherMember
 	}
 	defer func() { _, _ = p.io.Unlock(placesObject, name, name) }() // or it expires
+
+	// Closing many images can outlast the lock, so it is renewed.
+	done := make(chan struct{})
+	var renewer sync.WaitGroup
+	defer renewer.Wait()
+	defer close(done)
+	renewer.Go(func() {
+		mayRenew := byte(1) // LIBRADOS_LOCK_FLAG_MAY_RENEW
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(aloneFor / 3):
+				_, _ = p.io.LockExclusive(placesObject, name, name, "", aloneFor, &mayRenew) // the next turn tries again
+			}
+		}
+	})
 	return do()
 }

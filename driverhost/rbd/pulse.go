@@ -10,23 +10,35 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 // The mirror daemon of each site greets the pool of the other, also while no image changes. The pool keeps the time in
 // its record of that peer. librbd's C interface omits it, so the driver compares the stored records.
 const (
-	mirroringObject = "rbd_mirroring"
-	peerPrefix      = "mirror_peer_"
-	greetsEvery     = 30 * time.Second
-	maxPeers        = 16
+	peerPrefix  = "mirror_peer_"
+	greetsEvery = 30 * time.Second
+	maxPeers    = 16
+	pulseSample = 16 // images
 )
 
 // pulse is [driverhost.SiteReport].Pulse. It is empty if the pool has no peer, or does not tell.
 func (p *pool) pulse() string {
-	peers, err := p.io.GetOmapValues(mirroringObject, "", peerPrefix, maxPeers)
+	peers, err := p.io.GetOmapValues(cls.MirroringObject, "", peerPrefix, maxPeers)
 	if err != nil || len(peers) == 0 {
 		return ""
 	}
+
+	// A daemon needs no storage to greet, so the greetings of one that has lost its cluster do not count.
+	images, err := p.classes().MirroredImages("", pulseSample)
+	if err != nil {
+		return ""
+	}
+	if replica.PeerLostItsCluster(images) {
+		return "stalled"
+	}
+
 	sum := fnv.New64a()
 	_, _ = fmt.Fprint(sum, peers) // it sorts the keys, and never fails
 	return hex.EncodeToString(sum.Sum(nil))
@@ -36,10 +48,13 @@ func (p *pool) pulse() string {
 func unanswered(err error) bool { return errors.Is(err, errNoAnswer) || code(err) == codeTimedOut }
 
 // mute is [driverhost.SiteReport].Silent for a read that has failed. A slow cluster answers after its report.
-func (s *site) mute(err error) bool {
+func (s *site) mute(err error) bool { return unanswered(err) && !s.isSlow() }
+
+// isSlow reports whether the site has recently answered, but too late for its report.
+func (s *site) isSlow() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return unanswered(err) && time.Since(s.answeredLate) > driverhost.SlowSite
+	return time.Since(s.answeredLate) <= driverhost.SlowSite
 }
 
 func (s *site) noteEnd(asked time.Time, err error) {

@@ -109,7 +109,7 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 		if err != nil {
 			return err
 		}
-		names, aside, err := p.contents()
+		names, aside, err := s.recentContents(p)
 		if err != nil {
 			return err
 		}
@@ -126,4 +126,36 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 		return nil
 	})
 	return r, err
+}
+
+// siteContents is the last list of a site's images.
+type siteContents struct {
+	volumes, aside []string
+	slow           bool // the list took too long to wait for it in a report
+	renewing       bool
+}
+
+// recentContents returns [pool.contents] for a report. The list grows with the pool, and must not
+// make a large site look unreachable. So a slow list is renewed in the background.
+func (s *site) recentContents(p *pool) (volumes, aside []string, err error) {
+	s.mu.Lock()
+	last := s.contents
+	if last.slow && !last.renewing {
+		s.contents.renewing = true
+		s.users.Go(func() { _, _, _ = s.renewContents(p) }) // after an error, the next report lists again
+	}
+	s.mu.Unlock()
+	if last.slow {
+		return last.volumes, slices.Clone(last.aside), nil
+	}
+	return s.renewContents(p)
+}
+
+func (s *site) renewContents(p *pool) (volumes, aside []string, err error) {
+	began := time.Now()
+	volumes, aside, err = p.contents()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.contents = siteContents{volumes: volumes, aside: slices.Clone(aside), slow: err == nil && time.Since(began) > answerWithin/2}
+	return volumes, aside, err
 }

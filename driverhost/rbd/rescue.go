@@ -14,6 +14,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 var _ driverhost.Rescuer = (*Driver)(nil)
@@ -82,7 +83,7 @@ func (v sight) hasOwn(name string, p, home *pool) bool {
 	if _, listed := v.roster[name]; listed || one.primary || one.follows() {
 		return false
 	}
-	return !errors.Is(p.view(name, func(i *rbd.Image) error { return whole(i, true) }), errIncomplete)
+	return !errors.Is(p.view(name, func(i *rbd.Image) error { return whole(i, true) }), replica.ErrIncomplete)
 }
 
 // RescueVolume implements [driverhost.Rescuer].

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
@@ -46,7 +45,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 
 // resync is one round of ResyncSite, at the pool of the old site.
 func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
-	all, err := p.mirrored() // before those of the active site, which may get new ones
+	all, err := p.mirrored(ctx) // before those of the active site, which may get new ones
 	if err != nil {
 		return left, err
 	}
@@ -64,7 +63,7 @@ func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverho
 		return left, err
 	}
 	// A volume that did not follow the failover has nothing to follow here.
-	volumes = slices.DeleteFunc(volumes, func(name string) bool { return !slices.Contains(inUse, name) })
+	volumes = only(inUse).of(volumes)
 	volumes = allBut(d.groupsAt(req.BackendID, req.Volumes)).of(volumes) // nor has a group that works here
 	if err := d.removeInterrupted(ctx, p, active, req, all, volumes); err != nil {
 		return left, err
@@ -73,7 +72,7 @@ func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverho
 }
 
 // removeInterrupted removes what creations have left at the old site before they were repeated at the active one.
-func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, all []mirrored, volumes []string) error {
+func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, all map[string]mirrored, volumes []string) error {
 	there, err := rbd.GetImageNames(old.io)
 	if err != nil {
 		return fmt.Errorf("list the images: %w", err)
@@ -107,8 +106,9 @@ func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site,
 // restored. No user has deleted these. Unlike the copies that removeCopies removes, they were
 // there before the site got its token.
 func (d *Driver) kept(ctx context.Context, active *site, volumes []string) (inUse, unknown []string, err error) {
+	isKnown := only(volumes)
 	err = active.use(ctx, func(p *pool) error {
-		all, err := p.mirrored()
+		all, err := p.mirrored(ctx)
 		if err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (d *Driver) kept(ctx context.Context, active *site, volumes []string) (inUs
 			switch {
 			case one.primary:
 				inUse = append(inUse, one.name)
-			case !slices.Contains(volumes, one.name) && !p.createdAfter(one.name, token.ModTime):
+			case !isKnown(one.name) && !p.createdAfter(one.name, token.ModTime):
 				d.log.Warn("keeping an image that the log does not know", "image", one.name)
 				unknown = append(unknown, one.name)
 			}
@@ -140,9 +140,10 @@ func stranded(ctx context.Context, active *site, others []string) (found []strin
 		if err != nil {
 			return err
 		}
-		copies, err := p.mirrored()
+		copies, err := p.listMirrored()
 		there = slices.DeleteFunc(there, func(name string) bool {
-			return slices.ContainsFunc(copies, func(m mirrored) bool { return m.name == name })
+			_, isMirrored := copies[name]
+			return isMirrored
 		})
 		found = slices.DeleteFunc(others, func(name string) bool { _, lives := slices.BinarySearch(there, name); return lives })
 		return err
@@ -166,18 +167,14 @@ func (p *pool) created(name string) (time.Time, error) {
 }
 
 // follow starts what is needed to make images follow the active site, and returns what is left.
-func (d *Driver) follow(ctx context.Context, p *pool, all []mirrored, images []string) (left driverhost.Resync, err error) {
-	here := make(map[string]mirrored, len(all))
-	for _, one := range all {
-		here[one.name] = one
-	}
+func (d *Driver) follow(ctx context.Context, p *pool, all map[string]mirrored, images []string) (left driverhost.Resync, err error) {
 	var split []string
 	for _, name := range images {
-		one := here[name]
+		one := all[name]
 		if one.primary {
 			return left, fmt.Errorf("the site is not closed: %s accepts writes", name)
 		}
-		if one.follows() {
+		if one.copied() {
 			continue
 		}
 		left.Left, left.Note = left.Left+1, "rbd-mirror copies the images"
@@ -189,7 +186,7 @@ func (d *Driver) follow(ctx context.Context, p *pool, all []mirrored, images []s
 }
 
 // removeOthers removes the images that are not in keep from the old site, and then from the active one.
-func (d *Driver) removeOthers(ctx context.Context, old *pool, active *site, all []mirrored, keep []string) error {
+func (d *Driver) removeOthers(ctx context.Context, old *pool, active *site, all map[string]mirrored, keep []string) error {
 	if err := d.removeDeleted(ctx, old, all, keep); err != nil {
 		return err
 	}
@@ -200,7 +197,7 @@ func (d *Driver) removeOthers(ctx context.Context, old *pool, active *site, all 
 // back there, because they were still primary at the closed site.
 func (d *Driver) removeCopies(ctx context.Context, active *site, keep []string) error {
 	return active.use(ctx, func(p *pool) error {
-		all, err := p.mirrored()
+		all, err := p.mirroredIn(ctx, allBut(keep))
 		if err != nil {
 			return err
 		}
@@ -210,20 +207,18 @@ func (d *Driver) removeCopies(ctx context.Context, active *site, keep []string) 
 
 // removeDeleted removes the images of volumes that were deleted while the site was closed.
 // It never removes an image that accepts writes, or whose data a clone still shares.
-func (d *Driver) removeDeleted(ctx context.Context, p *pool, all []mirrored, keep []string) error {
+func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirrored, keep []string) error {
 	var gone []string
+	isKept := only(keep)
 	for _, one := range all {
-		if !one.primary && !slices.Contains(keep, one.name) && !p.hasClones(one.name) {
+		if !one.primary && !isKept(one.name) && !p.hasClones(one.name) {
 			gone = append(gone, one.name)
 		}
 	}
-	return errors.Join(each(gone, func(name string) error {
-		if err := driverhost.Allowed(ctx); err != nil {
-			return err
-		}
+	return errors.Join(each(gone, step(ctx, func(name string) error {
 		d.log.Info("removing the image of a deleted volume", "image", name)
 		return p.removeWhole(name)
-	})...)
+	}))...)
 }
 
 // removeWhole removes a mirrored image that accepts no writes, with its snapshots. A crash in
@@ -268,18 +263,12 @@ func (d *Driver) refused(image mirrored) bool {
 
 // refusedAfter is refused for an image whose last resync was at that time.
 func (m mirrored) refusedAfter(resync time.Time) bool {
-	status, ok := m.here()
-	return ok && status.State == rbd.MirrorImageStatusStateError &&
-		(strings.Contains(status.Description, "split-brain") || strings.Contains(status.Description, "disconnected")) &&
-		time.Unix(status.LastUpdate, 0).After(resync.Add(reportedWithin))
+	return m.Local.NeedsResync() && m.Local.Updated.After(resync.Add(reportedWithin))
 }
 
 // startAgain has the mirror daemon replace images by copies of those at the active site.
 func (d *Driver) startAgain(ctx context.Context, p *pool, images []string) error {
-	return errors.Join(each(images, func(name string) error {
-		if err := driverhost.Allowed(ctx); err != nil {
-			return err
-		}
+	return errors.Join(each(images, step(ctx, func(name string) error {
 		d.log.Info("copying an image again", "image", name)
 		if err := p.with(name, (*rbd.Image).MirrorResync); err != nil {
 			return fmt.Errorf("copy %s again: %w", name, err)
@@ -288,5 +277,5 @@ func (d *Driver) startAgain(ctx context.Context, p *pool, images []string) error
 		defer d.mu.Unlock()
 		d.resyncs[name] = time.Now()
 		return nil
-	})...)
+	}))...)
 }

@@ -83,11 +83,11 @@ func (d *Driver) enrolEarlier(ctx context.Context) error {
 	if d.enrolled.Load() || other == nil {
 		return nil
 	}
-	there := other.glance(ctx)
+	there := other.glance(ctx, (*site).look)
 	if there.err != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	here := active.glance(ctx)
+	here := active.glance(ctx, (*site).look)
 	if here.err != nil {
 		return here.err
 	}

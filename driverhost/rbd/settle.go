@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// settleWithin bounds each wait for the mirror daemons, which may have to turn round first.
+// settleWithin is how long the mirror daemons may send nothing. They may have to turn round first.
 const settleWithin = 2 * time.Minute
 
 var _ driverhost.Settler = (*Driver)(nil)
@@ -95,13 +95,19 @@ func (s settling) fetch(ctx context.Context) error {
 
 // promote waits until the last demotion has arrived, unless it is forced.
 func (s settling) promote(ctx context.Context, force bool) error {
-	o := poolPromotion{d: s.d, p: s.home}
-	err := o.promote(ctx, []string{s.name}, settleWithin, func(i *rbd.Image) error {
-		if err := whole(i, true); err != nil {
-			return err
-		}
-		return i.MirrorPromote(force)
-	})[0]
+	// A half-rewritten image is opened too: it is the volume itself, and no replica.
+	o := poolPromotion{d: s.d, p: s.home, volumes: map[string]driverhost.Volume{s.name: {Rewriting: true}}}
+	var err error
+	if force {
+		err = o.force(ctx, []string{s.name})[0]
+	} else {
+		err = o.promote(ctx, []string{s.name}, settleWithin, func(i *rbd.Image) error {
+			if err := cmp.Or(whole(i, true), s.home.refuseUnfinishedCopy(i)); err != nil {
+				return err
+			}
+			return i.MirrorPromote(false)
+		})[0]
+	}
 	if err != nil {
 		return fmt.Errorf("%w: see rbd mirror image status", err)
 	}
@@ -119,15 +125,16 @@ func catchUp(ctx context.Context, source, replica *pool, name string) error {
 	if err := source.onPrimary(ctx, []string{name}, func(i *rbd.Image) error { return send(i, probeKey, probe) }); err != nil {
 		return err
 	}
+	var wait dataWait
 	err := replica.view(name, func(i *rbd.Image) error {
-		return retry(ctx, settleWithin, func() (bool, error) {
+		return retryWhile(ctx, func() (bool, error) {
 			if has, err := i.GetMetadata(probeKey); has == probe || replaced(err) {
 				return false, err
 			}
-			if status, err := i.GetGlobalMirrorStatus(); err == nil && (mirrored{sites: status.SiteStatuses}).split() {
+			if localStatus(i).SplitBrain() {
 				return false, errDiverged
 			}
-			return true, errors.New("its last writes have not arrived")
+			return wait.continues(ctx, replica, []string{name}, settleWithin), errors.New("its last writes have not arrived")
 		})
 	})
 	if err != nil {

@@ -21,9 +21,10 @@ const (
 
 // site is the pool of one Ceph cluster.
 type site struct {
-	id    string
-	cfg   SiteConfig
-	names naming
+	id      string
+	cfg     SiteConfig
+	names   naming
+	monitor *monitor
 
 	mu           sync.Mutex
 	identity     string // of the storage that the site is bound to; empty if it is not bound
@@ -34,7 +35,10 @@ type site struct {
 	answeredLate time.Time      // when a question was last answered after its report
 	old          []*pool        // blocklisted connections; calls may still use them
 	users        sync.WaitGroup // calls that use a connection
-	handles      sync.Map       // of jobs, as keys, while their images are open
+	contents     siteContents
+	setup        siteSetup
+	schedule     siteSchedule
+	handles      sync.Map // of jobs, as keys, while their images are open
 }
 
 // pool is a connection to a site.

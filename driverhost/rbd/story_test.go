@@ -161,7 +161,6 @@ func TestSlowOldSiteIsClosed(t *testing.T) {
 // the mirror daemon is.
 func (l *lab) rehearse(d *rbd.Driver, req driverhost.FailoverRequest, old driverhost.OldSite) {
 	l.Helper()
-	defer d.AwaitLastData(d.AwaitLastData(time.Minute))
 	l.failOver(d, req, old)
 }
 

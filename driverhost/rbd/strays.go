@@ -7,13 +7,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// glanceWithin bounds how long Stats waits for the images of the other site.
-const glanceWithin = 6 * time.Second
+// glanceStall is how long Stats waits for the next answer of the other site.
+const glanceStall = 6 * time.Second
 
 var errStray = errors.New("it was demoted or promoted by hand: run lockstep cluster settle")
 
@@ -24,12 +25,23 @@ type sight struct {
 	images map[string]mirrored
 	places places
 	record record
-	err    error // if not nil, only site is set
+	setup  siteSetup // only from observeWithSetup
+	err    error     // if not nil, only site is set
 }
 
-// look reads in the opposite order of a failover's writes: token, images, roster. So a change that
-// it sees comes with its explanation.
+// look reads every image of a site now.
 func (s *site) look(ctx context.Context) sight {
+	return s.lookWith(ctx, func(p *pool, _ roster) (map[string]mirrored, error) { return p.mirrored(ctx) })
+}
+
+// observe is look for periodic work. It takes the images from the site's monitor.
+func (s *site) observe(ctx context.Context) sight {
+	return s.lookWith(ctx, func(p *pool, open roster) (map[string]mirrored, error) { return s.monitor.update(ctx, p, open) })
+}
+
+// lookWith reads in the opposite order of a failover's writes: token, images, roster. So a change that
+// it sees comes with its explanation.
+func (s *site) lookWith(ctx context.Context, images func(*pool, roster) (map[string]mirrored, error)) sight {
 	v := sight{site: s.id}
 	err := s.use(ctx, func(p *pool) (err error) {
 		if v.places, err = s.places(ctx); err != nil {
@@ -38,7 +50,7 @@ func (s *site) look(ctx context.Context) sight {
 		if v.roster, err = p.roster(); err != nil {
 			return err
 		}
-		if v.images, err = s.images(ctx); err != nil {
+		if v.images, err = images(p, v.roster); err != nil {
 			return err
 		}
 		v.record, _, err = p.record()
@@ -54,14 +66,14 @@ func (s *site) unseen(err error) sight {
 	return sight{site: s.id, err: fmt.Errorf("site %s: %w", s.id, err)}
 }
 
-// glance is look for a site that may hang.
-func (s *site) glance(ctx context.Context) sight {
-	ctx, cancel := context.WithTimeoutCause(ctx, glanceWithin, errNoAnswer)
+// glance reads a site that may hang.
+func (s *site) glance(ctx context.Context, read siteReader) sight {
+	ctx, cancel := driverhost.WithProgressTimeout(ctx, glanceStall)
 	defer cancel()
-	if err := answers(ctx, s); err != nil {
+	if err := answers(ctx, s); err != nil && !s.isSlow() {
 		return s.unseen(err)
 	}
-	v, err := ask(ctx, func() (sight, error) { return s.look(ctx), nil })
+	v, err := ask(ctx, func() (sight, error) { return read(s, ctx), nil })
 	if err != nil {
 		return s.unseen(err)
 	}
@@ -91,6 +103,23 @@ func (n naming) strays(home, other sight, told driverhost.FailoverCompletedReque
 		found[name] = stray
 	}
 	return found
+}
+
+func (n naming) straysOfBoth(a, b sight, told driverhost.FailoverCompletedRequest) map[string]driverhost.Stray {
+	strays := n.strays(a, b, told)
+	maps.Copy(strays, n.strays(b, a, told))
+	return strays
+}
+
+// confirm observes a site again, with the present roles of the suspected images.
+func (s *site) confirm(ctx context.Context, last sight, suspects map[string]driverhost.Stray) sight {
+	if last.err != nil {
+		return last
+	}
+	for name := range suspects {
+		s.monitor.doubtful.Store(name, true)
+	}
+	return s.glance(ctx, (*site).observeWithSetup)
 }
 
 // both calls do with the pools of two sites, if they are the cluster's.

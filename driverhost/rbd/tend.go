@@ -26,7 +26,7 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 			errs = append(errs, fmt.Errorf("groups that have left site %s: %w", s.id, err))
 		}
 	}
-	return errors.Join(append(errs, d.enrolEarlier(ctx))...)
+	return errors.Join(append(errs, d.enrolEarlier(ctx), d.tendSchedules(ctx, req.RPOTarget))...)
 }
 
 // tendSite first only reads, and gives that up when ctx ends. It waits for its changes, so that
@@ -36,7 +36,7 @@ func (d *Driver) tendSite(ctx context.Context, s *site, token driverhost.Token) 
 	if home == nil || !d.hasPlaces(ctx, home) || answers(ctx, s) != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	due, err := ask(ctx, func() (chores, error) { return d.choresAt(ctx, s, home) })
+	due, err := ask(ctx, func() (chores, error) { return d.choresAt(ctx, s, home, (*site).observe) })
 	if err != nil || len(due.open)+len(due.namesakes)+len(due.changed) == 0 {
 		return err
 	}
@@ -68,16 +68,16 @@ func (s *site) places(ctx context.Context) (all places, err error) {
 }
 
 // images returns the mirrored images of a site by name.
-func (s *site) images(ctx context.Context) (map[string]mirrored, error) {
-	named := map[string]mirrored{}
-	return named, s.use(ctx, func(p *pool) error {
-		all, err := p.mirrored()
-		for _, one := range all {
-			named[one.name] = one
-		}
+func (s *site) images(ctx context.Context) (images map[string]mirrored, err error) {
+	err = s.use(ctx, func(p *pool) error {
+		images, err = p.mirrored(ctx)
 		return err
 	})
+	return images, err
 }
+
+// siteReader is [site.look], or the cheaper [site.observe].
+type siteReader func(*site, context.Context) sight
 
 // chores is what is due at a site for the groups that have left it.
 type chores struct {
@@ -106,7 +106,7 @@ func (d *Driver) left(ctx context.Context, s, home *site) (gone, here places, er
 	return gone, here, nil
 }
 
-func (d *Driver) choresAt(ctx context.Context, s, home *site) (due chores, err error) {
+func (d *Driver) choresAt(ctx context.Context, s, home *site, read siteReader) (due chores, err error) {
 	gone, here, err := d.left(ctx, s, home)
 	if err != nil {
 		return due, err
@@ -121,13 +121,13 @@ func (d *Driver) choresAt(ctx context.Context, s, home *site) (due chores, err e
 	if len(gone) == 0 {
 		return due, nil
 	}
-	old := s.look(ctx)
+	old := read(s, ctx)
 	if old.err != nil {
 		return due, old.err
 	}
 	for group, now := range gone {
 		due.open = append(due.open, old.unclosed(group, now)...)
-		if now.Aside, err = diverged(ctx, home, old.images, now); err != nil {
+		if now.Aside, err = diverged(ctx, home, read, old.images, now); err != nil {
 			return due, err
 		}
 		if was := here[group]; was.Token != now.Token || !slices.Equal(was.Aside, now.Aside) {
@@ -168,18 +168,18 @@ func (v sight) namesakes(ctx context.Context, s, home *site, gone places) (found
 }
 
 // diverged returns the closed images of a group that do not follow the volumes at home.
-func diverged(ctx context.Context, home *site, old map[string]mirrored, group place) ([]string, error) {
+func diverged(ctx context.Context, home *site, read siteReader, old map[string]mirrored, group place) ([]string, error) {
 	split := scope(func(name string) bool { return !old[name].primary && old[name].refusedAfter(group.Discarded) }).of(group.Images)
 	if len(split) == 0 {
 		return nil, nil
 	}
-	live, err := home.images(ctx)
-	return scope(func(name string) bool { return live[name].primary }).of(split), err
+	live := read(home, ctx)
+	return scope(func(name string) bool { return live.images[name].primary }).of(split), live.err
 }
 
 // doChores looks again, because another member may have been first.
 func (d *Driver) doChores(ctx context.Context, s, home *site, token driverhost.Token) error {
-	due, err := d.choresAt(ctx, s, home)
+	due, err := d.choresAt(ctx, s, home, (*site).look)
 	if err != nil {
 		return err
 	}

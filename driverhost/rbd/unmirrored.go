@@ -3,7 +3,6 @@
 package rbd
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -27,19 +26,4 @@ func (d *Driver) turnedOff(here sight, told driverhost.FailoverCompletedRequest)
 	}
 	slices.Sort(names)
 	return names
-}
-
-// without counts images that are not mirrored at all as broken.
-func (has progress) without(images []string) progress {
-	if len(images) == 0 {
-		return has
-	}
-	has.volumes += uint64(len(images))
-	has.broken += uint64(len(images))
-	off := fmt.Errorf("%d of %d images are no longer mirrored, such as %s: run rbd mirror image enable", len(images), has.volumes, images[0])
-	if has.problem != nil {
-		off = fmt.Errorf("%w; %w", off, has.problem)
-	}
-	has.problem = off
-	return has
 }

@@ -1,0 +1,157 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+)
+
+// listPage is how many images one request lists.
+const listPage = 512
+
+// mirrored is a volume's image that is mirrored.
+type mirrored struct {
+	cls.MirroredImage
+
+	name    string
+	primary bool
+
+	// Only a [monitor] sets the following fields.
+
+	recoveryPoint time.Time // of the other site's replica; zero if unknown
+	firstSeen     time.Time // in its present role
+}
+
+func (p *pool) classes() cls.Reader { return native.Reader(p.io) }
+
+// listMirrored returns the mirrored images of all volumes by name, without saying which are
+// primary. That takes a few requests in all, where librbd's lists take three for each image.
+func (p *pool) listMirrored() (map[string]mirrored, error) {
+	const idPrefix = "id_"
+	directory, err := p.io.GetAllOmapValues("rbd_directory", "", idPrefix, listPage)
+	if err != nil && code(err) != codeNotFound {
+		return nil, fmt.Errorf("list the images: %w", err)
+	}
+	all := map[string]mirrored{}
+	after := ""
+	for {
+		page, err := p.classes().MirroredImages(after, listPage)
+		if err != nil && code(err) != codeNotFound {
+			return nil, fmt.Errorf("list the mirrored images: %w", err)
+		}
+		for _, image := range page {
+			after = image.ID
+			name := cls.String(directory[idPrefix+image.ID])
+			if p.isVolume(name) {
+				all[name] = mirrored{MirroredImage: image, name: name}
+			}
+		}
+		if len(page) < listPage {
+			return all, nil
+		}
+	}
+}
+
+// readRoles finds out which of the named images are primary. It drops an image that is gone or
+// unreadable, so that one damaged image does not hide the others.
+func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names []string) error {
+	type role struct {
+		primary bool
+		err     error
+	}
+	roles := each(names, func(name string) (r role) {
+		r.err = step(ctx, func(name string) (err error) {
+			r.primary, err = p.isPrimary(images[name])
+			return err
+		})(name)
+		return r
+	})
+	for i, name := range names {
+		switch err := roles[i].err; {
+		case err == nil:
+			image := images[name]
+			image.primary = roles[i].primary
+			images[name] = image
+		case code(err) == 0, unanswered(err), replaced(err): // the call or the connection has failed
+			return fmt.Errorf("read the mirroring of %s: %w", name, err)
+		default:
+			delete(images, name)
+		}
+	}
+	return nil
+}
+
+// isPrimary asks librbd for a list of one image, which is cheaper than opening the image.
+func (p *pool) isPrimary(image mirrored) (bool, error) {
+	justBefore := []byte(image.ID + "~") // ids are hexadecimal
+	justBefore[len(image.ID)-1]--
+	listed, err := rbd.MirrorImageInfoList(p.io, nil, string(justBefore), 1)
+	if err == nil && len(listed) == 1 && listed[0].ID == image.ID {
+		return listed[0].Info.Primary, nil
+	}
+
+	// The list skips an image without saying why.
+	info, err := p.mirroring(image.name)
+	return info.Primary, err
+}
+
+// mirrored returns the mirrored images of all volumes, as they are now.
+func (p *pool) mirrored(ctx context.Context) (map[string]mirrored, error) {
+	return p.mirroredIn(ctx, allBut(nil))
+}
+
+// mirroredIn is mirrored for some images.
+func (p *pool) mirroredIn(ctx context.Context, chosen scope) (map[string]mirrored, error) {
+	images, err := p.listMirrored()
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(images, func(name string, _ mirrored) bool { return !chosen(name) })
+	if err := p.readRoles(ctx, images, slices.Collect(maps.Keys(images))); err != nil {
+		return nil, err
+	}
+	return images, nil
+}
+
+// primary returns the names of the images that accept writes at this site, of all mirrored
+// volumes.
+func (p *pool) primary(ctx context.Context) (names []string, err error) {
+	all, err := p.mirrored(ctx)
+	for _, one := range all {
+		if one.primary {
+			names = append(names, one.name)
+		}
+	}
+	return names, err
+}
+
+// localStatus returns what the mirror daemon of an open image's site reports about it, if anything.
+func localStatus(image *rbd.Image) cls.Status {
+	global, _ := image.GetGlobalMirrorStatus()
+	local, _ := global.LocalStatus()
+	if local.LastUpdate == 0 {
+		return cls.Status{}
+	}
+	return cls.Status{State: cls.State(local.State), Description: local.Description, Updated: time.Unix(local.LastUpdate, 0), Up: local.Up}
+}
+
+// follows reports whether this site follows the other one.
+func (m mirrored) follows() bool { return m.Local.Up && m.Local.State == cls.StateReplaying }
+
+// copied is follows for an image whose first copy has ended. With snapshot mirroring, the daemon
+// reports that it replays from the start.
+func (m mirrored) copied() bool {
+	return m.follows() && (m.Journal || !m.Local.LastSnapshot().IsZero())
+}
+
+// split reports whether this site has data that the other one does not descend from.
+func (m mirrored) split() bool { return m.Local.SplitBrain() }

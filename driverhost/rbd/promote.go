@@ -1,0 +1,179 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
+)
+
+// promote makes images primary with how, and returns an error for each.
+func (o *poolPromotion) promote(ctx context.Context, images []string, stall time.Duration, how func(*rbd.Image) error) []error {
+	return retryEach(ctx, images, stall, func(name string) (bool, error) {
+		err := o.makeWritable(ctx, name, how)
+		return isTransient(err), err
+	})
+}
+
+// force promotes images with their newest complete data, and returns an error for each.
+func (o *poolPromotion) force(ctx context.Context, images []string) []error {
+	byForce := func(i *rbd.Image) error { return i.MirrorPromote(true) }
+	return retryEach(ctx, images, promoteStall, func(name string) (bool, error) {
+		err := o.p.view(name, func(i *rbd.Image) error { return o.prepareForce(ctx, i) })
+		if err == nil {
+			err = o.makeWritable(ctx, name, byForce)
+		}
+		return isTransient(err), err
+	})
+}
+
+// isTransient reports whether another try may promote an image.
+func isTransient(err error) bool {
+	return code(err) != codeNotFound && !replaced(err) && !errors.Is(err, replica.ErrIncomplete)
+}
+
+// prepareForce does what Ceph's forced promotion omits. It refuses an incomplete replica, because
+// a resync would then overwrite the only whole image.
+func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) error {
+	name := image.GetName()
+	info, err := image.GetMirrorImageInfo()
+	if err != nil {
+		return fmt.Errorf("read the mirroring of %s: %w", name, err)
+	}
+
+	// During a long failover, the mirror daemon reconnects and locks the remaining images again.
+	owners, _, err := lockOwnersNow(image)
+	if err == nil && len(owners) > 0 {
+		err = o.d.cutClients(ctx, o.p, []string{name}, atTarget)
+	}
+	if err != nil {
+		return err
+	}
+
+	if info.Primary {
+		return nil
+	}
+	if err := whole(image, o.volumes[name].Rewriting); err != nil {
+		return fmt.Errorf("promote %s: %w", name, err)
+	}
+	mode, err := modeOf(image)
+	if err != nil || mode != Snapshot {
+		return err
+	}
+	if err := o.rollBack(ctx, image); err != nil {
+		return fmt.Errorf("restore the last complete copy of %s: %w", name, err)
+	}
+	return nil
+}
+
+// finishPromotion takes the last step of a promotion, if the executor has crashed before it.
+// Ceph calls such an image primary, but opens it read-only.
+func (p *pool) finishPromotion(image *rbd.Image) error {
+	features, err := image.GetFeatures()
+	if err != nil || features&cls.FeatureNonPrimary == 0 {
+		return err
+	}
+	id, err := image.GetId()
+	if err != nil {
+		return err
+	}
+	return native.Write(p.io, cls.Header(id), nil, cls.AllowWrites())
+}
+
+// makeWritable promotes an image with how, unless it is primary, and verifies the result.
+func (o *poolPromotion) makeWritable(ctx context.Context, name string, how func(*rbd.Image) error) error {
+	verified := false
+	err := o.p.with(name, func(i *rbd.Image) error {
+		if err := o.promoteOne(i, how); err != nil {
+			return err
+		}
+		verified = o.verify(ctx, i) == nil
+		return nil
+	})
+	if err != nil || verified {
+		return err
+	}
+
+	// A handle that was opened on a replica may stay read-only.
+	return o.p.with(name, func(i *rbd.Image) error { return o.verify(ctx, i) })
+}
+
+// verify proves that a promoted image accepts writes, and repeats an extension that had not arrived.
+func (o *poolPromotion) verify(ctx context.Context, image *rbd.Image) error {
+	name := image.GetName()
+	if err := grow(ctx, image, o.volumes[name].SizeGiB); err != nil {
+		return err
+	}
+	if err := prove(image); err != nil {
+		return err
+	}
+	rolledBackIn, err := o.p.attribute(image, olderAttribute)
+	if rolledBackIn == o.req.ID {
+		o.rolledBack.Store(name, true)
+	}
+	return err
+}
+
+func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error) error {
+	info, err := image.GetMirrorImageInfo()
+	if err != nil {
+		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
+	}
+	if info.Primary {
+		return o.p.finishPromotion(image)
+	}
+	if err := how(image); err != nil {
+		return fmt.Errorf("promote %s: %w", image.GetName(), err)
+	}
+	o.d.log.Debug("promoted", "image", image.GetName())
+	return nil
+}
+
+// complete promotes an image that has all data.
+func (o *poolPromotion) complete(image *rbd.Image) error {
+	if err := o.arrived(image); err != nil {
+		return err
+	}
+	if err := o.p.refuseUnfinishedCopy(image); err != nil {
+		return err
+	}
+	return image.MirrorPromote(false)
+}
+
+// arrived returns an error unless the target has the last data of an image. A volume that has
+// missed the failover away from here has only older data elsewhere.
+func (o *poolPromotion) arrived(image *rbd.Image) error {
+	if o.volumes[image.GetName()].Missed {
+		return nil
+	}
+	return arrived(image, o.req.ID)
+}
+
+// whole returns an error if a replica has half of a copy, unless a member will repeat that.
+func whole(image *rbd.Image, repeated bool) error {
+	switch state, err := image.GetMetadata(wholeKey); {
+	case code(err) == codeNotFound:
+		return fmt.Errorf("its first %w: it lacks the metadata %s", replica.ErrIncomplete, wholeKey)
+	case err != nil:
+		return err
+	case state == rewriting && !repeated:
+		return fmt.Errorf("its %w: only a part of a reimage or a revert has arrived", replica.ErrIncomplete)
+	}
+	return nil
+}
+
+// prove takes the exclusive lock of an image, which only a writable one gives.
+func prove(image *rbd.Image) error {
+	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
+		return fmt.Errorf("%s accepts no writes: %w", image.GetName(), err)
+	}
+	return image.LockRelease()
+}

@@ -1,0 +1,250 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/ceph/go-ceph/rados"
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
+)
+
+// Extended attributes of an image's header. Unlike image metadata, they are not replicated.
+const (
+	// rollbackAttribute holds the id of the snapshot to which an unfinished rollback leads.
+	rollbackAttribute = "lockstep.rollback"
+	// olderAttribute holds the id of the last failover that had to use [replica.Rollback].Older.
+	olderAttribute = "lockstep.rolled_back"
+)
+
+// rollbackBatch is how many objects are queued at a time.
+const rollbackBatch = 1024
+
+// attribute reads an extended attribute of an image's header. A missing one is empty.
+func (p *pool) attribute(image *rbd.Image, name string) (string, error) {
+	id, err := image.GetId()
+	if err != nil {
+		return "", err
+	}
+	all, err := p.io.ListXattrs(cls.Header(id))
+	return string(all[name]), err
+}
+
+// planRollback returns what a forced promotion would do to a replica with snapshot mirroring.
+func (p *pool) planRollback(image *rbd.Image) (plan replica.Rollback, err error) {
+	id, err := image.GetId()
+	if err != nil {
+		return plan, err
+	}
+	snapshots, err := p.classes().Snapshots(id)
+	if err != nil {
+		return plan, err
+	}
+	return replica.PlanRollback(snapshots)
+}
+
+// refuseUnfinishedCopy returns an error while a replica receives a mirror snapshot. The
+// snapshot of a demotion shows at the replica before its data.
+func (p *pool) refuseUnfinishedCopy(image *rbd.Image) error {
+	mode, err := modeOf(image)
+	if err != nil || mode != Snapshot {
+		return err
+	}
+	plan, err := p.planRollback(image)
+	if err == nil && plan.Needed() {
+		return errors.New("its last mirror snapshot has not arrived")
+	}
+	return err
+}
+
+// rollBack undoes an interrupted copy, so that Ceph's promotion finds nothing to roll back. After
+// a crash at any step, the next call makes the same plan, and repeats the steps.
+func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
+	plan, err := o.p.planRollback(image)
+	if err != nil {
+		return err
+	}
+	if err := o.p.checkRollback(image, plan); err != nil {
+		return err
+	}
+	if !plan.Needed() {
+		return nil
+	}
+	r := rollback{p: o.p, plan: plan, failover: o.req.ID}
+	if r.imageID, err = image.GetId(); err != nil {
+		return err
+	}
+	if r.data, err = o.p.openDataPool(r.imageID); err != nil {
+		return err
+	}
+	defer r.data.Destroy()
+
+	o.d.log.Info("rolling back an interrupted copy", "image", image.GetName(), "snapshot", plan.To, "older", plan.Older)
+	if err := r.begin(ctx); err != nil {
+		return err
+	}
+	return o.p.with(image.GetName(), func(writable *rbd.Image) error { return r.run(ctx, writable) })
+}
+
+// checkRollback returns an error if a plan would not lead to a state of the volume.
+func (p *pool) checkRollback(image *rbd.Image, plan replica.Rollback) error {
+	unfinished, err := p.attribute(image, rollbackAttribute)
+	if err != nil {
+		return err
+	}
+	if unfinished != "" && unfinished != strconv.FormatUint(plan.To, 10) {
+		// The daemon can do that only while the former primary is alive, and has all data.
+		return fmt.Errorf("its %w: rbd-mirror has changed it during a rollback: recover the volume from the former primary", replica.ErrIncomplete)
+	}
+	if !plan.Older {
+		return nil
+	}
+	return p.viewSnapshotID(image.GetName(), plan.To, func(older disk) error {
+		used := map[int64]bool{}
+		for span := int64(0); span < older.size; span += spanSize {
+			if err := older.noteUsed(span, used); err != nil || len(used) > 0 {
+				return err
+			}
+		}
+		return fmt.Errorf("its %w: an interrupted copy of a snapshot has overwritten the only complete state", replica.ErrIncomplete)
+	})
+}
+
+// viewSnapshotID is [viewSnapshot] for mirror snapshots, which cannot be opened by name.
+func (p *pool) viewSnapshotID(name string, id uint64, do func(disk) error) error {
+	return p.view(name, func(i *rbd.Image) error {
+		if err := i.SetSnapByID(id); err != nil {
+			return fmt.Errorf("open snapshot %d of %s: %w", id, name, err)
+		}
+		content, err := diskOf(i)
+		if err != nil {
+			return err
+		}
+		return do(content)
+	})
+}
+
+// openDataPool opens the pool with the objects of an image. The caller destroys the result.
+func (p *pool) openDataPool(imageID string) (*rados.IOContext, error) {
+	id, err := p.classes().DataPool(imageID)
+	if err != nil {
+		return nil, err
+	}
+	if id < 0 {
+		id = p.io.GetPoolID()
+	}
+	name, err := p.conn.GetPoolByID(id)
+	if err != nil {
+		return nil, fmt.Errorf("find data pool %d: %w", id, err)
+	}
+	return p.conn.OpenIOContext(name)
+}
+
+// rollback carries out the plan for one replica.
+type rollback struct {
+	p        *pool
+	data     *rados.IOContext
+	imageID  string
+	failover string
+	plan     replica.Rollback
+}
+
+// begin detaches the replica from its source, lets librbd change it, and records the plan, in one transaction.
+func (r rollback) begin(ctx context.Context) error {
+	orphan, err := native.NewSnapshotID(r.data)
+	if err != nil {
+		return fmt.Errorf("allocate a snapshot id: %w", err)
+	}
+	attributes := map[string]string{rollbackAttribute: strconv.FormatUint(r.plan.To, 10)}
+	if r.plan.Older {
+		attributes[olderAttribute] = r.failover
+	}
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	return native.Write(r.p.io, cls.Header(r.imageID), attributes, cls.AddOrphan(orphan), cls.AllowWrites())
+}
+
+func (r rollback) run(ctx context.Context, image *rbd.Image) error {
+	// The lock keeps a restarted mirror daemon out until the image is closed.
+	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
+		return fmt.Errorf("lock the image: %w", err)
+	}
+
+	var end []cls.Call
+	if r.plan.Interrupted != 0 {
+		if err := r.restoreObjects(ctx, image); err != nil {
+			return err
+		}
+		if err := r.rebuildObjectMap(image); err != nil {
+			return fmt.Errorf("rebuild the object map: %w", err)
+		}
+		end = append(end, cls.EndCopy(r.plan.Interrupted))
+	}
+
+	// The agent reports a missing snapshot as not replicated. A partial one would look available.
+	for _, name := range r.plan.Partial {
+		if err := removeSnapshot(image, name); err != nil {
+			return err
+		}
+	}
+
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	return native.Write(r.p.io, cls.Header(r.imageID), map[string]string{rollbackAttribute: ""}, end...)
+}
+
+// restoreObjects rolls back each object. librbd can roll an image back only to a user snapshot.
+func (r rollback) restoreObjects(ctx context.Context, image *rbd.Image) error {
+	snapshots, err := r.p.classes().Snapshots(r.imageID)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(snapshots, func(s cls.Snapshot) bool { return s.ID == r.plan.To }) {
+		return errors.New("rbd-mirror has removed the snapshot")
+	}
+	if err := native.PreserveSnapshots(r.data, snapshots); err != nil {
+		return err
+	}
+	layout, err := image.Stat()
+	if err != nil {
+		return err
+	}
+	prefix, err := r.p.classes().ObjectPrefix(r.imageID) // the one in layout may be truncated
+	if err != nil {
+		return err
+	}
+
+	restore := step(ctx, func(object string) error {
+		return native.RollBack(r.data, object, r.plan.To)
+	})
+	for first := uint64(0); first < layout.Num_objs; first += rollbackBatch {
+		var objects []string
+		for n := first; n < min(first+rollbackBatch, layout.Num_objs); n++ {
+			objects = append(objects, fmt.Sprintf("%s.%016x", prefix, n))
+		}
+		if err := cmp.Or(each(objects, restore)...); err != nil {
+			return fmt.Errorf("roll back an object: %w", err)
+		}
+	}
+	return nil
+}
+
+func (r rollback) rebuildObjectMap(image *rbd.Image) error {
+	features, err := image.GetFeatures()
+	if err != nil || features&rbd.FeatureObjectMap == 0 {
+		return err
+	}
+	return native.RebuildObjectMap(r.p.io, image.GetName())
+}

@@ -1,0 +1,155 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+	"github.com/ceph/go-ceph/rbd/admin"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
+)
+
+const (
+	// scheduleEvery is how often the driver checks the mirror snapshot schedules of a site.
+	scheduleEvery = 30 * time.Second
+	// scheduleKey is the pool metadata with the interval that the driver has added, and may remove again.
+	scheduleKey = "lockstep.schedule"
+)
+
+// siteSchedule is the result of the last check of a site's schedules.
+type siteSchedule struct {
+	checked time.Time
+	target  time.Duration // the RPO target
+	err     error
+}
+
+// tendSchedules makes Ceph's managers take mirror snapshots often enough for the RPO target. Both
+// sites get the schedule, so it also runs after a failover, and while Lockstep is down.
+func (d *Driver) tendSchedules(ctx context.Context, target time.Duration) error {
+	needed := d.cfg.Mirroring == Snapshot
+	for _, s := range d.sites {
+		needed = needed || s.monitor.hasSnapshots.Load()
+	}
+	if !needed || target == 0 || len(d.sites) < 2 {
+		return nil
+	}
+	return errors.Join(each(slices.Sorted(maps.Keys(d.sites)), func(id string) error { return d.sites[id].tendSchedule(ctx, target) })...)
+}
+
+func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
+	s.mu.Lock()
+	last := s.schedule
+	s.mu.Unlock()
+	if last.target == target && time.Since(last.checked) < scheduleEvery {
+		return last.err
+	}
+	if answers(ctx, s) != nil {
+		return nil //nolint:nilerr // Sites reports a lost site
+	}
+
+	// A failover does not wait for a manager that is down. A schedule that arrives late does no harm.
+	_, err := ask(ctx, func() (struct{}, error) {
+		return struct{}{}, s.use(ctx, func(p *pool) error {
+			if err := p.is(s.bound()); err != nil {
+				return err
+			}
+			return p.ensureSchedule(s.cfg.Pool, replica.SnapshotInterval(target))
+		})
+	})
+	if ctx.Err() != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.schedule = siteSchedule{checked: time.Now(), target: target, err: err}
+	return err
+}
+
+// ensureSchedule adds an interval wherever a volume's schedule is slower. It never removes an
+// operator's schedule.
+func (p *pool) ensureSchedule(name string, interval time.Duration) error {
+	manager := admin.NewFromConn(p.conn).MirrorSnashotSchedule()
+	poolLevel := admin.NewLevelSpec(name, "", "")
+	wanted := admin.Interval(fmt.Sprintf("%dm", interval/time.Minute))
+	add := func(level admin.LevelSpec) error { return manager.Add(level, wanted, admin.NoStartTime) }
+
+	schedules, err := manager.List(poolLevel)
+	if err != nil {
+		return fmt.Errorf("list the schedules: %w", err)
+	}
+	own, err := rbd.GetPoolMetadata(p.io, scheduleKey)
+	if err != nil && code(err) != codeNotFound {
+		return fmt.Errorf("read %s: %w", scheduleKey, err)
+	}
+	outdated, _ := replica.ParseInterval(own)
+	if outdated == interval {
+		outdated = 0
+	}
+
+	// Ceph uses only the most specific schedule: that of the image, the namespace, the pool or the cluster.
+	poolIsCovered := false
+	for _, schedule := range schedules {
+		switch below := strings.TrimPrefix(schedule.Name, name+"/"); {
+		case below == "":
+			poolIsCovered = isOftenEnough(schedule, interval, outdated)
+		case below != "/" && !p.isVolume(below), isOftenEnough(schedule, interval, 0):
+		default:
+			if err := add(admin.NewRawLevelSpec(schedule.Name)); err != nil {
+				return fmt.Errorf("add a schedule to %s: %w", schedule.Name, err)
+			}
+		}
+	}
+	if poolIsCovered && outdated == 0 {
+		return nil
+	}
+
+	// Add before removing, so that a crash leaves too many snapshots and not too few.
+	added := ""
+	if !poolIsCovered {
+		if err := add(poolLevel); err != nil {
+			return fmt.Errorf("add a schedule: %w", err)
+		}
+		added = string(wanted)
+	}
+	if outdated != 0 {
+		if err := manager.Remove(poolLevel, admin.Interval(own), admin.NoStartTime); err != nil {
+			return fmt.Errorf("remove the schedule of the former RPO target: %w", err)
+		}
+	}
+	return rbd.SetPoolMetadata(p.io, scheduleKey, added)
+}
+
+// isOftenEnough reports whether a schedule has an interval up to longest, other than the ignored one.
+func isOftenEnough(schedule admin.SnapshotSchedule, longest, ignored time.Duration) bool {
+	return slices.ContainsFunc(schedule.Schedule, func(term admin.ScheduleTerm) bool {
+		interval, ok := replica.ParseInterval(string(term.Interval))
+		return ok && interval <= longest && interval != ignored
+	})
+}
+
+// scheduleFaults returns why the site's mirror snapshots may be too rare for the RPO target.
+func (s *site) scheduleFaults() []driverhost.SetupFault {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	fault := driverhost.SetupFault{Code: driverhost.SetupSchedule, BackendID: s.id}
+	switch last := s.schedule; {
+	case last.err != nil:
+		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, last.err)
+		fault.Remedy = fmt.Sprintf("check that ceph-mgr runs, and that client.%s has the capability mgr 'profile rbd'", s.cfg.User)
+	case last.target > 0 && last.target < replica.ShortestSnapshotRPO:
+		fault.Message = fmt.Sprintf("Ceph's fastest mirror snapshot schedule, once a minute, cannot meet the RPO target of %v", last.target)
+		fault.Remedy = fmt.Sprintf("raise the RPO target to %v, or use journal mirroring", replica.ShortestSnapshotRPO)
+	default:
+		return nil
+	}
+	return []driverhost.SetupFault{fault}
+}

@@ -1,0 +1,145 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+)
+
+// setupEvery is how often the driver checks a site whose mirroring is set up correctly.
+const setupEvery = 10 * time.Second
+
+// siteSetup is how the mirroring of a site's pool is set up.
+type siteSetup struct {
+	read       time.Time // zero if it is unknown
+	mode       rbd.MirrorMode
+	mirrorUUID string
+	peers      []*rbd.MirrorPeerSite
+	hasDaemon  bool
+}
+
+// observeWithSetup is observe, with the set-up of the pool.
+func (s *site) observeWithSetup(ctx context.Context) sight {
+	v := s.observe(ctx)
+	if v.err != nil {
+		return v
+	}
+	s.mu.Lock()
+	v.setup = s.setup
+	s.mu.Unlock()
+	if v.setup.hasDaemon && time.Since(v.setup.read) < setupEvery {
+		return v
+	}
+	err := s.use(ctx, func(p *pool) (err error) {
+		v.setup, err = p.readSetup()
+		return err
+	})
+	if err != nil {
+		return s.unseen(fmt.Errorf("read the mirroring of the pool: %w", err))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.setup = v.setup
+	return v
+}
+
+func (p *pool) readSetup() (setup siteSetup, err error) {
+	setup.read = time.Now()
+	setup.mode, err = rbd.GetMirrorMode(p.io)
+	if err != nil || setup.mode == rbd.MirrorModeDisabled {
+		return setup, err
+	}
+	if setup.mirrorUUID, err = rbd.GetMirrorUUID(p.io); err != nil {
+		return setup, err
+	}
+	setup.mirrorUUID = strings.TrimRight(setup.mirrorUUID, "\x00") // go-ceph keeps the end of the C string
+	if setup.peers, err = rbd.ListMirrorPeerSite(p.io); err != nil {
+		return setup, err
+	}
+
+	// A daemon that answers late counts as running. If it is dead, Ceph drops its watch within 30 s.
+	answered, late, err := p.io.NotifyWithTimeout(cls.LeaderObject, cls.Ping(), time.Second)
+	setup.hasDaemon = len(answered)+len(late) > 0
+	if setup.hasDaemon || code(err) == codeNotFound {
+		return setup, nil
+	}
+	return setup, err
+}
+
+// hasPeer reports whether the pool has the other one as a peer, in any but the excluded direction.
+// A peer has no UUID until its daemon has connected.
+func (s siteSetup) hasPeer(other siteSetup, excluded rbd.MirrorPeerDirection) bool {
+	return slices.ContainsFunc(s.peers, func(peer *rbd.MirrorPeerSite) bool {
+		mayBeOther := peer.MirrorUUID == "" || other.mirrorUUID == "" || peer.MirrorUUID == other.mirrorUUID
+		return mayBeOther && peer.Direction != excluded
+	})
+}
+
+// setupFaults returns what keeps the site from replicating. It says nothing about an unreachable site.
+func (s *site) setupFaults(own, other sight) (faults []driverhost.SetupFault) {
+	if own.err != nil {
+		return nil
+	}
+	add := func(code driverhost.SetupFaultCode, message, remedy string) {
+		faults = append(faults, driverhost.SetupFault{Code: code, BackendID: s.id, Message: message, Remedy: remedy})
+	}
+	if own.setup.mode != rbd.MirrorModeImage {
+		message, remedy := wrongMode(s.cfg.Pool, own.setup.mode)
+		add(driverhost.SetupPoolMode, message, remedy)
+	}
+
+	receives := own.setup.hasPeer(other.setup, rbd.MirrorPeerDirectionTx)
+	otherSends := other.err != nil || other.setup.hasPeer(own.setup, rbd.MirrorPeerDirectionRx)
+	switch {
+	case !receives, own.setup.hasDaemon && !otherSends:
+		add(driverhost.SetupPeer,
+			fmt.Sprintf("pool %s has no mirroring peer that sends from site %s to site %s", s.cfg.Pool, other.site, s.id),
+			"run rbd mirror pool peer bootstrap create, and import its token at the other site with --direction rx-tx")
+	case !own.setup.hasDaemon:
+		add(driverhost.SetupMirrorDaemon,
+			fmt.Sprintf("no rbd-mirror daemon replicates into pool %s", s.cfg.Pool),
+			fmt.Sprintf("start or restart rbd-mirror at site %s, and check that it reaches site %s", s.id, other.site))
+	}
+	return append(faults, s.scheduleFaults()...)
+}
+
+// cannotReceive returns an error if a fault stops all replication to a site.
+func cannotReceive(site string, faults []driverhost.SetupFault) error {
+	for _, fault := range faults {
+		stopsAll := fault.Code == driverhost.SetupPeer || fault.Code == driverhost.SetupMirrorDaemon
+		if fault.BackendID == site && stopsAll {
+			return errors.New(fault.Message)
+		}
+	}
+	return nil
+}
+
+// requireImageMode refuses a pool in which the driver cannot choose what is mirrored. In the mode
+// "pool", Ceph would also refuse the steps that quarantine or remove a diverged image.
+func (p *pool) requireImageMode() error {
+	mode, err := rbd.GetMirrorMode(p.io)
+	if err != nil || mode == rbd.MirrorModeImage {
+		return err
+	}
+	name, err := p.io.GetPoolName()
+	if err != nil {
+		return err
+	}
+	message, remedy := wrongMode(name, mode)
+	return fmt.Errorf("%s: %s", message, remedy)
+}
+
+func wrongMode(pool string, mode rbd.MirrorMode) (message, remedy string) {
+	return fmt.Sprintf("pool %s has the mirror mode %q, but replicated volumes need the mode \"image\"", pool, mode),
+		fmt.Sprintf("run rbd mirror pool enable %s image; mirrored images stay mirrored", pool)
+}

@@ -1,0 +1,112 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// sized is the size of an image at some time.
+type sized struct {
+	gib      float64
+	sealed   bool      // it has wholeKey
+	mirrored bool      // it was read while the image was mirrored, when it should have had wholeKey
+	at       time.Time // zero if it was not read
+}
+
+func (p *pool) sizeOf(ctx context.Context, name string) (s sized) {
+	err := p.view(name, func(i *rbd.Image) error {
+		_, err := i.GetMetadata(wholeKey)
+		if s.sealed = err == nil; !s.sealed && code(err) != codeNotFound {
+			return err
+		}
+		size, err := i.GetSize()
+		s.gib = float64(size) / gib
+		return err
+	})
+	if err == nil { // else it was deleted meanwhile, or is asked for again
+		s.at = time.Now()
+		driverhost.ReportProgress(ctx)
+	}
+	return s
+}
+
+// sizeFor is how long the driver relies on the size of an image. To read it, librbd has to
+// open the image, which is too slow for every measurement of thousands.
+const sizeFor = 10 * time.Minute
+
+// imagesPerRenewal lets measurements that are two seconds apart renew all sizes within sizeFor.
+const imagesPerRenewal = 300
+
+// provisioned returns the sum of the sizes of all volumes at the site in use.
+func (d *Driver) provisioned(ctx context.Context, p *pool) (sum float64, err error) {
+	names, err := p.volumes()
+	if err != nil {
+		return 0, err
+	}
+	d.mu.Lock()
+	known := maps.Clone(d.sizes)
+	d.mu.Unlock()
+
+	// New images are read at once. The others are renewed a few at a time, so that no measurement takes long.
+	var renewals atomic.Int64
+	renewals.Store(int64(1 + len(names)/imagesPerRenewal))
+	fresh := each(names, func(name string) sized {
+		s := known[name]
+		if time.Since(s.at) < sizeFor || ctx.Err() != nil {
+			return s
+		}
+		if !s.at.IsZero() && renewals.Add(-1) < 0 {
+			return s
+		}
+		return p.sizeOf(ctx, name)
+	})
+	sizes := make(map[string]sized, len(names))
+	for i, s := range fresh {
+		sizes[names[i]] = s
+		sum += s.gib
+	}
+	d.mu.Lock()
+	d.sizes = sizes
+	d.mu.Unlock()
+	return sum, nil
+}
+
+var errUnsealed = errors.New("a forced failover would leave it behind: set its metadata " + wholeKey + " to true, or stop mirroring it if it is no volume")
+
+// unsealed returns the primary images that lack wholeKey. It opens only those that were last
+// seen without it.
+func (d *Driver) unsealed(ctx context.Context, p *pool, all map[string]mirrored) scope {
+	const recheckEvery = 30 * time.Second
+	var doubtful, lacking []string
+	d.mu.Lock()
+	for name, one := range all {
+		switch s := d.sizes[name]; {
+		case !one.primary || s.sealed:
+		case s.mirrored && time.Since(s.at) < recheckEvery:
+			lacking = append(lacking, name)
+		default:
+			doubtful = append(doubtful, name)
+		}
+	}
+	d.mu.Unlock()
+	fresh := each(doubtful, func(name string) sized { return p.sizeOf(ctx, name) })
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, s := range fresh {
+		s.mirrored = true
+		d.sizes[doubtful[i]] = s
+		if !s.sealed && !s.at.IsZero() {
+			lacking = append(lacking, doubtful[i])
+		}
+	}
+	return only(lacking)
+}
