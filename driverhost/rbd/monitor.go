@@ -127,7 +127,8 @@ func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[
 		case image.Journal:
 			journal := cmp.Or(m.journals[image.ID], &journalState{})
 			journals[image.ID] = journal
-			if image.Remote.MirrorUUID != "" && journal.isDue(len(images)) {
+			// A client that crashes does not save its last position. Only a running daemon still sends those writes.
+			if image.Remote.Up && journal.isDue(len(images)) {
 				due = append(due, name)
 			}
 		default:

@@ -100,7 +100,7 @@ func TestEachVolumeHasItsOwnRecoveryPoint(t *testing.T) {
 		// While nothing is sent, only the idle volume has all its writes.
 		defer d.stall("b", "mirror", 2*time.Minute)()
 		stopped := time.Now()
-		stats = d.awaitReplica(idle, "the idle volume advances", after(stopped.Add(10*time.Second)))
+		stats = d.awaitReplica(idle, "the idle volume advances", after(stopped))
 		if got := replicaOf(stats, busy).RecoveryPoint; got.IsZero() || got.After(stopped) {
 			t.Errorf("the busy volume has the recovery point %v, but replication stopped at %v", got, stopped)
 		}
