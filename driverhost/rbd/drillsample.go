@@ -93,10 +93,9 @@ func (o *drilling) comparePromotion(ctx context.Context, image *rbd.Image, found
 	if err != nil || plan.Older {
 		return 0, cmp.Or(err, errCopying)
 	}
-	noRace := func(int64, []byte) (bool, error) { return false, nil }
 	err = o.from.viewSnapshotID(name, plan.LastComplete.SourceID, func(source disk) error {
 		return o.to.viewSnapshotID(name, plan.To, func(promoted disk) (err error) {
-			differs, err = compare(ctx, promoted, source, noRace, found)
+			differs, err = compare(ctx, promoted, source, o.racerOf(name), found)
 			return err
 		})
 	})
