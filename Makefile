@@ -195,8 +195,9 @@ PROTOGEN := go run ./scripts/protogen
 PROTO    := driverhost/process/driverpb/driver.proto
 
 .PHONY: generate
-generate: ## Generated code, from its sources
+generate: ## Generated code and the command-line reference
 	$(PROTOGEN) $(PROTO) driverhost/python/lockstep_driver
+	go run ./cmd/internal/manual -markdown >docs/reference/cli.md
 
 .PHONY: demo
 demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute

@@ -118,7 +118,7 @@ func TestServersGetTheRoomOfADrillsTwins(t *testing.T) {
 		s.MemoryMB["b1"], s.MemoryMB["b2"] = 2, 0
 		s.configure(fsm.Abilities{Zones: bySite("az1", "az2"), Drill: true})
 		s.log.do(fsm.RequestDrill{ID: "drill", Cluster: cluster, Boot: &fsm.Boot{Within: time.Minute, Twins: []fsm.Twin{{Server: "first", ID: "b1-twin"}}}})
-		if err := s.Add(described("b1-twin")); err != nil || !strings.Contains(fmt.Sprint(s.look(servers.Question{Forced: true}).Warnings), "twins") {
+		if err := s.Add(described("b1-twin")); err != nil || !strings.Contains(fmt.Sprint(s.look(servers.Question{Forced: true}).Warnings), "test instances") {
 			t.Errorf("the plan does not name the twins: %v", err)
 		}
 		s.lose()

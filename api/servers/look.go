@@ -56,7 +56,7 @@ func (j *judge) plan(ctx context.Context, recorded func(cluster string) []fsm.Ru
 		}
 	}
 	if j.allot(all); len(j.twins) > 0 {
-		p.Warnings = append(p.Warnings, Note{"twins", "the twins of a drill take room until it ends: end it with `lockstep drills cancel`"})
+		p.Warnings = append(p.Warnings, Note{"twins", "the test instances of a drill use capacity until it ends: end it with `lockstep drills cancel`"})
 	}
 	down := hostSet{}
 	for _, c := range all {

@@ -61,7 +61,7 @@ func (j *judge) hostObstacles(c *candidate) (all []Note) {
 
 func (j *judge) localDisk(s *Server) Note {
 	if j.assumes() && j.hosts.byName[s.Host].Up {
-		return Note{"local_disk", "its local disk would be lost with its host: create it anew with all its disks on replicated volumes"}
+		return Note{"local_disk", "its local disk would be lost with its host: recreate it with all its disks on replicated volumes"}
 	}
 	return Note{"local_disk", "an evacuation would erase its local disk: bring its host back, " +
 		"or make sure that it is powered off and accept the loss with `openstack server evacuate " + s.ID + "`"}

@@ -94,7 +94,7 @@ func (w *work) muster(ctx context.Context) error {
 	for _, t := range w.trips {
 		for h := w.held(t); h.why != ""; h = w.held(t) {
 			if h.final || time.Since(w.began) > companyPatience {
-				return fmt.Errorf("%s cannot follow: %s", several(cmp.Or(t.Name, t.ID), 1), h.why)
+				return fmt.Errorf("%s cannot be recovered: %s", several(cmp.Or(t.Name, t.ID), 1), h.why)
 			}
 			if err := pause(ctx, minPause); err != nil {
 				return err

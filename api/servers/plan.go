@@ -94,7 +94,7 @@ func (p Plan) Refusal() error {
 		return nil
 	}
 	v := blocked[0]
-	return fmt.Errorf("%s cannot follow: %s; or leave it behind with --leave %s", several(cmp.Or(v.Name, v.ID), len(blocked)), v.Obstacles[0].Message, v.ID)
+	return fmt.Errorf("%s cannot be recovered: %s; or leave it behind with --leave %s", several(cmp.Or(v.Name, v.ID), len(blocked)), v.Obstacles[0].Message, v.ID)
 }
 
 const noSite = "--hosts-off names no host, because the site has no hosts of its own: name them with --lost-host, and set compute_hosts of the backend"

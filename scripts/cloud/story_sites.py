@@ -47,7 +47,7 @@ class SiteStory(Story):
         self.protected(TARGET)
         before = self.actions(self.fleet.servers)
         _, answer = self.console.type(*PLANNED, "--servers", "--yes", "--wait", codes=(REFUSED,))
-        expect(all(move["result"] == "refused" and "cannot follow" in move["why"] for move in answer["clusters"]), f"the answer is {answer}")
+        expect(all(move["result"] == "refused" and "cannot be recovered" in move["why"] for move in answer["clusters"]), f"the answer is {answer}")
         expect(self.actions(self.fleet.servers) == before, "a refused failover has touched a server")
         self.sites.set_room(*ROOMY)
         say("ok   a planned failover to a site that is too small is refused")

@@ -8,21 +8,21 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} does not answer."
+          summary: "Node {{ $labels.instance }} is unreachable."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#one-node-is-gone
       - alert: LockstepNoLeader
         expr: max by (job) (lockstep_raft_leader_known) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node knows a leader. There is no failover and no new volume until a majority of the voters is up."
+          summary: "No node knows a leader. Failovers and volume changes are impossible until quorum is restored."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#there-is-no-leader
       - alert: LockstepNoVoterToSpare
         expr: max by (job) (lockstep_raft_failure_tolerance) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The next loss of a voter stops all changes."
+          summary: "Losing one more voter would break the quorum and stop all changes."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#one-node-is-gone
       - alert: LockstepSiteNotSpared
         expr: |
@@ -32,7 +32,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The loss of site {{ $labels.site }} would now stop all changes. Earlier today it would not."
+          summary: "The loss of site {{ $labels.site }} would now break the quorum. Earlier today it would not."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
       - alert: LockstepNodeNotReady
         expr: lockstep_ready == 0
@@ -71,20 +71,20 @@ groups:
         expr: max by (job, cluster) (lockstep_cluster_held) == 1
         labels: {severity: critical}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} is held: no member serves it until a failover succeeds."
+          summary: "Cluster {{ $labels.cluster }} is blocked to prevent split brain (held) until a failover succeeds."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-cluster-is-held
       - alert: LockstepStorageAhead
         expr: max by (job, cluster) (lockstep_cluster_ahead) == 1
         labels: {severity: critical}
         annotations:
-          summary: "The storage of cluster {{ $labels.cluster }} is ahead of the log. The cluster refuses failovers."
+          summary: "The storage of cluster {{ $labels.cluster }} is ahead of the Raft log. The cluster refuses failovers."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#the-storage-is-ahead
       - alert: LockstepDriverStuck
         expr: lockstep_driver_stuck == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Driver processes of {{ $labels.host }} cannot be ended. No failover continues until the node is off."
+          summary: "Driver processes of {{ $labels.host }} cannot be killed. Failovers are blocked until the node is powered off."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-driver-is-stuck
       - alert: LockstepMembersNotCurrent
         expr: 'max by (job, cluster, state) (lockstep_cluster_members{state!="current"}) > 0'
@@ -105,7 +105,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The move has stopped in phase {{ $labels.phase }}, and users cannot write. Repeat lockstep import finish or lockstep export."
+          summary: "The migration from or to Cinder has stopped in phase {{ $labels.phase }}, and users cannot write. Repeat lockstep import finish or lockstep export."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/from-cinder.md#cut-over
       - alert: LockstepFailoverSlow
         expr: 'max by (job, phase) (lockstep_failovers{phase=~"draining|promoting|switching"}) > 0'
@@ -128,14 +128,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Site {{ $labels.backend_id }}, which cluster {{ $labels.cluster }} has left, is back and still writable."
+          summary: "Site {{ $labels.backend_id }}, which cluster {{ $labels.cluster }} has left, is back and still writable: risk of split brain."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
       - alert: LockstepOldSiteWaits
         expr: 'max by (job, cluster, backend_id) (lockstep_cluster_old_site{state="closed"}) == 1'
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Site {{ $labels.backend_id }} does not follow cluster {{ $labels.cluster }} until you type lockstep reprotect."
+          summary: "Site {{ $labels.backend_id }} is not replicating cluster {{ $labels.cluster }} until you run lockstep reprotect."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
   - name: lockstep-replication
     rules:
@@ -150,21 +150,21 @@ groups:
         expr: max by (job, cluster) (lockstep_cluster_stray_volumes) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Volumes of cluster {{ $labels.cluster }} were switched at the storage, and get no connections. Type lockstep cluster settle."
+          summary: "Volumes of cluster {{ $labels.cluster }} were promoted or demoted manually, and cannot be attached. Run lockstep cluster settle."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
       - alert: LockstepGroupUnprotected
         expr: max by (job, cluster) (lockstep_group_replications_broken) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A group of cluster {{ $labels.cluster }} works at another site, and is not replicated from there."
+          summary: "A group of cluster {{ $labels.cluster }} is active at another site, and is not replicated from there."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
       - alert: LockstepGroupLagHigh
         expr: max by (job, cluster) (lockstep_group_lag_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A group of cluster {{ $labels.cluster }} works at another site, and its replicas are over 5 minutes behind."
+          summary: "A group of cluster {{ $labels.cluster }} is active at another site, and its replicas are over 5 minutes behind."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
       - alert: LockstepLagHigh
         expr: min by (job, cluster, backend_id) (lockstep_replication_lag_seconds) > 300
@@ -178,7 +178,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The storage has not said for {{ $value | humanizeDuration }} how {{ $labels.backend_id }} follows cluster {{ $labels.cluster }}."
+          summary: "The storage has not reported for {{ $value | humanizeDuration }} how {{ $labels.backend_id }} replicates cluster {{ $labels.cluster }}."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
   - name: lockstep-servers
     rules:
@@ -187,35 +187,35 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A run of cluster {{ $labels.cluster }} has stopped at a failed step, and servers may be down. lockstep run list names it."
+          summary: "A run of cluster {{ $labels.cluster }} has stopped at a failed step, and instances may be down. lockstep run list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
       - alert: LockstepRunSlow
         expr: 'max by (job, cluster) (lockstep_run{state="running"}) == 1'
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "A run of cluster {{ $labels.cluster }} has been under way for 30 minutes. lockstep run list names it."
+          summary: "A run of cluster {{ $labels.cluster }} has been in progress for 30 minutes. lockstep run list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
       - alert: LockstepServersBlocked
         expr: 'max by (job, cluster) (lockstep_servers_blocked) > 0'
         for: 35m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has servers that could not follow a failover: {{ $value }}. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          summary: "Cluster {{ $labels.cluster }} has instances that a failover could not recover: {{ $value }}. lockstep servers list {{ $labels.cluster }} --mode forced says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
       - alert: LockstepServersUnknown
         expr: 'max by (job, cluster) (lockstep_servers_unknown / lockstep_servers_checked) > 0.5'
         for: 35m
         labels: {severity: warning}
         annotations:
-          summary: "It is unknown for most servers of cluster {{ $labels.cluster }} whether they would follow a failover. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          summary: "It is unknown for most instances of cluster {{ $labels.cluster }} whether a failover could recover them. lockstep servers list {{ $labels.cluster }} --mode forced says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
       - alert: LockstepServersUnchecked
         expr: 'max by (job, instance, cluster) (lockstep_servers_check_failed) == 1'
         for: 35m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} cannot ask Nova about the servers of cluster {{ $labels.cluster }}. Its log says why."
+          summary: "Node {{ $labels.instance }} cannot query Nova for the instances of cluster {{ $labels.cluster }}. Its log says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: lockstep-drills
     rules:
@@ -223,27 +223,27 @@ groups:
         expr: 'max by (job, cluster) (lockstep_auto_state{state="refused"}) == 1'
         labels: {severity: critical}
         annotations:
-          summary: "The site of cluster {{ $labels.cluster }} is silent, and its policy does not fail over."
+          summary: "The active site of cluster {{ $labels.cluster }} is unreachable, but the auto-failover policy is not failing over."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
       - alert: LockstepAutoDue
         expr: 'max by (job, cluster) (lockstep_auto_state{state="due"}) == 1'
         labels: {severity: critical}
         annotations:
-          summary: "The policy of cluster {{ $labels.cluster }} advises a failover."
+          summary: "The auto-failover policy of cluster {{ $labels.cluster }} advises a failover."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
       - alert: LockstepAutoUnready
         expr: 'max by (job, cluster) (lockstep_auto_state{state=~"unready|disarmed|unknown"}) == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The policy of cluster {{ $labels.cluster }} could not fail over today."
+          summary: "The auto-failover policy of cluster {{ $labels.cluster }} could not fail over today."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
       - alert: LockstepPromiseBroken
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="loss"}) == 1'
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "A forced failover of cluster {{ $labels.cluster }} to {{ $labels.backend_id }} would lose more than promised."
+          summary: "A forced failover of cluster {{ $labels.cluster }} to {{ $labels.backend_id }} would exceed the RPO target."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
       - alert: LockstepDrillFailed
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_failed"}) == 1'
@@ -257,7 +257,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "No drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has passed in the promised time."
+          summary: "No drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has passed within the drill schedule."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
       - alert: LockstepDrillNotCleanedUp
         expr: 'max by (job, cluster) (lockstep_drill_clean_up_failing) == 1'
@@ -273,13 +273,13 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} ends in {{ $value | humanizeDuration }}."
+          summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
       - alert: LockstepCertificateEnds
         expr: lockstep_tls_not_after_timestamp_seconds - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
-          summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} ends in {{ $value | humanizeDuration }}. The other nodes will then refuse it."
+          summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. The other nodes will then refuse it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
       - alert: LockstepReloadFailed
         expr: lockstep_reload_failed == 1
@@ -293,7 +293,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "No node of {{ $labels.job }} saves backups of the state."
+          summary: "No node of {{ $labels.job }} saves state backups."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
       - alert: LockstepSnapshotOld
         expr: |
@@ -303,7 +303,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} does not save its snapshots."
+          summary: "Node {{ $labels.instance }} is failing to save state backups."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
       - alert: LockstepWebhookFailing
         expr: max by (job, webhook) (lockstep_webhook_failing) == 1
@@ -324,7 +324,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The outbox of notifications is more than half full."
+          summary: "The notification outbox is more than half full."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
       - alert: LockstepNotificationsLost
         expr: max by (job) (increase(lockstep_notifications_lost_total[1h])) > 0
@@ -336,7 +336,7 @@ groups:
         expr: increase(lockstep_audit_dropped_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} could not write all records of what users did."
+          summary: "Node {{ $labels.instance }} could not write all audit records."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
       - alert: LockstepLoginsRejected
         expr: 'sum by (job) (rate(lockstep_http_request_duration_seconds_count{code="401"}[5m])) > 0.5'

@@ -14,7 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
-              summary: "Node node1:9776 does not answer."
+              summary: "Node node1:9776 is unreachable."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#one-node-is-gone
   - name: LockstepNoLeader
     interval: 1m
@@ -28,7 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep}
             exp_annotations:
-              summary: "No node knows a leader. There is no failover and no new volume until a majority of the voters is up."
+              summary: "No node knows a leader. Failovers and volume changes are impossible until quorum is restored."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#there-is-no-leader
   - name: LockstepNoVoterToSpare
     interval: 1m
@@ -41,7 +41,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
-              summary: "The next loss of a voter stops all changes."
+              summary: "Losing one more voter would break the quorum and stop all changes."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#one-node-is-gone
   - name: LockstepSiteNotSpared
     interval: 1m
@@ -55,7 +55,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, site: north}
             exp_annotations:
-              summary: "The loss of site north would now stop all changes. Earlier today it would not."
+              summary: "The loss of site north would now break the quorum. Earlier today it would not."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
   - name: LockstepNodeNotReady
     interval: 1m
@@ -123,7 +123,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
             exp_annotations:
-              summary: "Cluster prod@files is held: no member serves it until a failover succeeds."
+              summary: "Cluster prod@files is blocked to prevent split brain (held) until a failover succeeds."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-cluster-is-held
   - name: LockstepStorageAhead
     interval: 1m
@@ -136,7 +136,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
             exp_annotations:
-              summary: "The storage of cluster prod@files is ahead of the log. The cluster refuses failovers."
+              summary: "The storage of cluster prod@files is ahead of the Raft log. The cluster refuses failovers."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#the-storage-is-ahead
   - name: LockstepDriverStuck
     interval: 1m
@@ -149,7 +149,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776", host: "node1@files"}
             exp_annotations:
-              summary: "Driver processes of node1@files cannot be ended. No failover continues until the node is off."
+              summary: "Driver processes of node1@files cannot be killed. Failovers are blocked until the node is powered off."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-driver-is-stuck
   - name: LockstepMembersNotCurrent
     interval: 1m
@@ -190,7 +190,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, phase: checking}
             exp_annotations:
-              summary: "The move has stopped in phase checking, and users cannot write. Repeat lockstep import finish or lockstep export."
+              summary: "The migration from or to Cinder has stopped in phase checking, and users cannot write. Repeat lockstep import finish or lockstep export."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/from-cinder.md#cut-over
   - name: LockstepFailoverSlow
     interval: 1m
@@ -231,7 +231,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files", backend_id: default}
             exp_annotations:
-              summary: "Site default, which cluster prod@files has left, is back and still writable."
+              summary: "Site default, which cluster prod@files has left, is back and still writable: risk of split brain."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
   - name: LockstepOldSiteWaits
     interval: 1m
@@ -245,7 +245,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: default}
             exp_annotations:
-              summary: "Site default does not follow cluster prod@files until you type lockstep reprotect."
+              summary: "Site default is not replicating cluster prod@files until you run lockstep reprotect."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
   - name: LockstepTargetNotReady
     interval: 1m
@@ -285,7 +285,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b}
             exp_annotations:
-              summary: "The storage has not said for 15m 0s how site-b follows cluster prod@files."
+              summary: "The storage has not reported for 15m 0s how site-b replicates cluster prod@files."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
   - name: LockstepCertificateExpires
     interval: 1m
@@ -298,7 +298,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776", use: node}
             exp_annotations:
-              summary: "The node certificate of node node1:9776 ends in 29d 22h 30m 0s."
+              summary: "The node certificate of node node1:9776 expires in 29d 22h 30m 0s."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
   - name: LockstepCertificateEnds
     interval: 1m
@@ -311,7 +311,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776", use: node}
             exp_annotations:
-              summary: "The node certificate of node node1:9776 ends in 2d 23h 30m 0s. The other nodes will then refuse it."
+              summary: "The node certificate of node node1:9776 expires in 2d 23h 30m 0s. The other nodes will then refuse it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
   - name: LockstepReloadFailed
     interval: 1m
@@ -338,7 +338,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
-              summary: "No node of lockstep saves backups of the state."
+              summary: "No node of lockstep saves state backups."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
   - name: LockstepSnapshotOld
     interval: 1m
@@ -354,7 +354,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
-              summary: "Node node1:9776 does not save its snapshots."
+              summary: "Node node1:9776 is failing to save state backups."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
   - name: LockstepWebhookFailing
     interval: 1m
@@ -395,7 +395,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep}
             exp_annotations:
-              summary: "The outbox of notifications is more than half full."
+              summary: "The notification outbox is more than half full."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
   - name: LockstepNotificationsLost
     interval: 1m
@@ -421,7 +421,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
-              summary: "Node node1:9776 could not write all records of what users did."
+              summary: "Node node1:9776 could not write all audit records."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
   - name: LockstepLoginsRejected
     interval: 1m
@@ -447,7 +447,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A run of cluster prod@files has stopped at a failed step, and servers may be down. lockstep run list names it."
+              summary: "A run of cluster prod@files has stopped at a failed step, and instances may be down. lockstep run list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
   - name: LockstepRunSlow
     interval: 1m
@@ -460,7 +460,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A run of cluster prod@files has been under way for 30 minutes. lockstep run list names it."
+              summary: "A run of cluster prod@files has been in progress for 30 minutes. lockstep run list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
   - name: LockstepServersBlocked
     interval: 1m
@@ -473,7 +473,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "Cluster prod@files has servers that could not follow a failover: 2. lockstep servers list prod@files --mode forced says why."
+              summary: "Cluster prod@files has instances that a failover could not recover: 2. lockstep servers list prod@files --mode forced says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: LockstepServersUnknown
     interval: 1m
@@ -487,7 +487,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "It is unknown for most servers of cluster prod@files whether they would follow a failover. lockstep servers list prod@files --mode forced says why."
+              summary: "It is unknown for most instances of cluster prod@files whether a failover could recover them. lockstep servers list prod@files --mode forced says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: LockstepServersUnchecked
     interval: 1m
@@ -500,7 +500,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, instance: "node1:9776"}
             exp_annotations:
-              summary: "Node node1:9776 cannot ask Nova about the servers of cluster prod@files. Its log says why."
+              summary: "Node node1:9776 cannot query Nova for the instances of cluster prod@files. Its log says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: LockstepSwitchedByHand
     interval: 1m
@@ -513,7 +513,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "Volumes of cluster prod@files were switched at the storage, and get no connections. Type lockstep cluster settle."
+              summary: "Volumes of cluster prod@files were promoted or demoted manually, and cannot be attached. Run lockstep cluster settle."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
   - name: LockstepGroupUnprotected
     interval: 1m
@@ -526,7 +526,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A group of cluster prod@files works at another site, and is not replicated from there."
+              summary: "A group of cluster prod@files is active at another site, and is not replicated from there."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
   - name: LockstepGroupLagHigh
     interval: 1m
@@ -539,7 +539,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A group of cluster prod@files works at another site, and its replicas are over 5 minutes behind."
+              summary: "A group of cluster prod@files is active at another site, and its replicas are over 5 minutes behind."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
   - name: LockstepAutoRefused
     interval: 1m
@@ -553,7 +553,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "The site of cluster prod@files is silent, and its policy does not fail over."
+              summary: "The active site of cluster prod@files is unreachable, but the auto-failover policy is not failing over."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
   - name: LockstepAutoDue
     interval: 1m
@@ -567,7 +567,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "The policy of cluster prod@files advises a failover."
+              summary: "The auto-failover policy of cluster prod@files advises a failover."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
   - name: LockstepAutoUnready
     interval: 1m
@@ -581,7 +581,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "The policy of cluster prod@files could not fail over today."
+              summary: "The auto-failover policy of cluster prod@files could not fail over today."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
   - name: LockstepPromiseBroken
     interval: 1m
@@ -594,7 +594,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
-              summary: "A forced failover of cluster prod@files to site-b would lose more than promised."
+              summary: "A forced failover of cluster prod@files to site-b would exceed the RPO target."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
   - name: LockstepDrillFailed
     interval: 1m
@@ -620,7 +620,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
-              summary: "No drill of cluster prod@files at site-b has passed in the promised time."
+              summary: "No drill of cluster prod@files at site-b has passed within the drill schedule."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
   - name: LockstepDrillNotCleanedUp
     interval: 1m

@@ -108,7 +108,7 @@ func (o *operator) follow() bool {
 		}
 		o.back()
 		// A member reports what is set aside a moment after its measurement. No person is that quick.
-		o.await("the status notices", func() error { return expect(o.lockstep("status"), "has set aside") })
+		o.await("the status notices", func() error { return expect(o.lockstep("status"), "has quarantined") })
 		o.back, o.did = nil, append(o.did, "the site returns")
 		return true
 	}

@@ -100,7 +100,7 @@ func switched(now truth) []string {
 		if m.State == client.MemberSwitched {
 			all = append(all, m.Host+" told works on "+f.Target)
 		} else {
-			all = append(all, m.Host+" is down; it follows before it serves again\n")
+			all = append(all, m.Host+" is down; it switches before it serves again\n")
 		}
 	}
 	if now.cluster.Disabled {

@@ -50,13 +50,13 @@ async function createVolumes(page) {
 
 async function promise(page) {
   await visit(page, "db");
-  await follow(page, "Set the promise");
+  await follow(page, "Set RPO target");
   await page.getByLabel("Lose at most").fill("soon");
   await page.keyboard.press("Enter");
   await page.getByRole("alert").filter({ hasText: "soon" }).waitFor();
   await page.getByLabel("Lose at most").fill("15m");
   await page.keyboard.press("Enter");
-  await page.getByText("Promised: lose at most 15m").waitFor();
+  await page.getByText("Objectives: lose at most 15m").waitFor();
   say("The administrator has set a promise.");
 }
 
@@ -117,15 +117,15 @@ async function changePolicy(page, method, data) {
 
 // Only one of the two clusters has a promise, so the policy must refuse when the site is lost.
 async function advise(page) {
-  await policy(page, "No policy is in use", "auto-none");
+  await policy(page, "No auto-failover policy is in use", "auto-none");
   await changePolicy(page, "PUT", { clusters: ["prod@db", "prod@web"], target: "site-b", mode: "advise", after: "30s" });
   await policy(page, "Policy berlin could not act today.", "auto-unready");
   await page.getByRole("listitem").filter({ hasText: /^\s*failed\s+loss/ }).getByText("prod@web").waitFor();
 }
 
 async function refused(page) {
-  await policy(page, "Policy berlin has found its site silent, and does not fail over.", "auto-refused");
-  await page.getByRole("heading", { name: "When the site of berlin was silent" }).waitFor();
+  await policy(page, "Policy berlin has found its site unreachable, and does not fail over.", "auto-refused");
+  await page.getByRole("heading", { name: "When the site of berlin was unreachable" }).waitFor();
   await changePolicy(page, "DELETE");
   await follow(page, "Clusters");
   say("The policy has said why it would not act.");
@@ -258,10 +258,10 @@ export async function cycle() {
   for (const name of backends) assert.equal(read(fileOf(sites.default, name)), "written at site-b");
   assert.equal(read(fileOf(sites.default, "db", rescued)), "the last order");
 
-  await follow(admin, "Set the promise");
-  await headline(admin, "What does prod@db promise?");
+  await follow(admin, "Set RPO target");
+  await headline(admin, "RPO target and drill schedule of prod@db");
   await shoot(admin, "promise");
-  await press(admin, "Promise nothing");
-  await admin.getByText("Promised: nothing").waitFor();
+  await press(admin, "Clear target and schedule");
+  await admin.getByText("Objectives: nothing").waitFor();
   say("Both clusters are at home with every byte, and the promise is cleared.");
 }

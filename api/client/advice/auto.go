@@ -19,22 +19,22 @@ func Auto(p client.AutoPolicy) Sentence {
 	case fsm.AutoUnready:
 		return say(Warn, "%s could not act today.", name).with(p.Why)
 	case fsm.AutoPaused:
-		return say(Warn, "%s is paused until %s UTC, and decides at once if its site is silent then.", name, p.PausedUntil.UTC().Format(time.DateTime))
+		return say(Warn, "%s is paused until %s UTC, and decides at once if its site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
 	case fsm.AutoWaiting:
-		return say(Busy, "%s finds its site silent, and waits for %s.", name, p.After)
+		return say(Busy, "%s finds its site unreachable, and waits for %s.", name, p.After)
 	case fsm.AutoRefused:
 		if p.Fence == client.FenceInDoubt {
-			return say(Bad, "%s has stopped at its fence, and no longer finds its site silent.", name).with(p.Why)
+			return say(Bad, "%s has stopped at its fence, and no longer finds its site unreachable.", name).with(p.Why)
 		}
-		return say(Bad, "%s has found its site silent, and does not fail over.", name).with(p.Why)
+		return say(Bad, "%s has found its site unreachable, and does not fail over.", name).with(p.Why)
 	case fsm.AutoDue:
 		return say(Bad, "%s advises a failover to %s.", name, p.Target)
 	case fsm.AutoActing:
 		return say(Busy, "%s fences its site, and fails over to %s.", name, p.Target)
 	case client.AutoUnknown:
-		return say(Busy, "%s has no verdict yet. A leader gives one within 10 s.", name)
+		return say(Busy, "%s has not been evaluated yet. The leader evaluates it within 10 s.", name)
 	default:
 		return Sentence{Text: name + " is off."}
 	}
@@ -57,7 +57,7 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	step := Step{Level: said.Level, Problem: join(": ", "p"+strings.TrimSuffix(said.Text[1:], "."), p.Why), Action: "see its checks", Command: "lockstep auto show " + p.Name}
 	switch state := fsm.AutoState(p.State); {
 	case p.Fence == client.FenceFailed:
-		step.Action, step.Command = "mend the fence, then try again", "lockstep run retry "+p.Run+" --wait"
+		step.Action, step.Command = "fix the fence, then try again", "lockstep run retry "+p.Run+" --wait"
 		return []Step{step, {Level: Warn, Action: "or power off the hosts of the site yourself, and continue", Command: "lockstep run skip " + p.Run + " --wait"}}
 	case p.Fence == client.FenceInDoubt:
 		step.Action, step.Command = "if the site works, give up the failover", "lockstep run cancel "+p.Run+" --wait"

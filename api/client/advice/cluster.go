@@ -22,7 +22,7 @@ func Cluster(cl client.Cluster) Sentence {
 	case cl.Error != "":
 		return say(Bad, "%s does not work until you decide which storage is right.", cl.Name)
 	case cl.Held:
-		return say(Bad, "%s serves no site: its last failover ended without a clear result.", cl.Name)
+		return say(Bad, "%s is blocked to prevent split brain: its last failover ended without a clear result.", cl.Name)
 	case all == 0:
 		return say(Warn, "%s has no members.", cl.Name)
 	case serving == 0 || lost(cl):
@@ -52,7 +52,7 @@ func Member(m client.ClusterMember) Sentence {
 	case client.StateCurrent:
 		return say(Good, "works")
 	case client.StateBehind:
-		return say(Busy, "has not followed yet")
+		return say(Busy, "has not switched yet")
 	case client.StateDown:
 		return say(Warn, "down")
 	case client.StateUnknown:

@@ -27,11 +27,11 @@ func Group(r client.GroupReplication) Sentence {
 	group := fmt.Sprintf("group %s at %s", cmp.Or(r.Group.Name, r.Group.ID), r.Group.Site)
 	switch {
 	case r.Health == string(preflight.Broken):
-		return say(Warn, "%s does not follow %s", r.BackendID, group).with(r.Error)
+		return say(Warn, "%s does not replicate from %s", r.BackendID, group).with(r.Error)
 	case r.Health != string(preflight.Follows):
-		return say(Unknown, "no member can tell whether %s follows %s", r.BackendID, group)
+		return say(Unknown, "no member can tell whether %s replicates from %s", r.BackendID, group)
 	}
-	return say(Good, "%s follows %s", r.BackendID, group).with("lag " + cmp.Or(r.Lag, "unknown"))
+	return say(Good, "%s replicates from %s", r.BackendID, group).with("lag " + cmp.Or(r.Lag, "unknown"))
 }
 
 func groupsBehind(cl client.Cluster) (steps []Step) {

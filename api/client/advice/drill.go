@@ -86,7 +86,7 @@ func Staying(d *client.Drill) (text string) {
 		text = explain.Count(n, "volume")
 	}
 	if n := d.StayingServers.Count; n > 0 {
-		text = join(" and ", text, explain.Count(n, "server"))
+		text = join(" and ", text, explain.Count(n, "instance"))
 	}
 	return text
 }
@@ -98,7 +98,7 @@ func Caveat(d *client.Drill) (text string) {
 		text = staying + " would stay behind"
 	}
 	if n := d.UnknownServers.Count; n > 0 {
-		text = join(", and ", text, "the outlook of "+explain.Count(n, "server")+" is unknown")
+		text = join(", and ", text, "the readiness of "+explain.Count(n, "instance")+" is unknown")
 	}
 	if len(d.Warnings) > 0 {
 		cause, _, _ := strings.Cut(d.Warnings[0], ": ")
@@ -129,11 +129,11 @@ func DrillScope(o client.DrillOptions) string {
 func Leftovers(r client.Run) Sentence {
 	things := "copies"
 	if r.Drill.Boot != nil {
-		things = "twins and copies"
+		things = "test instances and copies"
 	}
 	switch clean := r.Steps[len(r.Steps)-1]; {
 	case clean.State == client.StepDone && r.Drill.Boot != nil:
-		return say(Good, "No twin, no copy and no snapshot of it is left.")
+		return say(Good, "No test instance, no copy and no snapshot of it is left.")
 	case clean.State == client.StepDone:
 		return say(Good, "No copy and no snapshot of it is left.")
 	case clean.State == client.StepSkipped:
@@ -171,7 +171,7 @@ func drillSteps(r client.Run) []Step {
 func DrillStakes(r client.DrillRequest) []string {
 	lines := []string{
 		fmt.Sprintf("This copies %s of %s at %s, and runs your drill steps on the copies.", DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
-		"Servers keep working. The storage gets more load, and may take a snapshot of each volume.",
+		"Instances keep working. The storage gets more load, and may take a snapshot of each volume.",
 	}
 	if r.Boot != nil {
 		lines = append(lines, bootStakes(r.Boot))
@@ -184,7 +184,7 @@ func DrillStakes(r client.DrillRequest) []string {
 
 // NotProved returns what even a drill that has passed leaves open.
 func NotProved() []string {
-	return notProved("That the old site can be fenced, and that servers start at the target.")
+	return notProved("That the former primary can be fenced, and that instances start at the target.")
 }
 
 func notProved(ofServers string) []string {

@@ -24,7 +24,7 @@ func Failover(f client.Failover) Sentence {
 	case Unneeded(f):
 		return say(Good, "%s already worked at %s: nothing has changed.", f.Subject(), f.Target)
 	case f.Partial():
-		return say(Warn, "%s switched to %s in %s, but not everything followed.", f.Subject(), f.Target, took)
+		return say(Warn, "%s switched to %s in %s, but not everything failed over.", f.Subject(), f.Target, took)
 	}
 	return say(Good, "%s switched to %s in %s.", f.Subject(), f.Target, took)
 }

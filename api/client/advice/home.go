@@ -48,7 +48,7 @@ func unprotected(cl client.Cluster, s Site) (need, bool) {
 	step, cause := Step{Level: Warn, Problem: cl.Name + ": " + old.Message}, cl.Name+" at "+s.Name
 	switch {
 	case old.State == client.OldSiteOpen:
-		step.Level, step.Problem, step.Action = Bad, "ALARM: "+step.Problem, "stop the servers that write at "+s.Name
+		step.Level, step.Problem, step.Action = Bad, "ALARM: "+step.Problem, "stop the instances that write at "+s.Name
 		return rankTwoSites.effectOf("open "+s.Name, step), true
 	case old.State == string(fsm.OldSiteForgotten):
 		return rankSiteAway.effectOf(cause, step), true
@@ -62,12 +62,12 @@ func unprotected(cl client.Cluster, s Site) (need, bool) {
 		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has closed it", s.Name)
 		return rankSiteAway.effectOf(gone(s.Name), step), true
 	case old.State == client.OldSiteClosed:
-		return rankReprotect.effectOf(cause, reprotect(cl, s.Name, "is closed and does not follow; it may have writes that no other site has")...), true
+		return rankReprotect.effectOf(cause, reprotect(cl, s.Name, "is demoted and not replicating; it may have writes that no other site has")...), true
 	case left:
 		step.Level, step.Action = Busy, "wait for the copy"
 		return rankCopy.effectOf("copy to "+s.Name, step), true
 	case s.State == client.SiteBehind && calm(cl):
-		step.Problem = join(": ", fmt.Sprintf("%s: site %s does not follow yet", cl.Name, s.Name), s.Error)
+		step.Problem = join(": ", fmt.Sprintf("%s: site %s is not replicating yet", cl.Name, s.Name), s.Error)
 		step.Action = "wait for the copy; if it makes no progress, fix what the driver reports"
 		return rankCopy.effectOf("copy to "+s.Name, step), true
 	}
@@ -91,7 +91,7 @@ func reprotect(cl client.Cluster, site, problem string) []Step {
 
 func setAside(cl client.Cluster, causes map[string]string) (needs []need) {
 	for _, s := range cl.Sites {
-		steps := reprotect(cl, s.BackendID, fmt.Sprintf("has set aside data that no other site has (copies: %d, %s)", s.Aside.Copies, s.Aside.Where))
+		steps := reprotect(cl, s.BackendID, fmt.Sprintf("has quarantined data that no other site has (copies: %d, %s)", s.Aside.Copies, s.Aside.Where))
 		switch _, left := oldSite(cl, s.BackendID); {
 		case s.Aside.Copies == 0:
 		case s.Aside.Discarding:
@@ -120,14 +120,14 @@ func failback(cl client.Cluster) (Step, bool) {
 		s.Command += " --servers"
 	}
 	if home.State != client.SiteFollowing || home.Mode != client.Planned {
-		s.Problem += ": " + cmp.Or(home.outlook(cl).Planned.WhyNot, "no member can tell whether "+home.Name+" follows")
+		s.Problem += ": " + cmp.Or(home.outlook(cl).Planned.WhyNot, "no member can tell whether "+home.Name+" is replicating")
 		s.Action, s.Command = "see whether it can fail back", s.Command+" --plan"
 		return s, true
 	}
-	s.Problem += ", and " + home.Name + " follows again"
+	s.Problem += ", and " + home.Name + " is replicating again"
 	s.Action, s.Command = "fail back, without loss", s.Command+" --wait"
 	if cl.Nova {
-		s.Action = "fail back when its servers may restart"
+		s.Action = "fail back when its instances may restart"
 	}
 	return s, true
 }

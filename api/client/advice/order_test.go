@@ -64,7 +64,7 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 		"failover y site-b --servers --enable --wait | " + leave + " | drill a site-b --wait [drill]": {home, lostAtHome("y"), lostAtHome("z")},
 		leave + " | servers follow a --wait [servers] | cluster enable a [enable]":                    {fresh, lostAtHome("z")},
 		returns: {away, failedOver("b", client.SiteAway, "")},
-		"stop the servers that write at default | " + leave:                                 {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
+		"stop the instances that write at default | " + leave:                               {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
 		"lost-writes list a default [lost-writes] | reprotect a default --wait [reprotect]": {closed},
 		"bring site-b back, because no other site can take over now | ":                     {twiceLost},
 		"wait for the copy":                                               {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},

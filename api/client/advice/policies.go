@@ -20,7 +20,7 @@ func Policies(peers []client.Peer) (steps []Step) {
 		if why := p.Upkeep.Policies.Error; why != "" {
 			steps = append(steps, Step{
 				Level: Warn, Problem: fmt.Sprintf("%s keeps its previous policies: %s", p.ID, why),
-				Action: "mend the file, or the agent will not start again",
+				Action: "fix the file, or the agent will not start again",
 			})
 		}
 		digest := cmp.Or(p.Upkeep.Policies.Digest, "the defaults")

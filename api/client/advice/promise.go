@@ -80,15 +80,15 @@ func unproved(cl client.Cluster, p *client.Promise, site Site) []need {
 	switch passed := slices.ContainsFunc(p.Sites, func(st client.Standing) bool { return st.BackendID == site.Name && st.Passed != "" }); {
 	case passed && p.Terms == client.Terms{}:
 		return rankChoice.each(Step{
-			Problem: cl.Name + " has no promise, so no drill starts by itself",
+			Problem: cl.Name + " has no RPO target or drill schedule",
 			Command: "lockstep promise set " + cl.Name + " --drill-every 24h --sample 50", Task: Task{Kind: TaskPromise, Cluster: cl.Name},
 		})
 	case passed || cl.LastFailover == "" || cl.Epoch <= 1:
 		return nil
 	case p.DrillEvery != "":
-		s.Action = "wait for the drill that the promise starts"
+		s.Action = "wait for the scheduled drill"
 	case site.Measured == nil:
-		s.Action = "wait until the site follows, and drill it"
+		s.Action = "wait until the site is replicating, then run a drill"
 	default:
 		s = s.drills(cl, site.Name)
 	}

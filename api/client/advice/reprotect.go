@@ -63,11 +63,11 @@ type Discard struct {
 func DiscardAt(cl client.Cluster, site string) Discard {
 	if aside := AsideAt(cl, site); aside.Copies > 0 && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }) {
 		return Discard{Aside: &aside, Stakes: []string{
-			fmt.Sprintf("This deletes what site %s of %s has set aside (copies: %d, %s).", site, cl.Name, aside.Copies, aside.Where),
+			fmt.Sprintf("This deletes what site %s of %s has quarantined (copies: %d, %s).", site, cl.Name, aside.Copies, aside.Where),
 			"No other site has these data, unless you have rescued them. If a damaged replica was promoted, they are the sound copy.",
 		}}
 	}
-	stakes := []string{fmt.Sprintf("This makes site %s of %s follow the active site again, and discards what only %s has.", site, cl.Name, site)}
+	stakes := []string{fmt.Sprintf("This makes site %s of %s replicate from the active site again, and discards what only %s has.", site, cl.Name, site)}
 	if cl.OutOfReach > 0 {
 		stakes = append(stakes, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
 	}

@@ -30,10 +30,10 @@ func Run(r client.Run) Sentence {
 	}
 	took := Duration(r.FinishedAt.Sub(r.RequestedAt))
 	if n := Unfollowed(r); n > 0 {
-		return say(Warn, "%s ended after %s, but %s did not follow.", name, took, explain.Count(n, "server"))
+		return say(Warn, "%s ended after %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
 	}
 	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), func(s client.RunStep) bool { return s.Stage == client.StageMove }) {
-		return say(Warn, "%s ended after %s, but the move of its servers was skipped.", name, took)
+		return say(Warn, "%s ended after %s, but instance recovery was skipped.", name, took)
 	}
 	return say(Good, "%s is done, after %s.", name, took)
 }
@@ -99,8 +99,8 @@ func RunSteps(r client.Run) []Step {
 		return stoppedRun(r)
 	case n > 0 && r.State != client.RunSuperseded:
 		return []Step{{
-			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, explain.Count(n, "server")),
-			Command: followAgain(r) + " --wait", Note: "to check and repair the servers", Task: Task{Kind: TaskServers, Cluster: r.Cluster},
+			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, explain.Count(n, "instance")),
+			Command: followAgain(r) + " --wait", Note: "to check and repair the instances", Task: Task{Kind: TaskServers, Cluster: r.Cluster},
 		}}
 	}
 	return nil
@@ -114,7 +114,7 @@ func stoppedRun(r client.Run) []Step {
 	failed, _ := Culprit(r)
 	if r.Policy != "" && failed.Stage == client.StageFence {
 		steps = append(steps, Step{Level: Warn, Action: "then, if it is, " + steps[0].Action, Command: steps[0].Command})
-		steps[0].Action, steps[0].Command = "see whether the site is still silent", "lockstep auto show "+r.Policy
+		steps[0].Action, steps[0].Command = "see whether the site is still unreachable", "lockstep auto show "+r.Policy
 	}
 	if replaceable(r) && !r.Asked.HostsOff && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
 		steps = append(steps, Step{
@@ -123,7 +123,7 @@ func stoppedRun(r client.Run) []Step {
 		})
 	}
 	if replaceable(r) && r.Counts[client.ServerBlocked] > 0 && len(LostHosts(r.Asked)) > 0 {
-		steps = append(steps, Step{Level: Warn, Action: "or, if no host with a blocked server is lost after all", Command: followAgain(r) + " --wait"})
+		steps = append(steps, Step{Level: Warn, Action: "or, if no host with a blocked instance is lost after all", Command: followAgain(r) + " --wait"})
 	}
 	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
 		action := "or continue without step " + failed.Name
@@ -164,8 +164,8 @@ func following(cl client.Cluster, r client.Run) []Step {
 		return steps
 	}
 	return []Step{{
-		Level: Warn, Problem: fmt.Sprintf("%s has %s at an old site, and no reboot changes that", cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
-		Command: "lockstep servers follow " + cl.Name + " --wait", Note: "to connect Nova's servers to " + cl.ActiveBackendID,
+		Level: Warn, Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that", cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
+		Command: "lockstep servers follow " + cl.Name + " --wait", Note: "to connect Nova instances to " + cl.ActiveBackendID,
 		Task: Task{Kind: TaskServers, Cluster: cl.Name},
 	}}
 }
@@ -202,14 +202,14 @@ func Skipping(r client.Run) string {
 	}
 	if r.Policy != "" && failed.Stage == client.StageFence {
 		return "All clusters of policy " + r.Policy + " fail over without a fence, even if their site answers again: see 'lockstep auto show'. " +
-			"Servers that still run at the old site lose their writes."
+			"Instances that still run at the former primary lose their writes."
 	}
 	return cmp.Or(map[string]string{
 		client.StageFence: "The hosts of step " + failed.Name + " do not count as powered off, and may still write.",
-		client.StageList:  "No server follows.",
-		client.StageStop:  "The failover begins although servers still run, and these may lose writes.",
-		client.StageMove:  "Servers that have not followed stay as they are, and may not work.",
-		client.StageStart: "Servers that the run has stopped stay stopped.",
+		client.StageList:  "No instance is recovered.",
+		client.StageStop:  "The failover begins although instances still run, and these may lose writes.",
+		client.StageMove:  "Instances that are not yet recovered stay as they are, and may not work.",
+		client.StageStart: "Instances that the run has stopped stay stopped.",
 	}[failed.Stage], "The run continues as if step "+failed.Name+" had succeeded.")
 }
 
@@ -217,7 +217,7 @@ func Skipping(r client.Run) string {
 func Cancelling(r client.Run) string {
 	switch failed, _ := Culprit(r); {
 	case r.Drill != nil && r.Drill.Boot != nil:
-		return "Its twins and copies are removed, with all that they have written."
+		return "Its test instances and copies are removed, with all that they have written."
 	case r.Drill != nil:
 		return "Its copies are removed, with all that tests have written to them."
 	case failed.Stage == client.StageStart:
@@ -225,9 +225,9 @@ func Cancelling(r client.Run) string {
 	case r.Policy != "" && !Switched(r):
 		return "The failover does not happen. Hosts that the fence has powered off stay off. The policy stays disarmed until 'lockstep auto arm " + r.Policy + "'."
 	case Switched(r):
-		return "The volumes stay at " + r.Target + ". Servers that have not followed stay as they are, and may not work."
+		return "The volumes stay at " + r.Target + ". Instances that are not yet recovered stay as they are, and may not work."
 	}
-	return "The failover does not happen. Servers that the run has stopped start where they were."
+	return "The failover does not happen. Instances that the run has stopped start where they were."
 }
 
 // Abandoning warns of what happens if a drill ends without its clean-up.

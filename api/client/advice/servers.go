@@ -73,10 +73,10 @@ func PlannedServer(s client.PlannedServer) Sentence {
 // ServerPlan sums up what would become of the servers.
 func ServerPlan(p client.ServerPlan) Sentence {
 	if len(p.Servers) == 0 {
-		return say(Good, "No server of Nova uses %s.", p.Cluster)
+		return say(Good, "No Nova instance uses %s.", p.Cluster)
 	}
 	n := outlooks(p)
-	level, text := Good, fmt.Sprintf("%d of %s would follow", n[client.ServerFollows], explain.Count(len(p.Servers), "server"))
+	level, text := Good, fmt.Sprintf("%d of %s would be recovered", n[client.ServerFollows], explain.Count(len(p.Servers), "instance"))
 	for _, other := range []string{client.ServerCurrent, client.ServerUnknown, client.ServerLeft, client.ServerBlocked} {
 		if n[other] > 0 {
 			text += fmt.Sprintf(", %d %s", n[other], other)
@@ -122,7 +122,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 		})
 	}
 	for _, name := range p.UnknownLeave {
-		steps = append(steps, Step{Level: Bad, Problem: fmt.Sprintf("--leave %q matches no server, or several", name), Action: "give the id of the server"})
+		steps = append(steps, Step{Level: Bad, Problem: fmt.Sprintf("--leave %q matches no instance, or several", name), Action: "give the id of the instance"})
 	}
 	if len(p.DownHosts) > 0 {
 		steps = append(steps, Step{
@@ -132,7 +132,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	}
 	if p.Target != "" && p.Mode == client.Planned && outlooks(p)[client.ServerBlocked] > 0 {
 		steps = append(steps, Step{
-			Level: Bad, Problem: "a blocked server prevents a planned failover", Action: "remove its obstacles, or add --leave SERVER, which may then lose writes",
+			Level: Bad, Problem: "a blocked instance prevents a planned failover", Action: "remove its blockers, or add --leave SERVER, which may then lose writes",
 		})
 	}
 	for _, w := range p.Warnings {
@@ -151,16 +151,16 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 // ServerStakes returns the risks of a run, which a prompt names before the user confirms.
 func ServerStakes(o client.RunOptions) (lines []string) {
 	if o.Servers {
-		lines = append(lines, "Each running server that follows is stopped, and boots again.")
+		lines = append(lines, "Each running instance is stopped, and boots again when it is recovered.")
 	}
 	if o.HostsOff {
-		lines = append(lines, "All compute hosts of the site that is left must be powered off, or their servers run twice.")
+		lines = append(lines, "All compute hosts of the site that is left must be powered off, or their instances run twice.")
 	}
 	if len(o.LostHosts) > 0 {
-		lines = append(lines, "These hosts must be powered off, or their servers run twice: "+strings.Join(o.LostHosts, ", ")+".")
+		lines = append(lines, "These hosts must be powered off, or their instances run twice: "+strings.Join(o.LostHosts, ", ")+".")
 	}
 	if len(o.Leave) > 0 {
-		lines = append(lines, "These servers keep their old connections, and may lose writes: "+strings.Join(o.Leave, ", ")+".")
+		lines = append(lines, "These instances keep their old connections, and may lose writes: "+strings.Join(o.Leave, ", ")+".")
 	}
 	return lines
 }
@@ -168,7 +168,7 @@ func ServerStakes(o client.RunOptions) (lines []string) {
 // LostHosts lists the hosts that an operator has named as lost.
 func LostHosts(o client.RunOptions) []string {
 	if o.HostsOff {
-		return append([]string{"all of the old site"}, o.LostHosts...)
+		return append([]string{"all of the former primary"}, o.LostHosts...)
 	}
 	return o.LostHosts
 }

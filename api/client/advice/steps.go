@@ -10,7 +10,7 @@ import (
 )
 
 // Unrecorded is the warning for a cluster of which [client.Cluster.Unrecorded] is true.
-const Unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a backup of the deployment, restore it first"
+const Unrecorded = "the Raft log knows none of the volumes on the storage, and an adoption brings none back: if you have a state backup, restore it first"
 
 // BeforeAdoption warns of volumes that the storage has and the log lacks. It is empty without any.
 func BeforeAdoption(cl client.Cluster) string {
@@ -18,7 +18,7 @@ func BeforeAdoption(cl client.Cluster) string {
 	case cl.Unrecorded():
 		return Unrecorded
 	case slices.ContainsFunc(cl.Sites, func(s client.StorageSite) bool { return s.Volumes > cl.Volumes }):
-		return "the storage has volumes that the log does not know, and an adoption brings none back: if any node has a newer backup, restore that first; " +
+		return "the storage has volumes that the Raft log does not know, and an adoption brings none back: if any node has a newer backup, restore that first; " +
 			"otherwise adopt, and take them in with 'cinder manage': see docs/runbooks.md#when-storage-and-log-do-not-match"
 	}
 	return ""

@@ -46,7 +46,7 @@ func Booted(r client.Run) string {
 			judges = join(", and ", judges, "your step "+s.Name+" is "+s.State)
 		}
 	}
-	return fmt.Sprintf("Nova has started %d of %s %s; %s.", started, explain.Count(len(d.Twins), "twin"), networkOf(d.Boot),
+	return fmt.Sprintf("Nova has started %d of %s %s; %s.", started, explain.Count(len(d.Twins), "test instance"), networkOf(d.Boot),
 		cmp.Or(judges, "no pattern and no step has checked that a guest boots"))
 }
 
@@ -58,7 +58,7 @@ func networkOf(b *client.DrillBoot) string {
 }
 
 func bootStakes(b *client.DrillBoot) string {
-	text := fmt.Sprintf("Nova starts twins of %s from the copies, %s.", strings.Join(b.Servers, ", "), networkOf(b))
+	text := fmt.Sprintf("Nova boots test instances for %s from the copies, %s.", strings.Join(b.Servers, ", "), networkOf(b))
 	if b.Network != "" {
 		text += " They have the passwords and the jobs of their originals, so that network must be isolated."
 	}
@@ -70,5 +70,5 @@ func NotProvedBy(r client.Run) []string {
 	if r.Drill.Boot == nil || !r.Drill.Passed {
 		return NotProved()
 	}
-	return notProved("That the old site can be fenced, that other servers start at the target, or that any works in its own network.")
+	return notProved("That the former primary can be fenced, that other instances start at the target, or that any works in its own network.")
 }

@@ -35,7 +35,7 @@ func Certificates(peers []client.Peer) (steps []Step) {
 		use, name string
 		remedy    Step
 	}{
-		{"ca", "the authority's certificate", Step{Action: "renew it in the folder of 'lockstep init', then install its tls/ca.pem at all nodes and users", Command: renew}},
+		{"ca", "the CA certificate", Step{Action: "renew it in the folder of 'lockstep init', then install its tls/ca.pem at all nodes and users", Command: renew}},
 		{"node", "the certificate", Step{Command: renew, Note: folder}},
 		{"api", "the API's certificate", Step{Action: "replace the file that api.cert names, which needs no restart"}},
 	} {
@@ -82,11 +82,11 @@ func certificateEnded(peers []client.Peer) bool {
 func certificateEnd(c client.Certificate) string {
 	switch at := c.Until.UTC(); {
 	case c.DaysLeft < 0:
-		return "ended on " + at.Format(time.DateTime+"Z")
+		return "expired on " + at.Format(time.DateTime+"Z")
 	case c.DaysLeft == 0:
-		return "ends on " + at.Format(time.DateTime+"Z")
+		return "expires on " + at.Format(time.DateTime+"Z")
 	default:
-		return "ends in " + explain.Count(c.DaysLeft, "day") + ", on " + at.Format(time.DateOnly)
+		return "expires in " + explain.Count(c.DaysLeft, "day") + ", on " + at.Format(time.DateOnly)
 	}
 }
 
@@ -105,7 +105,7 @@ func Backups(peers []client.Peer) (steps []Step) {
 		default:
 			with = true
 			if why := p.Upkeep.Backups.Error; why != "" {
-				steps = append(steps, Step{Level: Warn, Problem: p.ID + " saves no backups of the state: " + why})
+				steps = append(steps, Step{Level: Warn, Problem: p.ID + " saves no state backups: " + why})
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func Backups(peers []client.Peer) (steps []Step) {
 		steps = append(steps, Step{Level: Unknown, Problem: "backups and certificates of " + strings.Join(untold, ", ") + " are unknown until all nodes run 0.4.0 or later"})
 	case without && !with && untold == nil:
 		steps = append(steps, Step{
-			Level: Warn, Problem: "no running node saves backups of the state",
+			Level: Warn, Problem: "no running node saves state backups",
 			Action: "add 'snapshots: {directory: /var/lib/lockstep-backups}' to each node's configuration, and restart the agents one by one",
 		})
 	}

@@ -21,14 +21,14 @@ func TestUpkeepWarnsOfWhatIsMissingOrEnds(t *testing.T) {
 		want  string
 	}{
 		{nodes: []*client.Upkeep{ends("node", 30), {}}},
-		{nodes: []*client.Upkeep{{}, {}}, want: "warn: no running node saves backups"},
+		{nodes: []*client.Upkeep{{}, {}}, want: "warn: no running node saves state backups"},
 		{nodes: []*client.Upkeep{{}, nil}, want: ": backups and certificates of n1 are unknown"},
-		{nodes: []*client.Upkeep{{Backups: saves}, {Backups: client.Backups{Directory: "/b", Error: "full"}}}, want: "warn: n1 saves no backups of the state: full"},
-		{nodes: []*client.Upkeep{ends("node", 29), ends("node", 29)}, want: "warn: the certificate ends in 29 days, on 0001-01-01, at n0, n1; lockstep tls renew DIR"},
-		{nodes: []*client.Upkeep{ends("ca", 20), ends("ca", 2)}, want: "bad: the authority's certificate ends in 2 days, on 0001-01-01, at n1;"},
+		{nodes: []*client.Upkeep{{Backups: saves}, {Backups: client.Backups{Directory: "/b", Error: "full"}}}, want: "warn: n1 saves no state backups: full"},
+		{nodes: []*client.Upkeep{ends("node", 29), ends("node", 29)}, want: "warn: the certificate expires in 29 days, on 0001-01-01, at n0, n1; lockstep tls renew DIR"},
+		{nodes: []*client.Upkeep{ends("ca", 20), ends("ca", 2)}, want: "bad: the CA certificate expires in 2 days, on 0001-01-01, at n1;"},
 		{nodes: []*client.Upkeep{ends("api", 9)}, want: "warn: the API's certificate"},
 		{nodes: []*client.Upkeep{ends("node", 9)}, down: true},
-		{nodes: []*client.Upkeep{ends("node", -1)}, down: true, want: "bad: the certificate ended"},
+		{nodes: []*client.Upkeep{ends("node", -1)}, down: true, want: "bad: the certificate expired"},
 	} {
 		var peers []client.Peer
 		for i, u := range test.nodes {

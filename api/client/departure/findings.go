@@ -62,7 +62,7 @@ func (m *Move) unplanned() advice.Sentence {
 	case m.Err != nil:
 		return finding(advice.Bad, "impossible: %s", m.Err)
 	case m.resumes:
-		return finding(advice.Busy, "it has switched already, and only its servers follow")
+		return finding(advice.Busy, "it has switched already, and only its instances are recovered")
 	case m.Checked == nil:
 		return finding(advice.Unknown, "unknown: no node has checked it in time")
 	}

@@ -59,7 +59,7 @@ func (moves Moves) Veto() error {
 	for _, m := range moves {
 		all := m.plannedServers()
 		if i := slices.IndexFunc(all, func(s client.PlannedServer) bool { return going[s.ID] != nil }); i >= 0 && !m.Checked.Possible {
-			return RefusedError(fmt.Sprintf("nothing was stopped: server %q uses %s, and also %s, whose failover would be refused: mend what the table names",
+			return RefusedError(fmt.Sprintf("nothing was stopped: instance %q uses %s, and also %s, whose failover would be refused: fix what the table names",
 				cmp.Or(all[i].Name, all[i].ID), going[all[i].ID].Cluster, m.Cluster))
 		}
 	}

@@ -35,7 +35,7 @@ func NewDrill(r client.Run) DrillReport {
 func requester(r client.Run) string {
 	switch {
 	case r.Drill.Scheduled:
-		return "The promise"
+		return "RPO target"
 	case r.Drill.Operator != "":
 		return fmt.Sprintf("Operator %s (%s)", r.Drill.Operator, r.RequestedBy)
 	}
@@ -68,7 +68,7 @@ func oldest(d *client.Drill) string {
 	case most < 0:
 		return ""
 	case d.MaxLoss != "":
-		return fmt.Sprintf("The replicas were at most %s behind, and the promise allows %s.", most, d.MaxLoss)
+		return fmt.Sprintf("The replicas were at most %s behind, and the RPO target is %s.", most, d.MaxLoss)
 	}
 	return fmt.Sprintf("The replicas were at most %s behind.", most)
 }
@@ -105,8 +105,8 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 		writeRow(&page, v.ID, v.Name, yes[v.Follows], yes[v.Copied], yes[v.Writable], yes[v.Equal], fmt.Sprint(v.Compared), v.Age, v.Problem)
 	}
 	writeStragglers(&page, "Volumes that would stay behind", d.StayingVolumes)
-	writeStragglers(&page, "Servers that would stay behind", d.StayingServers)
-	writeStragglers(&page, "Servers whose outlook is unknown", d.UnknownServers)
+	writeStragglers(&page, "Instances that would stay behind", d.StayingServers)
+	writeStragglers(&page, "Instances whose readiness is unknown", d.UnknownServers)
 	writeList(&page, "What a drill does not prove", r.NotProved)
 	fmt.Fprintf(&page, "\nDrill `%s`.\n", r.Drill.ID)
 	writeRecords(&page, block(runFence, r.Drill.Record))
@@ -125,7 +125,7 @@ func writeList(page *strings.Builder, title string, lines []string) {
 
 func writeTwins(page *strings.Builder, all []client.Twin) {
 	if len(all) > 0 {
-		page.WriteString("\n## Twins\n\n| of server | name | twin | host | state | started after | console matched after | problem |\n|---|---|---|---|---|---:|---:|---|\n")
+		page.WriteString("\n## Test instances\n\n| of server | name | twin | host | state | started after | console matched after | problem |\n|---|---|---|---|---|---:|---:|---|\n")
 	}
 	for _, t := range all {
 		writeRow(page, t.Server, t.Name, t.ID, t.Host, t.State, t.StartedAfter, t.ReadyAfter, t.Problem)

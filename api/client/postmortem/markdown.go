@@ -32,7 +32,7 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 		writeRun(&page, run)
 	}
 	if len(r.Servers) > 0 {
-		section("Servers")
+		section("Instances")
 		r.writeServers(&page)
 	}
 
@@ -80,7 +80,7 @@ func (r Report) members(page *strings.Builder) {
 			since = fmt.Sprint(record{r.Failover}.offset(m.Reports[n-1].At).Milliseconds())
 		}
 		if m.State == client.MemberSwitched && stateOf(m) != m.State {
-			later = "followed at " + m.At.UTC().Format(time.DateTime+" UTC")
+			later = "switched at " + m.At.UTC().Format(time.DateTime+" UTC")
 		}
 		state := stateOf(m)
 		if len(m.Reports) == 0 && r.Failover.Finished() {
@@ -97,7 +97,7 @@ func (r Report) volumes(page *strings.Builder) {
 		page.WriteString("No volume has changed its site.\n")
 		return
 	case results.Failed == 0:
-		page.WriteString("Every replicated volume followed.\n")
+		page.WriteString("Every replicated volume failed over.\n")
 		return
 	}
 	page.WriteString("| volume that did not follow | reason |\n|---|---|\n")

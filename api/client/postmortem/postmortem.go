@@ -75,7 +75,7 @@ func (r record) ended() string {
 func (r record) followed() string {
 	switch {
 	case r.unneeded():
-		return "No member had to follow."
+		return "No member had to switch."
 	case r.Phase == client.PhaseFailed && r.Unknown:
 		return fmt.Sprintf("An attempt may have promoted %s, so no member serves either site until another failover succeeds.", r.Target)
 	case r.Phase == client.PhaseFailed, r.Phase == client.PhaseAborted:
@@ -87,7 +87,7 @@ func (r record) followed() string {
 			switched++
 		}
 	}
-	text := fmt.Sprintf("%d of %s followed", switched, explain.Count(len(r.Members), "member"))
+	text := fmt.Sprintf("%d of %s switched", switched, explain.Count(len(r.Members), "member"))
 	if r.SwitchedAt.IsZero() {
 		return text + " so far."
 	}
@@ -113,7 +113,7 @@ func (r record) lost(servers []client.RunServer) []string {
 	case r.SwitchedAt.IsZero():
 		return []string{"No data: no switch was committed."}
 	case r.Mode == client.Planned && behind(servers) > 0:
-		lost = append(lost, fmt.Sprintf("What servers that stayed behind have written to %s after it was closed. The storage copied all earlier writes.", r.From))
+		lost = append(lost, fmt.Sprintf("What instances that stayed behind have written to %s after it was demoted. The storage copied all earlier writes.", r.From))
 	case r.Mode == client.Planned:
 		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))
 	case r.Contact.Lag != "":
@@ -124,7 +124,7 @@ func (r record) lost(servers []client.RunServer) []string {
 			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.From, r.Target))
 	}
 	if r.Results.Failed > 0 {
-		lost = append(lost, fmt.Sprintf("%s did not follow, and cannot be used at %s.", explain.Count(r.Results.Failed, "volume"), r.Target))
+		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", explain.Count(r.Results.Failed, "volume"), r.Target))
 	}
 	if r.Results.Unreplicated > 0 {
 		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", explain.Count(r.Results.Unreplicated, "volume")))

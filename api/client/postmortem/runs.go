@@ -52,18 +52,18 @@ func (r record) ran(servers []client.RunServer) (sentences []string) {
 	for _, s := range servers {
 		counts[s.State]++
 	}
-	sentences = append(sentences, "Servers: "+advice.Servers(client.Run{Counts: counts})+".")
+	sentences = append(sentences, "Instances: "+advice.Servers(client.Run{Counts: counts})+".")
 	return append(sentences, r.downtime(servers)...)
 }
 
 // downtime says how long it took until the last server ran, if any has followed.
 func (r record) downtime(servers []client.RunServer) []string {
 	var last time.Time
-	subject := "The last server"
+	subject := "The last instance"
 	for _, s := range servers {
 		switch {
 		case s.State != client.ServerFollowed: // the record does not know since when it runs, if it does
-			subject = "The last of the servers that followed"
+			subject = "The last of the recovered instances"
 		case s.Running && s.EndedAt.After(last):
 			last = s.EndedAt
 		}
@@ -95,7 +95,7 @@ func (r record) began() time.Time {
 func (r record) lostByServers(servers []client.RunServer) []string {
 	lost := r.downtime(servers)
 	if n := behind(servers); n > 0 && !r.SwitchedAt.IsZero() {
-		lost = append(lost, fmt.Sprintf("%s did not follow so far, and may have lost writes.", explain.Count(n, "server")))
+		lost = append(lost, fmt.Sprintf("%s could not be recovered so far, and may have lost writes.", explain.Count(n, "instance")))
 	}
 	return lost
 }
@@ -131,7 +131,7 @@ func writeRun(page *strings.Builder, run client.Run) {
 	for _, named := range []struct {
 		as    string
 		names []string
-	}{{"Hosts named as lost", advice.LostHosts(run.Asked)}, {"Hosts fenced", run.FencedHosts}, {"Servers to leave", run.Asked.Leave}} {
+	}{{"Hosts named as lost", advice.LostHosts(run.Asked)}, {"Hosts fenced", run.FencedHosts}, {"Instances to leave", run.Asked.Leave}} {
 		if len(named.names) > 0 {
 			sentences = append(sentences, fmt.Sprintf("%s: %s.", named.as, strings.Join(named.names, ", ")))
 		}

@@ -34,7 +34,7 @@ func (r record) timeline() []Event {
 	add(r.FinishedAt, "%s", because("the failover is "+r.Phase, r.Error))
 	for _, run := range r.Runs {
 		if run.Kind == client.KindFollow {
-			add(run.RequestedAt, "%s", because(cmp.Or(run.RequestedBy, "a user")+" asks that the servers follow", run.Reason))
+			add(run.RequestedAt, "%s", because(cmp.Or(run.RequestedBy, "a user")+" requests instance recovery", run.Reason))
 		}
 		adder(add).run(run)
 	}
@@ -49,7 +49,7 @@ func reported(target, host string, report client.MemberReport) string {
 	case client.MemberSwitched:
 		return host + " works at " + target
 	}
-	return because(host+" does not follow", report.Error)
+	return because(host+" does not switch", report.Error)
 }
 
 // endOf says why an attempt has ended without a switch.

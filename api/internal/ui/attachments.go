@@ -18,13 +18,13 @@ type connections struct {
 
 func showAttachments(_ *web.Exchange, l *look) (sheet, error) {
 	s := sheet{Title: "Attachments", Here: root + "/attachments", Body: connections{Stale: l.stale, More: len(l.stale) == maxStale}}
-	s.Say = advice.Sentence{Level: advice.Good, Text: "Every server is connected to the site that has its volume."}
+	s.Say = advice.Sentence{Level: advice.Good, Text: "Every instance is connected to the site that has its volume."}
 	if len(l.stale) > 0 {
-		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(l.stale)) + " to an old site.", More: "Since these servers connected, a failover has moved their volumes. A reboot does not give them new connections."}
+		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(l.stale)) + " to a former primary.", More: "Since these instances connected, a failover has moved their volumes. A reboot does not give them new connections."}
 		for _, cl := range l.clusters {
 			if cl.StaleAttachments > 0 {
 				s.Next = append(s.Next, step{Link: root + "/clusters/" + url.PathEscape(cl.Name) + "/servers", Step: advice.Step{
-					Level: advice.Warn, Problem: "Nova's servers on " + cl.Name + " may have to follow", Command: "lockstep servers follow " + cl.Name + " --wait",
+					Level: advice.Warn, Problem: "Nova instances on " + cl.Name + " may need recovery", Command: "lockstep servers follow " + cl.Name + " --wait",
 				}})
 			}
 		}

@@ -10,7 +10,7 @@ import (
 // showAuto shows each policy for automatic failovers with its checks. The one in the worst state gives the headline.
 func showAuto(x *web.Exchange, l *look) (sheet, error) {
 	policies, err := l.api.AutoPolicies(x.Context())
-	page := sheet{Title: "Automatic failover", Here: root + "/protection", Body: policies, Say: advice.Sentence{Level: advice.Busy, Text: "No policy is in use, so an operator starts each failover."}}
+	page := sheet{Title: "Automatic failover", Here: root + "/protection", Body: policies, Say: advice.Sentence{Level: advice.Busy, Text: "No auto-failover policy is in use, so an operator starts each failover."}}
 	worst := -1
 	for _, p := range policies {
 		said := advice.Auto(p)

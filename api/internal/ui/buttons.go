@@ -60,7 +60,7 @@ func (l *look) taskButton(t advice.Task) *button {
 		return l.button("Fail back "+t.Cluster, mayFailOver, at+home)
 	case advice.TaskServers:
 		cl, _ := l.cluster(t.Cluster) // the advice is about one of l.clusters
-		return l.button("Let the servers follow", mayFollow, at+"/servers?leave="+url.QueryEscape(strings.Join(spared(cl), ",")))
+		return l.button("Recover instances", mayFollow, at+"/servers?leave="+url.QueryEscape(strings.Join(spared(cl), ",")))
 	case advice.TaskEnable:
 		return l.button("Enable "+t.Cluster, mayEnable, at+"/enable")
 	case advice.TaskLostWrites:
@@ -70,7 +70,7 @@ func (l *look) taskButton(t advice.Task) *button {
 	case advice.TaskDrill:
 		return l.button("Drill", mayDrill, at+"/drill"+query)
 	case advice.TaskPromise:
-		return l.button("Set the promise", mayPromise, at+"/promise")
+		return l.button("Set RPO target", mayPromise, at+"/promise")
 	}
 	return nil
 }

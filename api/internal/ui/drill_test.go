@@ -19,7 +19,7 @@ func TestADrillIsReadAndEndedOnThePage(t *testing.T) {
 		n.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: 5 * time.Minute}},
 			fsm.RequestDrill{ID: "d1", Cluster: apitest.ClusterAA, Target: "site-b", Options: fsm.DrillOptions{Keep: time.Hour}})
 		n.TestDrill(t, fsm.DrilledVolume{ID: "web", Name: "<b>web|", Copied: true, Location: "pool/copy", Writable: true, Problem: "its copy differs"})
-		wantText(t, b.open(clusterPage, nil), "Promised: lose at most 5m", `href="/ui/drills/d1">Drill failed`)
+		wantText(t, b.open(clusterPage, nil), "Objectives: lose at most 5m", `href="/ui/drills/d1">Drill failed`)
 		wantText(t, b.open("/ui/drills/d1", nil), "has failed", "<b>web|", "writable, not equal", "pool/copy", "does not prove", "Remove the copies")
 		wantText(t, b.open("/ui/drills/d1/report.md", nil), `| web | \<b\>web\| |`)
 		if page := b.open("/ui/runs/d1/cancel", url.Values{}).Header.Get("Location"); page != "/ui/drills/d1" {
@@ -47,7 +47,7 @@ func TestAReportClaimsOnlyWhatItsTwinsHaveShown(t *testing.T) {
 			time.Sleep(7 * time.Second)
 			n.Do(t, fsm.ReportDrill{Task: task, Twin: fsm.TwinNews{Server: "db", Host: "compute3", Started: true, Ready: expect != ""}}, fsm.EndStep{Task: task})
 			for _, page := range []string{"/ui/drills/d", "/ui/drills/d/report.md"} {
-				wantText(t, b.open(page, nil), want, "started 1 of 1 twin without a network", "compute3", " 7s", "it uses a device", "mend it", "cannot tell")
+				wantText(t, b.open(page, nil), want, "started 1 of 1 test instance without a network", "compute3", " 7s", "it uses a device", "mend it", "cannot tell")
 			}
 		})
 	}

@@ -27,7 +27,7 @@ func drillRequest(e *entry) (r client.DrillRequest, err error) {
 	if len(boot.Servers) > 0 {
 		r.Boot = &boot
 	} else if boot.Network+boot.Expect != "" {
-		return r, objection(http.StatusBadRequest, "There is no server to boot: name one, or empty the other fields of the twins.")
+		return r, objection(http.StatusBadRequest, "There is no instance to boot: name one, or empty the other fields of the test instances.")
 	}
 	r.Sample, err = e.sample()
 	return r, err

@@ -98,7 +98,7 @@ func TestFormsRefuseBadInputAndKeepWhatWasTyped(t *testing.T) {
 		{clusterPage + "/reprotect", "confirm=site-c", "Not confirmed"},
 		{clusterPage + "/drill", "site=site-b", "Not confirmed"},
 		{clusterPage + "/drill", confirmed + "&site=site-b&sample=0", "must be a number from 1 on"},
-		{clusterPage + "/drill", confirmed + "&site=site-b&boot_expect=login", "no server to boot"},
+		{clusterPage + "/drill", confirmed + "&site=site-b&boot_expect=login", "no instance to boot"},
 		{clusterPage + "/promise", "max_loss=soon", `value="soon"`},
 		{clusterPage + "/promise", "", "Nothing was filled in"},
 		{clusterPage + "/lost-writes", "", "Choose the copy"},
@@ -156,7 +156,7 @@ func TestAUserIsToldWhyAButtonIsDisabled(t *testing.T) {
 	_, b := returned(t)
 	wantNoText(t, b.open(clusterPage, nil), "denied")
 	b.open("/ui/login", url.Values{"token": {auth.RoleOperator}})
-	wantText(t, b.open(clusterPage, nil), "the policy lockstep:promises:set.", `"denied">Set the promise`, clusterPage+"/reprotect?site=site-c")
+	wantText(t, b.open(clusterPage, nil), "the policy lockstep:promises:set.", `"denied">Set RPO target`, clusterPage+"/reprotect?site=site-c")
 	b.open("/ui/login", url.Values{"token": {auth.RoleReader}})
 	wantText(t, b.open(clusterPage, nil), "reader may not use", "lockstep:clusters:reprotect", `"denied">Reprotect site-c`)
 }

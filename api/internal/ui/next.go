@@ -25,7 +25,7 @@ func (l *look) next(clusters ...client.Cluster) (all []step) {
 		all = append(all, step{Step: s, Button: b})
 	}
 	if len(l.stale) > 0 && len(clusters) > 0 {
-		problem := lead(len(l.stale)) + " to an old site"
+		problem := lead(len(l.stale)) + " to a former primary"
 		all = append(all, step{Step: advice.Step{Level: advice.Warn, Problem: problem}, Link: root + "/attachments"})
 	}
 	return all

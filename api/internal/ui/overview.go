@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,7 +40,7 @@ func showOverview(_ *web.Exchange, l *look) (sheet, error) {
 	for _, cl := range l.clusters {
 		o.Cards = append(o.Cards, l.card(cl))
 	}
-	slices.SortStableFunc(o.Cards, func(a, b card) int { return cmp.Compare(urgency(a.Say.Level), urgency(b.Say.Level)) })
+	slices.SortStableFunc(o.Cards, func(a, b card) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
 	s := sheet{Title: "Clusters", Here: root, Say: l.summary(o.Cards), Next: l.next(l.clusters...)}
 	for _, site := range departure.Sites(l.clusters) {
 		if len(l.clustersAt(site)) > 1 && len(l.running) == 0 {
@@ -53,38 +52,27 @@ func showOverview(_ *web.Exchange, l *look) (sheet, error) {
 	return s, nil
 }
 
-// urgency sorts the clusters that need somebody first.
-func urgency(level advice.Level) int {
-	return slices.Index([]advice.Level{advice.Bad, advice.Busy, advice.Warn, advice.Unknown, advice.Good}, level)
-}
-
-// summary says how all clusters are. The most urgent card must be the first.
+// summary describes all clusters. A single running failover takes precedence over other problems.
 func (l *look) summary(cards []card) advice.Sentence {
 	if !l.led {
 		return l.withoutLeader()
 	}
-	var troubled, running []card
+	var states, running []advice.Sentence
+	troubled := 0
 	for _, c := range cards {
+		states = append(states, c.Say)
 		if c.Say.Level != advice.Good {
-			troubled = append(troubled, c)
+			troubled++
 		}
 		if c.Failover != nil {
-			running = append(running, c)
+			running = append(running, c.Say)
 		}
 	}
-	switch {
-	case len(cards) == 0:
-		return advice.Sentence{Level: advice.Warn, Text: "There are no clusters yet.", More: "A cluster appears when a node starts with a backend in its configuration."}
-	case len(troubled) == 1:
-		return troubled[0].Say
-	case len(running) == 1:
-		s, others := running[0].Say, len(troubled)-1
-		s.More = fmt.Sprintf("%s of %d %s a look, too.", explain.Count(others, "other cluster"), len(cards), verb(others, "needs", "need"))
-		return s
-	case len(troubled) > 1:
-		return cmp.Or(advice.LostSite(l.clusters), advice.Sentence{Level: troubled[0].Say.Level, Text: fmt.Sprintf("%d of %d clusters need a look.", len(troubled), len(cards))})
-	case len(cards) == 1:
-		return cards[0].Say
+	if len(running) != 1 || troubled <= 1 {
+		return advice.Summary(l.clusters, states)
 	}
-	return advice.Sentence{Level: advice.Good, Text: fmt.Sprintf("All %d clusters work.", len(cards))}
+	s := running[0]
+	others := troubled - 1
+	s.More = fmt.Sprintf("%s of %d %s a look, too.", explain.Count(others, "other cluster"), len(cards), verb(others, "needs", "need"))
+	return s
 }

@@ -19,7 +19,7 @@ func askPromise(_ context.Context, _ *look, e *entry) sheet {
 			e.Values.Set("sample", strconv.Itoa(now.Sample))
 		}
 	}
-	s := question("Promise of "+e.Cluster.Name, "What does %s promise?", e.Cluster.Name)
+	s := question("RPO target of "+e.Cluster.Name, "RPO target and drill schedule of %s", e.Cluster.Name)
 	s.Say.More, s.Body = "So far: "+advice.Terms(now)+".", now
 	return s
 }
@@ -32,7 +32,7 @@ func sendPromise(ctx context.Context, c *client.Client, e *entry) (path string, 
 			return "", err
 		}
 		if terms == (client.Terms{}) {
-			return "", objection(http.StatusBadRequest, "Nothing was filled in, so the promise stays as it is.")
+			return "", objection(http.StatusBadRequest, "Nothing was filled in, so nothing has changed.")
 		}
 	}
 	_, err = c.SetPromise(ctx, e.Cluster.Name, terms)

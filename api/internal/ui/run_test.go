@@ -57,7 +57,7 @@ func TestServersFollowFromThePage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, b := cloud(t)
-		wantText(t, b.open(clusterPage+"/failover?mode=forced", nil), `name="servers" checked`, `name="enable" checked`, "1 of 2 servers would follow", "id-db")
+		wantText(t, b.open(clusterPage+"/failover?mode=forced", nil), `name="servers" checked`, `name="enable" checked`, "1 of 2 instances would be recovered", "id-db")
 		wantNoText(t, b.open(clusterPage+"/failover?mode=forced&chosen=yes", nil), "id-db")
 		wantText(t, b.open(clusterPage+"/servers?mode=forced&lost_hosts=c9", nil), "a failover to site-b", `"c9" is not a compute host`)
 
@@ -135,7 +135,7 @@ func TestTheFormHasItsChecksWhileNovaHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := cloud(t)
 		b := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) { c.Compute = hangingNova{} }).Handler())
-		wantText(t, b.open(clusterPage+"/failover?mode=forced", nil), "<b>quorum</b>", "This plan lacks the servers")
+		wantText(t, b.open(clusterPage+"/failover?mode=forced", nil), "<b>quorum</b>", "This plan lacks the instances")
 		wantText(t, b.open(clusterPage+"/servers", nil), "check Nova")
 	})
 }

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -33,7 +32,7 @@ type serverRows struct {
 }
 
 func urgentFirst(all []serverRow) serverRows {
-	slices.SortStableFunc(all, func(a, b serverRow) int { return cmp.Compare(urgency(a.Say.Level), urgency(b.Say.Level)) })
+	slices.SortStableFunc(all, func(a, b serverRow) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
 	n := min(len(all), maxServers)
 	return serverRows{Shown: all[:n], More: len(all) - n}
 }
@@ -116,19 +115,19 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 	if err != nil {
 		return err
 	}
-	target, question := "", fmt.Sprintf("Which servers of %s must still follow to %s?", cl.Name, cl.ActiveBackendID)
+	target, question := "", fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.ActiveBackendID)
 	if f.Mode != "" {
 		r := request{card: l.card(cl)}
 		r.Asked.BackendID = x.Query.Get("target")
 		r.preselect()
 		target = r.Asked.BackendID
-		question = fmt.Sprintf("Which servers of %s would follow a failover to %s?", cl.Name, target)
+		question = fmt.Sprintf("Which instances of %s would be recovered in a failover to %s?", cl.Name, target)
 	}
 	if f.Plan, err = l.api.PlanServers(x.Context(), f.Asked, target, f.Mode); err != nil {
 		f.NoPlan = faultOf(err).Error()
 	}
 	f.MayFollow = f.Mode == "" && x.Allowed(mayFollow) == nil
-	s := sheet{Title: "Servers of " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: question}, Body: f}
+	s := sheet{Title: "Instances of " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: question}, Body: f}
 	return h.renderForm(x, l, status, "servers", s)
 }
 

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -79,7 +78,7 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 			rows = append(rows, d)
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b departed) int { return cmp.Compare(urgency(a.Say.Level), urgency(b.Say.Level)) })
+	slices.SortStableFunc(rows, func(a, b departed) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
 	staying := len(l.clustersAt(site))
 	s := sheet{Title: "Site " + site, Here: root + "/failovers", Say: departures(site, rows, staying), Next: l.next(l.clusters...), Body: rows}
 	if staying > 0 && s.Say.Level != advice.Busy {

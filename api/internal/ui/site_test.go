@@ -109,8 +109,8 @@ func TestTheServersOfASiteFollow(t *testing.T) {
 		n, b := cloud(t)
 		const asked = "mode=forced&target=site-b&except=solo@bb"
 		first := b.open(siteForm+"?"+asked, nil)
-		wantText(t, first, `name="servers" checked`, `name="enable" checked`, `name="hosts_off">`, "1 of 2 servers would follow")
-		wantText(t, b.open(siteForm+"?chosen&servers&hosts_off&"+asked, nil), "must be powered off, or their servers run twice")
+		wantText(t, first, `name="servers" checked`, `name="enable" checked`, `name="hosts_off">`, "1 of 2 instances would be recovered")
+		wantText(t, b.open(siteForm+"?chosen&servers&hosts_off&"+asked, nil), "must be powered off, or their instances run twice")
 		wantText(t, b.submit(siteForm, b.fill(siteForm, asked+"&confirm=default&servers&enable&lost_hosts=c1")), "is leaving default")
 		if o := lastRun(n).Options; !o.Servers || !o.Enable || len(o.LostHosts) != 1 {
 			t.Errorf("the run has the options %+v", o)

@@ -50,7 +50,7 @@ func TestAFenceThatAwaitsItsVerdictIsNotShownAsRunning(t *testing.T) {
 	run := apitest.NewClient(t, apitest.NewServer(t, n)).Do(http.MethodGet, "/v1/runs/"+id, nil)
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"state", run, 200, `"stage":"fence","state":"waiting"`},
-		{"cause", run, 200, "only while the site is silent"},
+		{"cause", run, 200, "only while the site is unreachable"},
 	})
 }
 

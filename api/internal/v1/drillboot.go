@@ -98,7 +98,7 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 		return undescribed(name, err)
 	}
 	if len(twin.Disks) == 0 {
-		return web.BadRequest("--boot %q has a local root disk, of which a drill has no copy: name a server that boots from a volume", web.Cut(name))
+		return web.BadRequest("--boot %q has a local root disk, of which a drill has no copy: name an instance that boots from a volume", web.Cut(name))
 	}
 	for i, d := range twin.Disks {
 		if !slices.Contains(c.replicated, d.Volume) {
@@ -142,7 +142,7 @@ func (c twinChoice) checkNetwork(ctx context.Context, name, id string) error {
 		return undescribed(name, err)
 	}
 	if slices.Contains(used, c.cmd.Boot.Network) { //mutant:twin-beside-its-original
-		return web.BadRequest("--boot-network %s is a network of server %q, and its twin would act as that server: name an isolated network, or none",
+		return web.BadRequest("--boot-network %s is a network of instance %q, which the test instance would impersonate: name an isolated network, or none",
 			c.cmd.Boot.Network, web.Cut(name))
 	}
 	return nil

@@ -46,16 +46,16 @@ func TestOnlySoundTwinsOpenADrill(t *testing.T) {
 	}
 	db := []string{"db", dbID}
 	for want, b := range map[string]client.DrillBoot{
-		"servers":                {Servers: []string{}},
-		"matches 0 servers":      {Servers: []string{"bd"}},
-		"matches 2 servers":      {Servers: []string{"web"}},
-		"local root disk":        {Servers: []string{"local"}},
-		"the volume plain":       {Servers: []string{"mixed"}},
-		"is a network of server": {Servers: db, Network: strings.ToUpper(production)},
-		"is not an id":           {Servers: db, Network: "auto"},
-		"missing closing":        {Servers: db, Expect: "("},
-		"an empty console":       {Servers: db, Expect: "login:|"},
-		"boot.timeout":           {Servers: db, Timeout: "7h"},
+		"servers":                  {Servers: []string{}},
+		"matches 0 servers":        {Servers: []string{"bd"}},
+		"matches 2 servers":        {Servers: []string{"web"}},
+		"local root disk":          {Servers: []string{"local"}},
+		"the volume plain":         {Servers: []string{"mixed"}},
+		"is a network of instance": {Servers: db, Network: strings.ToUpper(production)},
+		"is not an id":             {Servers: db, Network: "auto"},
+		"missing closing":          {Servers: db, Expect: "("},
+		"an empty console":         {Servers: db, Expect: "login:|"},
+		"boot.timeout":             {Servers: db, Timeout: "7h"},
 	} {
 		if _, err := drill(b); err == nil || !strings.Contains(strings.ToLower(err.Error()), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -72,11 +72,11 @@ func TestADrillWithDoubtsIsNotGreen(t *testing.T) {
 		found fsm.ReportDrill
 		end   fsm.EndStep
 	}{
-		"but 2 servers would stay behind":        {found: fsm.ReportDrill{StayingServers: fsm.Stragglers{Count: 2}}},
-		"but the outlook of 1 server is unknown": {found: fsm.ReportDrill{UnknownServers: fsm.Stragglers{Count: 1}}},
-		"but no fence, with 1 more warning":      {found: fsm.ReportDrill{Warnings: []string{"no fence: mend it", "no Nova"}}},
-		"but no Nova":                            {end: fsm.EndStep{Message: "no Nova"}},
-		"but it has no forecast":                 {end: fsm.EndStep{Failed: true}},
+		"but 2 instances would stay behind":          {found: fsm.ReportDrill{StayingServers: fsm.Stragglers{Count: 2}}},
+		"but the readiness of 1 instance is unknown": {found: fsm.ReportDrill{UnknownServers: fsm.Stragglers{Count: 1}}},
+		"but no fence, with 1 more warning":          {found: fsm.ReportDrill{Warnings: []string{"no fence: mend it", "no Nova"}}},
+		"but no Nova":                                {end: fsm.EndStep{Message: "no Nova"}},
+		"but it has no forecast":                     {end: fsm.EndStep{Failed: true}},
 	} {
 		n := apitest.NewNode(t)
 		n.Drillable(t)

@@ -54,7 +54,7 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	}
 	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
 	case begins && st.Kind == fsm.StepFence && r.FenceInDoubt():
-		v.State, v.Message = client.StepWaiting, "it begins only while the site is silent: see `lockstep auto show "+r.Auto.Policy+"`"
+		v.State, v.Message = client.StepWaiting, "it begins only while the site is unreachable: see `lockstep auto show "+r.Auto.Policy+"`"
 	case begins: // its attempts tell these apart
 		v.State = client.StepRunning
 	}

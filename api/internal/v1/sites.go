@@ -41,7 +41,7 @@ func asideOf(s fsm.Site) client.Aside {
 	}
 	return client.Aside{
 		Copies: is.Copies, Mark: is.Mark, Where: is.Note, Discarding: s.Discard,
-		Message: fmt.Sprintf("site %s has set aside data that no other site has (copies: %d, %s): %s", s.BackendID, is.Copies, is.Note, next),
+		Message: fmt.Sprintf("site %s has quarantined data that no other site has (copies: %d, %s): %s", s.BackendID, is.Copies, is.Note, next),
 	}
 }
 

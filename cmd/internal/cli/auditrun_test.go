@@ -63,7 +63,7 @@ func TestTheRunsOfAnExportAreProved(t *testing.T) {
 		text, says string
 		code       int
 	}{
-		{page, "Servers: 1 blocked.", term.ExitDone},
+		{page, "Instances: 1 blocked.", term.ExitDone},
 		{data, "Run f1 is as node1 recorded it", term.ExitDone},
 		{strings.ReplaceAll(page, `"blocked"`, `"followed"`), `another end of run "f1"`, term.ExitError},
 		{strings.ReplaceAll(data, `"blocked"`, `"followed"`), `another end of run "f1"`, term.ExitError},

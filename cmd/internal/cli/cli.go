@@ -54,7 +54,7 @@ moves, or none does. If a site is lost:
 
   lockstep status                          what is wrong, and what to type next
   lockstep failover CLUSTER SITE --plan    what a failover to SITE would lose
-  lockstep failover CLUSTER SITE --wait    fail over; with --servers, Nova's servers follow
+  lockstep failover CLUSTER SITE --wait    fail over; --servers also recovers instances
 
 Commands try the nodes in --addr or ` + term.AddressVariable + ` until one answers. You may shorten an
 id to its first 8 characters, or to 4 if the command only reads.`,
@@ -68,13 +68,14 @@ id to its first 8 characters, or to 4 if the command only reads.`,
 		&cobra.Group{ID: term.GroupLook, Title: "Inspect and manage:"},
 		&cobra.Group{ID: term.GroupVolumes, Title: "Volumes:"},
 		&cobra.Group{ID: term.GroupRun, Title: "Run nodes:"},
-		&cobra.Group{ID: term.GroupMove, Title: "From Cinder, and back:"},
+		&cobra.Group{ID: term.GroupMove, Title: "Migrate from Cinder:"},
 	)
 	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a))...)
 	root.AddCommand(term.ExitCodesTopic())
 	root.AddCommand(formerCommands(a)...)
 	shortenHelp(a, root)
 	a.Bind(root)
+	answerGuesses(root)
 	complete(a, root)
 	return root
 }

@@ -21,7 +21,7 @@ func TestExitCodes(t *testing.T) {
 	}{
 		"status":                                            {term.ExitDone, "dev-1"},
 		"failover done@b site-b -y":                         {term.ExitDone, "failovers watch f1"},
-		"failback done@b --wait":                            {term.ExitDone, "node2@files is down; it follows"},
+		"failback done@b --wait":                            {term.ExitDone, "node2@files is down; it switches"},
 		"failover home@b site-b -y":                         {term.ExitDone, "home@b already worked at site-b: nothing has changed"},
 		"failover n@b site-b -y":                            {term.ExitDone, "failover f1 of n@b to site-b"},
 		"failovers watch f1":                                {term.ExitDone, "switched to site-b, epoch 2, at 2026-11-22 12:00:01Z, after 1.5s"},
@@ -62,7 +62,7 @@ func TestExitCodes(t *testing.T) {
 		"operator autopilot set --remove-node-after=never":  {term.ExitUsage, `--remove-node-after "never": must be a duration`},
 		"operator autopilot set --replace-voter-after=soon": {term.ExitUsage, `--replace-voter-after "soon": must be a duration`},
 		"operator autopilot set --voters=9":                 {term.ExitRefused, "voters must be 1..7, not 9"},
-		"dev --dir /d --nodes 0":                            {term.ExitUsage, "1 to 20"},
+		"dev --nodes 0":                                     {term.ExitUsage, "1 to 20"},
 		"node restartable node1":                            {term.ExitFragile, "the quorum needs its vote"},
 		"node restartable mars":                             {term.ExitRefused, "node list"},
 		"quorum simulate --lose north":                      {term.ExitFragile, "no leader: 0 of 1 voter left, 1 needed"},
@@ -78,7 +78,7 @@ func TestExitCodes(t *testing.T) {
 		"upgrade finalize":                                  {term.ExitUsage, "--yes"},
 		"upgrade finalize -y":                               {term.ExitRefused, "install the new release"},
 		"failovers watch f3":                                {term.ExitPartly, "1 volume, node1@files (no answer)"},
-		"failback partial@b --wait":                         {term.ExitPartly, "not everything followed"},
+		"failback partial@b --wait":                         {term.ExitPartly, "not everything failed over"},
 		// These two need an answer within their timeout, even on a busy machine.
 		"failovers watch f4 --timeout 2s": {term.ExitRunning, "still promoting"},
 		"thaw dev@files --timeout 2s":     {term.ExitNoLeader, "lockstep status"},

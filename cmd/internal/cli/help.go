@@ -14,18 +14,18 @@ switches to another site as one event. Every live member moves, or none does.
 
 If a site is lost:
   lockstep status                        what is wrong, and what to type next
-  lockstep failover --site LOST --plan   what leaving that site would lose
-  lockstep failover --site LOST --wait   fail over; --servers moves Nova's too
+  lockstep failover --site LOST --plan   dry run: checks and expected data loss
+  lockstep failover --site LOST --wait   fail over; add --servers for instances
 
-When it is back:
-  lockstep lost-writes list CLUSTER      what only the returned site has
-  lockstep reprotect CLUSTER --wait      replicate to it again
-  lockstep failback CLUSTER --wait       go home, and lose nothing
+When the site is back:
+  lockstep lost-writes list CLUSTER      list its unreplicated writes
+  lockstep reprotect CLUSTER --wait      resume replication to the site
+  lockstep failback CLUSTER --wait       switch back without data loss
 
-On other days:
+Routine tasks:
   lockstep protection                    what is not protected, and why
-  lockstep drill CLUSTER --wait          prove that the other site would work
-  lockstep doctor CONFIG                 find out what is wrong with this node
+  lockstep drill CLUSTER --wait          test recovery without a failover
+  lockstep doctor CONFIG                 diagnose this node
   lockstep init DIR NAME=HOST...         write the files of a new deployment
 
 More:

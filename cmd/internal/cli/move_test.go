@@ -123,7 +123,7 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.want("import --replace "+early, term.ExitDone, "volume 2 0 1 0")
 	c.want("import -o json "+early, term.ExitDone, `"changed": false`)
 	c.want("import -o markdown "+early, term.ExitUsage, "must be one of")
-	c.want("import finish --yes "+early, term.ExitRefused, "obstacle")
+	c.want("import finish --yes "+early, term.ExitRefused, "blocker")
 	c.want("import finish --yes "+c.dump("ours", 1, "v1:a"), term.ExitRefused, "over an hour old")
 	c.want("import "+last, term.ExitDone, "volume 1 1 1 0")
 	c.want("import "+early, term.ExitRefused, "is older")
@@ -138,7 +138,7 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.once("open", lose)
 	c.want("import finish --yes --accept-findings "+last, term.ExitDone, "1 finding at the storage")
 	c.want("import finish "+last, term.ExitDone, "Nothing was changed")
-	c.want("import --replace "+other, term.ExitRefused, "has moved in and served")
+	c.want("import --replace "+other, term.ExitRefused, "is already in service")
 
 	sql := filepath.Join(c.dir, "back.sql")
 	export := "export " + c.dump("ours", 5, "v1:renamed", "v3:c")

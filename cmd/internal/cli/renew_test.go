@@ -65,7 +65,7 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	untilPrints(t, term.ExitDone, `ends in 19 days.*next: lockstep tls renew DIR`, append(admin, "status")...)
+	untilPrints(t, term.ExitDone, `expires in 19 days.*next: lockstep tls renew DIR`, append(admin, "status")...)
 	untilPrints(t, term.ExitError, `as an administrator`, "tls", "renew", kept)
 	untilPrints(t, term.ExitDone, `a +no +\S+ +yes`, append(admin, "tls", "renew", kept, "--within", "720h", "--reason", "yearly")...)
 	if out := untilPrints(t, term.ExitDone, "", append(admin, "status")...); strings.Contains(out, "certificate") {
@@ -92,7 +92,7 @@ func TestDoctorReadsItsOwnNodeWithoutAToken(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if out := untilPrints(t, term.ExitDone, "", append(admin, "status")...); !strings.Contains(out, "a saves no backups of the state: cannot write") {
+	if out := untilPrints(t, term.ExitDone, "", append(admin, "status")...); !strings.Contains(out, "a saves no state backups: cannot write") {
 		t.Errorf("before the first backup is due:\n%s", out)
 	}
 	untilPrints(t, term.ExitError, `directories +failed.*site +ok +site-b.*backups +warning`, "doctor", filepath.Join(dir, "a", "lockstep.yaml"))

@@ -59,11 +59,11 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 			"reprotect dev@files -y --wait", "site-b",
 			[][]client.OldSite{closed, half, half, old("resyncing", "volumes left: 1"), nil},
 			term.ExitDone,
-			[]string{"volumes left: 7", "volumes left: 1", "site default of dev@files follows site-b again"},
+			[]string{"volumes left: 7", "volumes left: 1", "site default of dev@files replicates from site-b again"},
 		},
 		"from before the site is closed": {
 			"reprotect dev@files -y --wait", "site-b", append(slices.Repeat([][]client.OldSite{old("unreachable", "it is away")}, 5), closed, nil), term.ExitDone,
-			[]string{"waiting: it is away", "follows site-b again"},
+			[]string{"waiting: it is away", "replicates from site-b again"},
 		},
 		"without waiting": {"reprotect dev@files default -y", "site-b", [][]client.OldSite{half}, term.ExitDone, []string{"lockstep cluster show dev@files"}},
 		"opened again": {
@@ -96,8 +96,8 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 func TestReprotectDoesNotChooseASite(t *testing.T) {
 	t.Parallel()
 	for says, sites := range map[string][]client.OldSite{
-		"name one of default, site-c": {{BackendID: "default"}, {BackendID: "site-c"}},
-		"waits for one that is away":  nil,
+		"name one of default, site-c":       {{BackendID: "default"}, {BackendID: "site-c"}},
+		"waits for one that is unreachable": nil,
 	} {
 		addr, asked := resyncing(t, "site-b", sites)
 		if code, _, stderr := run(t, addr, "reprotect", "dev@files", "-y"); code == term.ExitDone || *asked != "" || !strings.Contains(stderr, says) {
@@ -119,7 +119,7 @@ func TestReprotectSaysThatASiteHasFollowedByItself(t *testing.T) {
 	}))
 	defer s.Close()
 	code, stdout, stderr := run(t, s.URL, "reprotect", "dev@files", "-y", "--wait")
-	if code != term.ExitDone || !strings.Contains(stdout+stderr, "site default of dev@files follows again, and nothing was discarded") {
+	if code != term.ExitDone || !strings.Contains(stdout+stderr, "site default of dev@files is replicating again, and nothing was discarded") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -113,7 +113,7 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{stopped, "run cancel f1", "", "needs --yes", term.ExitUsage},
 		{stopped, "run cancel latest -y", "", "needs the id", term.ExitUsage},
 		{runOf("cancelled", "stop:failed failover:cancelled", "restarted"), "run cancel f1 -y --wait", "/f1/cancel", "was cancelled", 0},
-		{runOf("cancelled", "stop:failed failover:cancelled", "stopped"), "run cancel f1 -y --wait", "/f1/cancel", "1 server may not work", term.ExitError},
+		{runOf("cancelled", "stop:failed failover:cancelled", "stopped"), "run cancel f1 -y --wait", "/f1/cancel", "1 instance may not work", term.ExitError},
 		{unswitched, "failovers watch f1", "", "without a switch to site-b", term.ExitError},
 		{stopped, "failover --site default -y --servers --wait", "", "lockstep run show f1", term.ExitPartly},
 		{runOf("running", "failover:done move:running"), "failover --site default -y --servers --hosts-off", "", "keeps its own flags", 0},

@@ -23,11 +23,11 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 		flags, asks, says string
 		code              int
 	}{
-		{func(*burning) {}, "--hosts-off -y", both, "1 of 1 server would follow", 0},
+		{func(*burning) {}, "--hosts-off -y", both, "1 of 1 instance would be recovered", 0},
 		{func(*burning) {}, "--hosts-off --mode planned", "map[]", "needs --yes", term.ExitUsage},
-		{func(b *burning) { delete(b.ends, "b") }, "--mode planned", "map[]", `nothing was stopped: server "db" uses a, and also b`, term.ExitRefused},
+		{func(b *burning) { delete(b.ends, "b") }, "--mode planned", "map[]", `nothing was stopped: instance "db" uses a, and also b`, term.ExitRefused},
 		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--site default --to site-b --servers --hosts-off --plan", term.ExitRefused},
-		{left("default", stopped), "--hosts-off -y", both, "only its servers follow", 0},
+		{left("default", stopped), "--hosts-off -y", both, "only its instances are recovered", 0},
 		{func(b *burning) { b.servers.Target, b.servers.AssumedLost = "site-b", []string{"c1"} }, "--plan", "map[]", "assumes the loss of 1 compute host", 0},
 		{func(b *burning) { b.clusters[0].Targets = []string{"x", "y"} }, "--except b --mode planned", "map[]", "--site default --except b --to SITE --mode planned", term.ExitRefused},
 		{left("site-c", stopped), "--hosts-off -y", alone, "", 0},

@@ -111,11 +111,11 @@ func Backups(cfg config.Config, peers []client.Peer) (all []Finding) {
 	case all != nil:
 		return all
 	case own >= 0:
-		return []Finding{{"backups", Sound, "this node saves those of the state in " + peers[own].Upkeep.Backups.Directory}}
+		return []Finding{{"backups", Sound, "this node saves state backups in " + peers[own].Upkeep.Backups.Directory}}
 	case cfg.Snapshots.Directory == "":
 		return []Finding{{"backups", Warning, "this node saves none: set snapshots.directory"}}
 	}
-	return []Finding{{"backups", Warning, "no agent says that it saves those of the state in " + cfg.Snapshots.Directory + ": start or restart it"}}
+	return []Finding{{"backups", Warning, "no agent says that it saves state backups in " + cfg.Snapshots.Directory + ": start or restart it"}}
 }
 
 // disk checks the disk of the data directory, or of its nearest parent that exists.

@@ -24,10 +24,10 @@ func (a *attempt) clean(ctx context.Context) (message string, err error) {
 		err = a.deleteTwins(ctx)
 	}
 	if err != nil && boots { //mutant:drill-ends-before-its-twins
-		return "", fmt.Errorf("delete the twins: %w", err)
+		return "", fmt.Errorf("delete the test instances: %w", err)
 	}
 	if err != nil {
-		message = "any twins of earlier drills stay: " + err.Error()
+		message = "any test instances of earlier drills stay: " + err.Error()
 	}
 	return message, a.Storage.EndDrill(ctx, a.call(nil, cleanPatience))
 }
@@ -94,7 +94,7 @@ func (a *attempt) deleteEach(ctx context.Context, found []servers.Server, delete
 		switch {
 		case deleted[s.ID]:
 		case !marked || hasVolume: //mutant:server-with-a-volume-is-deleted
-			spared = fmt.Errorf("server %s has a real volume, or lacks the property %s: if it is a twin, delete it yourself", s.ID, keyCluster)
+			spared = fmt.Errorf("server %s has a real volume, or lacks the property %s: if it is a test instance, delete it yourself", s.ID, keyCluster)
 		default:
 			if err := a.Nova.Delete(ctx, s.ID); err != nil {
 				return fmt.Errorf("server %s: %w", s.ID, err)

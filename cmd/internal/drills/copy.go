@@ -105,7 +105,7 @@ func problemOf(c driverhost.DrillCopy, maxLoss time.Duration) string {
 	case !c.Equal:
 		return "its copy differs from it"
 	case maxLoss > 0 && c.Age > maxLoss: //mutant:old-data-pass-a-drill
-		return fmt.Sprintf("its replica was %s behind, more than the promised %s: replicate more often, or promise less", explain.Lag(c.Age), explain.Span(maxLoss))
+		return fmt.Sprintf("its replica was %s behind, more than the RPO target of %s: replicate more often, or raise the target", explain.Lag(c.Age), explain.Span(maxLoss))
 	}
 	return ""
 }

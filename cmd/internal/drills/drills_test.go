@@ -20,11 +20,11 @@ import (
 func TestOnlyACompleteResultPasses(t *testing.T) {
 	t.Parallel()
 	for want, spoil := range map[string]func(*driverhost.DrillCopy){
-		"would not promote":              func(c *driverhost.DrillCopy) { c.Follows = false },
-		"no copy":                        func(c *driverhost.DrillCopy) { c.Location = "" },
-		"accepts no write":               func(c *driverhost.DrillCopy) { c.Writable = false },
-		"differs":                        func(c *driverhost.DrillCopy) { c.Equal = false },
-		"behind, more than the promised": func(c *driverhost.DrillCopy) { c.Age = 61 * time.Second },
+		"would not promote":                func(c *driverhost.DrillCopy) { c.Follows = false },
+		"no copy":                          func(c *driverhost.DrillCopy) { c.Location = "" },
+		"accepts no write":                 func(c *driverhost.DrillCopy) { c.Writable = false },
+		"differs":                          func(c *driverhost.DrillCopy) { c.Equal = false },
+		"behind, more than the RPO target": func(c *driverhost.DrillCopy) { c.Age = 61 * time.Second },
 		"v1 (name-v1) " + strings.Repeat("ü", 100): func(c *driverhost.DrillCopy) { c.Problem = strings.Repeat("ü", 5000) + "\xff" },
 	} {
 		inWorld(t, 2, func(w *world) {

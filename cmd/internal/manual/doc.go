@@ -3,5 +3,6 @@
 //
 //	go run ./cmd/internal/manual DIR VERSION DATE
 //
-// Each command that 'lockstep --help' lists has a page, with its subcommands.
+// Each command that 'lockstep --help' lists has a page, with its subcommands. With the single
+// argument -markdown, manual prints docs/reference/cli.md instead.
 package main

@@ -12,8 +12,12 @@ import (
 )
 
 func main() {
+	if len(os.Args) == 2 && os.Args[1] == "-markdown" {
+		fmt.Fprint(os.Stdout, reference(cli.Commands()))
+		return
+	}
 	if len(os.Args) != 4 {
-		fmt.Fprintln(os.Stderr, "usage: manual DIR VERSION DATE")
+		fmt.Fprintln(os.Stderr, "usage: manual DIR VERSION DATE, or manual -markdown")
 		os.Exit(2)
 	}
 	for name, text := range pages(cli.Commands(), os.Args[2], os.Args[3]) {
@@ -67,6 +71,12 @@ func listed(cmd *cobra.Command) []*cobra.Command {
 		}
 	}
 	return all
+}
+
+// hasUsage reports whether cmd does something itself, and does not only group its subcommands.
+func hasUsage(cmd *cobra.Command) bool {
+	takesArguments := cmd.Use != cmd.Name()
+	return cmd.Runnable() && (takesArguments || !cmd.HasAvailableSubCommands())
 }
 
 // width is how wide the lines of options are. They do not follow the width of the terminal.
@@ -125,7 +135,7 @@ func (p *page) tree(cmd *cobra.Command) {
 
 // command writes how to use one command.
 func (p *page) command(cmd *cobra.Command) {
-	if takesArguments := cmd.Use != cmd.Name(); cmd.Runnable() && (takesArguments || !cmd.HasAvailableSubCommands()) {
+	if hasUsage(cmd) {
 		p.macro("PP")
 		p.macro("B", cmd.UseLine())
 	}

@@ -69,7 +69,7 @@ func (s *Settings) explain(err error) error {
 	case answered:
 		return fmt.Errorf("the server at %s answered %d %s", s.name("auth_url"), answer.Actual, http.StatusText(answer.Actual))
 	case untrusted:
-		return fmt.Errorf("%w: name its authority in %s", err, s.name("cacert"))
+		return fmt.Errorf("%w: name its CA in %s", err, s.name("cacert"))
 	}
 	return fmt.Errorf("%s: %w", s.name("auth_url"), err)
 }

@@ -286,10 +286,10 @@ func TestKeystoneIsVerifiedAsTheSettingsSay(t *testing.T) {
 	server.StartTLS()
 	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	for _, tc := range []struct{ env, more, says string }{
-		{env: ann, says: "name its authority in OS_CACERT"},
+		{env: ann, says: "name its CA in OS_CACERT"},
 		{env: ann + " OS_CACERT=HOME/ca.pem"},
 		{env: ann + " OS_INSECURE=True"},
-		{env: "OS_CLOUD=east OS_INSECURE=true", says: "name its authority in cacert of cloud"},
+		{env: "OS_CLOUD=east OS_INSECURE=true", says: "name its CA in cacert of cloud"},
 		{env: "OS_CLOUD=east OS_CACERT=HOME/ca.pem"},
 		{env: "OS_CLOUD=east", more: "    cacert: ~/ca.pem"},
 		{env: "OS_CLOUD=east", more: "    verify: no"},

@@ -31,7 +31,7 @@ func OpenAuthority(dir string) (*Authority, error) {
 	}
 	var ok bool
 	if a.Deployment, ok = deploymentOf(a.pair.Leaf); !ok || !a.pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is not the certificate of a deployment's authority", a.path)
+		return nil, fmt.Errorf("%s is not the certificate of a deployment's CA", a.path)
 	}
 	return a, nil
 }
@@ -81,7 +81,7 @@ func (a *Authority) Renew(path, node string, days int, within time.Duration) (ce
 // PutBack replaces the certificate in a file with one that the authority has signed for the same key.
 func (a *Authority) PutBack(path string, cert *x509.Certificate) error {
 	if cert.CheckSignatureFrom(a.pair.Leaf) != nil {
-		return fmt.Errorf("the certificate in use is from another authority than %s", a.path)
+		return fmt.Errorf("the certificate in use is from another CA than %s", a.path)
 	}
 	return replaceIn(path, cert)
 }
@@ -98,7 +98,7 @@ func EndOf(path string) time.Time {
 // signAgain changes only the lifetime and the serial number of the certificate from path.
 func (a *Authority) signAgain(path string, old *x509.Certificate, days int) (*x509.Certificate, error) {
 	if old.CheckSignatureFrom(a.pair.Leaf) != nil {
-		return nil, fmt.Errorf("another authority has signed %s: renew it there", path)
+		return nil, fmt.Errorf("another CA has signed %s: renew it there", path)
 	}
 	template := *old
 	template.SerialNumber, template.NotBefore, template.NotAfter = nil, time.Now().Add(-skew), time.Now().AddDate(0, 0, days)

@@ -10,7 +10,7 @@ import (
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
 	return term.Under(term.GroupRepair,
-		term.Parent("backup", "Save, inspect and restore the state of the deployment", saveCommand(a), inspectCommand(a), restoreCommand(a)),
+		term.Parent("backup", "Save, inspect and restore state backups (no volume data)", saveCommand(a), inspectCommand(a), restoreCommand(a)),
 		recoverCommand(a),
 	)
 }

@@ -16,8 +16,8 @@ import (
 
 func inspectCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "inspect FILE", Short: "Check a backup and show what it holds", Args: term.Arguments("FILE"),
-		Long: "Check a backup and show what it holds, without a node. With -o json, show every record.\nThe FILE - is standard input.",
+		Use: "inspect FILE", Short: "Verify a state backup and show its contents", Args: term.Arguments("FILE"),
+		Long: "Verify a state backup and show its contents. No node is needed. With -o json, show every record.\nUse - as FILE to read standard input.",
 		RunE: func(_ *cobra.Command, args []string) error { return inspect(a, args[0]) },
 	}
 }

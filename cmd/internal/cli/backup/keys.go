@@ -25,7 +25,7 @@ func keyFiles(s *fsm.State, atHand []string) string {
 // warnOfKeys says which keys a restore lacks, and where they belong.
 func warnOfKeys(w *term.Screen, s *fsm.State, atHand []string, place string) {
 	if missing := keyFiles(s, atHand); missing != "" { //mutant:restore-without-its-key-in-silence
-		w.Printf("\nThe key for the credentials of volumes is missing: %s. Their servers cannot attach\nuntil you copy it into %s.\n", missing, place)
+		w.Printf("\nThe key for the credentials of volumes is missing: %s. Their instances cannot attach\nuntil you copy it into %s.\n", missing, place)
 	}
 }
 

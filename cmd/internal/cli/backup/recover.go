@@ -30,15 +30,14 @@ import (
 func recoverCommand(a *term.App) *cobra.Command {
 	var f recoverFlags
 	cmd := &cobra.Command{
-		Use: "recover CONFIG", Short: "Continue a deployment that has lost most of its voters", Args: term.Arguments("CONFIG"),
-		Long: `Continue the deployment with the data directory of one node, when most voters are lost
-for good. CONFIG is the configuration file of that node, whose agent must be stopped.
+		Use: "recover CONFIG", Short: "Recover a deployment that has permanently lost its quorum", Args: term.Arguments("CONFIG"),
+		Long: `Recover the deployment from the data directory of one node, after a majority of the voters
+is permanently lost. CONFIG is that node's configuration file. Stop its agent first.
 
-The command shows what the directory holds and when the other nodes were last heard, and
-asks them what they hold. It refuses if a leader is there, if enough voters answer, or if
-another node has newer data. Changes that only lost nodes had are gone. All other nodes
-can return only with emptied data directories. The deployment remembers who recovered it,
-when and why.`,
+The command shows the contents of the directory and the last contact with each other node,
+and queries those nodes. Recovery is refused if there is a leader, if enough voters respond,
+or if another node has newer data. Changes stored only on the lost nodes are lost. All other
+nodes must rejoin with empty data directories. The user, time and reason are recorded.`,
 		Example: "  lockstep recover /etc/lockstep/lockstep.yaml --reason 'fire at site A'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return recoverFrom(cmd.Context(), a, args[0], f)

@@ -22,21 +22,21 @@ import (
 func restoreCommand(a *term.App) *cobra.Command {
 	var f recoverFlags
 	cmd := &cobra.Command{
-		Use: "restore FILE [CONFIG]", Short: "Return to the state of a backup", Args: term.Arguments("FILE", "[CONFIG]"),
-		Long: `Return the running deployment to the state of a backup, on all nodes at once. This needs
-the role admin. The command first shows what has changed since. It brings back the records
-of volumes, and not their data. If it fails, the old state stays, and you can repeat it.
+		Use: "restore FILE [CONFIG]", Short: "Restore the deployment from a state backup", Args: term.Arguments("FILE", "[CONFIG]"),
+		Long: `Restore a state backup into the running deployment, on all nodes at once. Requires the admin
+role. The command first shows what has changed since the backup. Volume records are restored,
+but volume data is not. A failed restore changes nothing, and is safe to retry.
 
-If all data directories are lost, found the deployment again on the node that CONFIG
-configures. Its agent must be stopped, and its data directory must be empty. The other
-nodes join with empty data directories. The command refuses if one of them runs and still
-has data. FILE may then be the directory of the nodes' own backups: the command takes the
-newest one that holds volumes. Each node saves its own, so compare them first.
+If all data directories are lost, pass CONFIG to bootstrap the deployment again on that
+node. Its agent must be stopped, and its data directory must be empty. The other nodes
+rejoin with empty data directories; the restore is refused if one is running and still has
+data. FILE may then be a directory of scheduled backups, from which the newest backup that
+contains volumes is used. Each node saves its own backups, so compare them first.
 
-If the storage has seen newer failovers than the backup, no member works on it before
-you have checked what it says: see 'lockstep cluster adopt'.
+If a cluster has failed over since the backup, the cluster stays out of service until you
+confirm its active site: see 'lockstep cluster adopt'.
 
-The FILE - is standard input. The command then needs --yes or --confirm.`,
+Use - as FILE to read standard input, together with --yes or --confirm.`,
 		Example: `  lockstep backup restore east.backup --reason 'a script deleted all volumes'
   lockstep backup restore /var/lib/lockstep-backups /etc/lockstep/lockstep.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,13 +20,13 @@ func toOutput(path string) bool { return path == standardStream || path == "/dev
 func saveCommand(a *term.App) *cobra.Command {
 	var stale, replace bool
 	cmd := &cobra.Command{
-		Use: "save FILE", Short: "Save the state of the deployment", Args: term.Arguments("FILE"),
-		Long: `Save the state of the deployment in FILE: clusters, failovers, volumes and everything
-else that the nodes agree on, but no data of volumes. With --replace, an existing FILE is
-replaced once the new backup is complete and checked.
+		Use: "save FILE", Short: "Save a state backup of the deployment", Args: term.Arguments("FILE"),
+		Long: `Save the deployment's state to FILE: the records of clusters, failovers, volumes and all
+other resources. Volume data is not included: see 'lockstep volume backup'. With --replace,
+an existing FILE is replaced after the new backup is complete and verified.
 
-The FILE - is standard output. It gets the backup once that is checked, and the summary
-goes to standard error.`,
+Use - as FILE to write the verified backup to standard output. The summary then goes to
+standard error.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if toOutput(args[0]) {
 				if a.Out.IsTerminal() {

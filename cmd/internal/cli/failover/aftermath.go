@@ -118,7 +118,7 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 		}
 	}
 	if n > 0 {
-		a.Err.Printf("still connected to an old site: %s%s; to list them, type: lockstep attachment list --stale\n", explain.Count(n, "attachment"), more)
+		a.Err.Printf("still connected to a former primary: %s%s; to list them, type: lockstep attachment list --stale\n", explain.Count(n, "attachment"), more)
 	}
 }
 

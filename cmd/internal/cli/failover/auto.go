@@ -25,20 +25,22 @@ func autoCommand(a *term.App) *cobra.Command {
 		}
 		return a.Done("policy %s is paused for %s", args[0], args[1])
 	}
-	return term.Parent("auto", "Let a failover start by itself when a site is lost", autoSetCommand(a), autoShowCommand(a),
-		change("pause NAME DURATION", "Keep a policy from acting during maintenance", a.Asking(pause)),
-		change("arm NAME", "End a pause, and let a policy act again", a.Changing("policy %s is armed now; 'lockstep auto show' has its checks within 10 s", (*client.Client).ArmAuto)),
-		change("remove NAME", "Remove a policy", a.Changing("policy %s is removed", (*client.Client).RemoveAuto)),
+	return term.Parent("auto", "Configure automatic failover", autoSetCommand(a), autoShowCommand(a),
+		change("pause NAME DURATION", "Pause an auto-failover policy during maintenance", a.Asking(pause)),
+		change("arm NAME", "Resume a paused policy, or re-arm one that has triggered", a.Changing("policy %s is armed now; 'lockstep auto show' has its checks within 10 s", (*client.Client).ArmAuto)),
+		change("remove NAME", "Remove an auto-failover policy", a.Changing("policy %s is removed", (*client.Client).RemoveAuto)),
 	)
 }
 
 func autoSetCommand(a *term.App) *cobra.Command {
 	var asked client.AutoTerms
 	cmd := &cobra.Command{
-		Use: "set NAME", Short: "Create or change a policy", Args: term.Arguments("NAME"),
-		Long: `Change what the flags name, and keep the rest. With --mode advise, the policy only says
-what it would do. With --mode on, it powers off a silent site through your fence step,
-and forces a failover, once. 'lockstep promise set --max-loss' limits what it may lose.`,
+		Use: "set NAME", Short: "Create or change an auto-failover policy", Args: term.Arguments("NAME"),
+		Long: `Create or change an auto-failover policy. Settings without a flag keep their values.
+
+With --mode advise, the policy only reports what it would do. With --mode on, the policy
+powers off an unreachable site through your fence hook, forces one failover, and disarms
+itself. The RPO target ('lockstep promise set --max-loss') limits the data loss it accepts.`,
 		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --servers --enable",
 	}
 	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
@@ -63,8 +65,8 @@ and forces a failover, once. 'lockstep promise set --max-loss' limits what it ma
 	cmd.Flags().StringSliceVar(&asked.Clusters, "clusters", nil, "the clusters of one site, the most urgent first")
 	cmd.Flags().StringVar(&asked.Target, "to", "", "the site to fail over to")
 	cmd.Flags().StringVar(&asked.Mode, "mode", "", "off, advise or on; a new policy is off")
-	cmd.Flags().StringVar(&asked.After, "after", "", "how long the site must be silent; a new policy waits for 1m")
-	cmd.Flags().BoolVar(&asked.Servers, "servers", false, "let Nova's servers follow")
+	cmd.Flags().StringVar(&asked.After, "after", "", "detection timeout: how long the site must be unreachable (1m for a new policy)")
+	cmd.Flags().BoolVar(&asked.Servers, "servers", false, "also recover Nova instances")
 	cmd.Flags().BoolVar(&asked.Enable, "enable", false, "let the clusters take new volumes at the target")
 	return a.TakesReason(cmd)
 }
@@ -86,7 +88,7 @@ func policiesNamed(all []client.AutoPolicy, name string) []client.AutoPolicy {
 
 func autoShowCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(&cobra.Command{
-		Use: "show [NAME]", Short: "Show each check of the policies, and what they have decided", Args: cobra.MaximumNArgs(1),
+		Use: "show [NAME]", Short: "Show the checks and decisions of auto-failover policies", Args: cobra.MaximumNArgs(1),
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 			all, err := c.AutoPolicies(ctx)
 			if err != nil {
@@ -108,7 +110,7 @@ func autoShowCommand(a *term.App) *cobra.Command {
 
 func printPolicies(w *term.Screen, all []client.AutoPolicy) {
 	if len(all) == 0 {
-		w.Say("There is no policy, so an operator starts each failover. See 'lockstep auto set --help'.")
+		w.Say("There is no auto-failover policy, so an operator starts each failover. See 'lockstep auto set --help'.")
 	}
 	for i, p := range all {
 		if i > 0 {

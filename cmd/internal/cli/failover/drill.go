@@ -28,17 +28,17 @@ func drillCommand(a *term.App) *cobra.Command {
 	var boot client.DrillBoot
 	var backups int
 	cmd := &cobra.Command{
-		Use: "drill CLUSTER [SITE]", Short: "Prove that the other site would work, without a failover", Args: term.Arguments("CLUSTER", "[SITE]"),
-		Long: `Make writable copies of the replicas at SITE, compare each with its volume, run your own
-drill steps on them, and remove them again. Servers keep working, and no data of theirs
-change. A failover cancels the drill.
+		Use: "drill CLUSTER [SITE]", Short: "Test disaster recovery on copies, without a failover", Args: term.Arguments("CLUSTER", "[SITE]"),
+		Long: `Create writable copies of the replicas at SITE, compare each copy with its volume, run your
+drill hooks, and delete the copies. Production instances keep running, and their data is
+not modified. A failover cancels the drill.
 
-With --boot, Nova also starts twins of those servers at SITE from the copies, without a
-network. --boot-expect or your drill steps judge whether their guests work.
+With --boot, Nova also boots test instances from the copies at SITE, without a network.
+Use --boot-expect or a drill hook to check that the guests work.
 
-SITE is needed only if the cluster has several that are not in use. For a group that has
-failed over alone, give --group, or name the site in use. With --wait, the exit code is 0
-only if the drill has passed.`,
+SITE is required only if the cluster has several standby sites. For a group that has failed
+over on its own, pass --group, or name the cluster's active site. With --wait, the exit code
+is 0 only if the drill passes.`,
 		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait\n" +
 			"  lockstep drill prod@ceph --boot db,web --boot-expect login: --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,7 +56,7 @@ only if the drill has passed.`,
 			if len(boot.Servers) > 0 {
 				asked.Boot = &boot
 			} else if slices.ContainsFunc([]string{"boot", "boot-network", "boot-expect", "boot-timeout"}, cmd.Flags().Changed) {
-				return term.Usage("no server to boot: name one with --boot SERVER")
+				return term.Usage("no instance to boot: name one with --boot SERVER")
 			}
 			return requestDrill(a, cmd, asked, f)
 		},
@@ -65,12 +65,12 @@ only if the drill has passed.`,
 	flags.StringVar(&o.Project, "project", "", "copy only the volumes of the project with this id")
 	flags.StringVar(&f.group, "group", "", "copy only the volumes of the group with this id")
 	flags.IntVar(&o.Sample, "sample", 0, "copy at most so many volumes, others each time")
-	flags.StringVar(&o.Keep, "keep", "", "leave the copies and twins for a manual test, for a time such as 2h")
+	flags.StringVar(&o.Keep, "keep", "", "leave the copies and test instances for a manual test, for a time such as 2h")
 	flags.IntVar(&backups, "backups", 0, "also read and check the newest backups of so many volumes")
-	flags.StringSliceVar(&boot.Servers, "boot", nil, "start twins of these servers from the copies, by id or unique name")
-	flags.StringVar(&boot.Network, "boot-network", "", "give the twins a port in the isolated network with this id")
-	flags.StringVar(&boot.Expect, "boot-expect", "", "regular expression that the console of each twin must match")
-	flags.StringVar(&boot.Timeout, "boot-timeout", "", "how long the twins may take (default 10m)")
+	flags.StringSliceVar(&boot.Servers, "boot", nil, "instances to boot from the copies as test instances, by id or unique name")
+	flags.StringVar(&boot.Network, "boot-network", "", "give the test instances a port in the isolated network with this id")
+	flags.StringVar(&boot.Expect, "boot-expect", "", "regular expression that the console of each test instance must match")
+	flags.StringVar(&boot.Timeout, "boot-timeout", "", "how long the test instances may take (default 10m)")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
 	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one drill")
 	flags.BoolVar(&f.wait, "wait", false, "wait until the drill has ended or keeps its copies, and show its report")
@@ -138,7 +138,7 @@ func (j *journal) awaitDrill(ctx context.Context, c *client.Client, id string) e
 		}
 		for _, t := range r.Drill.Twins {
 			if t.State != client.TwinUnstarted {
-				j.say(r, "twin "+t.Server, "twin of "+t.Name, advice.Twin(t))
+				j.say(r, "test instance "+t.Server, "test instance of "+t.Name, advice.Twin(t))
 			}
 		}
 		if j.note(r); !r.Drill.KeptUntil.IsZero() || r.Drill.CleanUpError != "" {

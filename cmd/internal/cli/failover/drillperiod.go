@@ -90,7 +90,7 @@ func printDrills(w *term.Screen, list []client.Run) {
 func drillExportCommand(a *term.App) *cobra.Command {
 	var f periodFlags
 	cmd := &cobra.Command{
-		Use: "export [DRILL]", Short: "Print a drill or a period as Markdown, for an auditor", Args: term.Arguments("[DRILL]"),
+		Use: "export [DRILL]", Short: "Export drill reports as Markdown, for an audit", Args: term.Arguments("[DRILL]"),
 		Example: "  lockstep drills export latest > drill.md\n  lockstep drills export --since 2026-01-01 --until 2026-12-31 > 2026.md",
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 			switch period := f != (periodFlags{}); {

@@ -31,7 +31,7 @@ func drillsCommand(a *term.App) *cobra.Command {
 		&steering{verb: "cancel", short: "End a drill now, and remove its copies", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errNotPassed},
 		&steering{verb: "abandon", short: "End a drill whose clean-up fails, and leave its copies", call: (*client.Client).AbandonDrill, stakes: advice.Abandoning, wanted: errNotPassed},
 	)...)
-	all.Long = `'lockstep drill' starts a drill, and a promise starts them by itself.
+	all.Long = `'lockstep drill' starts a drill, and 'lockstep promise set --drill-every' schedules drills.
 
 DRILL is an id. For show, export and watch, it may be "` + Latest + `".`
 	return all
@@ -102,7 +102,7 @@ func printTwins(w *term.Screen, r client.Run) {
 		t.Add(v.ID, v.Name, v.Host, v.State, v.StartedAfter, v.ReadyAfter)
 	}
 	w.Blank()
-	term.PrintWithErrors(w, t, all, func(v client.Twin) (string, string) { return "twin of " + v.Name, v.Problem })
+	term.PrintWithErrors(w, t, all, func(v client.Twin) (string, string) { return "test instance of " + v.Name, v.Problem })
 }
 
 func printStragglers(w *term.Screen, title string, all client.Stragglers, rows int) {

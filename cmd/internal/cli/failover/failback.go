@@ -14,9 +14,9 @@ func failbackCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "failback CLUSTER|MEMBER",
 		Short: "Switch a cluster back to the primary site",
-		Long: `Switch a cluster, or a standalone member, back to its primary site. Unless
-forced, the failback first replicates all data back. It is rejected while data would
-be lost. With --servers, each server returns to the zone that it came from.`,
+		Long: `Switch a cluster, or a standalone member, back to its primary site. Unless forced, the
+failback first replicates all data back, and is rejected if data would be lost. With
+--servers, each instance returns to its original availability zone.`,
 		Example: "  lockstep failback prod@files --wait\n  lockstep failback --site site-b --servers --wait",
 		Args:    siteOr("CLUSTER|MEMBER"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -14,27 +14,27 @@ func failoverCommand(a *term.App) *cobra.Command {
 		Use:   "failover CLUSTER|MEMBER [SITE]",
 		Short: "Switch a cluster to another site",
 		Long: `Switch a cluster, or a standalone member, to another site. SITE is a
-replication target, or "default" for the primary site. You can omit it if there is
+replication target, or "default" for the primary site. You can omit SITE if there is
 only one target.
 
-A forced failover presumes the site in use lost, and loses data that was not yet
-replicated. A planned failover first drains, syncs and demotes the site in use, and
-loses no data.
+A forced failover assumes that the active site is lost, and loses writes that were not
+yet replicated. A planned failover (switchover) first drains, syncs and demotes the
+active site, and loses no data.
 
-Nova's servers keep their old connections, even through a reboot. --servers moves them
-too. It evacuates only the compute hosts that --lost-host, --hosts-off or a fence step
-names.
+Nova instances keep their old storage connections, even after a reboot. Add --servers
+to recover the instances too. Only compute hosts named by --lost-host, --hosts-off or
+a fence hook are evacuated.
 
-With --site, the command switches every cluster that works at a site: to the only other
-site of the cluster, or to the one in --to. The site is a name in the column SITE of
-"lockstep cluster list", and not where a node stands. If clusters have their primary
-site "default" at different places, leave out those that still work with --except.
+With --site, every cluster that is active at that site fails over, either to its only
+other site or to the site in --to. Use a storage site from the SITE column of
+"lockstep cluster list", not a node's location. If "default" means different locations
+for different clusters, exclude the healthy clusters with --except.
 
-The command shows the failed preflight checks, and asks once. If one is refused,
-the others continue, unless a planned failover would tear a server's volumes apart.
-You can repeat the command at any time: it follows the failovers that are under way,
-starts none twice, and moves the servers that have stayed behind. The worst outcome
-decides the exit code.`,
+The command shows failed preflight checks, and asks for confirmation once. If one
+cluster is refused, the others continue, unless a planned failover would split an
+instance's volumes between sites. Repeating the command is safe: it watches failovers
+in progress, starts none twice, and recovers the remaining instances. The exit code
+reflects the worst result.`,
 		Example: `  lockstep failover prod@files site-b --wait
   lockstep failover prod@files site-b --servers --lost-host compute1 --enable --wait
   lockstep failover prod@files site-b --mode planned --reason 'power maintenance'

@@ -43,7 +43,7 @@ func failoversCommand(a *term.App) *cobra.Command {
 			}),
 		}),
 		&cobra.Command{
-			Use: "watch ID", Short: "Wait for the end of a failover and show its progress", Args: term.Arguments("ID"),
+			Use: "watch ID", Short: "Show the progress of a failover until it finishes", Args: term.Arguments("ID"),
 			RunE: func(cmd *cobra.Command, args []string) error {
 				c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 				if err != nil {
@@ -197,10 +197,9 @@ func failoverAbort(ctx context.Context, a *term.App, c *client.Client, id string
 func failoverExportCommand(a *term.App) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use: "export ID", Short: "Print what happened in a failover as Markdown", Args: term.Arguments("ID"),
-		Long: `Print what happened in a failover as a Markdown page: a summary, the timeline, the members,
-the volumes that did not follow, and what was lost. It also works while the failover is
-under way.`,
+		Use: "export ID", Short: "Export a failover's post-mortem as Markdown", Args: term.Arguments("ID"),
+		Long: `Export a failover's post-mortem as Markdown: a summary, the timeline, the members, the
+volumes that did not fail over, and the data loss. The failover may still be in progress.`,
 		Example: `  lockstep failovers export latest > postmortem.md
   lockstep failovers export 5b242380 --backup east.backup`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -107,7 +107,7 @@ func (l *lines) show(f client.Failover, elapsed time.Duration) {
 		}
 		l.states[m.Host] = state
 		if f.Phase == client.PhaseDraining && m.State == client.MemberWaiting && m.Up != nil && !*m.Up {
-			state += ": the failover continues when its lease has surely ended"
+			state += ": the failover continues when its lease has expired"
 		}
 		l.w.Printf("%s  %s  %s\n", at, m.Host, state)
 	}

@@ -13,13 +13,13 @@ import (
 )
 
 func promiseCommand(a *term.App) *cobra.Command {
-	return term.Parent("promise", "Say how much a cluster may lose, and how often to drill", promiseSetCommand(a),
+	return term.Parent("promise", "Manage the RPO target and drill schedule of a cluster", promiseSetCommand(a),
 		a.MayBeStale(&cobra.Command{
-			Use: "show CLUSTER", Short: "Show the promise of a cluster, and whether its sites keep it", Args: term.Arguments("CLUSTER"),
+			Use: "show CLUSTER", Short: "Show the RPO target and drill schedule, and whether they are met", Args: term.Arguments("CLUSTER"),
 			RunE: health.ReadCluster(a, func(_ context.Context, _ *client.Client, cl client.Cluster) error { return showPromise(a, cl) }),
 		}),
 		a.TakesReason(&cobra.Command{
-			Use: "remove CLUSTER", Short: "Promise nothing, and start no more drills", Args: term.Arguments("CLUSTER"),
+			Use: "remove CLUSTER", Short: "Remove the RPO target and drill schedule", Args: term.Arguments("CLUSTER"),
 			RunE: changePromise(a, func(client.Terms) client.Terms { return client.Terms{} }),
 		}),
 	)
@@ -28,10 +28,10 @@ func promiseCommand(a *term.App) *cobra.Command {
 func promiseSetCommand(a *term.App) *cobra.Command {
 	var asked client.Terms
 	cmd := &cobra.Command{
-		Use: "set CLUSTER", Short: "Change the promise of a cluster", Args: term.Arguments("CLUSTER"),
-		Long: `Change what the flags name, and keep the rest. The value 0 takes a term back. With
---drill-every, drills start by themselves, the first within seconds. A broken promise
-shows in status, in the plan of a failover, in the metrics and to webhooks.`,
+		Use: "set CLUSTER", Short: "Set the RPO target and drill schedule of a cluster", Args: term.Arguments("CLUSTER"),
+		Long: `Set the RPO target (--max-loss) and the drill schedule (--drill-every) of a cluster. Settings
+without a flag keep their values, and 0 removes a setting. The first scheduled drill starts
+within seconds. Violations appear in status, failover plans, metrics and webhooks.`,
 		Example: "  lockstep promise set prod@ceph --max-loss 5m --drill-every 24h",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sampled := cmd.Flags().Changed("sample")
@@ -46,9 +46,9 @@ shows in status, in the plan of a failover, in the metrics and to webhooks.`,
 			})(cmd, args)
 		},
 	}
-	cmd.Flags().StringVar(&asked.MaxLoss, "max-loss", "", "the longest span of writes that a forced failover may lose, such as 5m")
-	cmd.Flags().StringVar(&asked.DrillEvery, "drill-every", "", "how often a drill of each other site must pass, such as 24h")
-	cmd.Flags().IntVar(&asked.Sample, "sample", 0, "copy at most so many volumes in those drills")
+	cmd.Flags().StringVar(&asked.MaxLoss, "max-loss", "", "RPO target: the longest span of writes that a forced failover may lose, such as 5m")
+	cmd.Flags().StringVar(&asked.DrillEvery, "drill-every", "", "how often a drill of each standby site must pass, such as 24h")
+	cmd.Flags().IntVar(&asked.Sample, "sample", 0, "maximum number of volumes in a scheduled drill")
 	return a.TakesReason(cmd)
 }
 

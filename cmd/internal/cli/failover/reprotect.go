@@ -19,15 +19,16 @@ func reprotectCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
 		Use:   "reprotect CLUSTER [SITE]",
-		Short: "Resume replication to a site that a failover has left",
-		Long: `Resume replication to a site that a failover has left. You can omit SITE
-if the cluster has left only one.
+		Short: "Resume replication to the former primary after a failover",
+		Long: `Resume replication to the former primary after a failover. You can omit SITE if only one
+site needs reprotection.
 
-This discards what only that site has: the writes that were not replicated before the
-failover. The cluster closes the site first, without a request. Volumes that
-stayed at the site are kept. To save writes first, see 'lockstep lost-writes'.
+This discards the site's unreplicated writes. To recover them first, see 'lockstep
+lost-writes'. The site is demoted automatically beforehand. Volumes that did not fail
+over are kept.
 
-A site of the file driver follows by itself, and sets such writes aside. This deletes them.`,
+The file driver resumes replication automatically, and quarantines unreplicated writes.
+This command deletes the quarantined copies.`,
 		Example: "  lockstep reprotect prod@files default --wait",
 		Args:    term.Arguments("CLUSTER", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -42,7 +43,7 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 			}
 			discard := advice.DiscardAt(cl, site)
 			warning := slices.Concat(discard.Stakes, rescuesAt(a, cmd, cl.Name, site))
-			if err := a.Confirm(ok, args[0], "discarding what only the old site has", warning...); err != nil {
+			if err := a.Confirm(ok, args[0], "discarding unreplicated writes", warning...); err != nil {
 				return err
 			}
 			if discard.Aside != nil {
@@ -51,7 +52,7 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 			return requestResync(a, cmd, args[0], site, wait)
 		},
 	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site is back, is closed and follows completely, and show the progress")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site is reachable, demoted and fully synced, and show the progress")
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
@@ -93,7 +94,7 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	case len(args) == 2:
 		return cl, args[1], nil
 	case len(sites) == 0:
-		const next = "--wait waits for one that is away, and 'lockstep site list' shows whether each one follows"
+		const next = "--wait waits for one that is unreachable, and 'lockstep site list' shows whether each one is replicating"
 		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no site of %s is known to have data of its own: %s", args[0], next))
 	case len(sites) == 1:
 		return cl, sites[0], nil
@@ -113,7 +114,7 @@ func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside c
 		return err
 	}
 	if !wait {
-		return a.Done("site %s of %s discards what it has set aside; to see when that is done, type: lockstep cluster show %s", site, cluster, cluster)
+		return a.Done("site %s of %s discards its quarantined data; to see when that is done, type: lockstep cluster show %s", site, cluster, cluster)
 	}
 	const discarding = "discarding"
 	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, func() (string, error) {
@@ -129,7 +130,7 @@ func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside c
 	case aside.Copies > 0:
 		return fmt.Errorf("the copies have changed meanwhile: %s", aside.Message)
 	}
-	return a.Done("site %s of %s has discarded what it had set aside", site, cluster)
+	return a.Done("site %s of %s has discarded its quarantined data", site, cluster)
 }
 
 // requestResync requests the resync of an old site and, with wait, follows it to its end.
@@ -156,7 +157,7 @@ func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait b
 	if err != nil {
 		return err
 	}
-	return a.Done("site %s of %s follows %s again", site, cluster, active)
+	return a.Done("site %s of %s replicates from %s again", site, cluster, active)
 }
 
 // awaitResync prints the progress of a resync until its end, and returns the site that the

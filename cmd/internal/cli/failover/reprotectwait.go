@@ -51,12 +51,12 @@ func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows
 			awaited = ""
 		case i >= 0:
 			awaited = cl.Replication[i].BackendID
-			return "site " + awaited + " does not follow yet"
+			return "site " + awaited + " is not replicating yet"
 		}
 		return ""
 	})
 	if err != nil || awaited == "" {
 		return false, err
 	}
-	return true, a.Done("site %s of %s follows again, and nothing was discarded", awaited, cluster)
+	return true, a.Done("site %s of %s is replicating again, and nothing was discarded", awaited, cluster)
 }

@@ -55,7 +55,7 @@ func (f *failoverFlags) asks(a *term.App) bool { return a.CanAsk() && f.consent 
 
 func (f *failoverFlags) register(cmd *cobra.Command, mode string) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.mode, "mode", mode, "forced: presume the site in use lost; planned: lose no data")
+	flags.StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
 	flags.StringVar(&f.group, "group", "", "fail over only the replication group with this id")
 	flags.BoolVar(&f.attached, "allow-attached", false, "with --group: fail over even if volumes of the group are attached")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
@@ -63,7 +63,7 @@ func (f *failoverFlags) register(cmd *cobra.Command, mode string) {
 	flags.BoolVar(&f.wait, "wait", false, "wait until the failover and its run end, and show their progress")
 	flags.BoolVar(&f.plan, "plan", false, "check what the failover would do, and start none")
 	flags.StringVar(&f.planVersion, "plan-version", "", "refuse if the plan has another version by now")
-	flags.BoolVar(&f.run.Servers, "servers", false, "make Nova's servers follow; each running one boots again")
+	flags.BoolVar(&f.run.Servers, "servers", false, "also recover Nova instances; running instances reboot")
 	flags.BoolVar(&f.run.Enable, "enable", false, "enable the cluster at the end, so that it takes new volumes")
 	f.registerServers(cmd)
 	f.consent.Register(cmd)

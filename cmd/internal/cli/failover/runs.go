@@ -25,7 +25,7 @@ func runs() runKind {
 func runCommand(a *term.App) *cobra.Command {
 	kind := runs()
 	all := term.Parent("run", "Show, retry, skip and cancel the steps around a failover", runListCommand(a),
-		a.MayBeStale(kind.readCommand(a, "show", "Show each step and each server of a run", func(r client.Run) error {
+		a.MayBeStale(kind.readCommand(a, "show", "Show each step and each instance of a run", func(r client.Run) error {
 			return a.Show(r, func(w *term.Screen) { printRun(w, r) })
 		})),
 		kind.watchCommand(a, "Show the progress of a run until it ends or stops", term.WaitTimeout),
@@ -35,8 +35,8 @@ func runCommand(a *term.App) *cobra.Command {
 		&steering{verb: "skip", short: "Continue a run without its first failed step", call: (*client.Client).SkipStep, stakes: advice.Skipping, resumes: true},
 		&steering{verb: "cancel", short: "Give up the remaining steps of a run", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errCancelled},
 	)...)
-	all.Long = `A run is the steps around a failover: your own programs, and those that make servers
-follow. It continues without this command, until it ends or a step fails.
+	all.Long = `A run is the sequence of steps around a failover: your hooks, and the built-in instance
+recovery. A run continues in the background until it finishes or a step fails.
 
 RUN is an id. For show and watch, it may be "` + Latest + `".`
 	return all
@@ -81,7 +81,7 @@ func printRun(w *term.Screen, r client.Run) {
 		{"kind", kind + " to " + r.Target},
 		{"state", r.State},
 		{"failover", r.Failover},
-		{"servers", advice.Servers(r)},
+		{"instances", advice.Servers(r)},
 		{"lost hosts", strings.Join(advice.LostHosts(r.Asked), ", ")},
 		{"together with", strings.Join(r.Asked.With, ", ")},
 		{"fenced hosts", strings.Join(r.FencedHosts, ", ")},

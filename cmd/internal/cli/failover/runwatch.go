@@ -69,7 +69,7 @@ func (j *journal) note(r client.Run) {
 			j.said[s.ID] = said.Text + said.More
 		}
 		if s.State != client.ServerWaiting || s.Problem != "" {
-			j.say(r, s.ID, "server "+cmp.Or(s.Name, s.ID), said)
+			j.say(r, s.ID, "instance "+cmp.Or(s.Name, s.ID), said)
 		}
 	}
 	for _, s := range r.Steps {
@@ -124,7 +124,7 @@ func (j *journal) printEnd(w *term.Screen) {
 	w.Blank()
 	printEnd(w, j.failover)
 	if j.run.Asked.Servers {
-		w.Printf("servers: %s\n", cmp.Or(advice.Servers(j.run), "none listed"))
+		w.Printf("instances: %s\n", cmp.Or(advice.Servers(j.run), "none listed"))
 	}
 	printProblems(w, j.run.Servers)
 	if j.run.State == client.RunDone || j.run.State == client.RunCancelled {
@@ -147,13 +147,13 @@ func runVerdict(r client.Run) error {
 	case r.State == client.RunFailed:
 		return fmt.Errorf("run %s failed: %s", r.ID, cmp.Or(r.Error, "no reason was given"))
 	case n > 0:
-		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep run show %s", explain.Count(n, "server"), r.ID))
+		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep run show %s", explain.Count(n, "instance"), r.ID))
 	case r.State == client.RunStopped:
 		return term.Exit(code, fmt.Errorf("a step has failed: see lockstep run show %s", r.ID))
 	case r.State == client.RunCancelled:
 		return fmt.Errorf("run %s %w", r.ID, errCancelled)
 	case advice.Run(r).Level != advice.Good:
-		return term.Exit(code, fmt.Errorf("servers may not work: see lockstep servers list %s", r.Cluster))
+		return term.Exit(code, fmt.Errorf("instances may not work: see lockstep servers list %s", r.Cluster))
 	}
 	return nil
 }

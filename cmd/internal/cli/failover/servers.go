@@ -23,16 +23,16 @@ const novaTimeout = 45 * time.Second
 const listTimeout = client.ServerListTime + novaTimeout
 
 func serversCommand(a *term.App) *cobra.Command {
-	return term.Parent("servers", "Make Nova's servers follow their volumes to another site", serversListCommand(a), serversFollowCommand(a))
+	return term.Parent("servers", "Recover Nova instances at the site of their volumes", serversListCommand(a), serversFollowCommand(a))
 }
 
 func serversListCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	cmd := &cobra.Command{
-		Use: "list CLUSTER [SITE]", Short: "Show which servers would follow, how, and what they would lose",
-		Long: `Ask Nova about the servers that use a cluster, and show what "lockstep servers follow"
-would do now. With SITE or --mode, show what a failover of the whole site would do to
-them. A forced one assumes that its compute hosts are lost, unless --lost-host names some.`,
+		Use: "list CLUSTER [SITE]", Short: "Show which instances can be recovered, how, and with what loss",
+		Long: `Query Nova for the instances that use a cluster, and show a dry run of "lockstep servers
+follow". With SITE or --mode, show a dry run for a failover of the whole site instead. A forced
+failover assumes that all compute hosts of the site are lost, unless --lost-host names some.`,
 		Example: "  lockstep servers list prod@ceph\n  lockstep servers list prod@ceph site-b --mode planned",
 		Args:    term.Arguments("CLUSTER", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,17 +56,17 @@ them. A forced one assumes that its compute hosts are lost, unless --lost-host n
 
 // planServers says what it waits for, if that takes long.
 func planServers(ctx context.Context, a *term.App, c *client.Client, r client.FollowRequest, target, mode string) (client.ServerPlan, error) {
-	defer a.IfSlow("waiting for Nova's list of all servers; a large cloud needs minutes")()
+	defer a.IfSlow("waiting for Nova's list of all instances; a large cloud needs minutes")()
 	return c.PlanServers(ctx, r, target, mode)
 }
 
 func serversFollowCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	cmd := &cobra.Command{
-		Use: "follow CLUSTER", Short: "Move the servers that still point at an old site",
-		Long: `Give servers new connections after a failover, by evacuating, shelving or migrating
-them. Each running one boots again. You can repeat the command: it does not touch a
-server that has followed.`,
+		Use: "follow CLUSTER", Short: "Recover the instances still connected to the former primary",
+		Long: `Reconnect instances to their volumes after a failover, by evacuating, shelving or migrating
+the instances. Running instances reboot. Repeating the command is safe: instances that are
+already recovered are skipped.`,
 		Example: "  lockstep servers follow prod@ceph --lost-host compute1 --wait",
 		Args:    term.Arguments("CLUSTER"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return serversFollow(a, cmd, args[0], f) },
@@ -79,9 +79,9 @@ server that has followed.`,
 }
 
 func (f *failoverFlags) registerServers(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.run.LostHosts, "lost-host", nil, "compute hosts that you know to be powered off, so that their servers are evacuated")
+	cmd.Flags().StringSliceVar(&f.run.LostHosts, "lost-host", nil, "compute hosts that you know to be powered off, so that their instances are evacuated")
 	cmd.Flags().BoolVar(&f.run.HostsOff, "hosts-off", false, "like --lost-host, for all compute hosts of the site that is left")
-	cmd.Flags().StringSliceVar(&f.run.Leave, "leave", nil, "servers not to touch, by id or name; they may lose writes")
+	cmd.Flags().StringSliceVar(&f.run.Leave, "leave", nil, "instances not to touch, by id or name; they may lose writes")
 }
 
 func (f *failoverFlags) following(cluster string) client.FollowRequest {
@@ -103,7 +103,7 @@ func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFl
 		printServerPlan(a.Err, p)
 		a.Err.Blank()
 	}
-	if err := a.Confirm(f.consent, cluster, "moving servers", advice.ServerStakes(f.run)...); err != nil {
+	if err := a.Confirm(f.consent, cluster, "recovering instances", advice.ServerStakes(f.run)...); err != nil {
 		return err
 	}
 	c, ctx, cancel, err := a.ClientFor(cmd, f.limit())
@@ -142,7 +142,7 @@ func printServerPlan(w *term.Screen, p client.ServerPlan) {
 			doubts.add(cmp.Or(s.Name, s.ID), "unknown: "+n.Message)
 		}
 		for _, n := range s.Obstacles {
-			obstacles.add(cmp.Or(s.Name, s.ID), "cannot follow: "+n.Message)
+			obstacles.add(cmp.Or(s.Name, s.ID), "cannot be recovered: "+n.Message)
 		}
 	}
 	if len(p.Servers) > 0 {

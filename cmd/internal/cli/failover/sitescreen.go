@@ -94,6 +94,6 @@ func printSiteOutcome(w *term.Screen, moves []*move) {
 	}
 	if len(all) > 0 {
 		problems.print(w)
-		w.Line("servers: "+advice.Servers(sum), "")
+		w.Line("instances: "+advice.Servers(sum), "")
 	}
 }

@@ -71,7 +71,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 	printLoss(w, f)
 	for _, m := range f.Members {
 		if !m.Stayed() && m.State != client.MemberSwitched {
-			w.Printf("%s is down; it follows before it serves again\n", m.Host)
+			w.Printf("%s is down; it switches before it serves again\n", m.Host)
 		}
 	}
 }
@@ -99,7 +99,7 @@ func verdict(f client.Failover) error {
 	case f.Phase == client.PhaseFailed:
 		return fmt.Errorf("failover %s failed: %s", f.ID, cmp.Or(f.Error, "no reason was given"))
 	case f.Partial():
-		return term.Exit(term.ExitPartly, fmt.Errorf("failover %s is done, but not everything followed: %s", f.ID, laggards(f)))
+		return term.Exit(term.ExitPartly, fmt.Errorf("failover %s is done, but not everything failed over: %s", f.ID, laggards(f)))
 	}
 	return nil
 }

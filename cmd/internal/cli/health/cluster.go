@@ -25,7 +25,7 @@ func clusterCommand(a *term.App) *cobra.Command {
 			RunE: clusterShow(a),
 		}),
 		a.TakesReason(&cobra.Command{
-			Use: "enable CLUSTER", Short: "Let a cluster take new volumes, snapshots and extensions", Args: term.Arguments("CLUSTER"),
+			Use: "enable CLUSTER", Short: "Allow new volumes, snapshots and extensions on a cluster", Args: term.Arguments("CLUSTER"),
 			RunE: a.Changing("enabled %s", (*client.Client).EnableCluster),
 		}),
 		clusterDisableCommand(a),
@@ -38,7 +38,7 @@ func clusterCommand(a *term.App) *cobra.Command {
 func clusterDisableCommand(a *term.App) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
-		Use: "disable CLUSTER", Short: "Give a cluster no new volumes, snapshots or extensions", Args: term.Arguments("CLUSTER"),
+		Use: "disable CLUSTER", Short: "Reject new volumes, snapshots and extensions on a cluster", Args: term.Arguments("CLUSTER"),
 		RunE: a.Changing("disabled %s", func(c *client.Client, ctx context.Context, name string) error {
 			return c.DisableCluster(ctx, name, reason)
 		}),
@@ -132,13 +132,13 @@ func printMembers(w *term.Screen, cl client.Cluster) {
 
 func clusterRemoveCommand(a *term.App) *cobra.Command {
 	return a.Removal("remove CLUSTER", "Remove a cluster that has no members and no volumes", "removing a cluster",
-		"This forgets the cluster %s, its site in use and its epoch. The storage stays as it is.", (*client.Client).RemoveCluster)
+		"This forgets the cluster %s, its active site and its epoch. The storage stays as it is.", (*client.Client).RemoveCluster)
 }
 
 func clusterAdoptCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
-		Use: "adopt CLUSTER", Short: "Adopt the state of storage that is ahead of the log", Args: term.Arguments("CLUSTER"),
+		Use: "adopt CLUSTER", Short: "Adopt the state of storage that is ahead of the Raft log", Args: term.Arguments("CLUSTER"),
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error { return adopt(ctx, a, c, args[0], ok) }),
 	}
 	ok.Register(cmd)
@@ -167,9 +167,9 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 		a.Err.Say("warning: " + warning)
 	}
 	for _, id := range cl.Unreached {
-		a.Err.Printf("warning: no live member has found site %s, which may be the site in use: unless it is lost, make it reachable and start again\n", id)
+		a.Err.Printf("warning: no live member has found site %s, which may be the active site: unless it is lost, make it reachable and start again\n", id)
 	}
-	if err := a.Confirm(ok, name, "adopting the state of the storage", "The log will say what the storage says."); err != nil {
+	if err := a.Confirm(ok, name, "adopting the state of the storage", "Lockstep will record the active site that the storage reports."); err != nil {
 		return err
 	}
 	if err := c.AdoptCluster(ctx, name, name, cl.Shown); err != nil {

@@ -29,14 +29,14 @@ import (
 func doctorCommand(a *term.App) *cobra.Command {
 	var bundle string
 	cmd := &cobra.Command{
-		Use: "doctor CONFIG", Short: "Find out what is wrong with a node", Args: term.Arguments("CONFIG"),
-		Long: `Check a node, on its machine and as the user of its agent: the configuration and the files
-that it names, certificates, directories, backups, disk, clock, ports, the way to the other
-nodes, and the deployment and its storage sites as this node sees them. With the node's
-key it needs no token. The agent may be stopped. If a check fails, the exit code is 1.
+		Use: "doctor CONFIG", Short: "Diagnose problems with a node", Args: term.Arguments("CONFIG"),
+		Long: `Diagnose a node. Run this on the node's machine, as the agent's user. The checks cover the
+configuration and its files, certificates, directories, state backups, disk, clock, ports,
+connectivity to other nodes, the deployment and its storage sites. The node's key replaces a
+token, and the agent may be stopped. The exit code is 1 if a check fails.
 
-With --bundle, also write what somebody who helps you needs to know into an archive. It
-holds no values of driver options, and no keys, tokens or passwords.`,
+With --bundle, also write a support archive. The archive contains no driver option values,
+keys, tokens or passwords.`,
 		Example: "  sudo -u lockstep lockstep doctor /etc/lockstep/lockstep.yaml --bundle /tmp/node1.tar.gz",
 		RunE:    func(cmd *cobra.Command, args []string) error { return examine(a, cmd, args[0], bundle) },
 	}

@@ -30,7 +30,7 @@ type eventFlags struct {
 func eventsCommand(a *term.App) *cobra.Command {
 	var f eventFlags
 	cmd := &cobra.Command{
-		Use: "events", Short: "Follow the changes of failovers, runs, clusters and members", Args: cobra.NoArgs,
+		Use: "events", Short: "Stream changes to failovers, runs, clusters and members", Args: cobra.NoArgs,
 		Long: `Print each change of a failover, run, cluster or member until interrupted. With -o json,
 each line is an object with the index and type of the change, and the whole record.
 
@@ -140,7 +140,7 @@ func (e changed) String() string {
 	case "server":
 		var s client.ServerEvent
 		if json.Unmarshal(e.Record, &s) == nil {
-			return strings.TrimSpace(fmt.Sprintf("server %s  %s  %s", term.WithReason(s.ID, s.Name), s.State, advice.Server(s.RunServer).More))
+			return strings.TrimSpace(fmt.Sprintf("instance %s  %s  %s", term.WithReason(s.ID, s.Name), s.State, advice.Server(s.RunServer).More))
 		}
 	case "cluster":
 		var cl client.Cluster

@@ -18,10 +18,10 @@ import (
 func quorumCommand(a *term.App) *cobra.Command {
 	var site string
 	simulate := &cobra.Command{
-		Use: "simulate --lose SITE", Short: "Tell whether the loss of a site would stop anything", Args: cobra.NoArgs,
-		Long: `Tell whether a leader, and for each cluster a member and its storage, would remain
-without a site. The site is the name in the nodes' configuration, or the name of a
-node. Nothing is changed. If something would stop, the exit code is 9.`,
+		Use: "simulate --lose SITE", Short: "Check whether the deployment survives the loss of a site", Args: cobra.NoArgs,
+		Long: `Check whether the loss of a site would leave a quorum, and a member and storage for each
+cluster. Name a site from the nodes' configuration, or a single node. Nothing is changed.
+The exit code is 9 if something would stop.`,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return simulateLoss(ctx, a, c, site) }),
 	}
 	simulate.Flags().StringVar(&site, "lose", "", "site or node to lose (required)")

@@ -16,12 +16,13 @@ import (
 func clusterSettleCommand(a *term.App) *cobra.Command {
 	s := settling{App: a}
 	cmd := &cobra.Command{
-		Use: "settle CLUSTER", Short: "Bring back volumes that were switched at the storage", Args: term.Arguments("CLUSTER"),
-		Long: `Make each volume that someone has promoted or demoted by hand writable at its own site again,
-and only there. It keeps the writes that it took at the other site. If both sites took writes,
-those of the other site are set aside: see 'lockstep lost-writes list'.
+		Use: "settle CLUSTER", Short: "Reconcile volumes that were promoted or demoted manually", Args: term.Arguments("CLUSTER"),
+		Long: `Reconcile volumes that were promoted or demoted directly on the storage. Each volume becomes
+writable only at the site that Lockstep expects, and keeps the writes made at the other site.
+If both sites were written to (split brain), the other site's writes are quarantined: see
+'lockstep lost-writes list'.
 
-To work at the other site, make a planned failover afterwards.`,
+To move to the other site, run a planned failover afterwards.`,
 		Example: "  lockstep cluster settle prod@ceph --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.Asking(s.confirm)(cmd, args); err != nil {
@@ -64,7 +65,7 @@ func (s *settling) confirm(ctx context.Context, c *client.Client, args []string)
 	if more := cl.Strays.Count - len(s.volumes); more > 0 {
 		s.Err.Printf("%d more need another run of this command\n", more)
 	}
-	return s.Confirm(s.consent, cl.Name, "settling volumes", "Servers that use these volumes at the other site lose them. No data are discarded.")
+	return s.Confirm(s.consent, cl.Name, "settling volumes", "Instances that use these volumes at the other site lose them. No data are discarded.")
 }
 
 func (s *settling) run(ctx context.Context, c *client.Client, cluster string) error {
@@ -92,7 +93,7 @@ func (s *settling) run(ctx context.Context, c *client.Client, cluster string) er
 	if err := cmp.Or(err, failure); err != nil {
 		return err
 	}
-	s.Err.Say("if both sites took writes, those of the other one are set aside; to see them, type: lockstep lost-writes list " + cluster)
+	s.Err.Say("if both sites took writes, those of the other one are quarantined; to see them, type: lockstep lost-writes list " + cluster)
 	return s.Done("settled %s of %s", count, cluster)
 }
 

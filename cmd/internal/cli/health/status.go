@@ -148,6 +148,9 @@ func notReady(h health) string {
 
 func printHealth(w *term.Screen, h health) {
 	q := advice.QuorumOf(h.Status, h.Peers)
+	steps := q.Next(h.Membership...)
+	w.Say(headline(h, steps))
+	w.Blank()
 	printSummary(w, h, q)
 	w.Blank()
 	nodes.PrintNodes(w, h.Peers)
@@ -162,7 +165,7 @@ func printHealth(w *term.Screen, h health) {
 		PrintPromise(w, cl.Promise)
 	}
 	printUnfinished(w, h)
-	printAgenda(w, q.Next(h.Membership...)) // last, because long tables scroll away
+	printAgenda(w, steps) // last, because long tables scroll away
 }
 
 func printUnfinished(w *term.Screen, h health) {

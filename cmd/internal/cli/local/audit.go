@@ -27,21 +27,21 @@ a node.`,
 	tail.Flags().IntVarP(&lines, "lines", "n", 20, "number of records to show")
 	verify := &cobra.Command{
 		Use: "verify DIR", Short: "Find removed, changed and moved records", Args: term.Arguments("DIR"),
-		Long: `Check the audit files of a node, and name each place where a record was removed, changed
-or moved. It works without a node.
+		Long: `Verify a node's audit files, and report each removed, changed or moved record. No running
+node is needed.
 
-The files alone do not show that their last records are missing, or that all records
-after some point were replaced. So compare the last hash with the one in the node's log,
-which names it when the node starts and stops, and with each new file.
+The files alone cannot reveal that the last records are missing, or that all records after
+some point were replaced. To detect that, compare the last hash with the one that the node
+logs at each start, stop and file rotation.
 
-With --export, also check that the record in a file of 'lockstep failovers export' or
-'lockstep drills export' is the one that the node saw at the end. The command then tells
-the story from the record, because the sentences of the file have no hash.`,
+With --export, also verify the record in a file from 'lockstep failovers export' or 'lockstep
+drills export' against the node's hash. The command prints the summary again from that
+record, because the hash does not cover the file's prose.`,
 		Example: "  lockstep audit verify /var/lib/lockstep/audit --export postmortem.md",
 		RunE:    func(_ *cobra.Command, args []string) error { return auditVerify(a, args[0], export) },
 	}
 	verify.Flags().StringVar(&export, "export", "", "exported failover or drill to check, as Markdown or JSON")
-	return term.Parent("audit", "Show and check the records of what users asked for", tail, verify)
+	return term.Parent("audit", "Show and verify the audit log", tail, verify)
 }
 
 func auditTail(a *term.App, path string, lines int) error {

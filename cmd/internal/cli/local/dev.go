@@ -12,10 +12,11 @@ import (
 func devCommand(a *term.App) *cobra.Command {
 	o := dev.Default()
 	cmd := &cobra.Command{
-		Use:   "dev --dir DIR",
+		Use:   "dev",
 		Short: "Run several nodes on this machine",
 		Long: `Run several agent processes on loopback addresses until the command is interrupted.
-The sites are directories under DIR/sites, and a later run can use the same DIR.
+All files are in DIR, which --dir sets. The sites are directories under DIR/sites, and a
+later run can use the same DIR.
 
 A node that dies stays down. DIR/dev.json, written when the cluster is ready, has the
 command that restarts it.`,
@@ -38,7 +39,7 @@ command that restarts it.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Dir, "dir", "", "directory for all data, logs and configuration (required)")
+	flags.StringVar(&o.Dir, "dir", "lockstep-dev", "directory for all data, logs and configuration")
 	flags.IntVar(&o.Nodes, "nodes", o.Nodes, "number of nodes")
 	flags.IntVar(&o.APIPort, "api-port", o.APIPort, "API port of the first node; the next two are for Raft and gossip, and each further node adds 10")
 	flags.StringVar(&o.NodePrefix, "node-prefix", o.NodePrefix, "prefix of the node names, before a number")
@@ -50,6 +51,5 @@ command that restarts it.`,
 	flags.StringVar(&o.Auth, "auth", "", "file with the nodes' auth section; your token must be an administrator's (default: noauth)")
 	flags.StringVar(&o.LogLevel, "log-level", o.LogLevel, "log level of the nodes, which log to DIR/NODE/log")
 	flags.BoolVar(&o.TLS, "tls", false, "encrypt all ports, with certificates in DIR/tls")
-	term.MustHave(cmd, "dir")
 	return cmd
 }

@@ -19,20 +19,19 @@ func initCommand(a *term.App) *cobra.Command {
 	var add bool
 	cmd := &cobra.Command{
 		Use: "init DIR NAME=HOST[:PORT][@SITE]...", Short: "Write the files of a new deployment", Args: initArguments,
-		Long: `Write a folder for each node, with its configuration, certificates and token file, and
+		Long: `Write a directory for each node, with its configuration, certificates and token file, and
 operator.env with an administrator's token. DIR must be new or empty.
 
-PORT is the API's, 9776 by default. Raft and gossip take the next two. SITE is where the
-node stands; the site of the primary storage is called "default".
+HOST is an IP address, or a name that all nodes resolve. PORT is the API port, 9776 by
+default; Raft and gossip use the next two ports. SITE is the node's location. The site of
+the primary storage is called "default".
 
-HOST is an IP address, or a name that all nodes resolve.
+The nodes use the Ceph driver with --ceph, and otherwise the file driver. For other storage,
+edit "backends" before the first start. Each node saves scheduled state backups. If all
+addresses are loopback, data and storage stay in DIR, and no node needs root.
 
-The nodes get the driver for Ceph with --ceph, or else the file driver. For other storage,
-edit "backends" before they start. Each node saves backups of the deployment's state.
-If all addresses are loopback, data and storage stay in DIR, and no node needs root.
-
-Keep DIR. It renews the certificates, and has the keys that a restore needs. With --add,
-it gets folders for further nodes, with the settings and tokens of a folder that it has.`,
+Keep DIR: certificate renewals and restores need its keys. With --add, the command adds nodes
+to an existing DIR, and copies the settings and tokens of a similar node.`,
 		Example: `  lockstep init trial node1=127.0.0.1 node2=127.0.0.2 node3=127.0.0.3
   lockstep init prod a=192.0.2.1@default b=192.0.2.2@site-b c=192.0.2.3@site-c --witness c --ceph volumes
   lockstep init prod --add d=d.example.org@site-b`,
@@ -103,7 +102,7 @@ func printNewDeployment(w *term.Screen, d *setup.Deployment) {
 	printFolders(w, d.Nodes)
 	if !d.Local {
 		w.Printf("Keep %s safe, and off the nodes: it has the keys for renewals and restores.\n", filepath.Dir(d.Authority))
-		w.Printf("Each node saves backups of the state in %s.\n", setup.BackupDir)
+		w.Printf("Each node saves state backups in %s.\n", setup.BackupDir)
 	}
 	switch storage := strings.Join(slices.Sorted(maps.Values(d.Storage)), ", "); {
 	case d.CephPool != "":

@@ -17,7 +17,7 @@ func policyCommand(a *term.App) *cobra.Command {
 	var node string
 	var withRules bool
 	list := &cobra.Command{
-		Use: "list", Short: "List the policies and their roles", Args: cobra.NoArgs,
+		Use: "list", Short: "List the access policies and their roles", Args: cobra.NoArgs,
 		Long: `List each policy and the roles that it allows: the defaults, or those of a node's
 configuration or of files. A file maps policies to lists of roles, or to rules of oslo.policy:
 
@@ -44,7 +44,7 @@ For a rule, the list has those of Lockstep's roles that may act on their own rec
 	list.Flags().StringArrayVar(&files.Dirs, "dir", nil, "directory of further policy files; may be repeated")
 	list.Flags().StringVar(&node, "config", "", "configuration whose policies to show")
 	list.Flags().BoolVar(&withRules, "rules", false, "show each rule and its file instead of the roles")
-	return term.Parent("policy", "Show the policies for access to the API", list)
+	return term.Parent("policy", "Show the access policies of the API", list)
 }
 
 // loadPolicies reads the files of a node's configuration, or else the given ones. Those may still

@@ -25,21 +25,22 @@ func tlsRenewCommand(a *term.App) *cobra.Command {
 	var f renewFlags
 	cmd := &cobra.Command{
 		Use: "renew DIR", Short: "Renew the certificates of all nodes", Args: term.Arguments("DIR"),
-		Long: `Sign the certificates in DIR again, which 'lockstep init' wrote. Hand each node its own,
-and check that it uses it. Keys and names stay, and no agent restarts. This needs the role
-admin, but no leader, and it can be repeated. If a node is missed, the exit code is 1.
+		Long: `Renew the certificates in DIR, which 'lockstep init' wrote, send each node its certificate,
+and verify that the node uses it. Keys and names do not change, and no agent restarts. The
+command requires the admin role, works without a leader, and is safe to repeat. The exit
+code is 1 if a node was not updated.
 
-A running node is renewed even if its certificate has ended. An agent does not start with
-such a certificate: install DIR/NODE/NODE.pem at that node afterwards.
+A running node is renewed even if its certificate has expired. A stopped agent cannot start
+with an expired certificate: install DIR/NODE/NODE.pem on that node afterwards.
 
-The authority is renewed too, if it would end before the new certificates. Then install
-DIR/tls/ca.pem at all nodes and users.`,
+The CA certificate is renewed too if it would expire before the new certificates. In that
+case, install DIR/tls/ca.pem on all nodes and clients.`,
 		Example: `  lockstep tls renew prod
   lockstep tls renew prod --within 1440h    # daily, from a timer: 60 days ahead`,
 		RunE: func(cmd *cobra.Command, args []string) error { return renew(cmd.Context(), a, args[0], f) },
 	}
 	cmd.Flags().IntVar(&f.days, "days", tlsfiles.NodeDays, "lifetime in days")
-	cmd.Flags().DurationVar(&f.within, "within", 0, "renew only what ends within this time, such as 1440h (default: all)")
+	cmd.Flags().DurationVar(&f.within, "within", 0, "renew only certificates that expire within this time, such as 1440h (default: all)")
 	cmd.Flags().BoolVar(&f.filesOnly, "files-only", false, "only rewrite DIR, and ask no node")
 	cmd.Flags().StringVar(&f.reason, "reason", "", "reason to record")
 	return cmd
@@ -97,7 +98,7 @@ func printRenewal(w *term.Screen, r *setup.Renewal, f renewFlags) {
 		w.Say("next: install each NODE.pem at its node, which reads it without a restart")
 	}
 	if ca := r.Authority; ca.Renewed {
-		w.Say("The authority is renewed until " + ca.Until.Format(time.DateOnly) + ", with the same key.")
-		w.Say("next: before the old one ends, install " + ca.Path + " at all nodes and users, in any order")
+		w.Say("The CA certificate is renewed until " + ca.Until.Format(time.DateOnly) + ", with the same key.")
+		w.Say("next: before the old one expires, install " + ca.Path + " at all nodes and users, in any order")
 	}
 }

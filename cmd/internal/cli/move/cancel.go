@@ -13,9 +13,9 @@ import (
 func cancelCommand(a *term.App) *cobra.Command {
 	var consent term.Consent
 	cmd := &cobra.Command{
-		Use: "cancel", Short: "End the pause of an export, and serve again", Args: term.Arguments(),
-		Long: `Let a deployment that 'lockstep export' has paused serve again. Do this only if Cinder
-has not started since: Lockstep would not know what it has changed.`,
+		Use: "cancel", Short: "Cancel an export, and resume service", Args: term.Arguments(),
+		Long: `Resume a deployment that 'lockstep export' has paused. Do this only if Cinder has not
+started since, because Lockstep would not know about Cinder's changes.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withDeployment(a, cmd, func(ctx context.Context, d *deployment) error { return d.cancel(ctx, consent) })
 		},

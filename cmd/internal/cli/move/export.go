@@ -28,7 +28,7 @@ type exportFlags struct {
 func exportCommand(a *term.App) *cobra.Command {
 	var flags exportFlags
 	cmd := &cobra.Command{
-		Use: "export FILE", Short: "Pause the deployment, and write the SQL that takes it back to Cinder", Args: term.Arguments("FILE"),
+		Use: "export FILE", Short: "Pause the deployment, and write the SQL to roll back to Cinder", Args: term.Arguments("FILE"),
 		Long: `Compare the deployment with FILE, a new dump of the stopped Cinder, and write what differs
 as one transaction for Cinder's database. The SQL may hold passwords, so it gets mode 600.
 

@@ -30,7 +30,7 @@ func (e *export) report(written string) error {
 	if err := e.app.Show(r, r.print); err != nil || r.CanMove {
 		return err
 	}
-	return refused("this deployment cannot go back yet: remove each obstacle by its remedy, and repeat this")
+	return refused("this deployment cannot roll back yet: remove each blocker by its remedy, and repeat this")
 }
 
 func (r exportReport) print(w *term.Screen) {
@@ -57,7 +57,7 @@ func (r exportReport) print(w *term.Screen) {
 }
 
 func printLoss(w *term.Screen, loss back.Loss) {
-	verdict := "Obstacle"
+	verdict := "Blocker"
 	if loss.Dropped {
 		verdict = "Stays behind"
 	}

@@ -28,12 +28,12 @@ type finishFlags struct {
 func finishCommand(a *term.App) *cobra.Command {
 	var flags finishFlags
 	cmd := &cobra.Command{
-		Use: "finish FILE", Short: "Check the imported records at the storage, and begin to serve", Args: term.Arguments("FILE"),
+		Use: "finish FILE", Short: "Verify the imported records against the storage, and start serving", Args: term.Arguments("FILE"),
 		Long: `Send what still differs from FILE, a dump of the stopped Cinder, and compare counts and a
 digest. A member of each cluster then looks for every volume and snapshot at the storage,
 and makes the replicas promotable. Without findings, the deployment begins to serve.
 
-To give up before that, stop the nodes and start Cinder. Afterwards the way back is
+To abort before that, stop the nodes and start Cinder. Afterwards, roll back with
 'lockstep export'. The command can be repeated at any point.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withDeployment(a, cmd, func(ctx context.Context, d *deployment) error { return d.finishImport(ctx, args[0], flags) })
@@ -41,7 +41,7 @@ To give up before that, stop the nodes and start Cinder. Afterwards the way back
 	}
 	flags.register(cmd)
 	flags.consent.Register(cmd)
-	cmd.Flags().BoolVar(&flags.accept, "accept-findings", false, "serve despite findings; their volumes follow no failover, and missing ones are in error")
+	cmd.Flags().BoolVar(&flags.accept, "accept-findings", false, "serve despite findings; affected volumes cannot fail over, and missing ones are in error")
 	return a.TakesReason(cmd)
 }
 
@@ -174,6 +174,6 @@ func (f finish) report() error {
 	if err != nil || serves {
 		return err
 	}
-	return fmt.Errorf("the deployment stays shut because of %s: mend the storage or Cinder and repeat this with a new dump, add --accept-findings, or stop the nodes and start Cinder",
+	return fmt.Errorf("the deployment cannot start serving because of %s: fix the storage or Cinder and repeat this with a new dump, add --accept-findings, or stop the nodes and start Cinder",
 		explain.Count(len(f.summary.Findings), "finding"))
 }

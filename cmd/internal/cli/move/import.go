@@ -27,7 +27,7 @@ func importCommand(a *term.App) *cobra.Command {
 	var flags importFlags
 	var onlyPlan bool
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Take over the records of a Cinder, with their ids", Args: term.Arguments("FILE"),
+		Use: "import FILE", Short: "Migrate from Cinder: import its records with their ids", Args: term.Arguments("FILE"),
 		Long: `Send the records in FILE, a dump of Cinder's database, to a new deployment whose nodes
 have await_import: true. This changes no storage, so Cinder can continue. Each pass sends
 only what differs, and says what would stop the finish. Run the first one days ahead, and

@@ -63,6 +63,6 @@ func obstructed(obstacles []plan.Finding) error {
 	for _, f := range obstacles {
 		codes = append(codes, string(f.Code))
 	}
-	return term.Exit(term.ExitRefused, fmt.Errorf("the move has %s (%s), and nothing has changed: follow each remedy, then make a new dump",
-		explain.Count(len(codes), "obstacle"), strings.Join(codes, ", ")))
+	return term.Exit(term.ExitRefused, fmt.Errorf("the migration has %s (%s), and nothing has changed: follow each remedy, then make a new dump",
+		explain.Count(len(codes), "blocker"), strings.Join(codes, ", ")))
 }

@@ -79,7 +79,7 @@ func (p *pass) refusal(m client.Move) error {
 	name, awaits := p.status.Deployment, m.Phase == client.MoveImporting || m.Phase == client.MoveChecking
 	switch {
 	case !awaits && m.Imported:
-		return refused("deployment %s has moved in and served, so no dump may change its records: to move in again, %s", name, remedy)
+		return refused("deployment %s is already in service, so no dump may change its records: to migrate again, %s", name, remedy)
 	case !awaits && p.status.Services == 0:
 		return refused("deployment %s has no member yet: repeat this when 'lockstep status' shows the clusters", name)
 	case !awaits:

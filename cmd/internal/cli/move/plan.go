@@ -93,8 +93,8 @@ func chaptersOf(findings []plan.Finding) []chapter {
 			chapters = append(chapters, c)
 		}
 	}
-	take("Obstacles from Cinder's failovers", plan.StopsImport, plan.TopicFailovers)
-	take("Obstacles", plan.StopsImport, plan.TopicRecords, plan.TopicFeatures)
+	take("Blockers from Cinder's failovers", plan.StopsImport, plan.TopicFailovers)
+	take("Blockers", plan.StopsImport, plan.TopicRecords, plan.TopicFeatures)
 	take("Must end before the finish", plan.StopsFinish, plan.TopicRecords, plan.TopicFeatures, plan.TopicFailovers)
 	take("Left behind by --drop", plan.Dropped, plan.TopicRecords, plan.TopicFeatures, plan.TopicFailovers)
 	take("Signs of Cinder's failovers", plan.Informs, plan.TopicFailovers)

@@ -57,10 +57,10 @@ func (s *summary) printOutlook(w *term.Screen) {
 	}
 	switch stopped := slices.ContainsFunc(s.Checks, func(c client.ImportCheck) bool { return c.Problem != "" }); {
 	case stopped || len(s.WithoutPolicy) > 0:
-		w.Say("Do not stop Cinder yet: the finish would fail. Mend what is named above, and repeat this command.")
+		w.Say("Do not stop Cinder yet: the finish would fail. Fix what is named above, and repeat this command.")
 	case len(s.Findings) > 0:
-		w.Say(fmt.Sprintf("Do not stop Cinder yet: the finish would stop at %s. Mend them, and repeat this with a new dump. "+
-			"A volume that Cinder has changed since this dump needs no mending.", explain.Count(len(s.Findings), "finding")))
+		w.Say(fmt.Sprintf("Do not stop Cinder yet: the finish would stop at %s. Fix them, and repeat this with a new dump. "+
+			"A volume that Cinder has changed since this dump needs no fix.", explain.Count(len(s.Findings), "finding")))
 	default:
 		w.Say("Cinder can continue. To cut over, stop it, and give a new dump to 'lockstep import finish'.")
 	}

@@ -13,7 +13,7 @@ import (
 func memberCommand(a *term.App) *cobra.Command {
 	var reason string
 	disable := &cobra.Command{
-		Use: "disable MEMBER", Short: "Give a member no new volumes", Args: term.Arguments("MEMBER"),
+		Use: "disable MEMBER", Short: "Stop placing new volumes on a member", Args: term.Arguments("MEMBER"),
 		RunE: a.Changing("disabled %s", func(c *client.Client, ctx context.Context, name string) error {
 			return c.DisableService(ctx, name, reason)
 		}),
@@ -25,7 +25,7 @@ func memberCommand(a *term.App) *cobra.Command {
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return memberList(ctx, a, c) }),
 		}),
 		a.TakesReason(&cobra.Command{
-			Use: "enable MEMBER", Short: "Let a member take new volumes", Args: term.Arguments("MEMBER"),
+			Use: "enable MEMBER", Short: "Allow new volumes on a member", Args: term.Arguments("MEMBER"),
 			RunE: a.Changing("enabled %s", (*client.Client).EnableService),
 		}),
 		disable,

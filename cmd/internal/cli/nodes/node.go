@@ -103,9 +103,9 @@ func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
 func nodeRemoveCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
-		Use: "remove NODE", Short: "Remove a node for good from the deployment", Args: term.Arguments("NODE"),
-		Long: `Remove a node for good from the deployment. On a terminal, the command asks first. Without
-one, it needs --yes only if the node still answers.`,
+		Use: "remove NODE", Short: "Permanently remove a node from the deployment", Args: term.Arguments("NODE"),
+		Long: `Permanently remove a node from the deployment. On a terminal, the command asks for
+confirmation. A script needs --yes only if the node is still reachable.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := confirmPeerRemoval(a, cmd, ok, args[0]); err != nil {
 				return err

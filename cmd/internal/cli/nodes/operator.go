@@ -18,9 +18,9 @@ const ByDefault = "default"
 
 func operatorCommand(a *term.App) *cobra.Command {
 	get := &cobra.Command{
-		Use: "get", Short: "Show the rules for votes and nodes", Args: cobra.NoArgs,
-		Long: `Show by which rules the leader changes the votes and nodes, and where each rule comes
-from: operators have set it for all nodes, or the configuration of the leading node has it.`,
+		Use: "get", Short: "Show the rules for replacing voters and removing nodes", Args: cobra.NoArgs,
+		Long: `Show the rules by which the leader replaces voters and removes nodes. Each rule comes either
+from 'lockstep operator autopilot set' or from the leader's configuration file.`,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			rules, err := c.Autopilot(ctx)
 			if err != nil {
@@ -29,18 +29,18 @@ from: operators have set it for all nodes, or the configuration of the leading n
 			return showAutopilot(a, rules)
 		}),
 	}
-	return term.Parent("operator", "Manage how the nodes run together",
+	return term.Parent("operator", "Manage Raft membership rules",
 		term.Parent("autopilot", "Show and set the rules for votes and nodes", get, autopilotSetCommand(a)))
 }
 
 func autopilotSetCommand(a *term.App) *cobra.Command {
 	var voters, replace, remove, reason string
 	cmd := &cobra.Command{
-		Use: "set", Short: "Set the rules for votes and nodes, on all nodes", Args: cobra.NoArgs,
+		Use: "set", Short: "Set the rules for replacing voters and removing nodes", Args: cobra.NoArgs,
 		Long: `Set rules for all nodes, also those that join later. Other rules stay as they are. The
 value "` + ByDefault + `" returns a rule to the configuration of the leading node.
 
---remove-node-after also removes nodes that have been silent for that long already. A
+--remove-node-after also removes nodes that have been unreachable for that long already. A
 removed node joins again only with an emptied data directory.`,
 		Example: `  lockstep operator autopilot set --voters 5 --reason "two more sites"
   lockstep operator autopilot set --voters ` + ByDefault + ` --remove-node-after 48h`,
@@ -63,8 +63,8 @@ removed node joins again only with an emptied data directory.`,
 		},
 	}
 	cmd.Flags().StringVar(&voters, "voters", "", `how many nodes vote at most: 1 to 7, or "`+ByDefault+`"`)
-	cmd.Flags().StringVar(&replace, "replace-voter-after", "", `silence after which a spare takes the vote of a voter: 1s to 24h, or "`+ByDefault+`"`)
-	cmd.Flags().StringVar(&remove, "remove-node-after", "", `silence after which a node without a vote is removed: 0s for never, 1h to 8760h, or "`+ByDefault+`"`)
+	cmd.Flags().StringVar(&replace, "replace-voter-after", "", `time after which a spare replaces an unreachable voter: 1s to 24h, or "`+ByDefault+`"`)
+	cmd.Flags().StringVar(&remove, "remove-node-after", "", `time after which an unreachable non-voter is removed: 0s for never, 1h to 8760h, or "`+ByDefault+`"`)
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to record")
 	return cmd
 }

@@ -15,9 +15,9 @@ import (
 
 func nodeRestartableCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "restartable NODE", Short: "Tell whether a node may restart now", Args: term.Arguments("NODE"),
-		Long: `Tell whether a node may restart now. Nothing is changed. The exit code is 9 if the quorum
-needs its vote, if a cluster's other members do not work, or during a failover or a run.`,
+		Use: "restartable NODE", Short: "Check whether a node can be restarted safely", Args: term.Arguments("NODE"),
+		Long: `Check whether a node can be restarted safely. Nothing is changed. The exit code is 9 if the
+quorum needs the node, if a cluster has no other working member, or during a failover or a run.`,
 		Example: "  lockstep node restartable node2 && ssh node2 sudo systemctl restart lockstep",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			node := args[0]

@@ -14,7 +14,7 @@ import (
 func upgradeCommand(a *term.App) *cobra.Command {
 	return term.Parent("upgrade", "Show and finalize an upgrade of the nodes",
 		a.MayBeStale(&cobra.Command{
-			Use: "status", Short: "Show what each node reads, and what can be finalized", Args: cobra.NoArgs,
+			Use: "status", Short: "Show the log format of each node, and what can be finalized", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 				u, err := c.Upgrade(ctx)
 				if err != nil {
@@ -30,12 +30,12 @@ func upgradeCommand(a *term.App) *cobra.Command {
 func upgradeFinalizeCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
-		Use: "finalize", Short: "Use what the new release adds to the log",
-		Long: `Let the deployment use the newest log format that its nodes read, and with it what the
-new release adds.
+		Use: "finalize", Short: "Finalize an upgrade: enable the new Raft log format",
+		Long: `Switch the deployment to the newest Raft log format that all nodes support. This enables
+the features of the new release.
 
-Afterwards the previous release cannot be started any more. Run this once you are sure
-that you will not return to it.`,
+The previous release cannot be started afterwards. Finalize only when you are sure that
+you will not roll back.`,
 		Args: cobra.NoArgs,
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 			u, err := c.Upgrade(ctx)

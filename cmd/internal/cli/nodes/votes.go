@@ -46,7 +46,7 @@ func promoted(p client.Peer) []string {
 
 func nodeDemoteCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
-		Use: "demote NODE", Short: "Take the vote of a node, for example before maintenance", Args: term.Arguments("NODE"),
+		Use: "demote NODE", Short: "Make a node a non-voter, for example before maintenance", Args: term.Arguments("NODE"),
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			before, err := c.Status(ctx)
 			if err != nil {

@@ -12,15 +12,15 @@ import (
 func attachmentCommand(a *term.App) *cobra.Command {
 	var stale bool
 	list := &cobra.Command{
-		Use: "list", Short: "List which servers use which volumes, and at which site", Args: cobra.NoArgs,
-		Long: "List which servers use which volumes, and at which site.\n" +
-			"After a failover, servers keep their old connections. --stale lists these,\n" +
+		Use: "list", Short: "List which instances use which volumes, and at which site", Args: cobra.NoArgs,
+		Long: "List which instances use which volumes, and at which site.\n" +
+			"After a failover, instances keep their old connections. --stale lists these,\n" +
 			"and -o json adds the new connection of each, or the reason why it is unknown.\n" +
-			"Nova's servers get a new connection from 'lockstep servers follow', and not from a reboot.",
+			"Nova instances get a new connection from 'lockstep servers follow', and not from a reboot.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return attachmentList(a, cmd, stale) },
 	}
-	list.Flags().BoolVar(&stale, "stale", false, "only servers whose volume has moved since they connected")
-	return term.Parent("attachment", "List the connections between servers and volumes", list)
+	list.Flags().BoolVar(&stale, "stale", false, "only instances whose volume has moved since they connected")
+	return term.Parent("attachment", "List the connections between instances and volumes", list)
 }
 
 //nolint:revive // the flag is what the user asked for

@@ -36,5 +36,5 @@ func cacheCommand(a *term.App) *cobra.Command {
 			return a.Done("deleting the cached images; 'lockstep volume job list' shows what is left")
 		}),
 	})
-	return term.Parent("cache", "List and clear the images that backends keep", list, empty)
+	return term.Parent("cache", "List and clear the image cache", list, empty)
 }

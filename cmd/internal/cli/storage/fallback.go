@@ -18,7 +18,7 @@ func backupRescueCommand(a *term.App) *cobra.Command {
 		Use: "rescue CLUSTER", Short: "Restore the volumes that a failover has left behind", Args: term.Arguments("CLUSTER"),
 		Long: `Restore the newest reachable backup of each volume that a failover has left behind, or
 may have torn in a restore. Each becomes a new volume of the same project and type, at the
-site in use. No volume is overwritten. Repeating the command retries only those that have
+active site. No volume is overwritten. Repeating the command retries only those that have
 failed, from an older backup if theirs was damaged.`,
 		Example: "  lockstep volume backup rescue prod@ceph --plan\n  lockstep volume backup rescue prod@ceph --wait",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {

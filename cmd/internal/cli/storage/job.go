@@ -19,7 +19,7 @@ func jobsCommand(a *term.App) *cobra.Command {
 
 func jobListCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(&cobra.Command{
-		Use: "list", Short: "List the running work on backups, images and migrations", Args: cobra.NoArgs,
+		Use: "list", Short: "List running backup, image and migration jobs", Args: cobra.NoArgs,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			jobs, err := c.Jobs(ctx)
 			if err != nil {

@@ -17,9 +17,9 @@ import (
 )
 
 func lostWritesCommand(a *term.App) *cobra.Command {
-	return term.Parent("lost-writes", "Get back what only a returned site has",
+	return term.Parent("lost-writes", "Recover unreplicated writes from the former primary",
 		&cobra.Command{
-			Use: "list CLUSTER [SITE]", Short: "List the copies whose data only one site may have", Args: term.Arguments("CLUSTER", "[SITE]"),
+			Use: "list CLUSTER [SITE]", Short: "List the copies that may contain unreplicated writes", Args: term.Arguments("CLUSTER", "[SITE]"),
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
 				if err != nil && len(all) == 0 {
@@ -87,10 +87,10 @@ func rescueCommand(a *term.App) *cobra.Command {
 	var site string
 	var wait bool
 	cmd := &cobra.Command{
-		Use: "rescue CLUSTER VOLUME", Short: "Turn a listed copy into a new volume", Args: term.Arguments("CLUSTER", "VOLUME"),
-		Long: `Copy what a returned site has of a volume into a new volume of the same project and type.
-VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The volume in use
-stays as it is. The new one counts for the project's quota, and may exceed it.`,
+		Use: "rescue CLUSTER VOLUME", Short: "Recover unreplicated writes into a new volume", Args: term.Arguments("CLUSTER", "VOLUME"),
+		Long: `Copy the former primary's version of a volume into a new volume of the same project and type.
+VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The original volume
+is not modified. The new volume counts toward the project's quota, and may exceed it.`,
 		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, ctx, cancel, err := a.ClientToWait(cmd, wait)

@@ -15,7 +15,7 @@ import (
 func volumeRetypeCommand(a *term.App) *cobra.Command {
 	var migrate bool
 	cmd := jobCommand(a, &cobra.Command{
-		Use: "retype VOLUME TYPE", Short: "Give a volume another type, such as a replicated one", Args: term.Arguments("VOLUME", "TYPE"),
+		Use: "retype VOLUME TYPE", Short: "Change a volume's type, for example to a replicated one", Args: term.Arguments("VOLUME", "TYPE"),
 		Example: "  lockstep volume retype db replicated --migrate --wait",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
 		return w.move(ctx, args[0], func(v client.Volume) error {

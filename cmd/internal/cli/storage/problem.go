@@ -75,7 +75,7 @@ func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v clie
 		a.Err.Say("hint: an admin can create a type that does: lockstep type create replicated --replicated")
 		return
 	}
-	a.Err.Say("hint: for a volume that follows, pass --type " + replicated[0])
+	a.Err.Say("hint: for a volume that fails over, pass --type " + replicated[0])
 }
 
 // mayHold reports whether a volume is in a cluster, as far as the user may know. The answer

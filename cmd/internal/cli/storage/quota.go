@@ -20,8 +20,8 @@ const unlimited = "unlimited"
 func quotaCommand(a *term.App) *cobra.Command {
 	return term.Parent("quota", "Show, set and reset the quotas of a project",
 		a.MayBeStale(&cobra.Command{
-			Use: "show PROJECT", Short: "Show how much a project has, and may have", Args: term.Arguments("PROJECT"),
-			Long: "Show how much a project has, and may have. The table omits volume types that the project does not\n" +
+			Use: "show PROJECT", Short: "Show a project's quota usage and limits", Args: term.Arguments("PROJECT"),
+			Long: "Show a project's quota usage and limits. The table omits volume types that the project does not\n" +
 				"use and that have no limit.",
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 				return showQuotas(ctx, a, c, args[0])
@@ -39,7 +39,7 @@ the project has of that type.`,
 			RunE: func(cmd *cobra.Command, args []string) error { return setQuota(a, cmd, args[0], args[1:]) },
 		}),
 		a.TakesReason(&cobra.Command{
-			Use: "reset PROJECT", Short: "Give a project the default limits again", Args: term.Arguments("PROJECT"),
+			Use: "reset PROJECT", Short: "Reset a project to the default limits", Args: term.Arguments("PROJECT"),
 			RunE: a.Changing("project %s has the default limits", (*client.Client).ResetQuota),
 		}),
 	)

@@ -33,7 +33,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeRenameCommand(a),
 		volumeRetypeCommand(a), volumeMigrateCommand(a),
 		backupCommand(a), jobsCommand(a), cacheCommand(a),
-		term.Parent("snapshot", "Create, list and delete snapshots of volumes", SnapshotCommands(a)...),
+		term.Parent("snapshot", "Create, list and delete volume snapshots", SnapshotCommands(a)...),
 	)
 }
 
@@ -122,7 +122,7 @@ func volumeForgetCommand(a *term.App) *cobra.Command {
 func volumeExtendCommand(a *term.App) *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
-		Use: "extend VOLUME GIB", Short: "Grow a volume, by id or name", Args: term.Arguments("VOLUME", "GIB"),
+		Use: "extend VOLUME GIB", Short: "Extend a volume, by id or name", Args: term.Arguments("VOLUME", "GIB"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			size, err := strconv.ParseInt(args[1], 10, 64)
 			if err != nil || size < 1 {
@@ -148,7 +148,7 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 
 func volumeRenameCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
-		Use: "rename VOLUME NAME", Short: "Give a volume another name", Args: term.Arguments("VOLUME", "NAME"),
+		Use: "rename VOLUME NAME", Short: "Rename a volume", Args: term.Arguments("VOLUME", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.RenameVolume(ctx, v.ID, args[1]); err != nil {

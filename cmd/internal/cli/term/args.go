@@ -91,7 +91,13 @@ func (s *single) Set(text string) error {
 
 // flagError rewrites pflag's error for an invalid value to name the flag, the value and
 // what is allowed.
-func flagError(_ *cobra.Command, err error) error {
+func flagError(cmd *cobra.Command, err error) error {
+	// After an unknown subcommand, all its flags are unknown too. Report the subcommand.
+	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
+		if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
+			return err
+		}
+	}
 	wrong, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
 		return err

@@ -34,13 +34,13 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   1  it failed, or no node answers
   2  the command line is wrong, or a confirmation is missing
   3  refused: nothing has changed
-  4  the failover is done, but a live member, a volume or a server did not follow, or a later step failed
+  4  the failover is done, but a live member, a volume or an instance did not fail over, or a later step failed
   5  still running when the time was up or the nodes stopped answering; it continues without this command
   6  no leader: fewer than a majority of the voters are up, or the node that answers does not reach them
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again
   8  a data directory or a saved snapshot cannot be used as it is, or the other nodes refuse the agent; the message says what to do
   9  quorum simulate, node restartable: the loss or the restart would stop something
- 10  protection: a volume or a server is not protected
+ 10  protection: a volume or an instance is not protected
  11  protection: none is known to be unprotected, but some could not be checked
 `
 

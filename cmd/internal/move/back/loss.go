@@ -69,7 +69,7 @@ func lossTexts() []Loss {
 		},
 		lostParent: {
 			Name: "orphans", What: "rows that stayed in Cinder, and belong to something that users have deleted since",
-			Remedy: "If dropped, they stay as they are: delete or mend them in Cinder.",
+			Remedy: "If dropped, they stay as they are: delete or fix them in Cinder.",
 		},
 		lostPartial: {
 			Name: "partial", What: "marks of volumes into which a copy has failed halfway",

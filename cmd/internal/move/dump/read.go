@@ -151,7 +151,7 @@ func inLine(n int, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("line %d of the dump: %w: mend Cinder's database, and make a new dump", n, err)
+	return fmt.Errorf("line %d of the dump: %w: fix Cinder's database, and make a new dump", n, err)
 }
 
 // begin reads a line that names a table and its columns.

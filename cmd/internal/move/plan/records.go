@@ -60,7 +60,7 @@ func obstacles() []Finding {
 		},
 		{
 			Code: BackendsDown, Effect: Informs, What: "Backends that fell silent before the other services",
-			Remedy: "The finish needs a member for each, and its storage. Mend it now. If it is empty and gone for good, remove it with `cinder-manage service remove`.",
+			Remedy: "The finish needs a member for each, and its storage. Fix it now. If it is empty and gone for good, remove it with `cinder-manage service remove`.",
 		},
 		{
 			Code: BackendsElsewhere, Effect: Informs, What: "Backends that this cinder.conf does not enable",

@@ -1,0 +1,33 @@
+package advice
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// CompareUrgency orders levels for sorting, the most urgent first.
+func CompareUrgency(a, b Level) int {
+	order := []Level{Bad, Busy, Warn, Unknown, Good}
+	return cmp.Compare(slices.Index(order, a), slices.Index(order, b))
+}
+
+// Summary describes all clusters of a deployment in one sentence. states has a sentence for each
+// cluster, in any order: that of [Cluster], or one about the cluster's running failover.
+func Summary(clusters []client.Cluster, states []Sentence) Sentence {
+	troubled := slices.DeleteFunc(slices.Clone(states), func(s Sentence) bool { return s.Level == Good })
+	switch {
+	case len(states) == 0:
+		return say(Warn, "There are no clusters yet.").
+			with("A cluster appears when a node starts with a backend in its configuration.")
+	case len(states) == 1:
+		return states[0]
+	case len(troubled) == 0:
+		return say(Good, "All %d clusters work.", len(states))
+	case len(troubled) == 1:
+		return troubled[0]
+	}
+	worst := slices.MinFunc(troubled, func(a, b Sentence) int { return CompareUrgency(a.Level, b.Level) })
+	return cmp.Or(LostSite(clusters), say(worst.Level, "%d of %d clusters need a look.", len(troubled), len(states)))
+}

@@ -1,0 +1,59 @@
+package health
+
+import (
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// headline returns the first line of the status: the worst level of the clusters and of the next
+// steps, and a summary. It never says OK about a state that it could not read from the leader.
+func headline(h health, steps []advice.Step) string {
+	switch {
+	case h.without != nil:
+		return "CRITICAL: " + h.Node + " cannot reach a leader."
+	case h.NotCurrent != "":
+		return "UNKNOWN: this is the local view of " + h.Node + ", which may be outdated."
+	case len(h.Membership) == 0 && h.Clusters > 0:
+		return "UNKNOWN: " + h.Node + " refused to list the clusters."
+	}
+
+	var states []advice.Sentence
+	for _, cl := range h.Membership {
+		states = append(states, clusterState(cl, h.Failovers))
+	}
+	summary := advice.Summary(h.Membership, states)
+
+	// Clusters that work can still have problems, such as broken replication or a lost voter.
+	problems := 0
+	for _, s := range steps {
+		isProblem := s.Level == advice.Warn || s.Level == advice.Bad
+		if isProblem && !s.Continues() {
+			problems++
+		}
+		if s.Level != advice.Unknown && advice.CompareUrgency(s.Level, summary.Level) < 0 {
+			summary.Level = s.Level
+		}
+	}
+
+	labels := map[advice.Level]string{
+		advice.Good: "OK", advice.Unknown: "UNKNOWN", advice.Warn: "WARNING", advice.Busy: "IN PROGRESS", advice.Bad: "CRITICAL",
+	}
+	line := labels[summary.Level] + ": " + summary.Text
+	if problems > 0 {
+		line += " See " + explain.Count(problems, "problem") + " below."
+	}
+	return line
+}
+
+// clusterState describes a cluster, or its unfinished failover.
+func clusterState(cl client.Cluster, unfinished []client.Failover) advice.Sentence {
+	for _, f := range unfinished {
+		if f.ID == cl.Failover {
+			return advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("%s is failing over to %s.", f.Subject(), f.Target)}
+		}
+	}
+	return advice.Cluster(cl)
+}

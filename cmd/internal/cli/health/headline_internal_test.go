@@ -1,0 +1,39 @@
+package health
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
+	t.Parallel()
+	working := client.Cluster{Name: "a@ceph", ActiveBackendID: "default", Members: []client.ClusterMember{{State: client.StateCurrent}}}
+	healthy := health{Membership: []client.Cluster{working}}
+	failingOver := health{
+		Membership: []client.Cluster{{Name: "a@ceph", Failover: "f1"}},
+		Failovers:  []client.Failover{{ID: "f1", Cluster: "a@ceph", Target: "site-b"}},
+	}
+	for name, tt := range map[string]struct {
+		health health
+		steps  []advice.Step
+		want   string
+	}{
+		"healthy":         {healthy, nil, "OK: a@ceph works on default."},
+		"only a tip":      {healthy, []advice.Step{{Action: "run a drill"}}, "OK: "},
+		"a warning":       {healthy, []advice.Step{{Level: advice.Warn}}, "WARNING: a@ceph works on default. See 1 problem below."},
+		"an alarm":        {healthy, []advice.Step{{Level: advice.Bad}, {Level: advice.Warn}}, "CRITICAL: "},
+		"one of two held": {health{Membership: []client.Cluster{working, {Name: "b@ceph", Held: true}}}, nil, "CRITICAL: b@ceph is blocked"},
+		"a failover":      {failingOver, nil, "IN PROGRESS: a@ceph is failing over to site-b."},
+		"no leader":       {health{Membership: healthy.Membership, without: &term.Leaderless{}}, nil, "CRITICAL: "},
+		"a stale read":    {health{Membership: healthy.Membership, NotCurrent: "--stale"}, nil, "UNKNOWN: "},
+		"no permission":   {health{Status: client.Status{Clusters: 1}}, nil, "UNKNOWN: "},
+	} {
+		if got := headline(tt.health, tt.steps); !strings.HasPrefix(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
