@@ -31,7 +31,7 @@ NEEDS_twin       := $(NEEDS_cinder)
 NEEDS_policy     := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_placement  := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
-NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
+NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl openssl=openssl /usr/sbin/haproxy=haproxy
 NEEDS_notifications := $(NEEDS_cinder) /usr/lib/rabbitmq/bin=rabbitmq-server $(PYTHON_LIBRARIES)/ceilometer=python3-ceilometer openssl=openssl
 NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
@@ -82,7 +82,7 @@ CONTRACT ?=
 POLICY ?=
 #: Flags for clients and keystone, such as CLIENTS='-short -v'
 CLIENTS ?=
-#: KEYSTONE=-short leaves out the clients
+#: KEYSTONE=-short leaves out the clients and the OpenStack guide
 KEYSTONE ?=
 #: Flags for tempest, such as TEMPEST='-short -run test_qos'
 TEMPEST ?=
@@ -415,6 +415,7 @@ keystone: build ## Tokens of a real Keystone and the clients of its users, all i
 	scripts/keystone/run go test -count=1 -tags=keystone -run=RealKeystone -v ./api/auth
 ifeq ($(filter -short,$(KEYSTONE)),)
 	scripts/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
+	scripts/keystone/run go test -count=1 -tags=keystone ./scripts/keystone -bin=$(CURDIR)/bin/lockstep
 endif
 
 .PHONY: clients

@@ -57,15 +57,15 @@ func (i *inbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// genuine checks the last request with the Python code of docs/operating.md.
+// genuine checks the last request with the Python code of docs/webhooks.md.
 func (i *inbox) genuine(secret string) string {
-	page, err := os.ReadFile("../../docs/operating.md")
+	page, err := os.ReadFile("../../docs/webhooks.md")
 	if err != nil {
 		i.Fatal(err)
 	}
 	code := regexp.MustCompile("(?s)```python\n(.*?)```").FindStringSubmatch(string(page))
 	if code == nil {
-		i.Fatal("docs/operating.md does not say how to check a signature")
+		i.Fatal("docs/webhooks.md does not say how to check a signature")
 	}
 	headers, err := json.Marshal(i.headers)
 	if err != nil {
@@ -116,6 +116,6 @@ func TestWebhookSurvivesTheNodeThatDelivers(t *testing.T) {
 		t.Errorf("got %q, want %q", in.types, want)
 	}
 	if got := in.genuine(key) + in.genuine("another"); got != "TrueFalse" {
-		t.Errorf("the code of docs/operating.md says %s", got)
+		t.Errorf("the code of docs/webhooks.md says %s", got)
 	}
 }

@@ -90,8 +90,8 @@ func TestAlertsLeadToARunbook(t *testing.T) {
 		}
 		path, ok := strings.CutPrefix(a.Annotations["runbook_url"], "https://github.com/lockstep-storage/lockstep/blob/main/docs/")
 		page, section, _ := strings.Cut(path, "#")
-		if !ok || !slices.Contains([]string{"runbooks.md", "failover.md", "operating.md", "from-cinder.md", "auto.md"}, page) {
-			t.Errorf("%s: runbook_url %q must be in runbooks.md, failover.md, operating.md, from-cinder.md or auto.md", a.Alert, a.Annotations["runbook_url"])
+		if !ok {
+			t.Errorf("%s: runbook_url %q must lead to the manual", a.Alert, a.Annotations["runbook_url"])
 			continue
 		}
 		if !slices.Contains(anchor.Headings(read(t, filepath.Join(docs, page))), section) {

@@ -24,7 +24,7 @@ import (
 
 var update = flag.Bool("update", false, "write the table of docs/reference/metrics.md")
 
-// prometheus is a real server that watches a deployment as docs/operating.md says.
+// prometheus is a real server that watches a deployment as docs/monitoring.md says.
 type prometheus struct {
 	*deployment
 	url string
@@ -37,9 +37,9 @@ var (
 
 func watch(d *deployment) *prometheus {
 	d.Helper()
-	config := setup.FindStringSubmatch(read(d, docs+"operating.md"))
+	config := setup.FindStringSubmatch(read(d, docs+"monitoring.md"))
 	if config == nil {
-		d.Fatal("docs/operating.md has no configuration of Prometheus")
+		d.Fatal("docs/monitoring.md has no configuration of Prometheus")
 	}
 	text := strings.ReplaceAll(config[1], "\n   ", "\n")
 	text = setTargets.ReplaceAllString(strings.TrimSpace(text), `targets: ["`+strings.Join(devcluster.APIs(d.Nodes), `", "`)+`"]`)

@@ -33,7 +33,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The loss of site {{ $labels.site }} would now break the quorum. Earlier today it would not."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepNodeNotReady
         expr: lockstep_ready == 0
         for: 5m
@@ -64,7 +64,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests fail."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#logs
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#logs
   - name: lockstep-clusters
     rules:
       - alert: LockstepClusterHeld
@@ -158,28 +158,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A group of cluster {{ $labels.cluster }} is active at another site, and is not replicated from there."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepGroupLagHigh
         expr: max by (job, cluster) (lockstep_group_lag_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A group of cluster {{ $labels.cluster }} is active at another site, and its replicas are over 5 minutes behind."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepLagHigh
         expr: min by (job, cluster, backend_id) (lockstep_replication_lag_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A forced failover of cluster {{ $labels.cluster }} to {{ $labels.backend_id }} would lose the writes of the last {{ $value | humanizeDuration }}."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepLagUnknown
         expr: time() - max by (job, cluster, backend_id) (lockstep_replication_measured_timestamp_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The storage has not reported for {{ $value | humanizeDuration }} how {{ $labels.backend_id }} replicates cluster {{ $labels.cluster }}."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: lockstep-servers
     rules:
       - alert: LockstepRunStopped
@@ -274,27 +274,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#renew-certificates
       - alert: LockstepCertificateEnds
         expr: lockstep_tls_not_after_timestamp_seconds - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. The other nodes will then refuse it."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#renew-certificates
       - alert: LockstepReloadFailed
         expr: lockstep_reload_failed == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} cannot read its new {{ $labels.files }} and uses the previous ones."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#reload-certificates-tokens-and-policies
       - alert: LockstepNoBackups
         expr: max by (job) (lockstep_snapshot_interval_seconds) == 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "No node of {{ $labels.job }} saves state backups."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/state-backups.md#scheduled-backups
       - alert: LockstepSnapshotOld
         expr: |
           time() - lockstep_snapshot_saved_timestamp_seconds > 2 * lockstep_snapshot_interval_seconds
@@ -304,14 +304,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} is failing to save state backups."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/state-backups.md#scheduled-backups
       - alert: LockstepWebhookFailing
         expr: max by (job, webhook) (lockstep_webhook_failing) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The receiver of the webhook {{ $labels.webhook }} accepts no events."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#webhooks
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/webhooks.md#delivery
       - alert: LockstepNotificationsFailing
         expr: max by (job) (lockstep_notifications_failing) == 1
         for: 10m
@@ -337,11 +337,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} could not write all audit records."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
       - alert: LockstepLoginsRejected
         expr: 'sum by (job) (rate(lockstep_http_request_duration_seconds_count{code="401"}[5m])) > 0.5'
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The nodes reject {{ $value | humanize }} logins per second."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records

@@ -56,7 +56,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, site: north}
             exp_annotations:
               summary: "The loss of site north would now break the quorum. Earlier today it would not."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepNodeNotReady
     interval: 1m
     input_series:
@@ -111,7 +111,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "10% of the requests fail."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#logs
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#logs
   - name: LockstepClusterHeld
     interval: 1m
     input_series:
@@ -273,7 +273,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b}
             exp_annotations:
               summary: "A forced failover of cluster prod@files to site-b would lose the writes of the last 10m 0s."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepLagUnknown
     interval: 1m
     input_series:
@@ -286,7 +286,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b}
             exp_annotations:
               summary: "The storage has not reported for 15m 0s how site-b replicates cluster prod@files."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepCertificateExpires
     interval: 1m
     input_series:
@@ -299,7 +299,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776", use: node}
             exp_annotations:
               summary: "The node certificate of node node1:9776 expires in 29d 22h 30m 0s."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#renew-certificates
   - name: LockstepCertificateEnds
     interval: 1m
     input_series:
@@ -312,7 +312,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776", use: node}
             exp_annotations:
               summary: "The node certificate of node node1:9776 expires in 2d 23h 30m 0s. The other nodes will then refuse it."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#renew-certificates
   - name: LockstepReloadFailed
     interval: 1m
     input_series:
@@ -325,7 +325,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776", files: tokens}
             exp_annotations:
               summary: "Node node1:9776 cannot read its new tokens and uses the previous ones."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#reload-certificates-tokens-and-policies
   - name: LockstepNoBackups
     interval: 1m
     input_series:
@@ -339,7 +339,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "No node of lockstep saves state backups."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/state-backups.md#scheduled-backups
   - name: LockstepSnapshotOld
     interval: 1m
     input_series:
@@ -355,7 +355,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 is failing to save state backups."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/state-backups.md#scheduled-backups
   - name: LockstepWebhookFailing
     interval: 1m
     input_series:
@@ -369,7 +369,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, webhook: pager}
             exp_annotations:
               summary: "The receiver of the webhook pager accepts no events."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#webhooks
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/webhooks.md#delivery
   - name: LockstepNotificationsFailing
     interval: 1m
     input_series:
@@ -422,7 +422,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 could not write all audit records."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
   - name: LockstepLoginsRejected
     interval: 1m
     input_series:
@@ -435,7 +435,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "The nodes reject 1 logins per second."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
   - name: LockstepRunStopped
     interval: 1m
     input_series:
@@ -527,7 +527,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "A group of cluster prod@files is active at another site, and is not replicated from there."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepGroupLagHigh
     interval: 1m
     input_series:
@@ -540,7 +540,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "A group of cluster prod@files is active at another site, and its replicas are over 5 minutes behind."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepAutoRefused
     interval: 1m
     input_series:

@@ -39,7 +39,7 @@ func TestPlanAndRequestAgreeAboutServers(t *testing.T) {
 		{client.Planned, "", "failed", "--leave cache-id"},
 		{client.Planned, "cash", "failed", `"cash"`},
 		{client.Planned, "cache", "warning", "may lose writes"},
-		{client.Forced, "", "warning", `"cache" cannot follow`},
+		{client.Forced, "", "warning", `"cache" cannot be recovered`},
 	} {
 		n, s := withNova(t)
 		c, r := goClient(t, s), toSiteB(tt.mode, client.RunOptions{Servers: true, Leave: strings.Fields(tt.leave)})

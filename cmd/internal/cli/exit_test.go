@@ -62,6 +62,7 @@ func TestExitCodes(t *testing.T) {
 		"operator autopilot set --remove-node-after=never":  {term.ExitUsage, `--remove-node-after "never": must be a duration`},
 		"operator autopilot set --replace-voter-after=soon": {term.ExitUsage, `--replace-voter-after "soon": must be a duration`},
 		"operator autopilot set --voters=9":                 {term.ExitRefused, "voters must be 1..7, not 9"},
+		"failover list":                                     {term.ExitUsage, "lockstep failovers list"},
 		"dev --nodes 0":                                     {term.ExitUsage, "1 to 20"},
 		"node restartable node1":                            {term.ExitFragile, "the quorum needs its vote"},
 		"node restartable mars":                             {term.ExitRefused, "node list"},

@@ -1,6 +1,9 @@
 package failover
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -45,6 +48,8 @@ reflects the worst result.`,
 			switch {
 			case cmd.Flags().Changed("site"):
 				return failoverSite(a, cmd, s, f)
+			case slices.Contains([]string{"list", "show", "export", "watch", "abort"}, args[0]):
+				return term.Usage("%q is not a cluster: did you mean 'lockstep failovers %s'?", args[0], strings.Join(args, " "))
 			case len(args) == 2 && f.target != "" && f.target != args[1]:
 				return term.Usage("two targets: %q and --to %q", args[1], f.target)
 			case len(args) == 2:
