@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -194,6 +195,10 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.Sta
 		if r.Lag >= 0 {
 			send("lag_seconds", "Age of the oldest write that the target may lack; absent if unknown.", r.Lag.Seconds())
 		}
+		report := cmp.Or(r.Replicas, &preflight.ReplicaReport{})
+		send("replicating_volumes", "Volumes whose replica receives writes. Like the syncing and the broken ones, 0 unless the driver measures single volumes.", float64(report.Replicating))
+		send("syncing_volumes", "Volumes whose replica is being copied, or is not measured yet. The lag does not cover them.", float64(report.Syncing))
+		send("broken_volumes", "Volumes whose replica receives no writes. The lag does not cover them.", float64(report.Broken))
 	}
 }
 
@@ -202,9 +207,10 @@ func (c *snapshotCollector) protection(out chan<- prometheus.Metric, state *fsm.
 	e := c.exchange.Evidence(cl.Name, c.live)
 	_, strays := e.Strays(state)
 	gauge(out, "lockstep_cluster_stray_volumes", "Volumes that someone has switched at the storage.", float64(strays), "cluster", cl.Name)
+	gauge(out, "lockstep_cluster_setup_faults", "Mistakes in the storage's configuration that prevent replication in either direction.", float64(len(e.SetupFaults())), "cluster", cl.Name)
 	broken, lag := 0.0, 0.0
 	for _, r := range preflight.GroupReplications(state, cl, e) {
-		broken, lag = broken+oneIf(r.Health == preflight.Broken), max(lag, r.Lag.Seconds())
+		broken, lag = broken+oneIf(r.Faulty()), max(lag, r.Lag.Seconds())
 	}
 	gauge(out, "lockstep_group_replications_broken", "Pairs of a group that works at another site than its cluster, and a site that does not follow it.", broken, "cluster", cl.Name)
 	gauge(out, "lockstep_group_lag_seconds", "Longest known lag of a group that works at another site than its cluster; 0 without one.", lag, "cluster", cl.Name)

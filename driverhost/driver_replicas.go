@@ -1,6 +1,26 @@
 package driverhost
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// OfferConsistentReplication is a key of [Stats].Offers and [Pool].Offers. With the value "True", a driver
+// declares that all volumes of a replication group recover to the same moment. Without the key, a group
+// that demands this is accepted with a warning. With "False", such a group is refused.
+const OfferConsistentReplication = fsm.ConsistentReplication
+
+// Replicated reports whether a target has all writes to a volume from before a time.
+func (s Stats) Replicated(storageID, backendID string, before time.Time) bool {
+	if len(s.Replicas) == 0 {
+		return slices.ContainsFunc(s.Targets, func(t TargetStats) bool { return t.BackendID == backendID && t.LastSync.After(before) })
+	}
+	return slices.ContainsFunc(s.Replicas, func(r ReplicaStats) bool {
+		return r.StorageID == storageID && r.BackendID == backendID && r.State == ReplicaReplicating && r.RecoveryPoint.After(before)
+	})
+}
 
 // ReplicaStats describes the replica of one volume at one replication target.
 type ReplicaStats struct {

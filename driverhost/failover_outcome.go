@@ -125,6 +125,7 @@ func (w *worker) complete(ctx context.Context, a claimedAttempt, out outcome) er
 	}
 	return w.report(ctx, fsm.FailoverCompleted{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim, Results: uint64(len(results)), OldSite: out.oldSite,
+		Recovery: w.recoveryOf(a, out.result),
 	})
 }
 
@@ -163,6 +164,9 @@ func (w *worker) resultsOf(ctx context.Context, result FailoverResult) ([]fsm.Vo
 		}
 		if r.Error != "" && update.ReplicationExtendedStatus == "" {
 			update.ReplicationExtendedStatus = text(r.Error)
+		}
+		if r.RolledBack { // the failover's record names only the first ones, and none before log format 5
+			w.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
 		}
 		next := kept(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
 		if i, again := at[r.VolumeID]; again {

@@ -21,6 +21,7 @@ type claimedAttempt struct {
 	volumes []Volume
 	others  []Volume
 	groups  []GroupMove
+	contact *keptContact // from before the promotion, which disturbs the measurements; nil without one
 }
 
 // outcome is how the driver calls of an attempt ended.
@@ -85,7 +86,7 @@ func (w *worker) unreachable(found []SiteReport, backendID string) bool {
 // claim commits the executor's claim. Only the log can tell whether this executor was
 // replaced while it had no contact. The claim is 0 if it was.
 func (w *worker) claim(ctx context.Context, driver Driver, task fsm.Task) (claimedAttempt, error) {
-	a := claimedAttempt{task: task}
+	a := claimedAttempt{task: task, contact: w.lastContact()}
 	cmd := fsm.Claim{Failover: task.Failover, Attempt: task.Attempt, Host: w.svc.Host}
 	if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd); err != nil { //mutant:one-request-for-every-claim
 		if errors.Is(err, fsm.ErrStale) {

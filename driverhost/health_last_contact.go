@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // keepContactEvery is how often a service writes its contact file while the active site works.
@@ -30,13 +31,20 @@ type keptContact struct {
 	At      time.Time                `json:"at"`
 	Lags    map[string]time.Duration `json:"lags"`  // by target, in nanoseconds; negative if unknown
 	Final   bool                     `json:"final"` // the next measurement failed
+
+	// Replicas is by target. With a report, the target's entry in Lags is the report's WorstLag.
+	Replicas map[string]*preflight.ReplicaReport `json:"replicas,omitempty"`
 }
 
 // contactIn returns the record of a measurement under the committed epoch.
-func (w *worker) contactIn(s *fsm.State, stats *Stats) *keptContact {
+func (w *worker) contactIn(s *fsm.State, stats *Stats, replicas replicaReports) *keptContact {
 	c := &keptContact{Version: contactVersion, Cluster: w.clusterName(s), Token: tokenOf(s, w.svc.Host), At: stats.At, Lags: map[string]time.Duration{}}
+	c.Replicas = map[string]*preflight.ReplicaReport{}
 	for _, target := range stats.Targets {
-		c.Lags[target.BackendID] = target.Lag
+		c.Lags[target.BackendID] = replicas.worstLag(target)
+		if report := replicas[link{backendID: target.BackendID}]; report != nil {
+			c.Replicas[target.BackendID] = report
+		}
 	}
 	return c
 }
@@ -44,27 +52,53 @@ func (w *worker) contactIn(s *fsm.State, stats *Stats) *keptContact {
 // bounded returns the contact as of the first measurement that failed after a restart. The site
 // may have taken writes since a contact that is not final. So its lags grow by that time, but
 // not beyond what the targets say themselves.
-func (c keptContact) bounded(failed *Stats) *keptContact {
-	returned := slices.ContainsFunc(failed.Targets, func(t TargetStats) bool { // the target has synced long after it
-		return t.Lag >= 0 && failed.At.Add(-t.Lag).After(c.At.Add(keepContactEvery))
-	})
+func (c keptContact) bounded(failed *keptContact) *keptContact {
+	returned := false // a target has synced long after the contact
+	for _, lag := range failed.Lags {
+		returned = returned || (lag >= 0 && failed.At.Add(-lag).After(c.At.Add(keepContactEvery)))
+	}
 	if c.Final && !returned {
 		return &c
 	}
+	gap := max(failed.At.Sub(c.At), 0)
+	aged := func(lag time.Duration) time.Duration {
+		if lag >= 0 {
+			lag += gap //mutant:restart-understates-the-loss
+		}
+		return lag
+	}
+
 	lags := map[string]time.Duration{}
 	for id, lag := range c.Lags {
-		if lag >= 0 {
-			lag += max(failed.At.Sub(c.At), 0) //mutant:restart-understates-the-loss
-		}
-		lags[id] = lag
-	}
-	for _, target := range failed.Targets {
-		if lag, ok := lags[target.BackendID]; ok && target.Lag >= 0 {
-			lags[target.BackendID] = min(lag, target.Lag)
+		lags[id] = aged(lag)
+		if told, ok := failed.Lags[id]; ok && told >= 0 && c.coveredByTargetLag(id) {
+			lags[id] = min(lags[id], told)
 		}
 	}
-	c.Lags, c.Final = lags, true
+
+	// The recovery points stay, and the time up to which writes may be lost moves on.
+	replicas := map[string]*preflight.ReplicaReport{}
+	for id, kept := range c.Replicas {
+		if kept == nil {
+			continue // the file is damaged
+		}
+		report := *kept
+		report.At = report.At.Add(gap)
+		report.Lag = aged(report.Lag)
+		report.WorstLag = aged(report.WorstLag)
+		replicas[id] = &report
+	}
+	c.Lags = lags
+	c.Replicas = replicas
+	c.Final = true
 	return &c
+}
+
+// coveredByTargetLag reports whether a later lag of a target can replace that of the contact. Without
+// the active site, a driver may no longer see the replicas that were broken or being copied again.
+func (c keptContact) coveredByTargetLag(backendID string) bool {
+	report := c.Replicas[backendID]
+	return report == nil || report.Excluded() == report.New
 }
 
 // stats returns the contact as a measurement that knows only when it was made.
@@ -78,7 +112,7 @@ func (c keptContact) stats() *Stats {
 
 // noteContact keeps a measurement in which the active site worked, and has it written when that
 // is due. After a problem it falls back on the file. The caller holds w.mu.
-func (w *worker) noteContact(now *keptContact, stats *Stats, problem error) {
+func (w *worker) noteContact(now *keptContact, problem error) {
 	switch earlier := w.restored; {
 	case problem == nil:
 		due := w.contact == nil || w.contact.Final || w.contact.Token != now.Token || time.Since(w.contactKept) >= keepContactEvery
@@ -90,7 +124,7 @@ func (w *worker) noteContact(now *keptContact, stats *Stats, problem error) {
 		final.Final, w.contact = true, &final
 		w.keepContact()
 	case w.contact == nil && earlier != nil && earlier.Cluster == now.Cluster && earlier.Token == now.Token: //mutant:contact-of-another-epoch
-		w.contact = earlier.bounded(stats)
+		w.contact = earlier.bounded(now)
 		w.keepContact()
 	}
 	w.restored = nil
@@ -125,7 +159,7 @@ func (w *worker) restoreContact() {
 }
 
 // Recalled returns the last contact that an earlier agent has left on disk, until this node's service
-// in a cluster has measured. Each result has only a target, a host and a contact.
+// in a cluster has measured. Each result has only a target, a host, a contact and its replicas.
 func (h *Host) Recalled(cluster string) (all []Replication) {
 	w, err := h.workerIn(cluster)
 	if err != nil {
@@ -138,9 +172,14 @@ func (h *Host) Recalled(cluster string) (all []Replication) {
 	if w.restored == nil || w.restored.Cluster != cluster || w.restored.Token != token {
 		return nil
 	}
-	c := w.restored.bounded(&Stats{At: time.Now()})
+	c := w.restored.bounded(&keptContact{At: time.Now()})
 	for _, target := range c.stats().Targets {
-		all = append(all, Replication{TargetStats: target, Host: w.svc.Host, Contact: contactAt(c.At, c.Lags[target.BackendID])})
+		all = append(all, Replication{
+			TargetStats: target,
+			Host:        w.svc.Host,
+			Contact:     contactAt(c.At, c.Lags[target.BackendID]),
+			Replicas:    c.Replicas[target.BackendID],
+		})
 	}
 	return all
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // Replication is a service's last measurement of one replication target.
@@ -18,6 +19,8 @@ type Replication struct {
 
 	Contact fsm.Contact // the last measurement in which the active site worked
 
+	Replicas *preflight.ReplicaReport // see [preflight.Measurement]
+
 	// SourceAnswers says that the driver reaches the active site, even if it cannot use it.
 	SourceAnswers bool
 
@@ -26,9 +29,11 @@ type Replication struct {
 	Past      []time.Duration
 	PastUntil time.Time // start of the newest of them
 
-	// Groups and Switched are about the whole backend, so only its first target has them.
-	Groups   []TargetStats
-	Switched []Switched
+	// These are about the whole backend, so only its first target has them.
+	Groups        []TargetStats
+	GroupReplicas []*preflight.ReplicaReport // one for each of Groups; nil without a report
+	Switched      []Switched
+	SetupFaults   []preflight.SetupFault
 }
 
 // Replication returns the last measurements by this node's service in a cluster. It is
@@ -50,14 +55,40 @@ func (h *Host) Replication(cluster string) []Replication {
 			target.Healthy, target.Unknown, target.Error = false, false, cmp.Or(target.Error, "volumes were switched at the storage")
 		}
 		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
+		all[i].Replicas = w.replicasAt(target.BackendID)
 		if past := w.past[target.BackendID]; past != nil {
 			all[i].Past, all[i].PastUntil = slices.Clone(past.most), past.minute
 		}
 	}
 	if len(all) > 0 {
 		all[0].Groups, all[0].Switched = w.stats.Groups, w.switched
+		all[0].SetupFaults = setupFaultsOf(w.stats.SetupFaults)
+		for _, group := range w.stats.Groups {
+			all[0].GroupReplicas = append(all[0].GroupReplicas, w.replicas[link{group.BackendID, group.Group}])
+		}
 	}
 	return all
+}
+
+// replicasAt returns the report on a target's replicas. Without the active site, a driver cannot tell
+// which replicas were broken before, so the report of the last contact counts. The caller holds w.mu.
+func (w *worker) replicasAt(backendID string) *preflight.ReplicaReport {
+	current := w.replicas[link{backendID: backendID}]
+	if !w.down || w.contact == nil || (current != nil && w.sourceAnswers()) {
+		return current
+	}
+	return cmp.Or(w.contact.Replicas[backendID], current)
+}
+
+// maxSetupFaults bounds how many of a driver's setup faults are shown.
+const maxSetupFaults = 16
+
+func setupFaultsOf(faults []SetupFault) []preflight.SetupFault {
+	var shown []preflight.SetupFault
+	for _, f := range faults[:min(len(faults), maxSetupFaults)] {
+		shown = append(shown, preflight.SetupFault{Code: label(string(f.Code)), BackendID: label(f.BackendID), Message: text(f.Message), Remedy: text(f.Remedy)})
+	}
+	return shown
 }
 
 // sourceAnswers reports whether the driver has found the one site that is not a target. The
@@ -78,8 +109,8 @@ func (w *worker) contactOf(target TargetStats) fsm.Contact {
 	if !measured { // it was the active site then
 		return fsm.Contact{}
 	}
-	if lag < 0 { // the target was away then, and the lag has only grown since
-		lag = target.Lag
+	if lag < 0 && w.contact.coveredByTargetLag(target.BackendID) { // the target was away then, and the lag has only grown since
+		lag = w.replicas.worstLag(target)
 	}
 	c := contactAt(w.contact.At, lag)
 	c.Down = w.down

@@ -80,15 +80,20 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 // noteStats keeps a measurement of a driver that was told an epoch, or 0. The problem is that of
 // the active site.
 func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
+	applied := w.cfg.State.Applied()
+	replicas := w.tracker.reports(applied, w.clusterName(applied), stats)
 	var contact *keptContact
 	var switched []Switched
-	w.state.View(func(s *fsm.State) { contact, switched = w.contactIn(s, stats), w.switchedOf(s, stats.Strays, told) })
+	w.state.View(func(s *fsm.State) {
+		contact = w.contactIn(s, stats, replicas)
+		switched = w.switchedOf(s, stats.Strays, told)
+	})
 	if problem == nil && told != contact.Token.Epoch {
 		contact.Token = Token{} // the driver may have measured a site that the cluster has left
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteContact(contact, stats, problem)
+	w.noteContact(contact, problem)
 	if len(switched) > 0 && len(w.switched) == 0 {
 		w.logger.Error("volumes were switched at the storage", "volumes", len(switched), "first", switched[0].VolumeID)
 	}
@@ -96,6 +101,7 @@ func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
 	switch {
 	case problem == nil || len(stats.Targets) > 0:
 		w.stats = stats
+		w.replicas = replicas
 	case w.stats == nil && w.contact != nil: // the contact of an earlier agent is all that is known
 		w.stats = w.contact.stats()
 	}
@@ -142,6 +148,7 @@ func (w *worker) forgetStats() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stats, w.contact, w.restored, w.sites, w.switched = nil, nil, nil, nil, nil
+	w.replicas = nil
 	clear(w.past)
 }
 

@@ -108,12 +108,13 @@ func (j *job) disguise(v *Volume) {
 // awaitReplica returns once a target has all writes from before this phase of the migration.
 func (j *job) awaitReplica(ctx context.Context) error {
 	mg, _ := j.cfg.State.Applied().Migration(j.op.Job.Migration)
+	v, _ := j.cfg.State.Applied().Volume(j.op.VolumeID)
 	for since := mg.PhaseAt.Time(); ctx.Err() == nil; receive(ctx, time.After(j.cfg.StatsEvery/2)) {
 		stats, measured := j.lastStats()
 		next, untold := j.progress, measured && len(stats.Targets) > 0
 		next.Waits = ""
 		for _, t := range stats.Targets {
-			if t.Healthy && t.LastSync.After(since) { //mutant:older-replica-counts
+			if t.Healthy && stats.Replicated(cmp.Or(v.NameID, v.ID), t.BackendID, since) { //mutant:older-replica-counts
 				return nil
 			}
 			next.Waits, untold = cmp.Or(next.Waits, text(t.Error)), untold && t.Unknown && t.Error == ""

@@ -28,6 +28,7 @@ type worker struct {
 
 	mu        sync.Mutex
 	stats     *Stats
+	replicas  replicaReports      // of stats
 	down      bool                // stats came with an error
 	past      map[string]*pastLag // by target
 	sites     []SiteReport        // the sites as last read, together with stats
@@ -40,6 +41,8 @@ type worker struct {
 	noted     chan struct{}       // closed and replaced when condition changes
 
 	poolProblem string // as last logged; under mu
+
+	tracker replicaTracker
 
 	contact     *keptContact  // the last stats without an error; under mu, like the next two
 	restored    *keptContact  // those of an earlier agent, until the first measurement

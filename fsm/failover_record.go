@@ -119,6 +119,9 @@ type Failover struct {
 	// that the entry was committed within [RequestLifetime].
 	AskedTerm uint64 `cbor:"36,keyasint,omitempty" json:"asked_term,omitempty" since:"4"`
 	InTime    bool   `cbor:"37,keyasint,omitempty" json:"in_time,omitempty" since:"4"`
+
+	// Recovery is set by the switch of a forced failover, unless Contact tells everything.
+	Recovery *FailoverRecovery `cbor:"40,keyasint,omitempty" json:"recovery,omitempty" since:"5"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells
@@ -282,5 +285,9 @@ func (s *State) recordPhase(f *Failover, m Meta) {
 	}
 	was := *f
 	was.Members, was.Attempts, was.NotBegun, was.NamedFailed = nil, nil, nil, nil
+	if f.Recovery != nil {
+		was.Recovery = new(*f.Recovery)
+		was.Recovery.Exceptions = nil
+	}
 	s.addEvent(Event{Kind: KindFailover, What: string(f.Phase), Cluster: f.Cluster, Failover: &was}, m)
 }

@@ -16,6 +16,8 @@ type FailoverCompleted struct {
 	// OldSite is the state of the site that the cluster leaves. It is empty if the storage
 	// closes and resynchronises its sites by itself.
 	OldSite OldSiteState `cbor:"5,keyasint,omitempty"`
+
+	Recovery *FailoverRecovery `cbor:"6,keyasint,omitempty" json:",omitempty" since:"5"` // for the failover's record
 }
 
 func (c FailoverCompleted) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
@@ -34,6 +36,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	s.stageMissed(f, m)
 	next, cl := s.copies(f)
 	next.Phase, next.StepAt, next.SwitchedAt, next.Error = Switching, m.At, m.At, nil
+	next.Recovery = c.Recovery
 	next.nextEpoch(cl)
 	s.commitStaged(next)
 	next.end(AttemptSwitched, nil, m)

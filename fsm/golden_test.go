@@ -67,6 +67,9 @@ func (l *log) everything(format uint8) {
 		l.migrates()
 		l.setsAPolicy()
 	}
+	if format > 4 {
+		l.reportsRecovery()
+	}
 	l.leavesUnfinished(format)
 	if format > 3 {
 		l.notifies()
@@ -279,6 +282,22 @@ func (l *log) outlasts() {
 	l.settle()
 	l.failsOver("returned", "site-b")
 	l.settle()
+}
+
+// reportsRecovery records the recovery points of a failover, and dismisses the warning about a group.
+func (l *log) reportsRecovery() {
+	l.claimed("recovered", "site-c")
+	done := l.completed("recovered", 0)
+	done.Recovery = &fsm.FailoverRecovery{
+		MeasuredAt: 9, RecoveryPoint: 7, Unmeasured: true, InconsistentServers: 2, InconsistentGroups: 1,
+		ExceptionCount: 3, Exceptions: []fsm.RecoveryException{{VolumeID: "v0", Cause: fsm.RecoveryBroken, RecoveryPoint: 5}},
+	}
+	l.do(done)
+	l.tell()
+	l.settle()
+	l.failsOver("recovered-back", "site-b")
+	l.settle()
+	l.do(fsm.EditGroup{ID: "g5", DismissWarning: true})
 }
 
 // offers applies every command that gives types and volumes to projects.

@@ -52,6 +52,8 @@ type Group struct {
 	GroupSnapshotID string `cbor:"18,keyasint,omitempty" json:",omitempty" since:"3"` // from which it was created
 	SourceGroupID   string `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"` // from which it was cloned
 	Nominal         bool   `cbor:"20,keyasint,omitempty" json:",omitempty" since:"3"` // an administrator set its status: no operation is behind it
+
+	WarningDismissed bool `cbor:"21,keyasint,omitempty" json:",omitempty" since:"5"` // a user has deleted the message of its [GroupWarning]
 }
 
 // maxGroupVolumes is how many volumes a group may have. One command deletes all of them,
@@ -205,6 +207,7 @@ func (s *State) admitGroup(g *Group, m Meta) error {
 	g.Status, g.Replicated, g.ReplicationStatus, g.Switch = GroupAvailable, t.Replicated(), "", GroupSwitch{}
 	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, s.place(m)
 	g.ProviderData, g.Stored, g.Nominal = "", false, false
+	g.WarningDismissed = false
 	return nil
 }
 
@@ -230,6 +233,8 @@ type EditGroup struct {
 	Description *string  `cbor:"3,keyasint,omitempty"`
 	Add         []string `cbor:"4,keyasint,omitempty" items:"1000"` // ids of volumes
 	Remove      []string `cbor:"5,keyasint,omitempty" items:"1000"`
+
+	DismissWarning bool `cbor:"6,keyasint,omitempty" json:",omitempty" since:"5"` // see [GroupWarning]
 }
 
 func (c EditGroup) apply(s *State, m Meta) error {
@@ -245,6 +250,9 @@ func (c EditGroup) apply(s *State, m Meta) error {
 	}
 	if c.Description != nil {
 		g.Description = *c.Description
+	}
+	if c.DismissWarning {
+		g.WarningDismissed = true
 	}
 	if err := c.checkMoves(s, g); err != nil {
 		return err

@@ -22,7 +22,7 @@ type GroupType struct {
 // Replicated reports whether groups of the type are replication groups. Either of
 // Cinder's two specs for that is enough.
 func (t *GroupType) Replicated() bool {
-	return t.is("group_replication_enabled") || t.is("consistent_group_replication_enabled")
+	return t.is("group_replication_enabled") || t.is(ConsistentReplication)
 }
 
 // Consistent reports whether the snapshots of a group of the type must be of one instant.

@@ -33,6 +33,8 @@ type GroupReplication struct {
 	Health    string    `json:"health"` // follows, broken, untold, stale or unmeasured
 	Lag       string    `json:"lag"`    // empty if unknown
 	Error     string    `json:"error"`
+
+	Replicas ReplicaCounts `json:"replicas,omitzero"` // as in [Replication]
 }
 
 // Settle brings strays back to their site, and discards no data. It ignores other volumes.

@@ -220,6 +220,7 @@ type Cluster struct {
 
 	Strays           *Strays            `json:"strays,omitempty"`
 	GroupReplication []GroupReplication `json:"group_replication,omitempty"` // of Groups
+	SetupFaults      []SetupFault       `json:"setup_faults,omitempty"`
 
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 }
@@ -235,6 +236,9 @@ type Replication struct {
 	Age       string `json:"age"`     // time since the measurement
 
 	Untold bool `json:"health_unknown,omitempty"` // the driver cannot tell whether the target follows
+
+	// Replicas is zero unless the driver measures single volumes. Lag covers only the replicating ones.
+	Replicas ReplicaCounts `json:"replicas,omitzero"`
 
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is empty for a minute in which the lag was unknown. Lists leave it out.

@@ -46,6 +46,9 @@ type Failover struct {
 	// Contact is zero if no member knew one.
 	Contact Contact `json:"last_contact,omitzero"`
 
+	// Recovery is set by the switch of a forced failover, unless Contact tells everything.
+	Recovery *FailoverRecovery `json:"recovery,omitempty"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`

@@ -43,4 +43,6 @@ type Loss struct {
 	Uncopied int       `json:"uncopied"`        // volumes created since the last sync; 0 while the site keeps catching up
 	Newer    string    `json:"newer,omitempty"` // a third site that has newer data
 	Message  string    `json:"message"`         // all of that as the object of "loses"
+
+	Excluded int `json:"excluded,omitempty"` // volumes with a broken or syncing replica, which Lag does not cover
 }

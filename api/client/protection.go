@@ -86,6 +86,11 @@ type VolumeProtection struct {
 	Verdict string `json:"verdict"`
 	Target  string `json:"target,omitempty"` // a site that protects it
 	Cause   Cause  `json:"cause,omitzero"`
+
+	// The replica has every write from before RecoveryPoint, which was Lag before the last measurement.
+	// Both are zero if that is unknown.
+	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
+	Lag           string    `json:"lag,omitempty"`
 }
 
 // VolumeProtections is a page of volumes, newest first.

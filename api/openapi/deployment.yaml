@@ -322,7 +322,7 @@ components:
         message: {is: text, description: "What that means, and what to do."}
     group_site: {record: {id: text, name: text, site: text}}
     group_protection:
-      record: {group: group_site, backend_id: text, health: {type: string, enum: [follows, broken, untold, stale, unmeasured]}, lag: text, error: text}
+      record: {group: group_site, backend_id: text, health: {type: string, enum: [follows, broken, untold, stale, unmeasured]}, lag: text, error: text, replicas?: replica_counts}
     stray:
       record:
         id: text
@@ -355,7 +355,22 @@ components:
         asked_by: {is: text, description: The user who requested the resync.}
         remaining: {is: number, description: Volumes that do not follow yet.}
         note: {is: text, description: What the driver is waiting for.}
-    replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, health_unknown?: {const: true, description: The driver cannot tell whether it follows.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
+    replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, health_unknown?: {const: true, description: The driver cannot tell whether it follows.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, replicas?: replica_counts, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
+    replica_counts:
+      description: Absent unless the driver measures single volumes. The lag covers only the replicating ones.
+      record:
+        replicating: number
+        syncing: {is: number, description: "Being copied, or not measured yet."}
+        broken: number
+        first_broken?: {is: text, description: The ID of a volume with a broken replica.}
+        error?: {is: text, description: The driver's words about that replica.}
+    setup_fault:
+      description: A mistake in the storage's configuration that prevents replication to a site.
+      record:
+        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon` or `schedule`."}
+        backend_id: text
+        message: text
+        remedy: text
     prospect: {record: {possible: {is: boolean, description: A failover in this mode can work now.}, why_not: {is: text, description: Empty if it can.}}}
     site_outlook:
       description: The condition of a site, and what a failover to it would do. It rests on the last measurements. A dry run asks the members again.
@@ -375,6 +390,7 @@ components:
             lag: {is: text, description: How far the site was behind when the site in use last worked. Empty if unknown.}
             at?: {type: string, format: date-time, description: Time of that measurement.}
             stay: {is: number, description: "Volumes that stay behind, because their type is not replicated."}
+            excluded?: {is: number, description: "Volumes with a broken or syncing replica, which `lag` does not cover."}
             uncopied: {is: number, description: "Volumes created since the last sync, which may have no replica. 0 while the site keeps catching up."}
             message: {is: text, description: All of that in words.}
     cluster_truth:
@@ -404,6 +420,7 @@ components:
         cleaning?: {is: [run], description: Earlier drills that still cannot clean up.}
         missing_steps?: {is: [text], description: A clause for each program that some node cannot start.}
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
+        setup_faults?: [setup_fault]
         group_replication?: {is: [group_protection], description: How each site follows each of `groups`.}
         nova?: {is: boolean, description: A member can make servers follow.}
         site_hosts?: {is: boolean, description: Its sites have compute hosts of their own.}

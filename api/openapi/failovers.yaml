@@ -51,7 +51,7 @@ components:
         servers?: {is: server_plan, description: "Only if servers are to follow, and Nova has answered. The version does not cover them."}
     plan_check:
       record:
-        name: {type: string, enum: [request, quorum, reach, replication, copies, members, volumes, attachments, backups, migrations, keys, steps, servers, promise]}
+        name: {type: string, enum: [request, quorum, reach, replication, copies, members, volumes, attachments, backups, migrations, keys, steps, servers, promise, replicas, setup, consistency]}
         result: {type: string, enum: [ok, warning, failed]}
         value: {is: text, description: "What was found, in a few words, such as a number or a duration."}
         threshold: {is: text, description: The values that pass.}
@@ -91,6 +91,17 @@ components:
             at: {type: string, format: date-time}
             lag: {is: text, description: How far the target was behind then; empty if unknown.}
             down: {is: boolean, description: The cluster has not worked since.}
+        recovery?:
+          description: How old the data are that a forced failover has promoted. Absent if `last_contact` tells everything.
+          record:
+            measured_at?: {type: string, format: date-time}
+            recovery_point?: {type: string, format: date-time, description: "Every promoted volume, apart from the exceptions, has all earlier writes."}
+            lag: {is: text, description: The time between those two; empty if unknown.}
+            exception_count: {is: number, description: Promoted volumes that may have lost more.}
+            exceptions?: {is: [recovery_exception], description: The first 200. Events leave them out.}
+            unmeasured?: {const: true, description: "The executor had no measurement, so exceptions may be missing."}
+            inconsistent_servers: {is: number, description: "Servers whose volumes replicate separately, and could be `lag` apart at the measurement."}
+            inconsistent_groups: {is: number, description: The same for groups whose type demands consistent replication.}
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
         run?: {is: uuid, description: The run around this failover.}
         runs?: {is: [run], description: "That run, and the later ones in which servers followed, oldest first. Lists leave them out."}
@@ -104,6 +115,11 @@ components:
       if: {required: [cluster]}
       then: {properties: {host: false}}
       else: {required: [host]}
+    recovery_exception:
+      record:
+        id: text
+        cause: {type: string, enum: [broken, syncing, rolled_back, unmeasured]}
+        recovery_point?: {type: string, format: date-time, description: Absent if unknown.}
     failover_attempt:
       description: One assignment of the failover to an executor. The record has the last 32.
       record:

@@ -50,6 +50,8 @@ components:
         verdict: protection_verdict
         target?: {is: text, description: A site that protects it.}
         cause?: protection_cause
+        recovery_point?: {type: string, format: date-time, description: The replica has all earlier writes. Absent if unknown.}
+        lag?: {is: duration, description: The age of the recovery point at the last measurement.}
     server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}
     volume_protections:
       record:

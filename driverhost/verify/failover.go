@@ -245,6 +245,11 @@ func (r *run) followed(ctx context.Context) error {
 		stats, err := r.driver.Stats(ctx)
 		all := slices.Concat(stats.Targets, stats.Groups)
 		behind := slices.IndexFunc(all, func(t driverhost.TargetStats) bool { return !t.Healthy && (knows || !t.Unknown) })
+		for _, replica := range r.ownReplicas(stats) {
+			if err == nil && replica.State == driverhost.ReplicaBroken {
+				err = fmt.Errorf("the replica of volume %s at site %q is broken: %s", replica.StorageID, replica.BackendID, replica.Error)
+			}
+		}
 		if err == nil && behind < 0 {
 			return nil
 		}
@@ -257,6 +262,13 @@ func (r *run) followed(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// ownReplicas returns the replicas of the replicated volumes that this run has created.
+func (r *run) ownReplicas(stats driverhost.Stats) []driverhost.ReplicaStats {
+	return slices.DeleteFunc(slices.Clone(stats.Replicas), func(replica driverhost.ReplicaStats) bool {
+		return !slices.ContainsFunc(r.volumes, func(v driverhost.Volume) bool { return v.Replicated && v.StorageID() == replica.StorageID })
+	})
 }
 
 func (r *run) refusesOldToken(ctx context.Context) error {

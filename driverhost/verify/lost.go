@@ -63,7 +63,10 @@ func (r *run) synced(ctx context.Context, site string) error {
 	since := time.Now()
 	return within(ctx, replicaPatience, func() error {
 		stats, err := r.driver.Stats(ctx)
-		if slices.ContainsFunc(stats.Targets, func(t driverhost.TargetStats) bool { return t.BackendID == site && t.LastSync.After(since) }) {
+		behind := slices.ContainsFunc(r.ownReplicas(stats), func(replica driverhost.ReplicaStats) bool {
+			return replica.BackendID == site && !replica.RecoveryPoint.After(since)
+		})
+		if !behind && slices.ContainsFunc(stats.Targets, func(t driverhost.TargetStats) bool { return t.BackendID == site && t.LastSync.After(since) }) {
 			return nil
 		}
 		return cmp.Or(err, fmt.Errorf("site %q reports no sync since the last write", site))

@@ -30,10 +30,19 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return reach(f)
 	case preflight.Replication:
 		w := replication(f, mode)
+		if n := f.Replicas.Excluded(); n > 0 {
+			w.Message += fmt.Sprintf(" (not counting %s with a broken or syncing replica)", Count(n, "volume"))
+		}
 		if g := f.Group; g.ID != "" {
 			w.Message = fmt.Sprintf("group %s at %s: %s", cmp.Or(g.Name, g.ID), g.Site, w.Message)
 		}
 		return w
+	case preflight.Replicas:
+		return replicas(f, mode)
+	case preflight.Setup:
+		return setup(f)
+	case preflight.Consistency:
+		return consistency(f, mode)
 	case preflight.Copies:
 		return copies(f, mode)
 	case preflight.Members:
@@ -99,7 +108,7 @@ func replication(r preflight.Replication, mode fsm.Mode) Words {
 		w.Message = "no member has measured the target yet, so it is unknown what would be lost"
 	case r.Health == preflight.Stale:
 		w.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", r.Age.Round(time.Second))
-	case r.SourceLost && r.Reachable && r.Contact.LagKnown:
+	case r.SourceLost && r.Reachable && lacks >= 0 && (r.Contact.LagKnown || r.Replicas.Excluded() > 0):
 		w.Value = Lag(lacks)
 		w.Message = fmt.Sprintf("the target was %s behind when the site in use last worked: a forced failover loses those writes, and any that servers have made there since", w.Value)
 	case r.Health == preflight.Untold:

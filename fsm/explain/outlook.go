@@ -25,15 +25,16 @@ func Site(s preflight.Site) string {
 
 func obstacle(o preflight.Obstacle) string {
 	return map[preflight.Obstacle]string{
-		preflight.ErrInUse:        "it is the site in use",
-		preflight.ErrNoLeader:     "this node reaches no leader",
-		preflight.ErrNoLiveMember: "no live member could execute the failover",
-		preflight.ErrStuckMember:  "a member cannot stop its driver: power off its node, then remove the member",
-		preflight.ErrStale:        "its last measurement is too old",
-		preflight.ErrNotFollowing: "it does not follow",
-		preflight.ErrAhead:        "the storage of the cluster is ahead of the log",
-		preflight.ErrHeld:         "the cluster is held",
-		preflight.ErrSwitched:     "volumes were switched at the storage: first type lockstep cluster settle CLUSTER",
+		preflight.ErrInUse:          "it is the site in use",
+		preflight.ErrNoLeader:       "this node reaches no leader",
+		preflight.ErrNoLiveMember:   "no live member could execute the failover",
+		preflight.ErrStuckMember:    "a member cannot stop its driver: power off its node, then remove the member",
+		preflight.ErrStale:          "its last measurement is too old",
+		preflight.ErrNotFollowing:   "it does not follow",
+		preflight.ErrBrokenReplicas: "some replicas are broken: lockstep protection lists them",
+		preflight.ErrAhead:          "the storage of the cluster is ahead of the log",
+		preflight.ErrHeld:           "the cluster is held",
+		preflight.ErrSwitched:       "volumes were switched at the storage: first type lockstep cluster settle CLUSTER",
 	}[o]
 }
 
@@ -45,14 +46,20 @@ func Unready(err error, target preflight.Measurement) string {
 	return Error(err)
 }
 
+// leastLoss is the shortest span that is shown as a loss, because "0s" would promise too much.
+const leastLoss = 100 * time.Millisecond
+
 // Loss returns the words that follow "a forced failover loses".
 func Loss(l preflight.Loss) string {
 	parts := []string{"an unknown amount of writes"}
 	if l.Writes >= 0 {
-		parts[0] = "the writes of the last " + Lag(max(l.Writes, 100*time.Millisecond)) // "0s" would promise too much
+		parts[0] = "the writes of the last " + Lag(max(l.Writes, leastLoss))
 	}
 	if l.Writes >= 0 && l.SourceLost {
 		parts[0] += " before contact was lost, and any since"
+	}
+	if l.Excluded > 0 {
+		parts = append(parts, "possibly more on "+Count(l.Excluded, "volume")+" with a broken or syncing replica")
 	}
 	if l.Unreplicated > 0 {
 		parts = append(parts, Count(l.Unreplicated, "volume")+" whose type is not replicated")

@@ -24,6 +24,7 @@ const (
 	NoFailover       Cause = "no_failover"
 	ReplicaFaulty    Cause = "replica_faulty" // by a drill
 	ReplicaError     Cause = "replica_error"  // by the driver
+	Misconfigured    Cause = "setup_fault"
 	NeverCopied      Cause = "never_copied"
 	GroupElsewhere   Cause = "group_elsewhere"
 	NotFollowing     Cause = "not_following"
@@ -40,6 +41,7 @@ const (
 	SomeReplicas    Cause = "some_replicas"    // the driver counts faulty replicas, and names only the first
 	ReplicasMissing Cause = "replicas_missing" // the driver counts fewer than the log
 	Unsynced        Cause = "unsynced"
+	Syncing         Cause = "syncing" // the replica is incomplete, or not measured yet
 )
 
 // NoData is the cause of a volume that is not on the storage yet, or never was.
@@ -47,7 +49,7 @@ const NoData Cause = "no_data"
 
 // Doubtful reports whether a volume with this cause may be protected after all.
 func (c Cause) Doubtful() bool {
-	return slices.Contains([]Cause{NoLeader, NotMeasured, DriverSilent, SomeReplicas, ReplicasMissing, Unsynced}, c)
+	return slices.Contains([]Cause{NoLeader, NotMeasured, DriverSilent, SomeReplicas, ReplicasMissing, Unsynced, Syncing}, c)
 }
 
 // rank orders the targets of a volume: the lowest one protects it best.
@@ -74,6 +76,9 @@ type Exposure struct {
 	Group        Group         // zero unless it works at another site than its cluster
 	Report       string        // the words of the driver or of the drill
 	Obstacle     error         // with NoFailover
+
+	// The replica has every write from before RecoveryPoint. It is zero if that is unknown.
+	RecoveryPoint time.Time
 }
 
 // Cover judges the volumes of one cluster by the rules of its plan and its outlook.
@@ -82,6 +87,7 @@ type Cover struct {
 	cluster fsm.Cluster
 	sites   []refuge
 	strays  map[string]bool // by volume
+	faults  []SetupFault
 }
 
 // refuge is what holds for all volumes that would fail over to a site.
@@ -91,13 +97,13 @@ type refuge struct {
 	old      bool  // a failover has left it
 	short    bool  // the driver replicates fewer volumes than it should
 	obstacle error // of a forced failover
-	follows  Replication
-	groups   map[string]Replication // for the groups at other sites, by id
+	follows  link
+	groups   map[string]link // for the groups at other sites, by id
 }
 
 // NewCover takes the arguments of [Survey].
 func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
-	c := &Cover{state: state, cluster: *cl, strays: map[string]bool{}}
+	c := &Cover{state: state, cluster: *cl, strays: map[string]bool{}, faults: e.SetupFaults()}
 	for _, o := range Survey(state, private, cl, e) {
 		c.sites = append(c.sites, o.refuge(cl))
 	}
@@ -110,7 +116,7 @@ func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
 
 func (o Outlook) refuge(cl *fsm.Cluster) refuge {
 	s := o.forced
-	to := refuge{Site: o.Site, follows: s.replicationTo(o.ID), groups: map[string]Replication{}}
+	to := refuge{Site: o.Site, follows: linkOf(s.replicationTo(o.ID)), groups: map[string]link{}}
 	to.follows.SourceLost = s.siteInUse(s.state, cl).State == SiteLost
 	to.short = to.follows.fallsShort(s.state, cl)
 	switch {
@@ -124,11 +130,14 @@ func (o Outlook) refuge(cl *fsm.Cluster) refuge {
 	}
 	for _, r := range GroupReplications(s.state, cl, s.Evidence) {
 		if r.BackendID == o.ID {
-			to.groups[r.Group.ID] = r
+			to.groups[r.Group.ID] = linkOf(r)
 		}
 	}
 	return to
 }
+
+// SetupFaults returns the faults of all sites of the cluster.
+func (c *Cover) SetupFaults() []SetupFault { return c.faults }
 
 // Best returns the exposure of a volume at the target that protects it best.
 func (c *Cover) Best(v *fsm.Volume) Exposure { return c.At(v, "") }
@@ -175,24 +184,29 @@ func (c *Cover) exposure(v *fsm.Volume, to *refuge) Exposure {
 	if !elsewhere {
 		r = to.follows
 	}
-	e := Exposure{Site: to.ID, MaxLoss: c.cluster.Promise.MaxLoss, Group: r.Group, Report: r.Error}
-	e.Lag, _ = r.Lacks()
+	e := r.exposure(v, c.cluster.Promise.MaxLoss)
+	e.Site = to.ID
+
+	// What is known about the site and from drills takes precedence over the driver's measurement.
+	misconfigured := r.Health == Broken && !r.SourceLost && slices.ContainsFunc(c.faults, func(f SetupFault) bool { return f.BackendID == to.ID })
 	findings := c.state.SuspectsOf(v.ID)
 	switch faulty := slices.IndexFunc(findings, func(f fsm.Suspect) bool { return f.Site == to.ID }); {
 	case to.old:
 		e.Cause = NotReprotected
+		e.RecoveryPoint = time.Time{}
 	case to.State == SiteAway, to.State == SiteLost:
 		e.Cause = TargetLost
 	case faulty >= 0:
 		e.Cause, e.Report = ReplicaFaulty, findings[faulty].Problem
+		e.RecoveryPoint = time.Time{}
 	case errors.Is(to.obstacle, ErrNoLeader):
 		e.Cause = NoLeader
 	case to.obstacle != nil:
 		e.Cause, e.Obstacle = NoFailover, to.obstacle
+	case misconfigured:
+		e.Cause = Misconfigured
 	case to.short && !elsewhere:
-		e.Cause = cmp.Or(r.fault(v), r.delay(v, e.MaxLoss), ReplicasMissing)
-	default:
-		e.Cause = cmp.Or(r.fault(v), r.delay(v, e.MaxLoss))
+		e.Cause = cmp.Or(e.Cause, ReplicasMissing)
 	}
 	if r.SourceLost && e.Cause.Doubtful() {
 		e.Cause = SourceLostUnsure
@@ -215,13 +229,13 @@ func (r Replication) fault(v *fsm.Volume) Cause {
 	return ""
 }
 
-// breakage returns what it means for one volume that a target does not follow. A driver reports on the
-// whole target, and its error names the first volumes at fault.
+// breakage returns what it means for one volume that a target does not follow. A driver that does not
+// measure single volumes names the first faulty ones only in the text of its error.
 func (r Replication) breakage(v *fsm.Volume) Cause {
 	switch {
-	case strings.Contains(r.Error, cmp.Or(v.NameID, v.ID)):
+	case r.Replicas == nil && strings.Contains(r.Error, cmp.Or(v.NameID, v.ID)):
 		return ReplicaError
-	case 0 < r.Unhealthy && r.Unhealthy < r.Counted:
+	case r.Replicas == nil && 0 < r.Unhealthy && r.Unhealthy < r.Counted:
 		return SomeReplicas
 	case r.Group.ID != "":
 		return GroupElsewhere
@@ -253,6 +267,9 @@ func (r Replication) predates(v *fsm.Volume) bool {
 // fallsShort reports whether the driver counts fewer volumes than must follow. It overlooks one whose
 // replication someone has turned off at the storage, so the target still looks healthy.
 func (r Replication) fallsShort(state *fsm.State, cl *fsm.Cluster) bool {
+	if r.Replicas != nil && r.Replicas.complete() {
+		return false // the report tells which volumes are missing
+	}
 	if r.Counted == 0 || r.Counted >= state.VolumesIn(cl.Name) {
 		return false
 	}

@@ -31,10 +31,15 @@ type Measurement struct {
 	// The driver replicates Counted volumes, of which Unhealthy do not follow. Both are 0 if it does not count.
 	Counted, Unhealthy uint64
 
+	// Replicas is nil if the driver does not measure single volumes. Otherwise Healthy and Lag say nothing
+	// about broken and syncing replicas. After the loss of the active site, it is from the last contact.
+	Replicas *ReplicaReport `json:",omitempty"`
+
 	// ObservedAt is when the storage reported what was measured, which may be earlier.
 	ObservedAt time.Time
 
-	// Contact is the last measurement in which the site in use worked.
+	// Contact is the last measurement in which the site in use worked. Its lag covers all
+	// replicas except the first copies of new volumes.
 	Contact fsm.Contact
 
 	// Recalled says that the member has restarted, and knows only the Contact from its disk.
@@ -48,9 +53,10 @@ type Measurement struct {
 	PastUntil time.Time // a time in the newest of them
 
 	// These are about the whole cluster, so only one of its measurements has them.
-	Groups     []GroupMeasurement
-	Strays     []Stray // at most [fsm.MaxSettled]
-	MoreStrays int     // that the list leaves out
+	Groups      []GroupMeasurement
+	Strays      []Stray      // at most [fsm.MaxSettled]
+	MoreStrays  int          // that the list leaves out
+	SetupFaults []SetupFault `json:",omitempty"`
 }
 
 // staleAfter is the age at which a measurement no longer counts. A member measures every two

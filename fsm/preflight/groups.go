@@ -13,6 +13,7 @@ type GroupMeasurement struct {
 	Healthy, Untold  bool
 	Lag              time.Duration
 	Error            string
+	Replicas         *ReplicaReport `json:",omitempty"`
 }
 
 // GroupReplications returns how each site follows each group with volumes that works at another
@@ -42,6 +43,7 @@ func (e Evidence) replicationOf(group, site string) Replication {
 		for _, g := range of.Groups {
 			if g.Group == group && g.BackendID == site {
 				m.Healthy, m.Untold, m.Lag, m.Error = g.Healthy, g.Untold, g.Lag, g.Error
+				m.Replicas = g.Replicas
 				return e.judge(m)
 			}
 		}

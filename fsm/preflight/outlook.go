@@ -11,15 +11,16 @@ type Obstacle string
 
 // Values of Obstacle.
 const (
-	ErrInUse        Obstacle = "in use"
-	ErrNoLeader     Obstacle = "no leader"
-	ErrNoLiveMember Obstacle = "no live member"
-	ErrStuckMember  Obstacle = "stuck member"
-	ErrStale        Obstacle = "stale measurement"
-	ErrNotFollowing Obstacle = "not following"
-	ErrAhead        Obstacle = "storage ahead"
-	ErrHeld         Obstacle = "held"
-	ErrSwitched     Obstacle = "switched by hand"
+	ErrInUse          Obstacle = "in use"
+	ErrNoLeader       Obstacle = "no leader"
+	ErrNoLiveMember   Obstacle = "no live member"
+	ErrStuckMember    Obstacle = "stuck member"
+	ErrStale          Obstacle = "stale measurement"
+	ErrNotFollowing   Obstacle = "not following"
+	ErrBrokenReplicas Obstacle = "broken replicas"
+	ErrAhead          Obstacle = "storage ahead"
+	ErrHeld           Obstacle = "held"
+	ErrSwitched       Obstacle = "switched by hand"
 )
 
 // Error implements the error interface. Package explain has the sentence for people.
@@ -97,6 +98,7 @@ type Loss struct {
 	Unreplicated int           // as in [Volumes]
 	Uncopied     int           // as in [Volumes], but 0 while the target keeps catching up
 	Newer        string        // as in [Copies]
+	Excluded     int           // volumes with a broken or syncing replica, which Writes does not cover
 }
 
 // Loss returns what a forced failover to the site would lose. It counts volumes, so it costs
@@ -106,6 +108,8 @@ func (o Outlook) Loss() (l Loss) {
 	l.Writes, l.At = r.Lacks()
 	l.SourceLost = r.SourceLost
 	l.Newer, _ = o.forced.newer()
+	excluded := o.forced.excludedReplicas()
+	l.Excluded = len(excluded.Named) + excluded.Unnamed
 	if !r.stalled() {
 		l.Unreplicated = o.forced.countLeftBehind()
 		return l
@@ -120,13 +124,16 @@ func (o Outlook) Loss() (l Loss) {
 func Unready(state *fsm.State, cluster, target string, e Evidence) error {
 	cl, _ := state.Cluster(cluster)
 	_, ahead := state.Ahead(cluster)
-	switch health := e.replicationTo(target).Health; {
+	r := e.replicationTo(target)
+	switch {
 	case state.Moving() != nil:
 		return state.Moving()
-	case health == Unmeasured, health == Stale:
+	case r.Health == Unmeasured, r.Health == Stale:
 		return ErrStale
-	case health == Broken:
+	case r.Health == Broken:
 		return ErrNotFollowing
+	case r.Replicas.anyBroken():
+		return ErrBrokenReplicas
 	case ahead:
 		return ErrAhead
 	case cl.Held:

@@ -57,6 +57,24 @@ func rules(r Request) (due []rule) {
 	return due
 }
 
+// advisories returns the checks that a plan has only if they have something to say. None can fail.
+func (s subject) advisories() []rule {
+	if s.Idle || !s.known {
+		return nil
+	}
+	var due []rule
+	if len(s.measuredSources()) > 0 {
+		due = append(due, rule{name: "replicas", find: subject.replicas})
+	}
+	if s.setup().warns() {
+		due = append(due, rule{name: "setup", find: subject.setup})
+	}
+	if found := s.consistency(); found.Servers > 0 || found.warns() {
+		due = append(due, rule{name: "consistency", find: func(subject) Finding { return found }})
+	}
+	return due
+}
+
 // subject is everything that a check may look at.
 type subject struct {
 	state *fsm.State
@@ -104,7 +122,7 @@ func Judge(state *fsm.State, r Request, e Evidence) Plan {
 	s, p := subject{state, r, e}, Plan{Request: r, Possible: true}
 	cl, _ := state.Cluster(r.Cluster)
 	facts := fmt.Appendln(nil, r.Cluster, r.Group, r.From, r.To, r.Mode, cl.Epoch)
-	for _, due := range rules(r) {
+	for _, due := range append(rules(r), s.advisories()...) {
 		c := Check{Name: due.name, Result: Passed, Finding: due.find(s)}
 		switch {
 		case due.vetoes(s) != nil:

@@ -28,10 +28,10 @@ func (Pledge) stake() string { return "" }
 func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 	for _, st := range state.Standings(cl) {
 		r := e.protection(state, cl, "", st.Target)
-		p := Pledge{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.Lag}
+		p := Pledge{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.worstLag()}
 		measured := r.Health != Unmeasured && r.Health != Stale
 		p.Awaited = e.awaits(cl, st, r.Health)
-		if p.MaxLoss > 0 && measured && (r.Lag > p.MaxLoss || r.Lag < 0 && r.Health == Broken) {
+		if p.MaxLoss > 0 && measured && (p.Lag > p.MaxLoss || (p.Lag < 0 && r.Faulty())) {
 			p.Breaches = append(p.Breaches, fsm.BreachLoss)
 		}
 		if st.Failed != "" {

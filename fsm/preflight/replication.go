@@ -69,16 +69,34 @@ func (e Evidence) judge(m Measurement) Replication {
 
 // Lacks returns the span of writes that the target lacks, and when that was measured. The span
 // is negative if it is unknown. For a lost site it ends at the last contact, because members
-// cannot tell whether servers still write there.
+// cannot tell whether servers still write there. It may not cover broken and syncing replicas.
 func (r Replication) Lacks() (span time.Duration, at time.Time) {
 	switch {
 	case r.Health == Stale:
 		return -1, time.Time{}
+	case r.SourceLost && r.Replicas.Excluded() > 0 && r.Replicas.Lag >= 0:
+		return r.Replicas.Lag, r.Replicas.At
 	case r.SourceLost && r.Contact.LagKnown:
 		return time.Duration(r.Contact.LagMS) * time.Millisecond, r.Contact.At.Time()
+	case r.Replicas != nil && r.Replicas.Lag < 0:
+		return -1, r.At
 	}
 	return r.Lag, r.At
 }
+
+// worstLag is like Lag, and covers all replicas except the first copies of new volumes.
+func (r Replication) worstLag() time.Duration {
+	switch {
+	case r.Replicas == nil:
+		return r.Lag
+	case r.Lag < 0, r.Replicas.WorstLag < 0 && r.Replicas.anyBroken():
+		return -1
+	}
+	return max(r.Lag, r.Replicas.WorstLag)
+}
+
+// Faulty reports whether the link or any replica is broken.
+func (r Replication) Faulty() bool { return r.Health == Broken || r.Replicas.anyBroken() }
 
 // stalled reports whether the target has stopped catching up.
 func (r Replication) stalled() bool { return r.Health == Broken || r.Contact.Down }

@@ -66,6 +66,8 @@ func unprotected(cl client.Cluster, s Site) (need, bool) {
 	case left:
 		step.Level, step.Action = Busy, "wait for the copy"
 		return rankCopy.effectOf("copy to "+s.Name, step), true
+	case misconfigured(cl, s.Name):
+		return need{}, false // waiting does not help, and ReplicationFaults has the remedy
 	case s.State == client.SiteBehind && calm(cl):
 		step.Problem = join(": ", fmt.Sprintf("%s: site %s is not replicating yet", cl.Name, s.Name), s.Error)
 		step.Action = "wait for the copy; if it makes no progress, fix what the driver reports"
@@ -110,6 +112,9 @@ func setAside(cl client.Cluster, causes map[string]string) (needs []need) {
 func failback(cl client.Cluster) (Step, bool) {
 	home := Sites(cl)[0]
 	if _, waits := unprotected(cl, home); waits || home.InUse || len(cl.Targets) == 0 || !calm(cl) {
+		return Step{}, false
+	}
+	if home.hasBrokenReplicas() || misconfigured(cl, home.Name) {
 		return Step{}, false
 	}
 	s := Step{Problem: fmt.Sprintf("%s works at %s", cl.Name, cl.ActiveBackendID), Command: "lockstep failback " + cl.Name, Task: Task{TaskFailback, cl.Name, home.Name}}

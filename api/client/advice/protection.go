@@ -98,7 +98,7 @@ func volumeRemedy(c client.Cause) Step {
 	escape := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
 	return map[preflight.Cause]Step{
 		preflight.NoTarget:         {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; or move each with `lockstep volume retype --migrate`"},
-		preflight.Unreplicated:     {Action: "give each volume a replicated type", Command: "openstack volume set --type TYPE VOLUME"},
+		preflight.Unreplicated:     {Action: "give each volume a replicated type", Command: "openstack volume set --type TYPE --retype-policy on-demand VOLUME"},
 		preflight.LeftBehind:       {Action: "fail over to " + c.Site + " when it works; if it will not return", Command: "lockstep volume forget VOLUME " + c.Site},
 		preflight.Switched:         {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
 		preflight.NotReprotected:   {Action: "reprotect " + c.Site + " by the steps of", Command: status.Command},
@@ -106,6 +106,8 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.NoFailover:       status,
 		preflight.ReplicaFaulty:    {Action: "have the storage copy it anew, and test it again", Command: drill},
 		preflight.ReplicaError:     mend,
+		preflight.Misconfigured:    {Action: "fix the storage's configuration as the warning says, and check", Command: show},
+		preflight.Syncing:          {Action: "wait for the copy, and check again"},
 		preflight.NeverCopied:      {Action: "bring the site in use back if you can, because a forced failover may find no replica"},
 		preflight.GroupElsewhere:   mend,
 		preflight.NotFollowing:     mend,

@@ -106,9 +106,11 @@ func (s Site) condition(cl client.Cluster, state string) (Level, string) {
 	return Unknown, state
 }
 
+func (s Site) hasBrokenReplicas() bool { return s.Measured != nil && s.Measured.Replicas.Broken > 0 }
+
 func (s Site) asTarget(o client.Outlook) Site {
 	level := Warn // a failover can start, but the copy may be old
-	if s.Level == Good {
+	if s.Level == Good && !s.hasBrokenReplicas() {
 		level = Good
 	}
 	switch {

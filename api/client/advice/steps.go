@@ -48,7 +48,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 	if len(needs) == 0 && cl.Failover == "" {
 		needs = restrictions(cl)
 	}
-	return slices.Concat(needs, followingNeeds(cl), members, wayHome(cl), rankFault.each(groupsBehind(cl)...), missingSteps(cl))
+	return slices.Concat(needs, followingNeeds(cl), members, rankFault.each(ReplicationFaults(cl)...), wayHome(cl), rankFault.each(groupsBehind(cl)...), missingSteps(cl))
 }
 
 func missingSteps(cl client.Cluster) (needs []need) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -105,6 +106,7 @@ func (r record) unneeded() bool {
 // lost returns what the failover has cost: data, and time without service.
 func (r record) lost(servers []client.RunServer) []string {
 	var lost []string
+	lag, measuredAt := r.LostWrites()
 	switch {
 	case r.unneeded():
 		return []string{"Nothing."}
@@ -116,12 +118,15 @@ func (r record) lost(servers []client.RunServer) []string {
 		lost = append(lost, fmt.Sprintf("What instances that stayed behind have written to %s after it was demoted. The storage copied all earlier writes.", r.From))
 	case r.Mode == client.Planned:
 		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))
-	case r.Contact.Lag != "":
+	case lag != "":
 		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s: at the last contact, at %s UTC, those of at most %s.",
-			r.From, r.Target, r.Contact.At.UTC().Format(time.DateTime), r.Contact.Lag))
+			r.From, r.Target, measuredAt.UTC().Format(time.DateTime), lag))
 	default:
 		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s. This record does not know how many: "+
 			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.From, r.Target))
+	}
+	for _, note := range advice.RecoveryNotes(r.Failover) {
+		lost = append(lost, strings.ToUpper(note[:1])+note[1:]+".")
 	}
 	if r.Results.Failed > 0 {
 		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", explain.Count(r.Results.Failed, "volume"), r.Target))

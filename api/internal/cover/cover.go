@@ -5,6 +5,7 @@ package cover
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -28,6 +30,7 @@ type Census struct {
 func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protection {
 	t := tally{}
 	p := c.judgeServers(ctx, nova, t)
+	p.Warnings = append(p.Warnings, c.storageWarnings()...)
 	for v, e := range c.volumes(0) {
 		verdict := verdictOf(e.Cause)
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
@@ -46,6 +49,27 @@ func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protecti
 		p.Verdict = p.Causes[0].Verdict
 	}
 	return p
+}
+
+// storageWarnings returns the setup faults, and the groups that demand more than their driver delivers.
+func (c *Census) storageWarnings() []string {
+	var warnings []string
+	for _, name := range slices.Sorted(maps.Keys(c.Covers)) {
+		cl, _ := c.State.Cluster(name)
+		for _, fault := range c.Covers[name].SetupFaults() {
+			warnings = append(warnings, name+": "+explain.SetupFault(fault, cl.ActiveBackendID))
+		}
+		groups := slices.DeleteFunc(c.State.InconsistentGroups(name, ""), func(g fsm.Group) bool { return !c.counts(g.ProjectID) })
+		for i, g := range groups {
+			if !c.Sees(g.ProjectID) {
+				groups[i].Name = ""
+			}
+		}
+		if len(groups) > 0 {
+			warnings = append(warnings, name+": "+explain.InconsistentGroups(groups)+": a forced failover can recover a group's volumes to different moments")
+		}
+	}
+	return warnings
 }
 
 // lists reports whether the query selects a volume or a server, apart from its causes.

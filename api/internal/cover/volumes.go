@@ -30,6 +30,10 @@ func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 		row := client.VolumeProtection{
 			ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: clusterOf(v), Type: v.VolumeType, Size: v.Size, Status: string(v.Status), Verdict: verdict,
 		}
+		if !e.RecoveryPoint.IsZero() {
+			row.RecoveryPoint = e.RecoveryPoint.UTC()
+			row.Lag = explain.LagBound(e.Lag)
+		}
 		if verdict == client.Protected {
 			row.Target = e.Site
 		} else {

@@ -69,6 +69,7 @@ type clusterView struct {
 	MissingSteps      []string                  `json:"missing_steps,omitempty"`
 	Strays            *client.Strays            `json:"strays,omitempty"`
 	GroupReplication  []client.GroupReplication `json:"group_replication,omitempty"`
+	SetupFaults       []client.SetupFault       `json:"setup_faults,omitempty"`
 	Nova              bool                      `json:"nova,omitempty"`
 	SiteHosts         bool                      `json:"site_hosts,omitempty"`
 	PreviousSite      string                    `json:"previous_site,omitempty"`
@@ -139,6 +140,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		}
 	}
 	v.Strays, v.GroupReplication = t.strays(cl.Name), t.groupReplication(cl)
+	v.SetupFaults = t.setupFaults(cl.Name)
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(&r))
 	}

@@ -19,6 +19,7 @@ func (t viewContext) groupReplication(cl *fsm.Cluster) (all []client.GroupReplic
 	for _, r := range preflight.GroupReplications(t.State, cl, t.measured(cl.Name)) {
 		all = append(all, client.GroupReplication{
 			Group: client.GroupSite(r.Group), BackendID: r.BackendID, Health: string(r.Health), Lag: explain.Lag(r.Lag), Error: r.Error,
+			Replicas: replicaCounts(r.Replicas),
 		})
 	}
 	return all

@@ -49,7 +49,10 @@ func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook
 		}
 		if v.Forced.Possible {
 			l := o.Loss()
-			v.Loss = client.Loss{Lag: explain.Lag(l.Writes), At: l.At, Stay: l.Unreplicated, Uncopied: l.Uncopied, Newer: l.Newer, Message: explain.Loss(l)}
+			v.Loss = client.Loss{
+				Lag: explain.Lag(l.Writes), At: l.At, Stay: l.Unreplicated, Uncopied: l.Uncopied, Newer: l.Newer,
+				Excluded: l.Excluded, Message: explain.Loss(l),
+			}
 		}
 		all = append(all, v)
 	}

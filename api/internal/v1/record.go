@@ -70,7 +70,8 @@ type failoverView struct {
 
 	Expired bool `json:"expired,omitempty"` // it was aborted because its request was committed late
 
-	Contact client.Contact `json:"last_contact,omitzero"` // absent if no member knew one
+	Contact  client.Contact           `json:"last_contact,omitzero"` // absent if no member knew one
+	Recovery *client.FailoverRecovery `json:"recovery,omitempty"`
 
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
@@ -91,7 +92,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
-		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down},
+		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: recoveryOf(f),
 	}
 	if r, ok := t.Run(f.ID); ok {
 		v.Run = r.ID

@@ -106,7 +106,7 @@ func (t viewContext) replicationOf(cluster string) []client.Replication {
 	for _, r := range t.replication(cluster) {
 		all = append(all, client.Replication{
 			BackendID: r.BackendID, Reachable: r.Reachable, Healthy: r.Healthy, Untold: r.Untold, Error: r.Error, SeenBy: r.Host,
-			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(r.Lag),
+			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(r.Lag), Replicas: replicaCounts(r.Replicas),
 		})
 	}
 	return all

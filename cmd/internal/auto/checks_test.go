@@ -273,3 +273,16 @@ func TestG22_APolicyRemembersAnAnswerThatItsMemberForgets(t *testing.T) {
 		t.Errorf("the failovers after the patience are %v", w.failovers)
 	}
 }
+
+func TestAPolicyReportsNoRefusalDuringItsOwnFailover(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.slowFailover = true
+	w.loseSite()
+	w.pass(5 * patience)
+	w.is(fsm.AutoActing, "")
+
+	w.do(fsm.AbortFailover{ID: w.policy().Run})
+	w.pass(patience)
+	w.is(fsm.AutoRefused, "has acted")
+}

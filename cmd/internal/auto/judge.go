@@ -2,6 +2,7 @@ package auto
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -25,6 +26,9 @@ type Judge struct {
 
 // Next returns the command that is due, if any, and a voter that should lead instead. The id is for a new run.
 func (j *Judge) Next(private *fsm.State, p *fsm.AutoPolicy, h *preflight.Hearing, term uint64, id string) (due *fsm.JudgeAuto, handOver string) {
+	if awaitsOwnFailover(private, p) {
+		return nil, ""
+	}
 	d := preflight.Decide(private, p, h)
 	v := fsm.AutoVerdict{State: d.State, Contacts: d.Contacts, Version: p.Version, Term: term, At: fsm.TimeOf(h.Now)}
 	for _, r := range d.Rulings {
@@ -50,6 +54,19 @@ func (j *Judge) Next(private *fsm.State, p *fsm.AutoPolicy, h *preflight.Hearing
 		v.Checks[i].Message = fmt.Sprintf("%.1024s", explain.Ruling(p, r))
 	}
 	return cmd, handOver
+}
+
+// awaitsOwnFailover reports whether a policy has started all its failovers, and one is still running. The
+// verdict that started them stands: a new one would report that failover as a reason not to fail over.
+func awaitsOwnFailover(state *fsm.State, p *fsm.AutoPolicy) bool {
+	if state.AutoStage(p.Name) != fsm.AutoIdle || p.Verdict.State != fsm.AutoActing || p.Verdict.Version != p.Version {
+		return false
+	}
+	return slices.ContainsFunc(p.Terms.Clusters, func(cluster string) bool {
+		failover, running := state.Unfinished(cluster)
+		run, _ := state.Run(failover.ID)
+		return running && run.Auto != nil && run.Auto.Policy == p.Name
+	})
 }
 
 // moves reports whether a command would do more than record its verdict.

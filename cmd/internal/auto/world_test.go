@@ -77,6 +77,8 @@ type world struct {
 	justified time.Time // when a leader last had the right to fence
 	fences    int
 	failovers []string // their clusters
+
+	slowFailover bool // a failover stays unfinished
 }
 
 func newWorld(t *testing.T, clusters ...string) *world {
@@ -232,7 +234,7 @@ func (w *world) commit() {
 		e.ended(w.state.Apply(e.meta, e.cmd))
 		for _, cluster := range w.clusters {
 			f, begun := w.state.Unfinished(cluster)
-			if !begun {
+			if !begun || w.slowFailover {
 				continue
 			}
 			if run, _ := w.state.Run(f.ID); !w.serverOff || len(run.Fenced) == 0 {

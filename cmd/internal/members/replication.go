@@ -3,6 +3,7 @@ package members
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -52,15 +53,19 @@ func (m *Members) Measured(cluster string) []api.Replication {
 			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed,
 			Past: r.Past, PastUntil: r.PastUntil, Counted: r.Volumes, Unhealthy: r.Unhealthy,
 			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && r.Error == "",
-			Groups: groupsOf(r.Groups), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
+			Replicas: r.Replicas, SetupFaults: r.SetupFaults,
+			Groups: groupsOf(r), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
 		})
 	}
 	return all
 }
 
-func groupsOf(stats []driverhost.TargetStats) (all []preflight.GroupMeasurement) {
-	for _, t := range stats {
-		all = append(all, preflight.GroupMeasurement{Group: t.Group, BackendID: t.BackendID, Healthy: t.Healthy, Untold: t.Unknown && t.Error == "", Lag: t.Lag, Error: t.Error})
+func groupsOf(r driverhost.Replication) (all []preflight.GroupMeasurement) {
+	for i, t := range r.Groups {
+		all = append(all, preflight.GroupMeasurement{
+			Group: t.Group, BackendID: t.BackendID, Healthy: t.Healthy, Untold: t.Unknown && t.Error == "", Lag: t.Lag, Error: t.Error,
+			Replicas: r.GroupReplicas[i],
+		})
 	}
 	return all
 }
@@ -85,7 +90,7 @@ func (m *Members) Recalled(cluster string) []api.Replication {
 
 func (m *Members) recalledHere(cluster string) (all []api.Replication) {
 	for _, r := range m.hosts.Recalled(cluster) {
-		all = append(all, api.Replication{BackendID: r.BackendID, Host: r.Host, Lag: -1, Contact: r.Contact, Recalled: true})
+		all = append(all, api.Replication{BackendID: r.BackendID, Host: r.Host, Lag: -1, Contact: r.Contact, Replicas: r.Replicas, Recalled: true})
 	}
 	return all
 }
@@ -99,7 +104,27 @@ func (m *Members) replicationHere(context.Context, struct{}) (measurements, erro
 			answer.Recalled[cl.Name] = kept
 		}
 	}
+	answer.shortenReports()
 	return answer, nil
+}
+
+// maxSentReplicas bounds the replicas that one answer lists, so that it fits into a message between nodes.
+const maxSentReplicas = 2000
+
+// shortenReports gives each report an equal share of [maxSentReplicas].
+func (m measurements) shortenReports() {
+	var reports []**preflight.ReplicaReport
+	for _, targets := range slices.AppendSeq(slices.Collect(maps.Values(m.ByCluster)), maps.Values(m.Recalled)) {
+		for i := range targets {
+			reports = append(reports, &targets[i].Replicas)
+			for j := range targets[i].Groups {
+				reports = append(reports, &targets[i].Groups[j].Replicas)
+			}
+		}
+	}
+	for _, report := range reports {
+		*report = (*report).Shortened(maxSentReplicas / len(reports))
+	}
 }
 
 // Borrow fetches the measurements that this node lacks, and adds all to its history of lags. Only one

@@ -400,6 +400,12 @@
   new: 'if sites, err = w.verifySites(claimed, driver); err != nil {'
   tests: [./driverhost SlowTarget]
 
+- name: broken-replica-hides-from-the-lag
+  guarantee: G17
+  rule: the lag of the last contact, by which a policy decides, includes broken replicas
+  new: 'return report.Lag'
+  tests: [./driverhost ContactCovers]
+
 - name: restart-understates-the-loss
   guarantee: G17
   rule: a contact from before a restart includes the writes that the site may have taken since
@@ -463,7 +469,7 @@
 - name: older-replica-counts
   guarantee: G21
   rule: only a replica from after the copy counts
-  new: 'if t.Healthy {'
+  new: 'if t.Healthy && v.ID != "" {'
   tests: [./scripts/keep WaitsForItsReplica]
 
 - name: written-in-the-clear

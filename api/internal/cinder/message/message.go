@@ -25,11 +25,30 @@ type message struct {
 	fsm.Failure
 
 	project string
+	group   string // set for a warning about a group, whose Failure has only a number and a time
+}
+
+func (m message) level() string {
+	if m.group != "" {
+		return "WARNING"
+	}
+	return "ERROR"
+}
+
+// dismissal returns the command that deletes the message.
+func (m message) dismissal() fsm.Command {
+	if m.group != "" {
+		return fsm.EditGroup{ID: m.group, DismissWarning: true}
+	}
+	return fsm.DismissFailure{Number: m.Number}
 }
 
 // event returns the number and the text of a message. Those with digits are Cinder's.
 // Cinder has no messages about the others.
 func (m message) event() (id, text string) {
+	if m.group != "" {
+		return inconsistentEvent, inconsistentText
+	}
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
 		if m.Why.Reason == fsm.NoValidBackend || m.Why.Reason == fsm.PoolsFilled {
@@ -78,6 +97,9 @@ func (m message) event() (id, text string) {
 
 // cause returns a further sentence if the state knows more than the words of a driver.
 func (m message) cause() string {
+	if m.Why == nil {
+		return ""
+	}
 	if m.Kind != fsm.OpReceiveVolume && m.Kind != fsm.OpRetypeVolume && !slices.Contains(fsm.Causes(), m.Why.Reason) {
 		return ""
 	}
@@ -95,6 +117,9 @@ func (m message) cause() string {
 
 // resource returns the type and the ID of the record that a message is about.
 func (m message) resource() (kind, id string) {
+	if m.group != "" {
+		return "GROUP", m.group
+	}
 	if m.SnapshotID != "" {
 		return "VOLUME_SNAPSHOT", m.SnapshotID
 	}
@@ -107,7 +132,9 @@ func (m message) id() string {
 	_, about := m.resource()
 	sum := sha256.Sum256([]byte(about))
 	id := uuid.UUID(sum[:16])
-	binary.BigEndian.PutUint64(id[8:], m.Number)
+	if m.group == "" { // the number of a warning can change
+		binary.BigEndian.PutUint64(id[8:], m.Number)
+	}
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // a UUID of version 8, see RFC 9562
 	return id.String()
 }
@@ -116,10 +143,10 @@ func (m message) id() string {
 func messageOf(state *fsm.State, f fsm.Failure) message {
 	if f.SnapshotID != "" {
 		sn, _ := state.Snapshot(f.SnapshotID)
-		return message{f, sn.ProjectID}
+		return message{Failure: f, project: sn.ProjectID}
 	}
 	v, _ := state.Volume(f.VolumeID)
-	return message{f, v.ProjectID}
+	return message{Failure: f, project: v.ProjectID}
 }
 
 // messageWith returns the message with an ID.
@@ -129,8 +156,15 @@ func messageWith(state *fsm.State, id string) (message, bool) {
 		return message{}, false
 	}
 	f, ok := state.Failure(binary.BigEndian.Uint64(parsed[8:]) & (1<<62 - 1))
-	m := messageOf(state, f)
-	return m, ok && !f.Dismissed && m.id() == id
+	if m := messageOf(state, f); ok && m.id() == id {
+		return m, !f.Dismissed
+	}
+	for _, m := range groupMessages(state) {
+		if m.id() == id {
+			return m, true
+		}
+	}
+	return message{}, false
 }
 
 func noMessage(id string) error {
@@ -154,7 +188,7 @@ func messageRow(x *kit.Exchange, m message) map[string]any {
 	event, text := m.event()
 	kind, about := m.resource()
 	return map[string]any{
-		"id": id, "event_id": event, "user_message": text + m.cause(), "message_level": "ERROR", "resource_type": kind, "resource_uuid": about,
+		"id": id, "event_id": event, "user_message": text + m.cause(), "message_level": m.level(), "resource_type": kind, "resource_uuid": about,
 		"created_at": kit.Stamp(m.At), "guaranteed_until": kit.Stamp(m.At), "request_id": "", "links": x.Links("messages", id),
 	}
 }
@@ -170,11 +204,7 @@ func listMessages(x *kit.Exchange) error {
 	}
 	return kit.List(x, p, kit.Lister[message]{
 		Noun: "messages", Missing: noMessage, Row: func(m *message) any { return messageRow(x, *m) }, ID: message.id,
-		Rows: func(before uint64) iter.Seq[message] {
-			return func(yield func(message) bool) {
-				x.State.Failures(before)(func(f fsm.Failure) bool { return f.Dismissed || yield(messageOf(x.State, f)) })
-			}
-		},
+		Rows:  func(before uint64) iter.Seq[message] { return messagesBefore(x.State, before) },
 		Get:   func(id string) (message, bool) { return messageWith(x.State, id) },
 		Index: func(m message) uint64 { return m.Number },
 		Open:  kit.OpenFilters("message"),
@@ -183,11 +213,13 @@ func listMessages(x *kit.Exchange) error {
 			"resource_type": func(m message) any { kind, _ := m.resource(); return kind },
 			"event_id":      func(m message) any { id, _ := m.event(); return id },
 			"request_id":    func(message) any { return nil },
-			"message_level": func(message) any { return "ERROR" },
+			"message_level": func(m message) any { return m.level() },
 			"project_id":    func(m message) any { return m.project }, //mutant:messages-of-others
 		},
 		Sorts: map[string]func(a, b message) int{
-			"resource_uuid": func(a, b message) int { return cmp.Compare(a.VolumeID+a.SnapshotID, b.VolumeID+b.SnapshotID) },
+			"resource_uuid": func(a, b message) int {
+				return cmp.Compare(a.VolumeID+a.SnapshotID+a.group, b.VolumeID+b.SnapshotID+b.group)
+			},
 		},
 	})
 }
@@ -207,7 +239,7 @@ func deleteMessage(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := x.Commit(m.id(), fsm.DismissFailure{Number: m.Number}); err != nil {
+	if err := x.Commit(m.id(), m.dismissal()); err != nil {
 		return err
 	}
 	x.Empty(http.StatusNoContent, web.TypeJSON)

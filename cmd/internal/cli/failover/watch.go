@@ -78,12 +78,16 @@ func printEnd(w *term.Screen, f client.Failover) {
 
 // printLoss says which writes a forced failover has left behind. A user who passes --yes sees no plan.
 func printLoss(w *term.Screen, f client.Failover) {
+	lag, measuredAt := f.LostWrites()
 	switch {
 	case f.Mode != client.Forced || f.From == f.Target:
-	case f.Contact.Lag == "":
+	case lag == "":
 		w.Printf("lost: the writes that %s had not replicated; the amount is unknown\n", f.From)
 	default:
-		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", f.Contact.Lag, term.Clock(f.Contact.At), f.From)
+		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", lag, term.Clock(measuredAt), f.From)
+	}
+	for _, note := range advice.RecoveryNotes(f) {
+		w.Say(note)
 	}
 }
 

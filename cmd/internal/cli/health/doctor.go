@@ -170,6 +170,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	for _, cl := range h.Membership {
 		if slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node }) {
 			all = append(all, sitesOf(cl)...)
+			all = append(all, warnings("replication", advice.ReplicationFaults(cl))...)
 		}
 	}
 	return all

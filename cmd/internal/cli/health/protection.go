@@ -86,8 +86,8 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		w.Blank()
 		w.Say(warning)
 	}
-	printCovered(w, "VOLUME", p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
-		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict)}
+	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
+		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag}
 	})
 	switch {
 	case len(p.Volumes)+len(p.Servers) > 0:
@@ -99,7 +99,7 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	if p.OwnOnly {
 		w.Say(advice.OwnOnly)
 	}
-	printCovered(w, "SERVER", p.Servers, p.NextServers, func(s client.ServerProtection) []string {
+	printCovered(w, []string{"SERVER", "ID", "PROJECT", "CAUSE"}, p.Servers, p.NextServers, func(s client.ServerProtection) []string {
 		var codes []string
 		for _, c := range s.Causes {
 			codes = append(codes, c.Code)
@@ -110,11 +110,11 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 
 func shortID(id string) string { return id[:min(len(id), 8)] }
 
-func printCovered[T any](w *term.Screen, noun string, page []T, next string, row func(T) []string) {
+func printCovered[T any](w *term.Screen, header []string, page []T, next string, row func(T) []string) {
 	if len(page) == 0 {
 		return
 	}
-	t := term.Table{Header: []string{noun, "ID", "PROJECT", "CAUSE"}}
+	t := term.Table{Header: header}
 	for _, one := range page {
 		t.Add(row(one)...)
 	}

@@ -73,6 +73,8 @@ func readiness(cl client.Cluster, s advice.Site) string {
 	switch {
 	case s.InUse || s.Mode == client.Forced:
 		return s.Ready.Text
+	case s.Mode == client.Planned && replicates && s.Measured != nil && s.Measured.Replicas.Broken > 0:
+		return "after a repair"
 	case s.Mode == client.Planned && (!replicates || slices.Contains(cl.NotReady, s.Name)):
 		return "after a sync"
 	}
@@ -95,7 +97,7 @@ func printSites(w *term.Screen, cl client.Cluster) {
 			measured = "not yet, or no member answers this node"
 		}
 		t.Add(s.Name, readiness(cl, s), s.State, lag, measured)
-		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)})
+		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)}, note{s.Name, s.Replicas()})
 		if s.Mode == client.Forced || s.State == client.SiteBehind {
 			notes = append(notes, note{s.Name, s.Ready.More})
 		}

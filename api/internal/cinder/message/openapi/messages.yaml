@@ -20,12 +20,13 @@ components:
       description: >-
         Says that an operation on a volume or snapshot failed. The message is there until an operation of that kind succeeds, an administrator
         sets the status, or the message or its volume is deleted. Operations that failed under log format 1 have no message.
+        A warning says that the type of a group demands consistent replication, which its driver cannot deliver.
       record:
         id: uuid
-        event_id: {is: text, description: "Cinder's number for the event. An event that Cinder lacks ends in `FAILED`."}
+        event_id: {is: text, description: "Cinder's number for the event. A failure that Cinder lacks ends in `FAILED`."}
         user_message: text
-        message_level: {const: ERROR}
-        resource_type: {type: string, enum: [VOLUME, VOLUME_SNAPSHOT]}
+        message_level: {type: string, enum: [ERROR, WARNING]}
+        resource_type: {type: string, enum: [VOLUME, VOLUME_SNAPSHOT, GROUP]}
         resource_uuid: uuid
         created_at: nullable_stamp
         guaranteed_until: {is: nullable_stamp, description: The time of its creation. No later time is guaranteed.}

@@ -1,0 +1,104 @@
+package advice
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// ReplicationFaults returns a step for each setup fault of a cluster, and for each site with broken replicas.
+func ReplicationFaults(cl client.Cluster) []Step {
+	var steps []Step
+	for _, f := range cl.SetupFaults {
+		problem := explain.SetupProblem(preflight.SetupFault(f), cl.ActiveBackendID)
+		steps = append(steps, Step{Level: Warn, Problem: cl.Name + ": " + problem, Action: f.Remedy})
+	}
+	// A link that fails as a whole has a step of its own.
+	for _, r := range cl.Replication {
+		if r.Healthy {
+			steps = append(steps, brokenReplicas(cl, r.BackendID, r.Replicas)...)
+		}
+	}
+	for _, r := range cl.GroupReplication {
+		if r.Health == string(preflight.Follows) {
+			steps = append(steps, brokenReplicas(cl, r.BackendID, r.Replicas)...)
+		}
+	}
+	return steps
+}
+
+func misconfigured(cl client.Cluster, site string) bool {
+	return slices.ContainsFunc(cl.SetupFaults, func(f client.SetupFault) bool { return f.BackendID == site })
+}
+
+func brokenReplicas(cl client.Cluster, site string, counts client.ReplicaCounts) []Step {
+	if _, awaitsReprotect := oldSite(cl, site); counts.Broken == 0 || awaitsReprotect {
+		return nil
+	}
+	problem := fmt.Sprintf("%s: site %s has %s", cl.Name, site, explain.Count(counts.Broken, "broken replica"))
+	if counts.FirstBroken != "" {
+		problem += fmt.Sprintf(" (volume %s)", join(": ", counts.FirstBroken, counts.Error))
+	}
+	return []Step{{
+		Level: Warn, Problem: problem, Action: "list the volumes, and fix what the driver reports",
+		Command: fmt.Sprintf("lockstep protection %s --cause %s", cl.Name, preflight.ReplicaError),
+	}}
+}
+
+// Replicas counts a site's replicas by their state. It is empty unless some are not replicating.
+func (s Site) Replicas() string {
+	if s.Measured == nil {
+		return ""
+	}
+	n := s.Measured.Replicas
+	if n.Syncing+n.Broken == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s replicating, %d syncing, %d broken; the lag covers only the replicating ones", explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
+}
+
+// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: the volumes that may
+// have lost more, and how far apart related volumes can be. The notes have no final period.
+func RecoveryNotes(f client.Failover) []string {
+	r := f.Recovery
+	if r == nil {
+		return nil
+	}
+	var notes []string
+	for _, e := range r.Exceptions {
+		notes = append(notes, explain.Replica(e.ID, fsm.RecoveryCause(e.Cause), e.RecoveryPoint)+" may have lost more")
+	}
+	if named := uint64(len(r.Exceptions)); r.ExceptionCount > named {
+		notes = append(notes, explain.Count(r.ExceptionCount-named, "further volume")+" may have lost more, by an unknown amount")
+	}
+	if r.Unmeasured && r.Lag != "" {
+		notes = append(notes, "any volume whose first copy was still running may have lost more: the executor had no measurement")
+	}
+
+	var owners string
+	if r.InconsistentServers > 0 {
+		owners = explain.Count(r.InconsistentServers, "instance")
+	}
+	if r.InconsistentGroups > 0 {
+		owners = join(" and of ", owners, explain.Count(r.InconsistentGroups, "group")+" whose type demands consistent replication")
+	}
+	if owners != "" {
+		notes = append(notes, fmt.Sprintf("the volumes of %s were replicated separately, and can be %s", owners, skew(r)))
+	}
+	return notes
+}
+
+func skew(r *client.FailoverRecovery) string {
+	if r.Lag == "" {
+		return "an unknown time apart"
+	}
+	text := "up to " + r.Lag + " apart, or more if the lag grew after the measurement"
+	if r.ExceptionCount > 0 {
+		text += " or a volume has lost more"
+	}
+	return text
+}

@@ -1,0 +1,76 @@
+package client
+
+import "time"
+
+// ReplicaCounts counts the replicas at one site by their state.
+type ReplicaCounts struct {
+	Replicating int `json:"replicating"`
+	Syncing     int `json:"syncing"` // being copied, or not measured yet
+	Broken      int `json:"broken"`
+
+	FirstBroken string `json:"first_broken,omitempty"` // the ID of a volume with a broken replica
+	Error       string `json:"error,omitempty"`        // the driver's words about that replica
+}
+
+// SetupFault is a mistake in the storage's configuration that prevents replication to a site.
+type SetupFault struct {
+	Code      string `json:"code"` // such as pool_mode, peer, mirror_daemon or schedule
+	BackendID string `json:"backend_id"`
+	Message   string `json:"message"`
+	Remedy    string `json:"remedy"`
+}
+
+// FailoverRecovery tells how old the data are that a forced failover has promoted.
+type FailoverRecovery struct {
+	// Every promoted volume, apart from the exceptions, has all writes from before RecoveryPoint. Lag is
+	// the time from then to MeasuredAt. All three are zero if that is unknown.
+	MeasuredAt    time.Time `json:"measured_at,omitzero"`
+	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
+	Lag           string    `json:"lag"`
+
+	ExceptionCount uint64              `json:"exception_count"`
+	Exceptions     []RecoveryException `json:"exceptions,omitempty"` // the first 200; events leave them out
+	Unmeasured     bool                `json:"unmeasured,omitempty"` // the executor had no measurement, so exceptions may be missing
+
+	// The volumes of these servers and groups replicate separately, and could be Lag apart at MeasuredAt.
+	InconsistentServers uint64 `json:"inconsistent_servers"`
+	InconsistentGroups  uint64 `json:"inconsistent_groups"` // only those whose type demands consistent replication
+}
+
+// RecoveryException is a promoted volume that may have lost more writes than the others.
+type RecoveryException struct {
+	ID            string    `json:"id"`
+	Cause         string    `json:"cause"`                   // broken, syncing, rolled_back or unmeasured
+	RecoveryPoint time.Time `json:"recovery_point,omitzero"` // zero if unknown
+}
+
+// LostWrites returns how far the target of a forced failover was behind, and when that was measured.
+// The lag is empty if it is unknown. It does not cover the exceptions of [Failover].Recovery.
+func (f Failover) LostWrites() (lag string, measuredAt time.Time) {
+	if f.Recovery != nil {
+		return f.Recovery.Lag, f.Recovery.MeasuredAt
+	}
+	return f.Contact.Lag, f.Contact.At
+}
+
+// RecoveryPointOf returns a time before which a forced failover has lost no write to a volume that it
+// has promoted. It reports false if the record does not know such a time.
+func (f Failover) RecoveryPointOf(volumeID string) (point time.Time, known bool) {
+	if f.Recovery == nil {
+		const rounding = 50 * time.Millisecond // of a lag that is shown
+		lag, err := time.ParseDuration(f.Contact.Lag)
+		if err != nil {
+			return time.Time{}, false
+		}
+		return f.Contact.At.Add(-lag - rounding), true
+	}
+	for _, exception := range f.Recovery.Exceptions {
+		if exception.ID == volumeID {
+			return exception.RecoveryPoint, !exception.RecoveryPoint.IsZero()
+		}
+	}
+	if f.Recovery.Unmeasured || f.Recovery.ExceptionCount > uint64(len(f.Recovery.Exceptions)) {
+		return time.Time{}, false
+	}
+	return f.Recovery.RecoveryPoint, !f.Recovery.RecoveryPoint.IsZero()
+}

@@ -1,0 +1,95 @@
+package driverhost
+
+import (
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// lastContact returns the last measurement of this epoch in which the active site worked, or nil.
+func (w *worker) lastContact() *keptContact {
+	s := w.cfg.State.Applied()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	contact := w.contact
+	if contact == nil && w.restored != nil {
+		contact = w.restored.bounded(&keptContact{At: time.Now()})
+	}
+	if contact == nil || contact.Cluster != w.clusterName(s) || contact.Token != tokenOf(s, w.svc.Host) {
+		return nil
+	}
+	return contact
+}
+
+// recoveryOf tells how old the data are that an attempt has promoted. It returns nil if that adds
+// nothing to the failover's record, or if the log format cannot hold it.
+func (w *worker) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.FailoverRecovery {
+	if a.task.Mode != fsm.Forced || !w.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{}}) {
+		return nil
+	}
+	s := w.cfg.State.Applied()
+	recovery := &fsm.FailoverRecovery{
+		Unmeasured:          a.contact == nil,
+		InconsistentServers: s.InconsistentServers(a.task.Cluster, a.task.Group),
+		InconsistentGroups:  uint64(len(s.InconsistentGroups(a.task.Cluster, a.task.Group))),
+	}
+
+	// The contact is about the volumes at the cluster's active site, and not about a group elsewhere.
+	report := &preflight.ReplicaReport{Lag: -1}
+	cl, _ := s.Cluster(a.task.Cluster)
+	if a.contact != nil && a.task.From == cl.ActiveBackendID && a.contact.Replicas[a.task.Target] != nil {
+		report = a.contact.Replicas[a.task.Target]
+	}
+	if report.Lag >= 0 {
+		recovery.MeasuredAt = fsm.TimeOf(report.At)
+		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-report.Lag))
+	}
+
+	exceptions := a.recoveryExceptions(report, result)
+	recovery.ExceptionCount = uint64(len(exceptions))
+	recovery.Exceptions = exceptions[:min(len(exceptions), fsm.MaxRecoveryExceptions)]
+
+	inconsistent := recovery.InconsistentServers+recovery.InconsistentGroups > 0
+	if report.Lag < 0 && len(exceptions) == 0 && !inconsistent && !recovery.Unmeasured {
+		return nil
+	}
+	return recovery
+}
+
+// recoveryExceptions returns the promoted volumes that the lag of a report does not cover.
+func (a claimedAttempt) recoveryExceptions(report *preflight.ReplicaReport, result FailoverResult) []fsm.RecoveryException {
+	failed := map[string]bool{}
+	rolledBack := map[string]bool{}
+	for _, r := range result.Volumes {
+		failed[r.VolumeID] = r.Failed
+		rolledBack[r.VolumeID] = r.RolledBack
+	}
+	lookup := report.Lookup()
+
+	var exceptions []fsm.RecoveryException
+	for i := range a.volumes {
+		v := &a.volumes[i]
+		replica, _ := lookup(v.ID)
+		exception := fsm.RecoveryException{VolumeID: v.ID}
+		switch {
+		case failed[v.ID]:
+			continue
+		case rolledBack[v.ID]:
+			exception.Cause = fsm.RecoveryRolledBack
+		case v.Site == a.task.Target: // its newest data were there already
+			continue
+		case v.Site != a.task.From:
+			exception.Cause = fsm.RecoveryUnmeasured
+		case replica.Problem == "":
+			continue
+		default:
+			exception.Cause = replica.Problem
+			if !replica.RecoveryPoint.IsZero() {
+				exception.RecoveryPoint = fsm.TimeOf(replica.RecoveryPoint)
+			}
+		}
+		exceptions = append(exceptions, exception)
+	}
+	return exceptions
+}

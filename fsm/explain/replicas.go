@@ -1,0 +1,114 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// maxReplicas bounds how many replicas a finding names.
+const maxReplicas = 5
+
+// LagBound is like [Lag] for a known lag, but rounds up, so that it never understates a loss.
+func LagBound(lag time.Duration) string {
+	return (max(lag, 1) + leastLoss - 1).Truncate(leastLoss).String()
+}
+
+// Replica names a volume that may lose more than the others, with the cause and its recovery point.
+func Replica(volumeID string, cause fsm.RecoveryCause, recoveryPoint time.Time) string {
+	point := "unknown"
+	if !recoveryPoint.IsZero() {
+		point = recoveryPoint.UTC().Format(time.DateTime) + " UTC"
+	}
+	return fmt.Sprintf("volume %s (%s, recovery point %s)", volumeID, strings.ReplaceAll(string(cause), "_", " "), point)
+}
+
+func replicas(r preflight.Replicas, mode fsm.Mode) Words {
+	count := len(r.Named) + r.Unnamed
+	w := Words{Value: strconv.Itoa(count), Threshold: "0 broken or syncing, except new volumes", Message: "no replica is broken or syncing"}
+	if count == 0 {
+		return w
+	}
+	var names []string
+	for _, replica := range r.Named[:min(len(r.Named), maxReplicas)] {
+		names = append(names, Replica(replica.VolumeID, replica.Problem, replica.RecoveryPoint))
+	}
+	effect := "a forced failover may lose more writes of, or fail to promote, "
+	if mode == fsm.Planned {
+		effect = "a planned failover may have to wait, or be refused, because of "
+	}
+	w.Message = fmt.Sprintf("%s%s; see: lockstep protection %s", effect, listOf(names, count, "volume"), r.Cluster)
+	return w
+}
+
+// listOf joins the first names of a list that has count items.
+func listOf(names []string, count int, noun string) string {
+	if len(names) == 0 {
+		return Count(count, noun)
+	}
+	list := strings.Join(names, ", ")
+	if count > len(names) {
+		list += fmt.Sprintf(" and %d more", count-len(names))
+	}
+	return list
+}
+
+// SetupProblem says what is wrong at a site, and what follows from it.
+func SetupProblem(f preflight.SetupFault, activeSite string) string {
+	if f.BackendID == activeSite {
+		return fmt.Sprintf("replication is misconfigured at the active site %s, so nothing may replicate back after a failover: %s", f.BackendID, f.Message)
+	}
+	return fmt.Sprintf("replication is misconfigured at site %s: %s", f.BackendID, f.Message)
+}
+
+// SetupFault is like [SetupProblem], and adds the driver's remedy.
+func SetupFault(f preflight.SetupFault, activeSite string) string {
+	if f.Remedy == "" {
+		return SetupProblem(f, activeSite)
+	}
+	return SetupProblem(f, activeSite) + "; to fix it: " + f.Remedy
+}
+
+func setup(s preflight.Setup) Words {
+	var faults []string
+	for _, f := range s.Faults {
+		faults = append(faults, SetupFault(f, s.From))
+	}
+	return Words{Value: strconv.Itoa(len(faults)), Threshold: "0 faults", Message: strings.Join(faults, "; ")}
+}
+
+// InconsistentGroups warns about the result of [fsm.State.InconsistentGroups], which must not be empty.
+func InconsistentGroups(groups []fsm.Group) string {
+	var names []string
+	for _, g := range groups[:min(len(groups), maxGroups)] {
+		names = append(names, "group "+cmp.Or(g.Name, g.ID))
+	}
+	return fmt.Sprintf("the type of %s demands consistent replication, but the driver replicates each volume separately", listOf(names, len(groups), "group"))
+}
+
+func consistency(c preflight.Consistency, mode fsm.Mode) Words {
+	var parts []string
+	if len(c.Groups) > 0 {
+		parts = append(parts, InconsistentGroups(c.Groups))
+	}
+	if c.Servers > 0 {
+		parts = append(parts, "the volumes of "+Count(c.Servers, "instance")+" replicate separately")
+	}
+	apart := "an unknown time apart"
+	if c.Skew >= 0 {
+		apart = "up to " + LagBound(c.Skew) + " apart"
+	}
+	if c.Skew >= 0 && c.Excluded > 0 {
+		apart += ", or more if a replica is broken or syncing"
+	}
+	parts = append(parts, "a forced failover can recover these volumes to moments "+apart)
+	if mode == fsm.Planned {
+		parts = append(parts, "this planned failover copies all writes first")
+	}
+	return Words{Value: cmp.Or(Lag(c.Skew), "unknown"), Threshold: "no group demands more than the driver delivers", Message: strings.Join(parts, "; ")}
+}

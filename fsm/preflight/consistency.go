@@ -1,0 +1,31 @@
+package preflight
+
+import (
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Consistency tells which volumes belong together, but can recover to different moments.
+type Consistency struct {
+	Servers uint64      // see [fsm.State.InconsistentServers]
+	Groups  []fsm.Group // see [fsm.State.InconsistentGroups]
+
+	Skew     time.Duration // how far apart a forced failover can leave replicating volumes; negative if unknown
+	Excluded int           // broken or syncing replicas, which can be further apart
+}
+
+// Only a group warns, because only its owner was led to expect consistency.
+func (c Consistency) warns() bool { return len(c.Groups) > 0 }
+func (Consistency) stake() string { return "" }
+
+func (s subject) consistency() Consistency {
+	target := s.target()
+	skew, _ := target.Lacks() // one replica may be current, and another a whole lag behind
+	return Consistency{
+		Servers:  s.state.InconsistentServers(s.Cluster, s.Group),
+		Groups:   s.state.InconsistentGroups(s.Cluster, s.Group),
+		Skew:     skew,
+		Excluded: target.Replicas.Excluded(),
+	}
+}

@@ -1,0 +1,146 @@
+package preflight
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// ReplicaReport sums up a driver's measurement of each replica at one site. Its size does not grow
+// with the number of volumes. Readers share it, so it never changes.
+type ReplicaReport struct {
+	At time.Time `json:"at"` // of the measurement, on the clock of the recovery points
+
+	Replicating int `json:"replicating"`
+	Syncing     int `json:"syncing"`
+	Broken      int `json:"broken"`
+	New         int `json:"new"` // those of the syncing ones that are the first copy of a new volume
+
+	// Lag covers the replicating replicas, and WorstLag all but the new ones. Each is negative if unknown.
+	Lag      time.Duration `json:"lag"`
+	WorstLag time.Duration `json:"worst_lag"`
+
+	// Worst lists the broken replicas, then the syncing ones, then the replicating ones from the
+	// oldest recovery point to the newest. The list may end early.
+	Worst []Replica `json:"worst"`
+}
+
+// Replica is the condition of one volume's replica.
+type Replica struct {
+	VolumeID      string            `json:"id"`
+	Problem       fsm.RecoveryCause `json:"problem,omitempty"`       // broken or syncing; empty while it is replicating
+	RecoveryPoint time.Time         `json:"recovery_point,omitzero"` // zero if unknown
+	Error         string            `json:"error,omitempty"`         // the driver's words
+}
+
+// Excluded counts the replicas that Lag does not cover. The report may be nil.
+func (r *ReplicaReport) Excluded() int {
+	if r == nil {
+		return 0
+	}
+	return r.Broken + r.Syncing
+}
+
+// Shortened returns a report that lists at most n replicas. The report may be nil.
+func (r *ReplicaReport) Shortened(n int) *ReplicaReport {
+	if r == nil || len(r.Worst) <= n {
+		return r
+	}
+	short := *r
+	short.Worst = r.Worst[:n]
+	return &short
+}
+
+// LagOf returns the lag of a recovery point at the time of the measurement, or -1 for the zero time.
+func (r *ReplicaReport) LagOf(recoveryPoint time.Time) time.Duration {
+	if recoveryPoint.IsZero() {
+		return -1
+	}
+	return max(r.At.Sub(recoveryPoint), 0)
+}
+
+// Lookup returns a function that finds a volume's replica, and reports whether the list has it. For
+// any other volume, the function returns the worst that the order of the list allows.
+func (r *ReplicaReport) Lookup() func(volumeID string) (_ Replica, listed bool) {
+	byVolume := make(map[string]Replica, len(r.Worst))
+	for _, replica := range r.Worst {
+		byVolume[replica.VolumeID] = replica
+	}
+	var unlisted Replica
+	switch {
+	case len(r.Worst) < r.Excluded():
+		unlisted.Problem = fsm.RecoveryUnmeasured
+	case len(r.Worst) > r.Excluded():
+		unlisted.RecoveryPoint = r.Worst[len(r.Worst)-1].RecoveryPoint
+	case r.Lag >= 0:
+		unlisted.RecoveryPoint = r.At.Add(-r.Lag)
+	}
+	return func(volumeID string) (Replica, bool) {
+		if replica, listed := byVolume[volumeID]; listed {
+			return replica, true
+		}
+		return unlisted, false
+	}
+}
+
+// complete reports whether the list has every replica that the driver knows.
+func (r *ReplicaReport) complete() bool { return len(r.Worst) == r.Replicating+r.Excluded() }
+
+func (r *ReplicaReport) anyBroken() bool { return r != nil && r.Broken > 0 }
+
+// Replicas tells which volumes the lag of the check "replication" does not cover.
+type Replicas struct {
+	Cluster  string
+	Named    []Replica // broken or syncing
+	Unnamed  int       // further ones
+	Outdated bool      // not all of them are first copies that will complete by themselves
+}
+
+// A first copy does not warn, because some volume is always new in a busy cluster, and each change of
+// a result invalidates the plan that the operator is reading.
+func (r Replicas) warns() bool { return r.Outdated }
+
+func (r Replicas) stake() string {
+	broken := 0
+	for _, replica := range r.Named {
+		if replica.Problem == fsm.RecoveryBroken {
+			broken++
+		}
+	}
+	return strconv.Itoa(broken)
+}
+
+// measuredSources returns the replications to the target that have a recent report on single
+// replicas: from the active site, and from the sites of groups.
+func (s subject) measuredSources() []Replication {
+	cl, _ := s.state.Cluster(s.Cluster)
+	all := append([]Replication{s.replicationTo(s.To)}, GroupReplications(s.state, &cl, s.Evidence)...)
+	return slices.DeleteFunc(all, func(r Replication) bool {
+		// An old report can still name a problem, but does not prove that there is none.
+		old := r.Health == Stale || r.Health == Unmeasured
+		return r.BackendID != s.To || r.Replicas == nil || (old && r.Replicas.Excluded() == 0)
+	})
+}
+
+func (s subject) replicas() Finding { return s.excludedReplicas() }
+
+func (s subject) excludedReplicas() Replicas {
+	found := Replicas{Cluster: s.Cluster}
+	for _, source := range s.measuredSources() {
+		report := source.Replicas
+		listed := report.Shortened(report.Excluded()).Worst
+		unlisted := report.Excluded() - len(listed)
+		moving := slices.DeleteFunc(slices.Clone(listed), func(r Replica) bool {
+			v, _ := s.state.Volume(r.VolumeID)
+			return s.Group != "" && v.ReplicaGroup != s.Group
+		})
+		found.Named = append(found.Named, moving...)
+		found.Unnamed += unlisted
+		if len(moving)+unlisted > 0 && (report.Excluded() > report.New || source.stalled()) {
+			found.Outdated = true
+		}
+	}
+	return found
+}
