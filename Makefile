@@ -68,7 +68,7 @@ SHUFFLE ?= 1
 TESTFLAGS = -shuffle=$(SHUFFLE) -timeout=$(TIMEOUT)
 #: Time for each fuzz target
 FUZZ ?= 10s
-#: Seed for fuzz, chaos and bad-day; without one, each run of the first two is new
+#: Seed for fuzz, chaos, bad-day and ceph-busy; without one, each run of the first two is new
 SEED ?=
 #: Benchmarks to run, a regular expression
 BENCH ?= .
@@ -98,7 +98,11 @@ FOLLOW ?=
 BASELINE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
-#: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
+#: Flags for ceph-busy and bench-ceph-*, such as BUSY='-busy.images=6 -busy.clients=3'
+BUSY ?=
+#: Mirroring modes that ceph-busy runs
+MODES ?= journal snapshot
+#: Newer Debians in whose roots cinder, ceph and ceph-busy-small run again, such as SUITES='trixie forky'
 SUITES ?=
 #: Flags for ceph in trixie, which has Ceph 18
 CEPH_trixie ?= $(CEPH)
@@ -398,6 +402,20 @@ ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clu
 ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
 	$(MAKE) ceph CEPH='-test.run=Chaos -runs=$(RUNS) -test.timeout=0'
 
+# These tests start their own clusters, and end by themselves when nothing makes progress.
+TESTBUSY  := bin/rbd.test -test.v -test.timeout=0
+SMALLBUSY := $(TESTBUSY) -test.run=BusyPool -busy.seed=$(or $(SEED),1) -busy.images=12 -busy.clients=4
+
+.PHONY: ceph-busy
+ceph-busy: ceph-programs ## Failovers of 300 images with 50 writing clients, at Ceph's default timings; three seeds in each of MODES
+	for seed in $(or $(SEED),1 2 3); do for mode in $(MODES); do \
+		$(TESTBUSY) -test.run=BusyPool -busy.seed=$$seed -busy.mode=$$mode $(BUSY); done; done
+
+.PHONY: ceph-busy-small
+ceph-busy-small: ceph-programs ## The same with 12 images and one seed; with SUITES='trixie forky', on Ceph 18 and 20 instead
+	for mode in $(MODES); do for suite in $(or $(SUITES),''); do \
+		$${suite:+scripts/hosted/root $$suite-ceph} $(SMALLBUSY) -busy.mode=$$mode $(BUSY); done; done
+
 .PHONY: ceph-drills
 ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 100 images beside Ceph's own part
 	$(MAKE) ceph CEPH='-test.run="DrillNames|NodesDrill"'
@@ -618,6 +636,18 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, 
 	printf '\n## With Ceph\n\n' >>bin/peers.md
 	for bench in librbd floor ours; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=$(IMAGES)" | $(call results,^$$bench|preflight); done
+
+.PHONY: bench-ceph-idle
+bench-ceph-idle: ceph-programs ## Fail unless 1 and 3 idle members with 300 images send at most a tenth of the Ceph requests of 0.4.0
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
+		git archive 6c7dd233 | tar -x -C "$$source"; cd "$$source"; \
+		go build -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep; \
+		CGO_ENABLED=1 go build -tags=ceph -o $(CURDIR)/bin/lockstep-driver-rbd-previous ./cmd/lockstep-driver-rbd
+	$(TESTBUSY) -test.run='^$$' -test.bench=IdleRequests -test.benchtime=1x $(BUSY)
+
+.PHONY: bench-ceph-scale
+bench-ceph-scale: ceph-programs ## Fail if a forced failover costs over 1.5 times as much per image at 1,000 images as at 100
+	$(TESTBUSY) -test.run='^$$' -test.bench=SiteLossScaling -test.benchtime=1x $(BUSY)
 
 .PHONY: ceph-bench
 ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part

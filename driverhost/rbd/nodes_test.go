@@ -24,7 +24,7 @@ import (
 // clusterName is the cluster of the three services.
 const clusterName = "prod@ceph"
 
-// nodes is a deployment of three nodes. Their services run a real driver program.
+// nodes is a deployment, usually of three nodes. Their services run a real driver program.
 type nodes struct {
 	*lab
 
@@ -48,6 +48,12 @@ type node struct {
 // "replicated".
 func (l *lab) startNodes(driver program) *nodes {
 	l.Helper()
+	return l.startDeployment("lockstep", driver, 3)
+}
+
+// startDeployment is startNodes for any number of nodes, and any build of lockstep.
+func (l *lab) startDeployment(lockstep string, driver program, size int) *nodes {
+	l.Helper()
 	for _, site := range poolsOf {
 		// The tokens of other tests are from the future of a new deployment.
 		pool := l.client(site)
@@ -65,14 +71,14 @@ func (l *lab) startNodes(driver program) *nodes {
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
 	n := &nodes{lab: l}
 	var addrs []string
-	for i := 1; i <= 3; i++ {
+	for i := 1; i <= size; i++ {
 		name, host := fmt.Sprintf("node%d", i), fmt.Sprint(network, i)
 		config := fmt.Sprintf(`
 node: %[1]s
 deployment: ceph
 data_dir: %[2]s/%[1]s
 log_level: debug
-bootstrap_expect: 3
+bootstrap_expect: %[8]d
 api: {listen: "%[3]s:9776"}
 raft: {listen: "%[3]s:9777"}
 gossip: {listen: "%[3]s:9778", join: ["%[4]s1:9778"]}
@@ -82,11 +88,11 @@ backends:
     driver: %[6]s
     targets: [site-b]
     options: %[7]s
-`, name, data, host, network, clusterName, l.path(driver.path), driver.options(l.dir))
+`, name, data, host, network, clusterName, l.path(driver.path), driver.options(l.dir), size)
 		if err := os.WriteFile(filepath.Join(data, name+".yaml"), []byte(config), 0o600); err != nil {
 			l.Fatal(err)
 		}
-		one := &node{name: name, group: 61_000 + i, program: l.path("lockstep"), path: filepath.Join(data, name)}
+		one := &node{name: name, group: 61_000 + i, program: l.path(lockstep), path: filepath.Join(data, name)}
 		one.start(l)
 		l.Cleanup(func() { one.end(l) })
 		n.all = append(n.all, one)
@@ -130,9 +136,9 @@ func (o *node) end(l *lab) {
 // settled waits until every member serves a site.
 func (n *nodes) settled(site string) {
 	n.Helper()
-	n.eventually(time.Minute, "all members at "+site, func() error {
+	n.eventually(3*time.Minute, "all members at "+site, func() error {
 		cl, err := n.api.Cluster(n.Context(), clusterName)
-		if err != nil || len(cl.Members) != 3 || !cl.Settled() || cl.ActiveBackendID != site {
+		if err != nil || len(cl.Members) != len(n.all) || !cl.Settled() || cl.ActiveBackendID != site {
 			return fmt.Errorf("got %+v, %w", cl, err)
 		}
 		return nil

@@ -17,7 +17,7 @@ import (
 )
 
 // longestStart bounds the start of both clusters, and the return of a killed site.
-const longestStart = 3 * time.Minute
+const longestStart = 6 * time.Minute
 
 // pair is two sites that mirror each other.
 type pair struct {

@@ -92,6 +92,9 @@ func suites() []step {
 			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
 		},
 		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
+		{name: "ceph-busy", all: "ceph-busy", limit: 10 * time.Hour},
+		{name: "ceph-busy-hosted", all: "ceph-busy-small MODES=journal BUSY=-busy.driver=hosted", limit: time.Hour},
+		{name: "ceph-busy-newer", all: "ceph-busy-small SUITES='trixie forky'", limit: 3 * time.Hour},
 		{name: "bad-day-ceph", all: "bad-day-ceph"},
 		{name: "diskfaults", all: "diskfaults", limit: 3 * time.Hour},
 		{name: "mutants", all: "mutants", limit: 2 * time.Hour},
