@@ -100,11 +100,12 @@ func TestAlertsLeadToARunbook(t *testing.T) {
 	}
 }
 
-// Operators keep the rules of 94e01b46, whose links lead to the newest pages.
+// Operators keep the rules of earlier releases, whose links lead to the newest pages.
 func TestLinksOfReleasedAlertsStillWork(t *testing.T) {
 	t.Parallel()
 	for name, released := range map[string]string{
-		"runbooks.md": "a-cluster-is-held a-driver-is-stuck one-node-is-gone the-storage-is-ahead there-is-no-leader",
+		"runbooks.md": `a-cluster-is-held a-driver-is-stuck one-node-is-gone the-storage-is-ahead there-is-no-leader
+			a-promise-is-broken servers-cannot-follow`,
 		"operating.md": `after-a-forced-failover back-up before-a-site-is-lost certificates-tokens-and-policies fail-over logs
 			phases-of-a-failover states-of-a-member webhooks when-an-agent-does-not-start-or-ends-by-itself who-did-what`,
 	} {

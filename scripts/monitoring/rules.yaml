@@ -202,21 +202,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has instances that a failover could not recover: {{ $value }}. lockstep servers list {{ $labels.cluster }} --mode forced says why."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
       - alert: LockstepServersUnknown
         expr: 'max by (job, cluster) (lockstep_servers_unknown / lockstep_servers_checked) > 0.5'
         for: 35m
         labels: {severity: warning}
         annotations:
           summary: "It is unknown for most instances of cluster {{ $labels.cluster }} whether a failover could recover them. lockstep servers list {{ $labels.cluster }} --mode forced says why."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
       - alert: LockstepServersUnchecked
         expr: 'max by (job, instance, cluster) (lockstep_servers_check_failed) == 1'
         for: 35m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} cannot query Nova for the instances of cluster {{ $labels.cluster }}. Its log says why."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
   - name: lockstep-drills
     rules:
       - alert: LockstepAutoRefused
@@ -244,28 +244,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A forced failover of cluster {{ $labels.cluster }} to {{ $labels.backend_id }} would exceed the RPO target."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
       - alert: LockstepDrillFailed
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_failed"}) == 1'
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "A drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has failed. lockstep drills list names it."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
       - alert: LockstepDrillOverdue
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_overdue"}) == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "No drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has passed within the drill schedule."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
       - alert: LockstepDrillNotCleanedUp
         expr: 'max by (job, cluster) (lockstep_drill_clean_up_failing) == 1'
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "A drill of cluster {{ $labels.cluster }} cannot remove its copies. lockstep status says why."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
   - name: lockstep-files
     rules:
       - alert: LockstepCertificateExpires

@@ -474,7 +474,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "Cluster prod@files has instances that a failover could not recover: 2. lockstep servers list prod@files --mode forced says why."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
   - name: LockstepServersUnknown
     interval: 1m
     input_series:
@@ -488,7 +488,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "It is unknown for most instances of cluster prod@files whether a failover could recover them. lockstep servers list prod@files --mode forced says why."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
   - name: LockstepServersUnchecked
     interval: 1m
     input_series:
@@ -501,7 +501,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 cannot query Nova for the instances of cluster prod@files. Its log says why."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
   - name: LockstepSwitchedByHand
     interval: 1m
     input_series:
@@ -595,7 +595,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
               summary: "A forced failover of cluster prod@files to site-b would exceed the RPO target."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
   - name: LockstepDrillFailed
     interval: 1m
     input_series:
@@ -608,7 +608,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
               summary: "A drill of cluster prod@files at site-b has failed. lockstep drills list names it."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
   - name: LockstepDrillOverdue
     interval: 1m
     input_series:
@@ -621,7 +621,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
               summary: "No drill of cluster prod@files at site-b has passed within the drill schedule."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
   - name: LockstepDrillNotCleanedUp
     interval: 1m
     input_series:
@@ -634,4 +634,4 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "A drill of cluster prod@files cannot remove its copies. lockstep status says why."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
