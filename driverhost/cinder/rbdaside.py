@@ -9,6 +9,7 @@ from typing import Any
 
 import rbd
 
+import rbdparallel
 import rbdroster
 from imagecalls import GIB
 from lockstep_driver import Failed, allowed, pb
@@ -87,7 +88,9 @@ def lost(old: Any, active: Any) -> list[str]:
             with contextlib.suppress(rbd.ImageNotFound), rbd.Image(old.io, name, read_only=True) as image:
                 return WHOLE in dict(image.metadata_list())
         return False
-    return [name for name in names if ASIDE.fullmatch(name) or is_volume(name) and has_own(name)]
+    volumes = list(filter(is_volume, names))
+    diverged = dict(zip(volumes, rbdparallel.each(volumes, has_own)))
+    return [name for name in names if ASIDE.fullmatch(name) or diverged.get(name)]
 
 
 def describe(pool: Any, name: str) -> dict[str, Any]:

@@ -5,18 +5,20 @@ import random
 import secrets
 import time
 from collections.abc import Callable, Iterable
-from concurrent import futures
 from typing import Any, TypeVar
 
 import rados
 import rbd
 
+import rbdparallel
+import rbdrollback
 import rbdroster
 from imagecalls import GIB
-from lockstep_driver import Failed, allowed, carried, copy_name, fits, pause, pb
+from lockstep_driver import Failed, allowed, copy_name, fits, pause, pb, report_progress
+from rbdcls import FEATURE_NON_PRIMARY
 from rbdinherit import SILENT, SPLIT, owners, silent_owners
 from rbdnames import DRILL, image_of
-from rbdpool import is_primary, prove, whole
+from rbdpool import is_primary, prove, send, whole
 
 KEY = LEDGER = "lockstep.drill"  # the key in an image's metadata for its last snapshot, and the object that lists what drills have left
 OBJECT, PIECE, SAMPLES, SECTOR = 4 << 20, 64 << 10, 8, 512
@@ -45,6 +47,8 @@ def begin(source: Any, target: Any, request: Any) -> list[Copy]:
         volume, found = request.volumes[number], copies[number]
         try:
             found["problem"] = found["problem"] or _examine(source, target, image_of(volume), snapshot, copy_name(request, volume), found)
+            if not found["problem"]:
+                found["problem"] = _examine_promotion(source, target, image_of(volume), request.within / 1e9, found)
         except rbd.Error as error:
             found["problem"] = str(error)
     copies = _each(range(len(marks)), wait)
@@ -58,7 +62,7 @@ def end(active: Any, other: Any | None, request: Any) -> None:
     if not left:
         return
     left |= _ledger(pools[0])
-    images, until = sorted(set(left.values()) - {""}), time.monotonic() + request.within / 1e9
+    images = sorted(set(left.values()) - {""})
     for pool in pools:
         _each([name for name in rbd.RBD().list(pool.io) if left.get(name)], lambda name: remove_copy(pool, name))
     for pool in pools:
@@ -67,6 +71,7 @@ def end(active: Any, other: Any | None, request: Any) -> None:
     if not other:
         raise Failed("the other site may still have copies or snapshots, and does not answer")
     stranded = _stranded(pools)
+    until = time.monotonic() + request.within / 1e9
     done = {name: image for name, image in left.items() if image and (image not in stranded or request.id in name)}
     for pool in pools:
         for problem in filter(None, _each(set(done.values()), lambda name: _await(lambda: _unclean(pool, name, stranded), until))):
@@ -86,8 +91,7 @@ def _each(items: Iterable[Any], work: Callable[[Any], T]) -> list[T]:
     def one(item: Any) -> T:
         allowed()
         return work(item)
-    with futures.ThreadPoolExecutor(16) as threads:
-        return list(threads.map(carried(one), items))
+    return rbdparallel.each(items, one)
 
 
 def _await(check: Callable[[], str], until: float) -> str:
@@ -130,6 +134,7 @@ def _mark(source: Any, name: str, snapshot: str, ours: set[str]) -> tuple[str, i
             marked = time.monotonic_ns()
             image.create_snap(snapshot)
             image.metadata_set(KEY, snapshot)
+            send(image)
             return "", marked
     except rbd.Error as error:
         return str(error), 0
@@ -155,7 +160,7 @@ def _examine(source: Any, target: Any, name: str, snapshot: str, copy: str, foun
     """Clone the snapshot of a replica, compare pieces with the source, and write to the clone."""
     remove_copy(target, copy)  # of an earlier attempt
     with rbd.Image(target.io, name, read_only=True) as replica:
-        features = replica.features() & ~(rbd.RBD_FEATURE_JOURNALING | rbd.RBD_FEATURE_OPERATIONS)
+        features = replica.features() & ~(rbd.RBD_FEATURE_JOURNALING | rbd.RBD_FEATURE_OPERATIONS | FEATURE_NON_PRIMARY)
     rbd.RBD().clone(target.io, name, snapshot, target.io, copy, features=features)
     found["location"] = f"{target.io.name}/{copy}"
     with rbd.Image(source.io, name, snapshot=snapshot, read_only=True) as original, rbd.Image(target.io, copy) as image:
@@ -165,8 +170,48 @@ def _examine(source: Any, target: Any, name: str, snapshot: str, copy: str, foun
         image.write(image.read(image.size() - SECTOR, SECTOR), image.size() - SECTOR)
         image.flush()
     found["writable"] = True
-    damaged = f"its replica is damaged: it differs from the volume near byte {min(differing, default=0)}: run rbd mirror image resync at the target"
-    return "" if found["equal"] else damaged
+    return "" if found["equal"] else _damaged(min(differing, default=0))
+
+
+def _damaged(offset: int) -> str:
+    return f"its replica is damaged: it differs from the volume near byte {offset}: run rbd mirror image resync at the target"
+
+
+def _examine_promotion(source: Any, target: Any, name: str, within: float, found: Copy) -> str:
+    """Compare the bytes that a forced promotion would yield. With snapshot mirroring, those are not the bytes of the drill's snapshot."""
+    with rbd.Image(target.io, name, read_only=True) as replica:
+        if not rbdrollback.uses_snapshots(replica):
+            return ""
+    until = time.monotonic() + within
+    while True:
+        try:
+            differing = _compare_promotion(source, target, name, found)
+            break
+        except (LookupError, rados.Error, rbd.Error) as error:  # the daemon may begin or end a copy meanwhile
+            if time.monotonic() > until:
+                return f"compare what a failover would promote: {error}"
+            pause(0.1)
+    found["equal"] = not differing
+    return _damaged(min(differing)) if differing else ""
+
+
+def _compare_promotion(source: Any, target: Any, name: str, found: Copy) -> list[int]:
+    """Return sampled offsets at which the newest complete state of a replica differs from the mirror snapshot that it copies."""
+    copying = LookupError("rbd-mirror is changing the replica: repeat the drill")
+    with rbd.Image(source.io, name, read_only=True) as original, rbd.Image(target.io, name, read_only=True) as promoted:
+        plan = rbdrollback.read_plan(target.io, promoted)
+        if plan.older or not plan.last_complete:
+            raise copying
+        original.set_snap_by_id(plan.last_complete.source_id)
+        if plan.interrupted:
+            promoted.set_snap_by_id(plan.to)
+        pieces = {at: original.read(at, PIECE) for at in _sample(original)}
+        differing = [at for at, want in pieces.items() if promoted.read(at, PIECE) != want and not _raced(source, target, name, at, want)]
+        after = rbdrollback.read_plan(target.io, promoted)
+    if (after.to, after.last_complete) != (plan.to, plan.last_complete):
+        raise copying
+    found["compared"] += len(pieces) * PIECE
+    return differing
 
 
 def _raced(source: Any, target: Any, name: str, at: int, want: bytes) -> bool:
@@ -201,6 +246,7 @@ def remove_copy(pool: Any, name: str) -> None:
         return ""
     if problem := _await(attempt, time.monotonic() + FORGET):
         raise Failed(problem, pb.CODE_BUSY)
+    report_progress()
 
 
 def _snapshots(image: Any, prefix: str = DRILL) -> list[str]:
@@ -222,6 +268,7 @@ def _unmark(pool: Any, name: str, ours: set[str]) -> None:
                 raise Failed(f"{name} {SILENT}")
             return
         _drop(image)
+        send(image)
         if owners(image) & ours and not image.is_exclusive_lock_owner():
             image.metadata_set(KEY, "ended")  # the replica finishes an interrupted operation only at the next entry of the journal
             prove(image)

@@ -8,8 +8,6 @@ driverhost/rbd/DESIGN.md explains each step: the driver in Go takes the same one
 import contextlib
 import functools
 import json
-import time
-from concurrent import futures
 
 import rados
 import rbd
@@ -22,14 +20,18 @@ import rbdclones
 import rbddrill
 import rbdimages
 import rbdinherit
-import rbdlag
 import rbdmarks
+import rbdpromote
+import rbdreplication
 import rbdroster
 import rbdsettle
+import rbdsetup
+import rbdusage
+import rbdwait
 import siterecord
-from lockstep_driver import Failed, allowed, blocks, copy_name, pause, pb, serve, token
+from lockstep_driver import Failed, allowed, blocks, copy_name, pb, report_progress, serve, token
 from rbdnames import image_of, is_internal
-from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark, prove, whole
+from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark
 
 
 def admitted(name):
@@ -61,15 +63,15 @@ class RBD(CinderDriver):
         return rbdinherit.preview(options, request, [site for site in cls.sites(options) if site != request.active_backend_id])
 
     def __init__(self, request, options):
-        self.closed = set()  # images that the active site has not promoted, which no target can follow
-        self.measured, self.seen, self.epoch, self.enrolled = [], {}, 0, False
-        self.sealed = {}  # for each target, the ids of the replicas that a forced failover would promote
-        self.progress, self.originals = {}, (set(), 0)
+        self.measured = rbdreplication.Measurement()
+        self.enrolled = False
         self.options, self.identities, self.waits, self.resyncs = options, dict(request.identities), {}, {}
         super().__init__(request, options)
         self.driver._demote_volumes = lambda volumes: [False] * len(volumes)  # force has closed the old site, if it answers
         self.driver._get_mon_addrs = self.monitors  # RBDDriver starts a program for each connection
         self.driver._resize = self._grow
+        self.driver._get_usage_info = rbdusage.Usage(self.pool).provisioned_gib
+        self.replication = rbdreplication.Replication(self.active, self.others(), 0, self._connect_briefly)
 
     def _grow(self, volume, size=None):
         """Never shrink an image, as RBDDriver would. An imported one may be larger than its record."""
@@ -99,12 +101,10 @@ class RBD(CinderDriver):
         return [host.strip("[]") for host, _ in addresses], [port for _, port in addresses]
 
     def stats(self, request):
-        with self.pool() as pool:  # RBDDriver would wait for a lost site for minutes
-            epoch, at, here = self.epoch, time.time(), rbdroster.look(pool)
-            self.closed = {name for name, image in here.images.items() if not image["primary"]}
-            self.originals = set(here.images) - self.closed, at
-            strays = rbdroster.strays(here, self.seen, epoch)
-            return {**super().stats(request), "strays": strays, "targets": [rbdroster.with_strays(one, strays) for one in self.measured]}
+        measured = self.measured
+        if measured.error:  # RBDDriver would wait for a lost site for minutes
+            raise measured.error
+        return {**super().stats(request), "strays": measured.strays}
 
     def others(self):
         return [site for site in self.sites(self.options) if site != self.active]
@@ -114,25 +114,21 @@ class RBD(CinderDriver):
             raise Failed(f"{backend_id!r} is not one of the sites {self.sites(self.options)}", pb.CODE_INVALID_REPLICATION_TARGET)
         return Pool(self.options, backend_id, self.identities.get(backend_id, ""))
 
-    def targets(self):
-        self.seen = {}
-        self.measured = [self.target(site) for site in self.others()]
-        return self.measured
+    def _connect_briefly(self, site: str) -> Pool:
+        """Connect for periodic work, which a lost target must not delay."""
+        if site == self.active:
+            return self.site(site)
+        return Pool(self.options, site, self.identities.get(site, ""), patience=2, timeout=3)
 
-    def target(self, site):
-        try:
-            with Pool(self.options, site, patience=2, timeout=3) as pool:
-                self.seen[site] = there = rbdroster.look(pool)
-                images = {name: state for name, state in there.images.items() if name not in self.closed}
-                following = {name: state["id"] for name, state in images.items() if follows(state)}
-                unsealed = rbdinherit.unsealed(pool, [name for name, id in following.items() if id not in self.sealed.get(site, ())])
-        except (Failed, rados.Error, rbd.Error) as error:
-            return {"backend_id": site, "lag": -1, "error": str(error)}
-        behind = {name: state["description"] for name, state in images.items() if not follows(state)} | unsealed
-        self.sealed[site] = {id for name, id in following.items() if name not in unsealed}
-        last_sync = self.progress.setdefault(site, rbdlag.Progress()).last_sync(images, *self.originals)
-        return {"backend_id": site, "lag": -1, "healthy": not behind, "last_sync": last_sync,
-                "volumes": len(images), "unhealthy": len(behind), "error": first(behind) if behind else ""}
+    def targets(self):
+        self.measured = self.replication.measure()
+        return self.measured.targets
+
+    def replica_stats(self) -> list[dict]:
+        return self.measured.replicas
+
+    def setup_faults(self) -> list[dict]:
+        return [fault._asdict() for fault in self.measured.faults]
 
     def tend(self, request):
         """List the images that Cinder or an earlier release has opened."""
@@ -142,6 +138,7 @@ class RBD(CinderDriver):
                 here = rbdroster.look(pool)
                 rbdroster.enrol(pool, [name for name, image in here.images.items() if image["primary"] and name not in here.roster])
             self.enrolled = True
+        self.replication.tend_schedules(request.rpo_target / 1e9)
 
     def initialize_connection(self, request):
         with self.pool() as pool:
@@ -184,6 +181,8 @@ class RBD(CinderDriver):
     def _admit_new(self, pool, request):
         """Admit a call that may create its volume, and make way for it by the steps of driverhost/rbd/repeated.go."""
         pool.admit(request)
+        if request.volume.replicated and not getattr(request, "replace", False):
+            rbdsetup.require_image_mode(pool.io)
         name = image_of(request.volume)
         replica = request.volume.replicated and request.volume.status == "creating" and rbdaside.mirroring(pool, name)
         if not replica or replica["state"] == rbd.RBD_MIRROR_IMAGE_DISABLED or replica["primary"]:
@@ -211,6 +210,8 @@ class RBD(CinderDriver):
         """Replicate the image if its type says so. RBDDriver only renames it."""
         with self.pool() as pool:
             pool.admit(request)
+            if request.volume.replicated:
+                rbdsetup.require_image_mode(pool.io)
             answer = super().manage_volume(request)
             if request.volume.replicated:
                 answer.setdefault("update", {}).update(self.replicate(pool, request.volume))
@@ -282,8 +283,9 @@ class RBD(CinderDriver):
         for site in targets if sealed else []:
             with self._if_reachable(site) as pool:
                 found[site] = rbdinherit.replicas(pool, request, sealed) if pool else dict.fromkeys(sealed, rbdinherit.LOST)
-            if rbdinherit.BEHIND in found[site].values() and self.may_wait(rbdinherit.mark_of(request, sealed[0])):
-                raise Failed(f"wait for the replicas at site {site}", retry_after=1)
+                behind = [name for name, flaw in found[site].items() if flaw == rbdinherit.BEHIND]
+                if behind and self.may_wait(f"{site} {rbdinherit.mark_of(request, sealed[0])}", pool, behind):
+                    raise Failed(f"wait for the replicas at site {site}", retry_after=1)
         named = volumes | snapshots
         return {"flaws": [rbdinherit.report(named[name].id, name, site, flaw) for site in found for name, flaw in found[site].items()]}
 
@@ -377,8 +379,12 @@ class RBD(CinderDriver):
         """Stop a replication even if RBDDriver fails, because Ceph has dropped the journal before."""
         with self.pool() as pool:
             pool.admit(request)
+            if request.replicated and not request.volume.replicated:
+                rbdsetup.require_image_mode(pool.io)
             if request.replicated:
                 pool.seal(request.volume)
+            else:
+                rbdroster.withdraw(pool, [image_of(request.volume)])
             if request.replicated and not request.volume.replicated:  # Ceph mirrors a clone only with its parent
                 with rbd.Image(pool.io, image_of(request.volume)) as image:
                     flatten(image)
@@ -415,9 +421,9 @@ class RBD(CinderDriver):
     def names(self, request):
         return {image_of(volume): volume for volume in request.volumes}
 
-    def may_wait(self, what):
+    def may_wait(self, what, replicas, names):
         """Report whether a planned failover may wait any longer. The first call begins the wait."""
-        return time.monotonic() < self.waits.setdefault(what, time.monotonic()) + 60
+        return self.waits.setdefault(what, rbdwait.DataWait()).continues(replicas, names)
 
     def demote(self, request):
         names, failover = list(self.names(request)), request.id
@@ -425,7 +431,7 @@ class RBD(CinderDriver):
             active.each(names, lambda image: mark(image, failover))
             behind = target.each(names, lambda image: arrived(image, failover))
             if behind:
-                again = 1 if self.may_wait(f"{failover} demote") else 0
+                again = 1 if self.may_wait(f"{failover} demote", target, behind) else 0
                 raise Failed(f"site {request.target} does not follow: {first(behind)}", pb.CODE_NOT_BEGUN, retry_after=again)
             rbdsettle.require_equal(active, target, request)
             active.admit(request, opens=False)
@@ -438,48 +444,44 @@ class RBD(CinderDriver):
             there = set(rbd.RBD().list(target.io)) & set(names)
             if names and not there:
                 raise Failed(f"site {request.target} lacks all volumes", pb.CODE_UNABLE_TO_FAIL_OVER)
+            promotion = rbdpromote.Promotion(target, request)
             if not request.planned:
-                old, failed = self.force(request, target, {name: names[name] for name in there})
+                old, failed = self.force(request, target, promotion, {name: names[name] for name in there})
                 failed.update({name: "the site lacks the volume" for name in names if name not in there})
                 rbdroster.enrol(target, set(names) - set(failed))
-                return {"old_site": old, "volumes": [{"volume_id": names[name].id, "failed": True, "error": str(failed[name])} for name in failed]}
-            missed = [name for name in names if names[name].missed]
+                return {"old_site": old, "volumes": promotion.results(failed)}
             moved = [name for name in names if not names[name].missed]
             behind = target.each(moved, lambda image: arrived(image, request.id))
             if not behind:
                 target.admit(request, opens=True)
-                behind = {**target.complete(moved, request.id), **target.complete(missed, None)}
+                behind = promotion.without_force(names)
             if not behind:
                 rbdroster.enrol(target, names)
                 return {"old_site": pb.OLD_SITE_FENCED}
-            if self.may_wait(request.id):
+            if self.may_wait(request.id, target, behind):
                 raise Failed(f"wait for the last data: {first(behind)}", retry_after=1)
             target.admit(request, opens=False)
             target.close(there, request.id)
             raise Failed(f"site {request.target} lacks the last data: {first(behind)}", pb.CODE_UNABLE_TO_FAIL_OVER)
 
-    def force(self, request, target, names):
+    def force(self, request, target, promotion, names):
         """Close the old site if it answers, and wait for its last data. Then let RBDDriver force what is left.
 
         Return the state of the old site, and why volumes do not accept writes.
         """
-        old, left, end = self.leave(request), dict(names), time.monotonic() + 8
+        old = self.leave(request)
         target.admit(request, opens=True)
-        while left and old == pb.OLD_SITE_FENCED and time.monotonic() < end:
-            left = target.complete(left, request.id)
-            pause(0.2 if left else 0)
-        primary = [name for name, image in target.images().items() if image["primary"] and name in left]
-        left = set(left) - (set(primary) - set(target.each(primary, prove)))  # the servers of a reopened site keep their volumes
-        incomplete = target.each(left, lambda image: whole(image, names[image.get_name()].rewriting))
-        left = {name: None for name in left if name not in incomplete}
-        for _ in range(3):
-            if left:
-                target.cut(left)
-                volumes = [self.volume(names[name]) for name in left]
-                with futures.ThreadPoolExecutor(8) as threads:  # RBDDriver promotes one after the other
-                    list(threads.map(lambda part: self.driver.failover(self.context, volumes[part::8], secondary_id=request.target), range(8)))
-                left = target.each(left, prove)
-        return old, {**incomplete, **left}
+        if old == pb.OLD_SITE_FENCED:
+            left = set(promotion.without_force(names, rbdpromote.LAST_DATA_STALL))
+        else:  # the servers of a reopened site keep their volumes
+            primary = {name for name, image in target.images().items() if image["primary"] and name in names}
+            left = (set(names) - primary) | set(promotion.without_force(primary))
+        volumes = {}
+        for name in left:
+            volumes[name] = self.volume(names[name])
+            report_progress()
+        # RBDDriver gets one volume per call, because it promotes one after the other, and reports no progress.
+        return old, promotion.force(left, lambda name: self.driver.failover(self.context, [volumes[name]], secondary_id=request.target))
 
     def leave(self, request):
         """Try to close the old site, and return its state."""
@@ -487,7 +489,7 @@ class RBD(CinderDriver):
         if site == request.target:
             return pb.OLD_SITE_UNSPECIFIED
         try:
-            with Pool(self.options, site, patience=2, within=10) as old:
+            with Pool(self.options, site, patience=2, within=30) as old:
                 old.shut(request, request.id)
             return pb.OLD_SITE_FENCED
         except (Failed, rados.Error, rbd.Error) as error:
@@ -507,7 +509,10 @@ class RBD(CinderDriver):
                 if pool:
                     rbdinherit.note_site(pool, request, one == site)
         super().failover_completed(request)
-        self.epoch, self.enrolled, self.seen = token(request)[0], False, {}
+        self.enrolled = False
+        epoch, _ = token(request)
+        if (self.replication.active, self.replication.epoch) != (self.active, epoch):
+            self.replication = rbdreplication.Replication(self.active, self.others(), epoch, self._connect_briefly)
 
     def close_site(self, request):
         with Pool(self.options, request.backend_id, request.identity) as old:

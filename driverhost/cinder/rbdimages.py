@@ -10,9 +10,9 @@ import rados
 import rbd
 
 from imagecalls import BLOCK, GIB
-from lockstep_driver import Failed, allowed, carried
+from lockstep_driver import Failed, allowed, carried, report_progress
 from rbdnames import image_of
-from rbdpool import INCOMING, REWRITING, WHOLE, prove
+from rbdpool import INCOMING, REWRITING, WHOLE, prove, send
 
 
 def overwrite(image: Any, path: str) -> None:
@@ -45,6 +45,8 @@ def differences(has: Any, wanted: Any) -> Iterator[tuple[int, bytes]]:
             block = wanted.read(at, BLOCK)
             if has.read(at, len(block)) != block:
                 yield at, block
+            report_progress()
+        report_progress()
 
 
 def detach(image: Any) -> None:
@@ -97,7 +99,9 @@ def rewriting(pool: Any, volume: Any) -> Iterator[None]:
     with rbd.Image(pool.io, image_of(volume)) as image:
         image.metadata_set(WHOLE, REWRITING)
     yield
-    pool.seal(volume)
+    with rbd.Image(pool.io, image_of(volume)) as image:
+        image.metadata_set(WHOLE, "true")
+        send(image)
 
 
 def with_free_lock(pool: Any, volume: Any, roll_back: Callable[[], Any]) -> Any:

@@ -4,14 +4,14 @@ A check returns what an operator must mend, or nothing. After an exception, the 
 """
 import time
 from collections.abc import Callable
-from concurrent import futures
 from typing import Any
 
 import rbd
 
+import rbdparallel
 from imagecalls import GIB
 from inheritance import unchecked
-from lockstep_driver import Failed, allowed, carried, token
+from lockstep_driver import Failed, allowed, token
 from rbdnames import image_of
 from rbdpool import MARK, UNREPORTED, WHOLE, Pool, is_primary
 
@@ -106,12 +106,6 @@ def snapshots(pool: Any, names: list[str]) -> dict[str, str]:
     return _flaws(pool, names, lambda *_: "", NO_SNAPSHOT)
 
 
-def unsealed(pool: Any, names: list[str]) -> dict[str, str]:
-    """Check that a forced failover would promote replicas."""
-    flaw = f"a forced failover would leave it behind: set its metadata {WHOLE} to true, or stop mirroring it if it is no volume"
-    return _flaws(pool, names, lambda _, image: "" if WHOLE in dict(image.metadata_list()) else flaw, "")
-
-
 def _flaws(pool: Any, names: list[str], check: Callable[[str, Any], str], absent: str) -> dict[str, str]:
     def one(name: str) -> str:
         of, _, snapshot = name.partition("@")
@@ -120,8 +114,7 @@ def _flaws(pool: Any, names: list[str], check: Callable[[str, Any], str], absent
                 return check(name, image)
         except rbd.ImageNotFound:
             return absent
-    with futures.ThreadPoolExecutor(8) as threads:
-        return {name: flaw for name, flaw in zip(names, threads.map(carried(one), names)) if flaw}
+    return {name: flaw for name, flaw in zip(names, rbdparallel.each(names, one)) if flaw}
 
 
 def _mirroring(image: Any, replicated: bool, has_target: bool) -> str:

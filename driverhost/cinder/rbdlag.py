@@ -1,27 +1,42 @@
-"""Reads from the reports of a site's mirror daemon up to when the site has all data."""
-import datetime
+"""Finds the recovery point of a replica, in seconds since 1970. Zero means unknown."""
 import json
-from typing import Any
+
+from rbdcls import Position
+
+MAX_SAMPLES = 256  # bounds the memory for a replica that stays behind
 
 
-def synced(state: dict[str, Any]) -> float:
-    """Return that time for one image, or 0 if it is unknown."""
+def last_snapshot(description: str) -> float:
+    """Read from a mirror daemon's report when the source took the newest mirror snapshot that has arrived."""
+    _, _, figures = description.partition(", ")
     try:
-        replay = json.loads(state.get("description", "").removeprefix("replaying, "))
+        return float(json.loads(figures).get("local_snapshot_timestamp", 0))
     except ValueError:  # the first reports have no figures
         return 0
-    if replay.get("entries_behind_primary") == 0:
-        return float(state["last_update"].replace(tzinfo=datetime.timezone.utc).timestamp())
-    return float(replay.get("local_snapshot_timestamp", 0))
 
 
-class Progress:
-    """Keeps the latest time of each image, since a busy one is rarely level."""
+class JournalHistory:
+    """The recovery point with journal mirroring, like driverhost/rbd/internal/replica/journal.go.
+
+    Ceph reports positions in the journal, but no times, and the replica of a busy volume is always
+    some entries behind. So the history remembers where the volume was at earlier times.
+    """
 
     def __init__(self) -> None:
-        self.reached: dict[str, float] = {}
+        self.recovery_point = 0.0
+        self.is_idle = False  # the replica has caught up, and nothing was written between the last two samples
+        self._pending: list[tuple[Position, float]] = []  # samples that the replica has not reached, the oldest first
+        self._last = Position()
 
-    def last_sync(self, replicas: dict[str, dict[str, Any]], originals: set[str], listed_at: float) -> int:
-        """Return the time for all originals, in nanoseconds."""
-        self.reached = {name: max(self.reached.get(name, 0), synced(replicas[name])) if name in replicas else 0 for name in originals}
-        return int(min([listed_at, *self.reached.values()]) * 1e9)
+    def add(self, at: float, volume: Position, replica: Position) -> None:
+        """Record that all writes before a time are within the position of the volume."""
+        if volume < self._last:  # mirroring was restarted, with a new journal
+            self._pending = []
+        if len(self._pending) == MAX_SAMPLES:
+            self._pending = self._pending[::2]  # can only make a recovery point older
+        self._pending.append((volume, at))
+
+        while self._pending and self._pending[0][0] <= replica:
+            _, self.recovery_point = self._pending.pop(0)
+        self.is_idle = not self._pending and volume == self._last
+        self._last = volume

@@ -3,15 +3,18 @@ import calendar
 import contextlib
 import math
 import time
-from concurrent import futures
+from collections.abc import Callable, Collection
 
 import rados
 import rbd
 
+import rbdcls
+import rbdparallel
 import rbdroster
 import siterecord
-from lockstep_driver import Failed, allowed, pb, token
+from lockstep_driver import Failed, allowed, pb, report_progress, token
 from rbdnames import image_of, is_volume
+from rbdrollback import Incomplete, uses_snapshots
 
 AT_TARGET, AT_OLD_SITE = 300, 365 * 24 * 3600  # seconds for which a client is blocklisted, see driverhost/rbd/clients.go
 MARK = "lockstep.failover"  # key in an image's metadata: the last failover that has closed the image, or is about to
@@ -20,14 +23,16 @@ REWRITING = "rewriting"  # its value while a reimage or a revert replaces the da
 INCOMING = "incoming-"  # begins the name of a new volume until it has all data of its image
 # The bindings omit these fields of an image's status while only another site's mirror daemon has reported it.
 UNREPORTED = {"up": False, "state": rbd.MIRROR_IMAGE_STATUS_STATE_UNKNOWN, "description": "not reported yet"}
+UNANSWERED = (rados.TimedOut, rbd.Timeout, rados.ConnectionShutdown, rbd.ConnectionShutdown)  # errors that say nothing about an image
+BLOCKLIST_AT_ONCE = 256  # the monitors put commands that arrive together into one map, once a second
 
 
 class Pool:
     """A connection to the volumes of one site."""
 
     def __init__(self, options, backend_id, identity="", patience=5, within=math.inf, timeout=10):
-        """Connect within the seconds of patience. Work on images fails once the seconds of within have passed."""
-        self.end = time.monotonic() + within
+        """Connect within the seconds of patience. Work on images fails after the seconds of within without progress."""
+        self.within = within
         devices = {device["backend_id"]: device for device in options.get("replication_device", [])}
         default = {"conf": options.get("rbd_ceph_conf", ""), "user": options.get("rbd_user")}
         site = {"conf": f"/etc/ceph/{backend_id}.conf", "user": default["user"] or "cinder", **devices[backend_id]} if backend_id in devices else default
@@ -73,30 +78,44 @@ class Pool:
     def each(self, names, work):
         """Work on several images at once. Return the errors by name."""
         def one(name):
-            if time.monotonic() > self.end:
-                return TimeoutError("the site is too slow")
+            with rbd.Image(self.io, name) as image:
+                work(image)
+        return self.each_name(names, one)
+
+    def each_name(self, names: Collection[str], work: Callable[[str], None]) -> dict[str, Exception]:
+        """Like each, for work that opens the image itself."""
+        last_success = time.monotonic()
+
+        def one(name: str) -> Exception | None:
+            nonlocal last_success
+            allowed()
+            if time.monotonic() - last_success > self.within:
+                return TimeoutError("the site makes no progress")
             try:
-                with rbd.Image(self.io, name) as image:
-                    work(image)
-            except (rbd.Error, LookupError) as error:
+                work(name)
+            except (rados.Error, rbd.Error, LookupError) as error:
                 return error
-        with futures.ThreadPoolExecutor(8) as threads:
-            return {name: error for name, error in zip(names, threads.map(one, names)) if error}
+            last_success = time.monotonic()
+            return None
+        return {name: error for name, error in zip(names, rbdparallel.each(names, one)) if error}
 
     def cut(self, names, seconds=AT_TARGET):
         """Blocklist the other clients of images. The site's own mirror daemon is one: it may keep them read-only."""
         clients, own = set(), self.cluster.get_instance_id()
+        spared = {own} | rbdcls.remote_daemons(self.io)  # those only read, and must fetch the last writes
 
         def look(image):
             lockers = image.list_lockers() or {"lockers": []}
             clients.update(address for client, _, address in lockers["lockers"] if client != f"client.{own}")
-            clients.update(watcher["addr"] for watcher in image.watchers_list() if watcher["id"] != own)
+            clients.update(watcher["addr"] for watcher in image.watchers_list() if watcher["id"] not in spared)
         for name, error in self.each(names, look).items():
             if not isinstance(error, rbd.ImageNotFound):
                 raise Failed(f"list the clients of {name}: {error}")
-        for address in clients:
+
+        def blocklist(address: str) -> None:
             allowed()
             self.cluster.blocklist_add(address, seconds)
+        rbdparallel.each(clients, blocklist, BLOCKLIST_AT_ONCE)
         self.cluster.wait_for_latest_osdmap()
 
     def close(self, names, failover=""):
@@ -118,19 +137,6 @@ class Pool:
         self.cluster.conf_set("rbd_blocklist_on_break_lock", "false")  # or a demotion replaces an entry with one that ends after an hour
         self.close(names, failover)
         rbdroster.withdraw(self, rbdroster.read(self))
-
-    def complete(self, names, failover):
-        """Promote images that have all data. Return why others do not accept writes.
-
-        The failover is None for images whose data have never left this site.
-        """
-        def promote(image):
-            if failover is not None:
-                arrived(image, failover)
-            if not is_primary(image):
-                image.mirror_image_promote(False)
-        behind = self.each(names, promote)
-        return {**behind, **self.each([name for name in names if name not in behind], prove)}
 
     def follow(self, names, resyncs):
         """Have the mirror daemon copy images again that have data of their own. Return the number of those that do not follow yet."""
@@ -176,11 +182,13 @@ class Pool:
         for name in names:
             if name not in failed:
                 rbd.RBD().remove(self.io, name)
+                report_progress()
 
     def seal(self, volume):
         """Set the metadata by which the other site knows that its first copy is complete."""
         with rbd.Image(self.io, image_of(volume)) as image:
             image.metadata_set(WHOLE, "true")
+            send(image)
         rbdroster.enrol(self, [image_of(volume)])
 
     def drop(self, volume, snapshot):
@@ -232,6 +240,13 @@ def mark(image, failover):
     """Note a failover in an image that accepts writes. The mirror daemon copies the note in order with the data."""
     if is_primary(image) and dict(image.metadata_list()).get(MARK) != failover:
         image.metadata_set(MARK, failover)
+        send(image)
+
+
+def send(image: rbd.Image) -> None:
+    """Replicate the changes of an image now. With snapshot mirroring, they would wait for the schedule."""
+    if uses_snapshots(image):
+        image.mirror_image_create_snapshot()
 
 
 def arrived(image, failover):
@@ -243,9 +258,9 @@ def arrived(image, failover):
 def whole(image, repeated=False):
     """Raise an error if the first copy of an image is incomplete, or a later one that will not be repeated."""
     if not is_primary(image) and WHOLE not in dict(image.metadata_list()):
-        raise LookupError(f"its first copy is incomplete: it lacks the metadata {WHOLE}")
+        raise Incomplete(f"its first copy is incomplete: it lacks the metadata {WHOLE}")
     if not is_primary(image) and not repeated and image.metadata_get(WHOLE) == REWRITING:
-        raise LookupError("its copy is incomplete: only a part of a reimage or a revert has arrived")
+        raise Incomplete("its copy is incomplete: only a part of a reimage or a revert has arrived")
 
 
 def prove(image):

@@ -40,13 +40,6 @@ def strays(home: Sight, others: dict[str, Sight], epoch: int) -> list[dict[str, 
     return found
 
 
-def with_strays(target: dict[str, Any], found: list[dict[str, Any]]) -> dict[str, Any]:
-    if not found:
-        return target
-    counts = {key: max(target.get(key, 0), len(found)) for key in ("volumes", "unhealthy")}
-    return {**target, **counts, "healthy": False, "error": f"volume {found[0]['storage_id']}: {STRAY}"}
-
-
 def read(pool: Any) -> set[str]:
     return set(entries(pool, OBJECT))
 

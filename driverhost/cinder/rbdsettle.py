@@ -1,6 +1,5 @@
 """Finds out whether the two images of a volume agree, by the steps of driverhost/rbd/settle.go and suspect.go."""
 import secrets
-import time
 from typing import Any
 
 import rados
@@ -13,10 +12,11 @@ from rbdaside import is_namesake, mirroring, set_aside
 from rbddrill import SECTOR
 from rbdimages import differences
 from rbdnames import image_of
-from rbdpool import is_primary, prove, whole
+from rbdpool import is_primary, prove, send, whole
+from rbdwait import DataWait
 
 PROBE = "lockstep.probe"  # key in an image's metadata for a random value, whose arrival shows that the replica has caught up
-WITHIN = 120  # seconds for each wait for the mirror daemons, which may have to turn round first
+STALL = 120  # seconds without progress in a wait for the mirror daemons, which may have to turn round first
 DOUBTS = 16  # so many differing blocks share one wait for the replica
 
 
@@ -45,10 +45,9 @@ def _promote(pool: Any, name: str, force: bool) -> None:
         whole(image, True)
         if not is_primary(image):
             image.mirror_image_promote(force)
-    end = time.monotonic() + WITHIN
-    allowed()
+    wait = DataWait(STALL)
     while failed := pool.each([name], promote) or pool.each([name], prove):
-        if time.monotonic() > end:
+        if not wait.continues(pool, [name]):
             raise Failed(f"promote {name}: {failed[name]}: see rbd mirror image status")
         pause(0.2)
 
@@ -59,14 +58,16 @@ def _split(status: dict[str, Any]) -> bool:
 
 def _catch_up(source: Any, replica: Any, name: str) -> None:
     """Wait until a replica has all that its source has now."""
-    probe, end = secrets.token_hex(16), time.monotonic() + WITHIN
+    probe = secrets.token_hex(16)
+    wait = DataWait(STALL)
     with rbd.Image(source.io, name) as image:
         image.metadata_set(PROBE, probe)
+        send(image)
     with rbd.Image(replica.io, name, read_only=True) as image:
         while dict(image.metadata_list()).get(PROBE) != probe:
             if _split(image.mirror_image_get_status()):
                 raise Diverged(f"{name}: the two sites have diverged: see rbd mirror image status")
-            if time.monotonic() > end:
+            if not wait.continues(replica, [name]):
                 raise Failed(f"{name}: its last writes have not arrived: see rbd mirror image status")
             pause(0.2)
     allowed()

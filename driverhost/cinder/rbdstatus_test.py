@@ -1,5 +1,4 @@
 """A replica that only the other site's mirror daemon has reported. Ceph passes that state too quickly to hold it."""
-import datetime
 import pathlib
 import sys
 import unittest
@@ -8,7 +7,6 @@ from unittest import mock
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
 import rbdinherit  # noqa: E402
-import rbdlag  # noqa: E402
 import rbdpool  # noqa: E402
 from lockstep_driver import pb  # noqa: E402
 
@@ -27,12 +25,6 @@ class Unreported(unittest.TestCase):
         self.library.mirror_image_status_list.return_value = [STATUS]
         self.library.mirror_image_info_list.return_value = [("1", {"primary": False})]
         self.assertEqual(self.pool.follow([NAME], {}), 1)
-
-    def test_a_migration_waits_for_it(self):
-        level = {"description": 'replaying, {"entries_behind_primary":0}', "last_update": datetime.datetime.fromtimestamp(7, datetime.timezone.utc)}
-        progress = rbdlag.Progress()
-        seen = [progress.last_sync(replicas, {NAME}, 9) for replicas in ({}, {NAME: rbdpool.UNREPORTED}, {NAME: level}, {NAME: rbdpool.UNREPORTED})]
-        self.assertEqual(seen, [0, 0, 7e9, 7e9])
 
     def test_an_import_waits_for_it(self):
         image = self.enterContext(mock.patch("rbd.Image"))().__enter__()

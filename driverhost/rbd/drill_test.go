@@ -229,9 +229,6 @@ func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 // reportsUnmirrored checks that the volume does not look protected until a drill.
 func (d *drilled) reportsUnmirrored(v driverhost.Volume) {
 	d.Helper()
-	if d.program.name == hosted.name { // it tells no lag, so its volumes never count as protected
-		return
-	}
 	d.awaitReplica(v, "the image is named", func(r driverhost.ReplicaStats) bool {
 		return r.State == driverhost.ReplicaBroken && strings.Contains(r.Error, "no longer mirrored")
 	})

@@ -189,3 +189,7 @@ func (d *drilled) awaitLetter(all []driverhost.Volume, want string) {
 		})
 	}
 }
+
+func TestHostOfRBDDriverSurvivesCrashesAndSlowWork(t *testing.T) {
+	runPython(t, "rbdreplica_test.py")
+}
