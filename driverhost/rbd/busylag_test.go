@@ -149,7 +149,7 @@ func (p *busyPool) oldestAcceptable(v *trackedVolume, now time.Time) time.Time {
 // reportedRecoveryPoints returns the recovery point of each volume that has one, by id.
 // From then on, such a volume may not miss a failover.
 func (p *busyPool) reportedRecoveryPoints() map[string]time.Time {
-	protection, err := p.api.WholeProtection(p.Context(), client.ProtectionQuery{Cluster: clusterName, All: true}, 0)
+	protection, err := p.api.WholeProtection(p.Context(), client.ProtectionQuery{Cluster: clusterName, All: true}, time.Second)
 	p.check(err)
 	points := map[string]time.Time{}
 	for _, v := range protection.Volumes {
