@@ -547,7 +547,7 @@ readme: browser ## Take the README's picture and its output of a failover anew
 	scripts/ui/readme '$(INTO)'
 
 .PHONY: readme-test
-readme-test: ## Type the README's commands on three hosts with systemd and real Ceph
+readme-test: ## Type the commands of the README and the Ceph tutorial, on three hosts with systemd and real Ceph
 	$(INSTALL) $(NEEDS_deploy) $(NEEDS_ceph)
 	go build -o bin/ceph-lab ./scripts/ceph
 	go tool -n -modfile=scripts/tools/packages.mod nfpm >/dev/null && go mod download # the lab has no network

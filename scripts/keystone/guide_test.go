@@ -62,7 +62,7 @@ func TestTheOpenStackGuideWorksAsWritten(t *testing.T) {
 		r.reconfigure(n, original[n.Name], "")
 	}
 	r.shell(session + r.commands("openstack.md", "Roll back"))
-	r.shell(". prod/operator.env; lockstep volume show first")
+	r.shell(". prod/operator.env; lockstep status")
 }
 
 // reader is an operator with three nodes from 'lockstep init'.
