@@ -654,6 +654,7 @@ ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, host
 	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/librbd Failover/floor SnapshotMode; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
 	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
+	$(MAKE) ceph CEPH='-test.run=none -test.bench=VolumeFromImage -test.benchtime=15x'
 
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; fails if a failover takes over the grace plus 3 s; bin/recovery.json, and the nodes' logs in bin/_artifacts

@@ -349,6 +349,9 @@ class RBD(CinderDriver):
         with self.pool() as pool:
             self._admit_new(pool, request)
             request.locations[:] = [url for url in request.locations if rbdimages.holds(pool, url, request.image)]
+            if not request.volume.replicated and self.driver.configuration.rbd_max_clone_depth > 0:
+                rbdimages.drop_incoming(pool, request.volume)
+                return super().clone_image(request)
             return self._receive(pool, request, super().clone_image, rbdimages.detach)
 
     def _receive(self, pool, request, create, fill):
@@ -386,6 +389,7 @@ class RBD(CinderDriver):
             else:
                 rbdroster.withdraw(pool, [image_of(request.volume)])
             if request.replicated and not request.volume.replicated:  # Ceph mirrors a clone only with its parent
+                rbdclones.flatten(pool, request.volume)
                 with rbd.Image(pool.io, image_of(request.volume)) as image:
                     flatten(image)
             elif request.volume.replicated and not request.replicated:

@@ -7,11 +7,34 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/ceph/go-ceph/rbd"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// capacity reads the capacity of a pool, as its users see it: without the copies, and within its quota.
+// dataPoolOption is the option of librbd that stores the data of new images in another pool,
+// usually an erasure-coded one.
+const dataPoolOption = "rbd_default_data_pool"
+
+// dataPool returns the name of the separate data pool, or "" if there is none. As in librbd, a
+// setting of the pool overrides that of the client.
+func (p *pool) dataPool() (string, error) {
+	name, err := rbd.GetPoolMetadata(p.io, "conf_"+dataPoolOption)
+	if code(err) == codeNotFound {
+		return p.conn.GetConfigOption(dataPoolOption)
+	}
+	return name, err
+}
+
+// capacity reads the capacity of the named pool, or of its separate data pool, as users see it:
+// without Ceph's redundancy, and within the quota.
 func (p *pool) capacity(name string, stats *driverhost.Stats) error {
+	dataPool, err := p.dataPool()
+	if err != nil {
+		return fmt.Errorf("read %s: %w", dataPoolOption, err)
+	}
+	name = cmp.Or(dataPool, name)
+
 	out, _, err := p.conn.MonCommand([]byte(`{"prefix": "df", "detail": "detail", "format": "json"}`))
 	if err != nil {
 		return fmt.Errorf("read the capacity: %w", err)

@@ -26,6 +26,10 @@ type Config struct {
 	// "snapshot". The extra spec rbd:mirroring of a volume type overrides it.
 	Mirroring Mirroring `json:"mirroring"`
 
+	// FullCopies gives every new volume its own data. By default, an unreplicated volume is a
+	// copy-on-write clone of its Glance image, or of its unreplicated source volume or snapshot.
+	FullCopies bool `json:"full_copies"`
+
 	// VolumeBackendName is the name by which volume types ask for the backend, if that is not its own.
 	VolumeBackendName string `json:"volume_backend_name"`
 

@@ -26,8 +26,8 @@ const forgetWithin = 45 * time.Second
 // cloneFormat is the format of clones whose parent needs no protected snapshot.
 const cloneFormat = 2
 
-// CreateVolumeFrom implements [driverhost.Driver]. The new volume shares no data with its
-// source in the end, so that each of them can be deleted, or replicated, without the other.
+// CreateVolumeFrom implements [driverhost.Driver]. The new volume is a copy-on-write clone if
+// neither volume is replicated, unless [Config.FullCopies] is set or the chain of clones is too long.
 func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyRequest) (driverhost.VolumeUpdate, error) {
 	if err := errors.Join(feasible(req.Volume), d.together(req)); err != nil {
 		return driverhost.VolumeUpdate{}, err
@@ -47,6 +47,7 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 			return errors.Join(copied, err)
 		}
 		// Also after a failure, or the snapshot would keep the source from being deleted.
+		// Ceph keeps the data of a removed snapshot for as long as a clone needs them.
 		if err := p.with(source, func(i *rbd.Image) error { return removeSnapshot(i, snap) }); code(err) != codeNotFound {
 			return errors.Join(copied, err)
 		}
@@ -59,13 +60,14 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 func (d *Driver) copy(ctx context.Context, p *pool, source driverhost.Volume, snapshot string, v driverhost.Volume) error {
 	cloned, err := p.isCloned(d.imageOf(v), v)
 	if err == nil && !cloned {
-		err = p.cloneIncoming(ctx, d.imageOf(source), snapshot, v)
+		err = d.cloneIncoming(ctx, p, d.imageOf(source), snapshot, v)
 	}
 	if err != nil {
 		return err
 	}
 	return p.with(d.imageOf(v), func(i *rbd.Image) error {
-		if err := flatten(ctx, i); err != nil { // an earlier release has cloned under the volume's name
+		// An earlier release may have left an unfinished clone under the volume's name.
+		if err := d.flattenUnlessShared(ctx, p, i, v); err != nil {
 			return err
 		}
 		if err := grow(ctx, i, v.SizeGiB); err != nil {
@@ -87,10 +89,10 @@ func (p *pool) isCloned(name string, v driverhost.Volume) (bool, error) {
 	return of == v.ID, err // a clone inherits the key of its source
 }
 
-// cloneIncoming copies a snapshot under another name than the volume's, see [incomingPrefix].
-func (p *pool) cloneIncoming(ctx context.Context, source, snapshot string, v driverhost.Volume) error {
-	if err := p.remove(ctx, p.imageOf(v), forgetWithin); err != nil && code(err) != codeNotFound {
-		return fmt.Errorf("remove the incomplete clone %s: %w", p.imageOf(v), err)
+// cloneIncoming clones a snapshot under another name than the volume's, see [incomingPrefix].
+func (d *Driver) cloneIncoming(ctx context.Context, p *pool, source, snapshot string, v driverhost.Volume) error {
+	if err := p.removeIncomplete(ctx, p.imageOf(v)); err != nil {
+		return err
 	}
 	cloned, err := p.isCloned(incomingPrefix+v.ID, v)
 	if err == nil && !cloned {
@@ -103,7 +105,7 @@ func (p *pool) cloneIncoming(ctx context.Context, source, snapshot string, v dri
 		if err := i.SetMetadata(clonedKey, v.ID); err != nil {
 			return fmt.Errorf("mark %s as cloned: %w", i.GetName(), err)
 		}
-		return flatten(ctx, i)
+		return d.flattenUnlessShared(ctx, p, i, v)
 	})
 }
 
@@ -117,8 +119,8 @@ func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
 	if err := options.SetUint64(rbd.ImageOptionCloneFormat, cloneFormat); err != nil {
 		return err
 	}
-	if err := p.remove(ctx, name, forgetWithin); err != nil && code(err) != codeNotFound {
-		return fmt.Errorf("remove the incomplete clone %s: %w", name, err)
+	if err := p.removeIncomplete(ctx, name); err != nil {
+		return err
 	}
 	if err := rbd.CloneImage(p.io, source, snapshot, p.io, name, options); err != nil {
 		return fmt.Errorf("clone %s of %s: %w", snapshot, source, err)
@@ -126,20 +128,10 @@ func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
 	return nil
 }
 
-// flatten copies the data that an image shares with its parent, if it has one.
-func flatten(ctx context.Context, image *rbd.Image) error {
-	_, err := image.GetParent()
-	if code(err) == codeNotFound {
-		return nil
-	}
-	if err == nil {
-		err = driverhost.Allowed(ctx)
-	}
-	if err == nil {
-		err = image.Flatten()
-	}
-	if err != nil {
-		return fmt.Errorf("copy the data of the parent of %s: %w", image.GetName(), err)
+// removeIncomplete removes what an interrupted clone has left under a name, if anything.
+func (p *pool) removeIncomplete(ctx context.Context, name string) error {
+	if err := p.remove(ctx, name, forgetWithin); err != nil && code(err) != codeNotFound {
+		return fmt.Errorf("remove the incomplete clone %s: %w", name, err)
 	}
 	return nil
 }

@@ -11,11 +11,13 @@ import (
 
 // The errors of Ceph that the driver tells apart. They are negative errno values.
 const (
+	codeDenied      = -1   // EPERM
 	codeNotFound    = -2   // ENOENT
 	codeBusy        = -16  // EBUSY
 	codeExists      = -17  // EEXIST
 	codeInvalid     = -22  // EINVAL
 	codeReadOnly    = -30  // EROFS
+	codeNoFeature   = -38  // ENOSYS
 	codeNotEmpty    = -39  // ENOTEMPTY
 	codeUnsupported = -95  // EOPNOTSUPP
 	codeBlocklisted = -108 // ESHUTDOWN

@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"os"
-	"strings"
 
 	"github.com/ceph/go-ceph/rbd"
 
@@ -37,61 +35,30 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 	})
 }
 
-// CloneImage implements [driverhost.ImageCloner]. The volume shares no data with the image,
-// because Ceph could not mirror it then.
-func (d *Driver) CloneImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
-	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
-		for _, location := range req.Locations {
-			found := false
-			err := p.viewLocation(location, req.Image, func(source disk) error {
-				found = true
-				return d.receive(ctx, p, req, source)
-			})
-			if found {
-				return err
-			}
-			d.log.Debug("location of an image not used", "image", req.Image.ID, "error", err)
-		}
-		return fmt.Errorf("image %s cannot be read in this Ceph cluster: %w", req.Image.ID, errors.ErrUnsupported)
-	})
-}
-
-// viewLocation calls do with the data at rbd://FSID/POOL/IMAGE/SNAPSHOT. Glance may let users set
-// locations, so one that is not named after the image could be another project's volume.
-func (p *pool) viewLocation(location string, image driverhost.Image, do func(disk) error) error {
-	fsid, _, _ := strings.Cut(p.identity, "/")
-	address, err := url.Parse(location)
-	if err != nil || address.Scheme != "rbd" || address.Host != fsid {
-		return errors.New("it is not in this cluster")
-	}
-	parts := strings.Split(strings.TrimPrefix(address.Path, "/"), "/")
-	if len(parts) != 3 || parts[1] != image.ID || parts[2] == "" {
-		return errors.New("it is no snapshot of an image with this id")
-	}
-	io, err := p.conn.OpenIOContext(parts[0])
-	if err != nil {
-		return fmt.Errorf("open pool %q: %w", parts[0], err)
-	}
-	defer io.Destroy()
-	return viewSnapshot(io, parts[1], parts[2], func(source disk) error {
-		if source.size != image.Size {
-			return fmt.Errorf("it has %d bytes, not %d", source.size, image.Size)
-		}
-		return do(source)
-	})
-}
-
 // receive gives the volume of a request the bytes of a source. A new volume is mirrored only once
 // it is complete.
 func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageRequest, source disk) error {
 	v := req.Volume
-	if source.size > v.SizeGiB*gib {
-		return fmt.Errorf("%w: the image has %d bytes, more than %d GiB: choose a larger volume", fs.ErrInvalid, source.size, v.SizeGiB)
+	if err := checkFits(source, v); err != nil {
+		return err
 	}
 	if req.Replace || p.mayHave(d.imageOf(v)) {
 		return d.rewrite(ctx, p, v, source)
 	}
-	return d.createFilled(ctx, p, v, func(i *rbd.Image) error { return fill(ctx, i, source) })
+	return d.createFilled(ctx, p, v, func(i *rbd.Image) error {
+		// An interrupted call may have left a clone, which still has the size of its Glance image.
+		if err := grow(ctx, i, v.SizeGiB); err != nil {
+			return err
+		}
+		return fill(ctx, i, source)
+	})
+}
+
+func checkFits(source disk, v driverhost.Volume) error {
+	if source.size > v.SizeGiB*gib {
+		return fmt.Errorf("%w: the image has %d bytes, more than %d GiB: choose a larger volume", fs.ErrInvalid, source.size, v.SizeGiB)
+	}
+	return nil
 }
 
 // createFilled creates a volume that gets its name only after write has succeeded.

@@ -38,7 +38,7 @@ func newEstate(t *testing.T) *estate {
 	all := volumes(5)
 	all[0].NameID = uuid.NewString()
 	e := &estate{lab: newLab(t), suffix: "-" + uuid.NewString()[:8], migrated: all[0], restored: all[1], clone: all[2], orphan: all[3]}
-	e.cinder = e.open(e.named(program{name: "RBDDriver alone", path: "../driverhost/cinder/driver.py", options: hosted.options}), "default")
+	e.cinder = e.open(e.named(cinderAlone()), "default")
 	for _, site := range []string{"a", "b"} {
 		pool := e.client(site)
 		t.Cleanup(func() { _ = ceph.RemovePoolMetadata(pool, "lockstep.inherited") })
@@ -60,12 +60,11 @@ func newEstate(t *testing.T) *estate {
 
 // named gives a driver the templates of the estate.
 func (e *estate) named(p program) program {
-	more, plain := fmt.Sprintf(`"volume_name_template": "volume-%%s%s", "snapshot_name_template": "at-%%s"`, e.suffix), p.options
+	more := fmt.Sprintf(`"volume_name_template": "volume-%%s%s", "snapshot_name_template": "at-%%s"`, e.suffix)
 	if p.name != ours.name {
 		more = `"sections": {"DEFAULT": {` + more + `}}`
 	}
-	p.options = func(dir string) []byte { return fmt.Appendf(nil, "{%s, %s", more, plain(dir)[1:]) }
-	return p
+	return withOption(p, more)
 }
 
 func (e *estate) all() []driverhost.Volume {

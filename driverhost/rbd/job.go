@@ -24,6 +24,7 @@ type job struct {
 	size   int64        // in bytes
 	source rbd.SnapInfo // zero: the image itself
 	base   rbd.SnapInfo // for ChangedExtents; zero if there is no reliable one
+	link   parentLink   // zero unless the source is a snapshot of a clone
 }
 
 // OpenBlocks implements [driverhost.BlockDriver].
@@ -72,7 +73,10 @@ func (j *job) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) er
 	j.id, j.size, j.snapshot, j.base = h.id, int64(h.size), j.source.Name, h.base(req.Since, j.source)
 	if j.source.Name != "" {
 		j.size = int64(j.source.Size)
-	} else if req.Freeze || req.Snapshot != nil {
+		j.link, err = p.parentLinkOf(j.name)
+		return err
+	}
+	if req.Freeze || req.Snapshot != nil {
 		return fmt.Errorf("site %s lacks the snapshot that job %s reads: %w", j.site.id, req.Job, fs.ErrNotExist)
 	}
 	return nil

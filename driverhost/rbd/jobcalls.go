@@ -76,7 +76,7 @@ func (j *job) call(ctx context.Context, req driverhost.BlocksRequest, do func(*p
 			if err := do(p, i); err != nil {
 				return err
 			}
-			return p.confirmSnapshot(j.id, j.source)
+			return errors.Join(p.confirmSnapshot(j.id, j.source), p.confirmParent(j.link))
 		})
 	})
 	if err != nil {

@@ -111,9 +111,18 @@ func (p *pool) confirmSnapshot(id string, s rbd.SnapInfo) error {
 	if s.Name == "" {
 		return nil
 	}
-	found, err := p.io.GetOmapValues("rbd_header."+id, "", fmt.Sprintf("snapshot_%016x", s.Id), 1)
-	if err == nil && len(found) == 0 {
+	found, err := p.headerHas(id, snapshotKey(s.Id))
+	if err == nil && !found {
 		return fmt.Errorf("snapshot %s was removed during the job", s.Name)
 	}
 	return err
 }
+
+// headerHas reports whether the header of the image with this id has a key.
+func (p *pool) headerHas(id, key string) (bool, error) {
+	found, err := p.io.GetOmapValues("rbd_header."+id, "", key, 1)
+	return len(found) > 0, err
+}
+
+// snapshotKey returns the key of a snapshot in the header of its image.
+func snapshotKey(id uint64) string { return fmt.Sprintf("snapshot_%016x", id) }

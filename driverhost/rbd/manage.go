@@ -35,6 +35,11 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 		if err := p.adopt(ctx, req.Reference, name); err != nil {
 			return err
 		}
+		if req.Volume.Replicated {
+			if err := p.flattenClones(ctx, name, rbd.NoSnapshot); err != nil {
+				return err
+			}
+		}
 		return p.with(name, func(i *rbd.Image) error {
 			size, err := i.GetSize()
 			if err != nil {
@@ -88,7 +93,7 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		released := req.Volume
 		released.Replicated = false
-		if err := p.beforeUnmirrored(ctx, req.Volume, released); err != nil {
+		if err := p.beforeReplicationChange(ctx, req.Volume, released); err != nil {
 			return err
 		}
 		free := unmanagedPrefix + req.Volume.ID
@@ -185,7 +190,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 		return driverhost.VolumeUpdate{}, err
 	}
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		if err := p.beforeUnmirrored(ctx, req.Volume, v); err != nil {
+		if err := p.beforeReplicationChange(ctx, req.Volume, v); err != nil {
 			return err
 		}
 		return p.with(d.imageOf(v), func(i *rbd.Image) error {

@@ -118,6 +118,9 @@ func open(cfg SiteConfig, names naming) (*pool, error) {
 		"client_mount_timeout": seconds(connectTimeout),
 		"rados_mon_op_timeout": seconds(operationTimeout),
 		"rados_osd_op_timeout": seconds(operationTimeout),
+
+		// A deleted parent waits in the trash, and Ceph removes it with its last clone.
+		"rbd_move_parent_to_trash_on_remove": "true",
 	}
 	if cfg.Keyring != "" {
 		options["keyring"] = cfg.Keyring

@@ -23,8 +23,22 @@ import (
 func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Snapshot.Volume
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, v, func(p *pool) error {
-		return viewSnapshot(p.io, d.imageOf(v), d.snapshotOf(req.Snapshot), func(source disk) error { return d.rewrite(ctx, p, v, source) })
+		err := d.revert(ctx, p, req.Snapshot)
+		if errors.Is(err, errFlattened) {
+			return d.revert(ctx, p, req.Snapshot)
+		}
+		return err
 	})
+}
+
+func (d *Driver) revert(ctx context.Context, p *pool, s driverhost.Snapshot) error {
+	name := d.imageOf(s.Volume)
+	link, err := p.parentLinkOf(name)
+	if err != nil {
+		return err
+	}
+	err = viewSnapshot(p.io, name, d.snapshotOf(s), func(source disk) error { return d.rewrite(ctx, p, s.Volume, source) })
+	return errors.Join(err, p.confirmParent(link))
 }
 
 // viewSnapshot calls do with the data of an image at a snapshot.
@@ -76,6 +90,11 @@ func adoptSnapshot(ctx context.Context, image *rbd.Image, reference, name string
 	return sizes[reference], image.GetSnapshot(reference).Rename(name)
 }
 
+// isInternal reports whether Cinder or the driver has taken a snapshot for its own use.
+func isInternal(s rbd.SnapInfo) bool {
+	return isCinders(s) || isDrills(s) || strings.HasPrefix(s.Name, copyPrefix)
+}
+
 // userSnapshots returns the sizes in GiB of an image's snapshots by name, except for those that
 // Ceph, Cinder or the driver have taken for their own use.
 func userSnapshots(image *rbd.Image) (map[string]int64, error) {
@@ -89,7 +108,7 @@ func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 		if err != nil && code(err) != codeNotFound {
 			return nil, err
 		}
-		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || isCinders(s) || isDrills(s) || strings.HasPrefix(s.Name, copyPrefix)
+		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || isInternal(s)
 		if err == nil && !own && utf8.ValidString(s.Name) {
 			sizes[s.Name] = wholeGiB(s.Size)
 		}

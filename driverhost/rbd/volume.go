@@ -4,7 +4,6 @@ package rbd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -126,9 +125,18 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 	})
 }
 
-// removeVolume removes the image of a volume, and what Cinder has kept only for its sake.
+// removeVolume removes the image of a volume, and what Cinder has kept only for its sake. If the
+// image has clones, Ceph keeps it in the trash until the last of them is gone.
 func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume) error {
 	name := d.imageOf(v)
+
+	// The trash is not mirrored, so Cinder's replicated clones cannot keep a parent there.
+	if v.Replicated {
+		if err := p.flattenClones(ctx, name, rbd.NoSnapshot); err != nil {
+			return err
+		}
+	}
+
 	parent := p.parentOf(name)
 	err := p.remove(ctx, name, removeWithin)
 	if code(err) == codeNotEmpty {
@@ -154,7 +162,7 @@ func (p *pool) remove(ctx context.Context, name string, within time.Duration) er
 }
 
 // dropHidden removes the snapshots that no user sees, and that keep an image from being deleted:
-// that of the mirror daemon's first copy, those of drills, and those of Cinder's clones and backups.
+// that of the mirror daemon's first copy, and those of drills, clones and backups.
 // An image with other snapshots stays as it is.
 func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) error {
 	v.Replicated = false
@@ -162,8 +170,17 @@ func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) e
 		if visible, err := userSnapshots(i); err != nil || len(visible) > 0 {
 			return err
 		}
-		if err := errors.Join(p.separate(ctx, i), dropSnapshots(i, isDrills)); err != nil {
+		snapshots, err := i.GetSnapshotNames()
+		if err != nil {
 			return err
+		}
+		for _, s := range snapshots {
+			if !isInternal(s) {
+				continue
+			}
+			if err := p.removeParentSnapshot(ctx, i, s.Name); err != nil {
+				return err
+			}
 		}
 		if err := d.mirror(ctx, p, i, v); err != nil {
 			return err
@@ -219,16 +236,8 @@ func snapshot(image *rbd.Image, name string) error {
 // DeleteSnapshot implements [driverhost.Driver].
 func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
 	err := d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
-		image, name := d.imageOf(req.Snapshot.Volume), d.snapshotOf(req.Snapshot)
-		return p.with(image, func(i *rbd.Image) error {
-			err := removeSnapshot(i, name)
-			if code(err) != codeBusy {
-				return err
-			}
-			if err := p.flattenClones(ctx, image, name); err != nil {
-				return err
-			}
-			return removeSnapshot(i, name)
+		return p.with(d.imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
+			return p.removeParentSnapshot(ctx, i, d.snapshotOf(req.Snapshot))
 		})
 	})
 	if code(err) == codeNotFound { // the volume

@@ -1,0 +1,56 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// Cinder tracks its clones by names, while this driver leaves that to Ceph.
+const (
+	cloneSuffix   = ".clone_snap" // ends the name of the source's snapshot for one copy
+	deletedSuffix = ".deleted"    // ends the name of a deleted volume that has such snapshots
+)
+
+// isCinders reports whether Cinder has taken a snapshot for a clone or a backup.
+func isCinders(s rbd.SnapInfo) bool {
+	return strings.HasSuffix(s.Name, cloneSuffix) || strings.HasPrefix(s.Name, "backup.") && strings.Contains(s.Name, ".snap.")
+}
+
+// parentOf returns the snapshot that Cinder has taken to make an image, or nil.
+func (p *pool) parentOf(name string) (parent *rbd.ParentInfo) {
+	err := p.view(name, func(i *rbd.Image) (err error) {
+		parent, err = i.GetParent()
+		return err
+	})
+	if err != nil || int64(parent.Image.PoolID) != p.io.GetPoolID() || parent.Snap.SnapName != strings.TrimSuffix(name, deletedSuffix)+cloneSuffix {
+		return nil
+	}
+	return parent
+}
+
+// release removes the snapshot of a clone that is gone, and each deleted ancestor that has no other.
+func (p *pool) release(ctx context.Context, parent *rbd.ParentInfo) error {
+	if parent == nil {
+		return nil
+	}
+	name := parent.Image.ImageName
+	err := driverhost.Allowed(ctx)
+	if err == nil {
+		err = p.with(name, func(i *rbd.Image) error { return removeSnapshot(i, parent.Snap.SnapName) })
+	}
+	if err != nil || !strings.HasSuffix(name, deletedSuffix) || p.hasClones(name) {
+		return err
+	}
+	next := p.parentOf(name)
+	if err := p.remove(ctx, name, removeWithin); err != nil {
+		return fmt.Errorf("delete %s: %w", name, err)
+	}
+	return p.release(ctx, next)
+}
