@@ -104,7 +104,8 @@ type remote struct {
 	about        driverhost.About        // as reported at Open
 	capabilities driverhost.Capabilities // as reported at Open
 
-	said lastLines // of the driver's log
+	said     lastLines // of the driver's log
+	progress progressRelay
 
 	alive context.Context //nolint:containedctx // ends when no driver process is left
 	wg    sync.WaitGroup

@@ -95,7 +95,8 @@ func changes(method string) bool { return method != driverpb.Driver_Stats_FullMe
 
 // renewals forwards every renewal of the lease, and the current log level. If a renewal
 // does not arrive, the process keeps its old deadline. An idle process has no timer that would
-// end it then, so renewals kills one that has stopped answering for a whole lease.
+// end it then, so renewals kills one that has stopped answering for a whole lease. The answers
+// carry the progress of the running calls.
 func (r *remote) renewals() {
 	var known time.Duration // the last deadline that the process has confirmed
 	missed := 0             // one miss proves nothing: the whole node may have stalled
@@ -103,8 +104,9 @@ func (r *remote) renewals() {
 		until, renewed := r.lease.Deadline()
 		if until > 0 {
 			ctx, cancel := context.WithTimeout(r.alive, r.cfg.Kill)
-			_, err := r.driver.Renew(ctx, &driverpb.RenewRequest{Deadline: int64(until), LogLevel: r.logger.GetLevel().String()})
+			answer, err := r.driver.Renew(ctx, &driverpb.RenewRequest{Deadline: int64(until), LogLevel: r.logger.GetLevel().String()})
 			cancel()
+			r.progress.deliver(answer.GetProgressed())
 			if missed++; err == nil {
 				known, missed = until, 0
 			} else if r.alive.Err() == nil {
@@ -172,11 +174,14 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		r.censor.response(response) //mutant:errors-with-passwords
 		return err
 	}
+	progressID := r.progress.register(ctx)
+	defer r.progress.unregister(progressID)
 	for first := driverhost.FirstTry(ctx); ; first = false {
 		began := time.Now()
 		var err error
 		if leased, ok := req.(request); ok {
 			leased.GetCall().First = first
+			leased.GetCall().ProgressId = progressID
 			err = r.call(ctx, leased.GetCall(), changes(method), ask)
 		} else {
 			err = ask(ctx)

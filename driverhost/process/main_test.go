@@ -194,6 +194,12 @@ func (d *tested) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 		if turn < 3 {
 			return driverhost.VolumeUpdate{}, driverhost.RetryAfter(time.Millisecond, errors.New("not yet"))
 		}
+	case "advancing":
+		driverhost.ReportProgress(ctx)
+		<-ctx.Done()
+	case "advancing in repeats": // returns before a renewal can report the progress
+		driverhost.ReportProgress(ctx)
+		return driverhost.VolumeUpdate{}, driverhost.RetryAfter(time.Minute, errors.New("not yet"))
 	case "huge":
 		return driverhost.VolumeUpdate{ReplicationDriverData: new(strings.Repeat("x", 2<<20))}, nil
 	case "failing":

@@ -36,6 +36,8 @@ type server struct {
 	base    context.Context //nolint:containedctx // the parent of all calls; ends when the process should end
 	end     context.CancelCauseFunc
 
+	progress pendingProgress
+
 	mu     sync.Mutex
 	driver driverhost.Driver // nil before Open; it never changes afterwards, so calls read it without the lock
 	opened bool              // the agent has called Open
@@ -94,6 +96,7 @@ func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerI
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, status.Error(codes.DeadlineExceeded, err.Error())
 	}
+	ctx = s.progress.track(ctx, call.GetProgressId())
 	return handle(driverhost.WithFirstTry(ctx, call.GetFirst()), req)
 }
 
@@ -172,7 +175,7 @@ func (s *server) Renew(_ context.Context, req *driverpb.RenewRequest) (*driverpb
 	if level := hclog.LevelFromString(req.GetLogLevel()); level != hclog.NoLevel {
 		s.logger.SetLevel(level)
 	}
-	return done(err)
+	return &driverpb.Done{Failure: failureOf(err), Progressed: s.progress.take()}, nil
 }
 
 // Cancel implements [driverpb.DriverServer].

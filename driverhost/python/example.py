@@ -16,7 +16,7 @@ import tempfile
 import threading
 import time
 
-from lockstep_driver import Driver, Failed, allowed, copy_name, fits, pause, pb, run, serve, token
+from lockstep_driver import Driver, Failed, allowed, copy_name, fits, pause, pb, report_progress, run, serve, token
 
 GIB = 1 << 30
 
@@ -81,6 +81,7 @@ class Site:
                 with self.change(token):
                     os.makedirs(f"{self.path}/{after}", exist_ok=True)
                     os.replace(f"{self.path}/{before}/{name}", f"{self.path}/{after}/{name}")
+                report_progress()
 
     def follow(self, token, name, others, identity=""):
         """Make a closed site receive copies. It keeps the volumes that stayed there."""
@@ -110,6 +111,7 @@ class Site:
         for name, written in files.items():
             if not trust_times or copies.get(name) != written:
                 self.copy(token, f"{source}/{name}", f"{self.path}/copies/{name}")
+                report_progress()  # the timeout of a planned failover begins again
         with self.change(token):
             for name in copies.keys() - files.keys():
                 os.unlink(f"{self.path}/copies/{name}")

@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 import unittest
+from typing import Any
 from unittest import mock
 
 import example
@@ -159,6 +160,41 @@ class Copies(unittest.TestCase):
         with mock.patch.object(self.driver, "stats", side_effect=Failed("lost")):
             stats = self.call("Driver/Stats", pb.BackendRequest())
         self.assertEqual((stats.problem.message, [target.group for target in stats.groups]), ("lost", ["g"]))
+
+
+class ExampleFailover(unittest.TestCase):
+    """The example driver has a volume of 1 GiB, whose replica has missed the last extension."""
+
+    def setUp(self) -> None:
+        lease.begin()
+        lease.take_progress()
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        sites = {name: str(self.root / name) for name in ("default", "site-b")}
+        self.service = service.Service(example.Directories)
+        self.service._known = list(sites)
+        with mock.patch.object(example.Directories, "replicate"):
+            self.service._driver = example.Directories(pb.OpenRequest(active_backend_id="default"), {"sites": sites})
+        self.deadline = lease.boottime() + 60 * SECOND
+        call = pb.Call(id=1, deadline=self.deadline, progress_id=7, token={"epoch": 2})
+        volume = pb.Volume(id="v", size_gib=1)
+        self.call("CreateVolume", pb.VolumeRequest(call=call, volume=volume))
+        (self.root / "site-b/copies/v").write_bytes(b"data")
+        self.fields = {"call": call, "from": "default", "target": "site-b", "volumes": [volume]}
+
+    def call(self, method: str, request: Any) -> Any:
+        answer = self.service.service(mock.Mock(method="/lockstep.driver.v1.Driver/" + method)).unary_unary(request, None)
+        self.assertEqual(answer.failure.message, "")
+        return answer
+
+    def test_the_next_renewal_reports_progress_once(self) -> None:
+        self.call("Demote", pb.DemoteRequest(**self.fields))
+        renewal = pb.RenewRequest(deadline=self.deadline)
+        self.assertEqual(self.call("Renew", renewal).progressed, [7])
+        self.assertEqual(self.call("Renew", renewal).progressed, [])
+
+    def test_a_promoted_volume_has_its_recorded_size(self) -> None:
+        self.call("Failover", pb.FailoverRequest(**self.fields))
+        self.assertEqual((self.root / "site-b/volumes/v").stat().st_size, example.GIB)
 
 
 class Sites(unittest.TestCase):

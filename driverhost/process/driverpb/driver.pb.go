@@ -77,6 +77,13 @@
 // A message may name every volume of the backend. Many gRPC libraries reject messages of
 // more than 4 MiB unless you raise that limit.
 //
+// # Progress
+//
+// The agent's timeouts count from the last progress of a call, or from its start if the driver
+// reports none. A driver reports progress with its answer to Renew, in Done.progressed. Only a
+// finished unit of work counts, such as a volume, a client or a block. Waiting and retrying do
+// not count, because a hung call must time out.
+//
 // # Versions
 //
 // This contract only grows. A new call comes with a capability, and the agent does not make
@@ -2917,7 +2924,10 @@ type Call struct {
 	Long bool `protobuf:"varint,4,opt,name=long,proto3" json:"long,omitempty"`
 	// No member has made this call for a volume or a snapshot before. The driver need not look
 	// for what a lost call has left.
-	First         bool `protobuf:"varint,5,opt,name=first,proto3" json:"first,omitempty"`
+	First bool `protobuf:"varint,5,opt,name=first,proto3" json:"first,omitempty"`
+	// Names the call in Done.progressed. Unlike id, it stays the same when the agent repeats the
+	// call after a retry_after. It is 0 from an agent that ignores progress.
+	ProgressId    uint64 `protobuf:"varint,6,opt,name=progress_id,json=progressId,proto3" json:"progress_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2985,6 +2995,13 @@ func (x *Call) GetFirst() bool {
 		return x.First
 	}
 	return false
+}
+
+func (x *Call) GetProgressId() uint64 {
+	if x != nil {
+		return x.ProgressId
+	}
+	return 0
 }
 
 // Failure says that a call did not succeed, and why.
@@ -4418,8 +4435,11 @@ func (x *GrantLockRequest) GetFailure() *Failure {
 
 // Done is the response of a call that returns nothing else.
 type Done struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Failure *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	// Only for Renew: the Call.progress_id of each call that has advanced since the previous
+	// Renew, even if the call has returned meanwhile.
+	Progressed    []uint64 `protobuf:"varint,2,rep,packed,name=progressed,proto3" json:"progressed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4457,6 +4477,13 @@ func (*Done) Descriptor() ([]byte, []int) {
 func (x *Done) GetFailure() *Failure {
 	if x != nil {
 		return x.Failure
+	}
+	return nil
+}
+
+func (x *Done) GetProgressed() []uint64 {
+	if x != nil {
+		return x.Progressed
 	}
 	return nil
 }
@@ -8014,13 +8041,15 @@ const file_driver_proto_rawDesc = "" +
 	"\atestify\x18# \x01(\bR\atestify\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
+	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\bdeadline\x18\x02 \x01(\x03R\bdeadline\x12/\n" +
 	"\x05token\x18\x03 \x01(\v2\x19.lockstep.driver.v1.TokenR\x05token\x12\x12\n" +
 	"\x04long\x18\x04 \x01(\bR\x04long\x12\x14\n" +
-	"\x05first\x18\x05 \x01(\bR\x05first\"t\n" +
+	"\x05first\x18\x05 \x01(\bR\x05first\x12\x1f\n" +
+	"\vprogress_id\x18\x06 \x01(\x04R\n" +
+	"progressId\"t\n" +
 	"\aFailure\x12.\n" +
 	"\x05codes\x18\x01 \x03(\x0e2\x18.lockstep.driver.v1.CodeR\x05codes\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +
@@ -8192,9 +8221,12 @@ const file_driver_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Y\n" +
 	"\x10GrantLockRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x125\n" +
-	"\afailure\x18\x02 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\"=\n" +
+	"\afailure\x18\x02 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\"]\n" +
 	"\x04Done\x125\n" +
-	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\">\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x1e\n" +
+	"\n" +
+	"progressed\x18\x02 \x03(\x04R\n" +
+	"progressed\">\n" +
 	"\x0eBackendRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\"q\n" +
 	"\rVolumeRequest\x12,\n" +

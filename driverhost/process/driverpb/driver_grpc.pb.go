@@ -77,6 +77,13 @@
 // A message may name every volume of the backend. Many gRPC libraries reject messages of
 // more than 4 MiB unless you raise that limit.
 //
+// # Progress
+//
+// The agent's timeouts count from the last progress of a call, or from its start if the driver
+// reports none. A driver reports progress with its answer to Renew, in Done.progressed. Only a
+// finished unit of work counts, such as a volume, a client or a block. Waiting and retrying do
+// not count, because a hung call must time out.
+//
 // # Versions
 //
 // This contract only grows. A new call comes with a capability, and the agent does not make
@@ -187,6 +194,9 @@ type DriverClient interface {
 	// A volume counts as promoted only if the driver has proven that it can be written
 	// at the target. Some storage reports a promotion as done while the volume is still
 	// read-only. Such a volume has failed, or the call returns retry_after.
+	//
+	// A forced failover may lose an extension. The driver grows a promoted volume that is
+	// smaller than its size_gib, and never shrinks one.
 	//
 	// INVALID_REPLICATION_TARGET and UNABLE_TO_FAIL_OVER guarantee that nothing is
 	// promoted, or that the driver has undone everything. NOT_BEGUN guarantees the
@@ -574,6 +584,9 @@ type DriverServer interface {
 	// A volume counts as promoted only if the driver has proven that it can be written
 	// at the target. Some storage reports a promotion as done while the volume is still
 	// read-only. Such a volume has failed, or the call returns retry_after.
+	//
+	// A forced failover may lose an extension. The driver grows a promoted volume that is
+	// smaller than its size_gib, and never shrinks one.
 	//
 	// INVALID_REPLICATION_TARGET and UNABLE_TO_FAIL_OVER guarantee that nothing is
 	// promoted, or that the driver has undone everything. NOT_BEGUN guarantees the

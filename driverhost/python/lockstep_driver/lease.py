@@ -48,7 +48,16 @@ def report_progress() -> None:
     """
     call = current()
     if call:
-        call.progress += 1
+        with _progress_lock:
+            _progressed.add(call.progress_id)
+
+
+def take_progress() -> list[int]:
+    """Return the progress ids of the calls that have advanced since the last take."""
+    with _progress_lock:
+        ids = list(_progressed)
+        _progressed.clear()
+    return ids
 
 
 @contextlib.contextmanager
@@ -139,9 +148,9 @@ class Lease:
 class Call:
     """A call in progress."""
 
-    def __init__(self, lease, token=None):
+    def __init__(self, lease, token=None, progress_id=0):
         self.token = token
-        self.progress = 0  # how often report_progress was called
+        self.progress_id = progress_id
         self.lease, self.reason, self.ended = lease, None, threading.Event()
         self._lock, self._stops = threading.Lock(), []
 
@@ -258,9 +267,9 @@ class Wall:
             return self.lease if self.lease.began < deadline and boottime() < self.lease.until else None
 
     @contextlib.contextmanager
-    def call(self, id, lease, changes=True, token=None):
+    def call(self, id, lease, changes=True, token=None, progress_id=0):
         """Run a call of the driver in this thread. One that changes nothing may outlive the lease."""
-        call = _thread.call = Call(lease, token)
+        call = _thread.call = Call(lease, token, progress_id)
         with self._changed:
             self._calls[id] = call
         try:
@@ -293,6 +302,8 @@ class Wall:
 
 
 _thread = threading.local()  # has the call that a thread works for
+_progress_lock = threading.Lock()
+_progressed: set[int] = set()  # see take_progress
 wall = None  # set by begin
 
 

@@ -113,7 +113,7 @@ class Service(grpc.GenericRpcHandler):
             held = lease.wall.since(request.call.deadline)
         if not held:
             context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "the lease has ended")
-        with lease.wall.call(request.call.id, held, changes=name != "stats", token=request.call.token):
+        with lease.wall.call(request.call.id, held, changes=name != "stats", token=request.call.token, progress_id=request.call.progress_id):
             try:
                 if name == "failover" and request.target not in self._known:
                     raise Failed(f"there is no site {request.target}", pb.CODE_INVALID_REPLICATION_TARGET)
@@ -163,7 +163,7 @@ class Service(grpc.GenericRpcHandler):
     def _renew(self, request, _):
         lease.wall.extend(request.deadline)
         logs.set_level(request.log_level)
-        return pb.Done()
+        return pb.Done(progressed=lease.take_progress())
 
     def _cancel(self, request, _):
         lease.wall.cancel(request.id)
