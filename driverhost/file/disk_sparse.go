@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 // eachBlock calls visit with every block in the first size bytes of f that is not all
@@ -28,6 +30,7 @@ func eachBlock(ctx context.Context, f *os.File, size, blockSize int64, visit fun
 			if err := b.read(next, visit); err != nil {
 				return err
 			}
+			driverhost.ReportProgress(ctx)
 		}
 	}
 	return nil

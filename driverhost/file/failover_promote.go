@@ -61,6 +61,7 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 			r.VolumeUpdate = s.update(v)
 		}
 		res.Volumes = append(res.Volumes, r)
+		driverhost.ReportProgress(ctx)
 	}
 	if err := p.moveSnapshots(ctx, dirs); err != nil {
 		return err
@@ -143,6 +144,7 @@ func (p *promotion) moveSnapshots(ctx context.Context, dirs openDirs) error {
 		if err != nil {
 			p.d.log.Warn("snapshot not promoted", "failover", p.req.ID, "snapshot", name, "error", err)
 		}
+		driverhost.ReportProgress(ctx)
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 // A site keeps notes for each other site, one file per volume or snapshot. The next round
@@ -103,6 +105,7 @@ func (p *pair) repeatNoted(ctx context.Context, kind, what string, repeat func(n
 		if ends(ctx, err) {
 			return errors.Join(err, ctx.Err())
 		}
+		driverhost.ReportProgress(ctx)
 		delete(p.seen, name)
 		delete(p.known, name)
 		if err == nil {

@@ -229,6 +229,7 @@ func (s *site) applyDelta(ctx context.Context, f *os.File, name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
+		defer driverhost.ReportProgress(ctx)
 		return a.block(index, data)
 	})
 	if err := s.closeSynced(dst, err); err != nil {

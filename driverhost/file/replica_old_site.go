@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 // A site that was in use has its volumes in place. Each stays there until the source has that
@@ -43,6 +45,7 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 		if ends(ctx, err) {
 			return errors.Join(err, ctx.Err())
 		}
+		driverhost.ReportProgress(ctx)
 	}
 	return p.displace(ctx, batch)
 }

@@ -236,6 +236,7 @@ func (p *pair) syncAll(ctx context.Context, names []string, errs *firstErrors) e
 			return errors.Join(err, ctx.Err())
 		}
 		errs.add("replicate", name, err)
+		driverhost.ReportProgress(ctx)
 	}
 	return nil
 }

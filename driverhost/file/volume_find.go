@@ -47,6 +47,7 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 			return res, fmt.Errorf("find volume %s: %w", v.ID, err)
 		}
 		res.Volumes = append(res.Volumes, found)
+		driverhost.ReportProgress(ctx)
 	}
 	var err error
 	res.Snapshots, err = d.findSnapshots(ctx, req.Snapshots)
@@ -155,6 +156,7 @@ func (d *Driver) findSnapshots(ctx context.Context, snapshots []driverhost.Snaps
 			return nil, fmt.Errorf("find snapshot %s: %w", sn.ID, err)
 		}
 		found = append(found, driverhost.FoundSnapshot{ID: sn.ID, Absent: !here})
+		driverhost.ReportProgress(ctx)
 	}
 	return found, nil
 }

@@ -33,6 +33,7 @@ func (d *Driver) Inherit(ctx context.Context, req driverhost.InheritRequest) (fl
 		if err != nil {
 			return nil, fmt.Errorf("inherit %.80q: %w", h.Name, err)
 		}
+		driverhost.ReportProgress(ctx)
 		if flaw.Kind != "" {
 			flaw.ID = h.id
 			flaws = append(flaws, flaw)
