@@ -6,7 +6,7 @@ import "time"
 // leader's configuration.
 type Limits struct {
 	Drain    time.Duration // for a member to drain
-	Promote  time.Duration // for the executor's driver call to return
+	Promote  time.Duration // for the executor's driver call to return or to report progress
 	Switch   time.Duration // for a member to be told of the new site
 	Backoff  time.Duration // before the second attempt; doubles with each attempt, up to 16 times
 	Attempts uint64        // that may fail before the failover does; a lost lease is no failure

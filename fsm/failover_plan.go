@@ -137,9 +137,9 @@ func (s *State) planFinish(cl *Cluster, f *Failover, o Observation) Command {
 }
 
 // Overdue reports whether a member has exceeded its time in a failover: it has not
-// drained, or its promotion call has not returned. The leader refuses such a member its
-// next lease, so the step ends when the current lease expires (G5). Overdue reads only
-// the times and the limits of o.
+// drained, or its promotion call has neither returned nor advanced. The leader refuses
+// such a member its next lease, so the step ends when the current lease expires (G5).
+// Overdue reads only the times and the limits of o.
 func (s *State) Overdue(host string, o Observation) bool {
 	phase, left := s.Awaits(host, o)
 	return (phase == Draining || phase == Promoting) && left <= 0

@@ -81,6 +81,7 @@ func (c Assign) apply(s *State, m Meta) error {
 		next.Lapsed++ //mutant:lapses-use-up-the-tries
 	}
 	next.ClaimIndex, next.Ended, next.LeaseLost = 0, false, false
+	next.ProgressClaims = 0
 	next.begin(m)
 	s.putFailover(next, m)
 	return nil

@@ -81,7 +81,7 @@ type Failover struct {
 	Results     uint64   `cbor:"18,keyasint,omitempty" json:"results,omitempty"`      // number of volumes with a result of their own
 	FailedCount uint64   `cbor:"19,keyasint,omitempty" json:"failed_count,omitempty"` // number of volumes that failed
 	RequestedAt Time     `cbor:"20,keyasint,omitempty" json:"requested_at,omitempty"`
-	StepAt      Time     `cbor:"21,keyasint,omitempty" json:"step_at,omitempty"` // when the phase, the attempt or its driver call began, or the attempt ended
+	StepAt      Time     `cbor:"21,keyasint,omitempty" json:"step_at,omitempty"` // when the phase, the attempt or its driver call began, the call advanced, or the attempt ended
 	SwitchedAt  Time     `cbor:"22,keyasint,omitempty" json:"switched_at,omitempty"`
 	FinishedAt  Time     `cbor:"23,keyasint,omitempty" json:"finished_at,omitempty"`
 	RequestedIn uint64   `cbor:"24,keyasint,omitempty" json:"requested_in,omitempty"` // log index of the request
@@ -122,6 +122,11 @@ type Failover struct {
 
 	// Recovery is set by the switch of a forced failover, unless Contact tells everything.
 	Recovery *FailoverRecovery `cbor:"40,keyasint,omitempty" json:"recovery,omitempty" since:"5"`
+
+	// ProgressClaims counts the claims of this attempt that have reported progress.
+	// ProgressClaimIndex is the log index of the last claim that did.
+	ProgressClaims     uint64 `cbor:"44,keyasint,omitempty" json:"progress_claims,omitempty" since:"5"`
+	ProgressClaimIndex uint64 `cbor:"45,keyasint,omitempty" json:"progress_claim_index,omitempty" since:"5"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

@@ -276,6 +276,9 @@ func (l *log) outlasts() {
 	l.do(l.lapsed("lapsed"))
 	l.do(fsm.Assign{Failover: "lapsed", Attempt: 1, ClaimIndex: l.failover("lapsed").ClaimIndex, Executor: n2, Term: l.term, LeaseLost: true})
 	l.claim("lapsed")
+	if l.s.Format() > 4 {
+		l.do(l.progressed("lapsed"))
+	}
 	l.do(l.completed("lapsed", 0))
 	l.tell()
 	l.do(fsm.FinishFailover{Failover: "lapsed", Attempt: 2, Term: l.term})

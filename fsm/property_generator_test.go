@@ -341,6 +341,9 @@ func (g *generator) step(s *fsm.State) fsm.Command {
 		return fsm.Claim{Failover: f.ID, Attempt: attempt, Host: f.Executor}
 	case 5, 6:
 		results := make([]fsm.VolumeResult, g.rng.IntN(4))
+		if len(results) == 0 {
+			return fsm.PromotionProgressed{Failover: f.ID, Attempt: attempt, ClaimIndex: claim}
+		}
 		for i := range results {
 			results[i] = fsm.VolumeResult{VolumeID: g.volume(), Failed: g.odds(3), VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: pick(g, "", "/c")}}
 		}

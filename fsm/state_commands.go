@@ -171,6 +171,7 @@ var commands = [...]declaration{
 	150: bounded(aUser[SetAuto]).since(4),
 	151: bounded(aUser[ArmAuto]).since(4),
 	152: bounded(theLeader[JudgeAuto]).since(4),
+	153: bounded(theExecutor[PromotionProgressed]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

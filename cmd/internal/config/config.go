@@ -240,7 +240,7 @@ func leastGrace(t raftnode.LeaseTiming) time.Duration {
 // FailoverLimits bounds the steps of a failover.
 type FailoverLimits struct {
 	Drain    time.Duration `yaml:"drain"`    // for a member to end its running calls
-	Promote  time.Duration `yaml:"promote"`  // for the executor's call to the storage
+	Promote  time.Duration `yaml:"promote"`  // for a promotion without progress
 	Switch   time.Duration `yaml:"switch"`   // for a member to tell its driver the new site
 	Backoff  time.Duration `yaml:"backoff"`  // before the second attempt; doubles with each one, up to 16 times
 	Attempts uint64        `yaml:"attempts"` // maximum number before the failover fails

@@ -148,7 +148,7 @@ lease:
 # Time limits of a failover.
 failover:
   drain: 30s                # for a member to end its running calls; 100ms to 1h
-  promote: 10m              # for the storage to promote the target; 100ms to 24h
+  promote: 10m              # how long a promotion may make no progress; 100ms to 24h
   switch: 1m                # for a member to switch its driver to the new site; 100ms to 1h
   backoff: 500ms            # pause before the second attempt; doubles with each one, up to 16 times; 1ms to 1m
   attempts: 8               # number of attempts after which the failover fails; 1 to 1000

@@ -1261,6 +1261,12 @@
   new: 'inTime := true'
   tests: [./fsm LostLease]
 
+- name: progress-without-end
+  guarantee: G5
+  rule: progress restarts the timeout of a promotion only for a limited time
+  new: 'if false {'
+  tests: [./fsm EndlessProgress]
+
 - name: lapses-without-end
   guarantee: G5
   rule: a failover forgives a limited number of lost leases
