@@ -64,6 +64,11 @@ type Driver interface {
 	// A successful call may report that single volumes failed. A volume counts as promoted
 	// only if the driver has proven that it can be written at the target. Some storage
 	// reports a promotion as done while the volume is still read-only.
+	//
+	// A forced failover may lose an extension. The driver grows a promoted volume that is
+	// smaller than its [Volume].SizeGiB, and never shrinks one.
+	//
+	// The call times out after failover.promote without a [ReportProgress].
 	Failover(ctx context.Context, req FailoverRequest) (FailoverResult, error)
 
 	// FailoverCompleted tells the driver the active site. Every member gets this call

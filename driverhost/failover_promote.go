@@ -67,11 +67,15 @@ func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) erro
 			return err
 		}
 	}
+
+	// Both the driver's work and the staging of its results grow with the number of volumes.
+	progressed, stopProgress := w.commitProgress(claimed, a)
+	defer stopProgress()
 	out := outcome{err: ErrTargetUnreachable}
 	if !w.unreachable(sites, task.Target) { //mutant:hung-target-promoted
-		out = w.execute(claimed, driver, a)
+		out = w.execute(WithProgress(claimed, progressed), driver, a)
 	}
-	return w.reportOutcome(ctx, a, out)
+	return w.reportOutcome(WithProgress(ctx, progressed), a, out)
 }
 
 // unreachable reports whether a bound site did not answer when the driver read it. A driver

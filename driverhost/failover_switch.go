@@ -80,24 +80,25 @@ func (w *worker) measureTold(ctx context.Context, driver Driver) error {
 
 // tellSite tells the driver the site of a task. The problem is the driver's own answer. An
 // error means that the driver was not asked, or may not have acted on the call. A driver
-// that takes long is reported meanwhile, because it may never return from a lost site.
+// without progress is reported meanwhile, because it may never return from a lost site.
 func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task fsm.Task, report fsm.MemberSwitched) (problem, err error) {
 	patience := answerWithin
 	if f, _ := s.Unfinished(task.Cluster); f.Phase == fsm.Switching {
 		patience = SlowSite // after an error, the failover would end without this member
 	}
-	defer after(patience, func() {
+	call, stop := afterNoProgress(ctx, patience, func() {
 		if err := w.reportProblem(ctx, report, errNoAnswer); err != nil {
 			w.logger.Debug("unresponsive storage not reported", "error", err)
 		}
-	})()
+	})
+	defer stop()
 	if _, err := w.verifySites(ctx, driver); err != nil { //mutant:told-an-unknown-storage
 		return nil, err
 	}
 	if driver.Capabilities().ActiveActive {
 		w.ungated.Add(1)
 		defer w.ungated.Add(-1)
-		problem = driver.FailoverCompleted(ctx, FailoverCompletedRequest{
+		problem = driver.FailoverCompleted(call, FailoverCompletedRequest{
 			Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: task.Target, Identity: w.identity(task.Target), //mutant:failback-without-a-name
 			Groups: groupsElsewhere(s, task), Inherited: s.Move().Phase == fsm.MoveChecking,
 		})

@@ -49,7 +49,7 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	told := w.gate.lastTold()
 	attempt, end := withLease(ctx, held, w.svc.Lease)
 	defer end(context.Canceled)
-	stop := after(10*w.cfg.StatsEvery, func() { // a driver that hangs in its storage ignores its context
+	attempt, stop := afterNoProgress(attempt, 10*w.cfg.StatsEvery, func() { // a driver that hangs in its storage ignores its context
 		end(errNoAnswer)
 		w.noteStats(&Stats{At: time.Now()}, told, errNoAnswer)
 		if err := w.reportUnusable(ctx, told, errNoAnswer); err != nil {

@@ -13,7 +13,7 @@ import (
 
 const (
 	checkAtOnce  = 200             // records in one call and one log entry, unless a volume has more snapshots
-	checkWithin  = 5 * time.Minute // for one call
+	checkWithin  = 5 * time.Minute // for a call without progress
 	mostFindings = 2000            // that one log entry takes
 )
 
@@ -91,9 +91,12 @@ func (d describer) inherited(batch fsm.CheckBatch) (req InheritRequest) {
 
 // flawsOf checks records with the best call that a driver has. It ends a driver that hangs.
 func flawsOf(ctx context.Context, driver Process, active string, req InheritRequest) ([]Flaw, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, checkWithin, errNoAnswer)
-	defer cancel()
-	defer after(checkWithin+answerWithin, driver.Kill)()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(context.Canceled)
+	ctx, stopTimeout := afterNoProgress(ctx, checkWithin, func() { cancel(errNoAnswer) })
+	defer stopTimeout()
+	ctx, stopKill := afterNoProgress(ctx, checkWithin+answerWithin, driver.Kill)
+	defer stopKill()
 	if inheritor, ok := driver.(Inheritor); ok && driver.Capabilities().Inherit {
 		if flaws, err := inheritor.Inherit(ctx, req); !errors.Is(err, errors.ErrUnsupported) {
 			return flaws, err

@@ -32,7 +32,7 @@ func (w *worker) discard(ctx context.Context, driver Driver) {
 		if err != nil {
 			return // the next measurement tries again
 		}
-		bounded, cancel := context.WithTimeout(admitted, sitesTimeout)
+		bounded, cancel := WithProgressTimeout(admitted, sitesTimeout)
 		err = discarder.Discard(bounded, DiscardRequest{BackendID: site.BackendID, Mark: site.Seen.Aside.Mark})
 		cancel()
 		leave()

@@ -3,7 +3,11 @@ package driverhost
 import (
 	"context"
 	"fmt"
+	"time"
 )
+
+// lostWritesTimeout is how long a list of lost writes may make no progress.
+const lostWritesTimeout = 30 * time.Second
 
 // LostWrites lists a page of the copies that only one site of a cluster has.
 func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesRequest) (found []LostCopy, err error) {
@@ -11,6 +15,8 @@ func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesReq
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := WithProgressTimeout(ctx, lostWritesTimeout)
+	defer cancel()
 	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) error {
 		rescuer, err := offered[Rescuer](driver, driver.Capabilities().Rescue, "rescue")
 		if err != nil {

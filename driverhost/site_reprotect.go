@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// oldSiteTimeout bounds one call for an old site. A lost site may never answer, and the
-// calls for other lost sites wait for it.
+// oldSiteTimeout is how long a call for an old site may make no progress. A lost site may never
+// answer, and the calls for other lost sites wait for it.
 const oldSiteTimeout = 5 * time.Minute
 
 // oldSiteTries is how many calls for an old site fail in a row before another member takes
@@ -151,7 +151,7 @@ func isOpen(task fsm.SiteTask) bool { return task.State == fsm.OldSiteOpen }
 // callForOldSite closes or resynchronises a site. It returns the report, or nil if the
 // state already shows it.
 func (w *worker) callForOldSite(ctx context.Context, driver Driver, task fsm.SiteTask, token Token) (fsm.Command, error) {
-	ctx, cancel := context.WithTimeout(ctx, oldSiteTimeout)
+	ctx, cancel := WithProgressTimeout(ctx, oldSiteTimeout)
 	defer cancel()
 	req := w.siteRequest(task, token)
 	if task.AskedIn == 0 {

@@ -14,11 +14,11 @@ import (
 // surveyLock is the lock of a cluster that lets one member at a time make a survey.
 const surveyLock = "lockstep survey"
 
-// snapshotsWithin bounds how long a failover looks for snapshots before it switches.
+// snapshotsWithin bounds how long a failover looks for snapshots without progress before it switches.
 const snapshotsWithin = 10 * time.Second
 
-// surveyWithin bounds a member's first survey, so that a call that hangs does not keep the lock.
-// After each one that ran out of time the member gets twice as long, for a large backend.
+// surveyWithin is how long a survey may make no progress, so that a hung call does not keep the
+// lock. It doubles after each timeout, for a large backend whose driver reports no progress.
 const (
 	surveyWithin  = time.Minute
 	mostDoublings = 8
@@ -36,7 +36,7 @@ func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error
 	if cl.Survey.AskedIn == 0 {
 		return nil // another member has made it
 	}
-	ctx, cancel := context.WithTimeout(ctx, surveyWithin<<w.slowSurveys)
+	ctx, cancel := WithProgressTimeout(ctx, surveyWithin<<w.slowSurveys)
 	defer cancel()
 	w.ungated.Add(1)
 	defer w.ungated.Add(-1)
@@ -46,7 +46,7 @@ func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error
 	} else if cl.Survey.Moved && driver.Capabilities().Failover {
 		err = w.promoteAgain(ctx, driver, task, report)
 	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		w.slowSurveys = min(w.slowSurveys+1, mostDoublings)
 	}
 	if err != nil {
@@ -180,7 +180,7 @@ func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAtte
 			req.Snapshots = append(req.Snapshots, one)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, snapshotsWithin)
+	ctx, cancel := WithProgressTimeout(ctx, snapshotsWithin)
 	defer cancel()
 	if _, err := w.find(ctx, finder, req, fsm.ReportFound{Host: w.svc.Host, Epoch: a.task.Epoch - 1}); err != nil {
 		w.logger.Warn("snapshots not checked at the target", "failover", a.task.Failover, "error", err)

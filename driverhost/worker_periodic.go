@@ -51,7 +51,7 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 			continue
 		}
 		some := used[:min(len(used), tendAtOnce)]
-		bounded, cancel := context.WithTimeout(admitted, tendTimeout)
+		bounded, cancel := WithProgressTimeout(admitted, tendTimeout)
 		err = tender.Tend(bounded, TendRequest{
 			Token:     token,
 			InUse:     w.describer(bounded, driver).inUse(some),

@@ -32,6 +32,9 @@ func (w *worker) report(ctx context.Context, cmd fsm.Command) error {
 // reportList commits a report with a list. If that is too large for one log entry, it splits it.
 func reportList[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
 	err := w.report(ctx, report(list))
+	if err == nil {
+		ReportProgress(ctx) // the number of reports grows with the volumes
+	}
 	if half := len(list) / 2; half > 0 && errors.Is(err, fsm.ErrTooLarge) {
 		if err = reportList(ctx, w, list[:half], report); err == nil {
 			err = reportList(ctx, w, list[half:], report)

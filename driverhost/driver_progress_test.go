@@ -1,0 +1,112 @@
+package driverhost_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// advancesFor returns a driver call that reports progress every few seconds, and then succeeds.
+func advancesFor(total time.Duration) func(context.Context) error {
+	const step = 5 * time.Second
+	return func(ctx context.Context) error {
+		for range total / step {
+			select {
+			case <-time.After(step):
+				driverhost.ReportProgress(ctx)
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+		return nil
+	}
+}
+
+func TestProgressTimeoutCountsFromTheLastReport(t *testing.T) {
+	t.Parallel()
+	for _, work := range []time.Duration{0, time.Hour} {
+		bubble(t, work.String(), func(t *testing.T) {
+			outer, cancelOuter := driverhost.WithProgressTimeout(t.Context(), 2*time.Minute)
+			defer cancelOuter()
+			ctx, cancel := driverhost.WithProgressTimeout(outer, time.Minute)
+			defer cancel()
+			if err := advancesFor(work)(ctx); err != nil {
+				t.Fatal(err)
+			}
+			last := time.Now()
+			err := untilCancelled(ctx)
+			waited := time.Since(last)
+			if !errors.Is(err, context.DeadlineExceeded) || waited < time.Minute || waited > 66*time.Second {
+				t.Errorf("ended %v after the last progress: %v", waited, err)
+			}
+		})
+	}
+}
+
+// slowRescuer is a driver whose list of lost writes answers as the test says.
+type slowRescuer struct {
+	*driver
+	driverhost.Rescuer
+}
+
+func (d slowRescuer) LostWrites(ctx context.Context, _ driverhost.LostWritesRequest) ([]driverhost.LostCopy, error) {
+	return nil, d.call(ctx, "lost-writes", "")
+}
+
+func TestLostWritesTimeOutOnlyWithoutProgress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDriver()
+		d.can.Rescue = true
+		n := start(newWorld(t), d, func(_ *driverhost.Config, svc *driverhost.Service) { svc.Open = opener(d, slowRescuer{driver: d}) })
+		n.lease.grant()
+		synctest.Wait()
+		n.on("lost-writes", advancesFor(5*time.Minute))
+		if _, err := n.host.LostWrites(t.Context(), clusterName, driverhost.LostWritesRequest{}); err != nil {
+			t.Errorf("with progress: %v", err)
+		}
+		n.on("lost-writes", untilCancelled)
+		if _, err := n.host.LostWrites(t.Context(), clusterName, driverhost.LostWritesRequest{}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("without progress: %v", err)
+		}
+	})
+}
+
+func TestCallsThatAdvanceDoNotTimeOut(t *testing.T) {
+	t.Parallel()
+	bubble(t, "CloseSite", func(t *testing.T) {
+		n := member(t)
+		n.on("close-site", advancesFor(time.Hour))
+		n.promote(fsm.Forced)
+		n.must(fsm.FinishFailover{Failover: "f", Attempt: 1, Term: 1})
+		time.Sleep(time.Hour + time.Minute)
+		if n.count("close-site") != 1 || n.proposed("SiteClosed") != 1 {
+			t.Errorf("calls: %q", n.heard())
+		}
+	})
+	bubble(t, "FailoverCompleted", func(t *testing.T) {
+		n := member(t)
+		n.on("completed", advancesFor(time.Hour))
+		n.promote(fsm.Forced)
+		time.Sleep(time.Minute)
+		if problem := n.self().Reported.Error; problem != "" {
+			t.Error(problem)
+		}
+	})
+	bubble(t, "Stats", func(t *testing.T) {
+		n := start(newWorld(t), newDriver(), func(cfg *driverhost.Config, _ *driverhost.Service) { cfg.StatsEvery = 0 })
+		n.lease.grant()
+		time.Sleep(time.Second)
+		before := n.proposed("MemberSwitched")
+		n.on("stats", advancesFor(time.Hour))
+		time.Sleep(time.Minute)
+		if n.proposed("MemberSwitched") != before {
+			t.Error("the member reported its site as unusable")
+		}
+	})
+}
