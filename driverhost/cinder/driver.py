@@ -16,11 +16,12 @@ import time
 # The library may also be installed beside this file, which comes first.
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
-from lockstep_driver import Driver, Failed, allowed, blocks, pb, serve
+from lockstep_driver import Driver, Failed, allowed, blocks, pb, report_progress, serve
 
 import home
 import inheritance
 import preview
+import sizes
 import snapshotcalls
 import startup
 import turns
@@ -46,6 +47,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
     concurrency = 1  # Cinder runs its drivers in one thread; many cannot be used by several
     unqueued = ("write_image", "read_image", "failover", "failover_completed")  # _scheduled makes them take turns with the others
     unqueued += blocks.RANGE_CALLS  # they run no code of the driver
+    failover_restores_sizes = False  # a subclass whose failover grows the promoted volumes needs no check of sizes.py
 
     @classmethod
     def sites(cls, options):
@@ -70,7 +72,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         thread.hosting(self._load)(request, options)
         self._start(thread.hosting(hiding.in_errors(self._set_up)), request, options)
         for name in filter(lambda name: hasattr(self, name), [*CALLS, "tend"]):
-            call = self._scheduled(name, hiding.in_errors(recordsaves.to_the_end(getattr(self, name))), thread)
+            call = self._scheduled(name, hiding.in_errors(recordsaves.to_the_end(sizes.checking(self, name))), thread)
             setattr(self, name, self._after_set_up(name, call) if self._setup else call)
 
     def _start(self, set_up, request, options):
@@ -180,6 +182,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
             except Exception as error:
                 allowed()
                 log.error("export of volume %s not restored: %s", message.id, error)
+            report_progress()
         home.run_due_tasks()
 
     def check(self):

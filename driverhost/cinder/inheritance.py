@@ -9,7 +9,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from lockstep_driver import allowed
+from lockstep_driver import allowed, report_progress
 
 log = logging.getLogger("driver")
 
@@ -69,6 +69,7 @@ class Lookup:
             except Exception as error:
                 allowed()
                 refusals[record.id] = hiding.hide(str(error))
+            report_progress()
         return sizes, refusals
 
     def _listed(self, records: list[Any]) -> dict[str, int]:

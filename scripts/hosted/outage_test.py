@@ -3,6 +3,7 @@
 
 It needs bin/lockstep, or the program that LOCKSTEP names.
 """
+import os
 import pathlib
 import signal
 import tempfile
@@ -59,6 +60,18 @@ class Outage(unittest.TestCase):
                 away.rename(self.primary)
                 self.create(self.primary)
         self.flee()
+
+    def test_a_server_gets_the_recorded_size_after_a_lost_extension(self) -> None:
+        node = self.begin()
+        volume = node.create_volume(self.kind)
+        path = f"/v3/volumes/{volume}"
+        node.call("POST", path + "/action", {"os-extend": {"new_size": 2}})
+        wait("the volume is extended", lambda: node.call("GET", path)["volume"]["size"] == 2)
+        replica = self.target / f"volume-{volume}"
+        os.truncate(replica, 1 << 30)
+        self.flee()
+        node.call("POST", path + "/action", {"os-initialize_connection": {"connector": {"host": "compute1"}}})
+        self.assertEqual(replica.stat().st_size, 2 << 30, self.deployment.logs())
 
     def test_a_set_up_that_hangs_does_not_stop_a_failover(self) -> None:
         node = self.begin()
