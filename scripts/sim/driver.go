@@ -254,16 +254,16 @@ func (a *Array) patience() time.Duration {
 func (d *driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	var none driverhost.FailoverResult
 	b, slow := d.array.behaviour()
-	if b == Hang {
-		slow = time.Hour
-	}
 	c := &call{kind: promoteCall, epoch: req.Token.Epoch, claim: req.Token.Claim, survey: strings.HasPrefix(req.ID, "survey-")}
 	g, err := d.begin(ctx, c)
 	if err != nil {
 		return none, err
 	}
 	defer d.array.leave(c)
-	err = d.work(ctx, g, slow)
+	err = d.workInSteps(ctx, g, slow)
+	if b == Hang && err == nil {
+		err = d.work(ctx, g, time.Hour)
+	}
 	switch {
 	case b == LateButYes && err != nil && d.agent.lives() && !d.array.isFenced(c):
 		return none, d.array.promote(c, req)
@@ -290,6 +290,20 @@ func (d *driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		result.Volumes = d.someFail(req)
 	}
 	return result, nil
+}
+
+// workInSteps is like work, and reports progress after each step.
+func (d *driver) workInSteps(ctx context.Context, g *grant, wait time.Duration) error {
+	const step = 2 * time.Second
+	for left := wait; ; left -= step {
+		if err := d.work(ctx, g, min(left, step)); err != nil {
+			return err
+		}
+		driverhost.ReportProgress(ctx)
+		if left <= step {
+			return nil
+		}
+	}
 }
 
 // Capabilities implements [driverhost.Driver].

@@ -121,6 +121,22 @@ func TestG5_ALeadersWallClockDelaysNoSuccessor(t *testing.T) {
 	})
 }
 
+func TestG5_OnlyAPromotionWithoutProgressTimesOut(t *testing.T) {
+	t.Parallel()
+	for first, attempts := range map[Behaviour]uint64{Succeed: 1, Hang: 2} {
+		scenario(t, "advance for twice the timeout, then "+first.String(), func(t *testing.T, c *Cluster) {
+			c.Array.slow = 40 * time.Second
+			c.Array.Next(first)
+			id := c.Failover(c.Follower(), "site-b", fsm.Forced)
+			c.Eventually("done", c.Phase(id, fsm.Done))
+			f, _ := c.process(c.Leader()).peer.Applied().Failover(id)
+			if f.Attempt != attempts {
+				t.Errorf("done at attempt %d, want %d", f.Attempt, attempts)
+			}
+		})
+	}
+}
+
 func TestD3_ExecutorDies(t *testing.T) {
 	t.Parallel()
 	scenario(t, "another executor takes over", func(t *testing.T, c *Cluster) {
