@@ -71,6 +71,10 @@ type RescueRequest struct {
 	ProjectID string `json:"project_id,omitempty"` // for a copy without one; only administrators may set it
 }
 
+// LostWritesTime is how long a request waits for a driver that keeps making progress with a list of
+// lost writes. The driver may have to look at every volume of the site.
+const LostWritesTime = 10 * time.Minute
+
 func lostWritesPath(cluster, site string) string {
 	return "/v1/clusters/" + segment(cluster) + "/sites/" + segment(site) + "/lost-writes"
 }
@@ -78,7 +82,9 @@ func lostWritesPath(cluster, site string) string {
 // LostWrites lists all copies that [Client.Reprotect] or [Client.DiscardAside] would delete at a site.
 func (c *Client) LostWrites(ctx context.Context, cluster, site string) (all []LostCopy, err error) {
 	for marker := ""; ; {
-		page, err := ask[LostWrites](ctx, c, request{method: http.MethodGet, path: lostWritesPath(cluster, site), query: url.Values{"marker": {marker}}})
+		page, err := ask[LostWrites](ctx, c, request{
+			method: http.MethodGet, path: lostWritesPath(cluster, site), query: url.Values{"marker": {marker}}, wait: LostWritesTime,
+		})
 		if all = append(all, page.Copies...); err != nil || page.Next <= marker {
 			return all, err
 		}
@@ -102,6 +108,6 @@ func (c *Client) LostWritesAt(ctx context.Context, cluster string, sites []strin
 func (c *Client) Rescue(ctx context.Context, cluster, site string, r RescueRequest) (id string, err error) {
 	made, err := ask[struct {
 		ID string `json:"volume_id"`
-	}](ctx, c, request{method: http.MethodPost, path: lostWritesPath(cluster, site), body: r})
+	}](ctx, c, request{method: http.MethodPost, path: lostWritesPath(cluster, site), body: r, wait: LostWritesTime})
 	return made.ID, err
 }

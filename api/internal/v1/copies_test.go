@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
@@ -128,4 +129,22 @@ func TestOnlyAFinishedRescueOfTheSameCopyIsListed(t *testing.T) {
 	n.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
 	n.Finish(t, "")
 	want("after the next disaster", "")
+}
+
+func TestLostWritesOfALargeSiteOutlastTheRequestTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := goClient(t, apitest.NewServer(t, nodeWithLedger(t), func(cfg *api.Config) {
+			cfg.LostWrites = func(ctx context.Context, _, _, _ string, _ int) ([]api.LostCopy, error) {
+				time.Sleep(2 * time.Minute)
+				return []api.LostCopy{{Reference: "lost", StorageID: ledger, SizeGiB: 3}}, ctx.Err()
+			}
+		}))
+		if _, err := c.LostWrites(t.Context(), apitest.ClusterAA, "site-b"); err != nil {
+			t.Errorf("list: %v", err)
+		}
+		if _, err := c.Rescue(t.Context(), apitest.ClusterAA, "site-b", client.RescueRequest{Reference: "lost"}); err != nil {
+			t.Errorf("rescue: %v", err)
+		}
+	})
 }

@@ -148,7 +148,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/clusters/:name/adopt", Access: web.Needs("lockstep:clusters:adopt"), Handle: h.adoptCluster},
 		{Method: post, Path: "/v1/clusters/:name/reprotect", Access: web.Needs("lockstep:clusters:reprotect"), Handle: h.reprotect},
 		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},
-		{Method: get, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(h.listLostWrites)},
+		{Method: get, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:get"), Waits: true, Handle: shown(h.listLostWrites)},
 		{Method: post, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescue},
 		{Method: get, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(listFallbacks)},
 		{Method: post, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescueFallback},

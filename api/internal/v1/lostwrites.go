@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -26,13 +27,15 @@ type LostCopy struct {
 // lostAfter asks a driver for a page of the copies at the site of a request.
 func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) {
 	cluster, site := x.Param("name"), x.Param("site")
-	if err := knownCluster(x, cluster); err != nil {
+	if err := x.Within(h.Timeout, func() error { return knownCluster(x, cluster) }); err != nil {
 		return nil, err
 	}
 	if sites := x.State.BackendIDs(cluster); !slices.Contains(sites, site) {
 		return nil, web.FieldFault("site", site, fmt.Sprintf("%s has no site %q", cluster, web.Cut(site)), sites...)
 	}
-	return h.LostWrites(x.Context(), cluster, site, after, web.MaxLimit)
+	ctx, cancel := context.WithTimeout(x.Context(), client.LostWritesTime)
+	defer cancel()
+	return h.LostWrites(ctx, cluster, site, after, web.MaxLimit)
 }
 
 // listLostWrites answers GET /v1/clusters/{name}/sites/{site}/lost-writes.
@@ -108,16 +111,27 @@ func (h *Handlers) rescue(x *web.Exchange) error {
 	}
 	id := x.NewID("volume")
 	if !x.Repeated {
-		v, err := h.rescued(x, asked)
-		if err != nil {
-			return err
-		}
-		v.ID = id
-		if err := x.Commit(id, fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: x.Param("site"), Reference: asked.Reference}}); err != nil {
+		if err := h.commitRescue(x, id, asked); err != nil {
 			return err
 		}
 	}
 	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+}
+
+// commitRescue finds the lost copy, which may take longer than the request timeout, and commits its rescue.
+func (h *Handlers) commitRescue(x *web.Exchange, id string, asked client.RescueRequest) error {
+	return x.Outlast(client.LostWritesTime+h.Timeout, func(clientLeft func() bool) error {
+		v, err := h.rescued(x, asked)
+		if err != nil {
+			return err
+		}
+		if clientLeft() {
+			return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was rescued.")
+		}
+		v.ID = id
+		cmd := fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: x.Param("site"), Reference: asked.Reference}}
+		return x.Within(h.Timeout, func() error { return x.Commit(id, cmd) })
+	})
 }
 
 // rescued returns the new volume for a lost copy, which is like its original.
