@@ -53,6 +53,9 @@ func follow(ctx context.Context, c *client.Client, last client.Failover, p progr
 			if next.err != nil {
 				return last, next.err
 			}
+			if next.f.Index > last.Index {
+				term.NoteProgress(ctx)
+			}
 			last = next.f
 		case <-ticker.C:
 		}

@@ -170,12 +170,15 @@ func awaitResync(ctx context.Context, a *term.App, c *client.Client, cluster, si
 		if err != nil {
 			return "", err
 		}
-		last := old.Message
+		last := old
 		old, active = client.OldSite{}, cl.ActiveBackendID
 		if i := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }); i >= 0 {
 			old = cl.OldSites[i]
 		}
-		if old.Message != "" && old.Message != last {
+		if old.Remaining < last.Remaining {
+			term.NoteProgress(ctx)
+		}
+		if old.Message != "" && old.Message != last.Message {
 			a.Err.Printf("%7.3fs  %s  %s\n", time.Since(begin).Seconds(), cluster, old.Message)
 		}
 		return old.State, nil

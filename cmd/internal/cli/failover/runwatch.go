@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -32,6 +33,9 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 	for r, err := range c.FollowRun(ctx, id) {
 		if err != nil {
 			return err
+		}
+		if !maps.Equal(r.Counts, j.run.Counts) { // not its index, which also grows with each retry of a step
+			term.NoteProgress(ctx)
 		}
 		j.note(r)
 		for _, s := range advice.StepsIn(r, client.StepRunning) {
@@ -114,7 +118,7 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 
 // outOfSight is the error for a run or a drill that was accepted, and that this command no longer follows.
 func outOfSight(ctx context.Context, kind, watch, id string, cause error) error {
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the cause would blame the node that was asked last
+	if errors.Is(context.Cause(ctx), term.ErrDeadline) { // the cause would blame the node that was asked last
 		cause = errors.New("--timeout has passed")
 	}
 	return term.Exit(term.ExitRunning, fmt.Errorf("%s %s continues without this command (%s): watch it with lockstep %s %[2]s", kind, id, cause.Error(), watch))

@@ -20,7 +20,7 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 	return term.Parent("lost-writes", "Recover unreplicated writes from the former primary",
 		&cobra.Command{
 			Use: "list CLUSTER [SITE]", Short: "List the copies that may contain unreplicated writes", Args: term.Arguments("CLUSTER", "[SITE]"),
-			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+			RunE: a.ReadingLong(func(ctx context.Context, c *client.Client, args []string) error {
 				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
 				if err != nil && len(all) == 0 {
 					return err
@@ -93,7 +93,7 @@ VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The ori
 is not modified. The new volume counts toward the project's quota, and may exceed it.`,
 		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, cancel, err := a.ClientToWait(cmd, wait)
+			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout) // finding the copy may take minutes
 			if err != nil {
 				return err
 			}

@@ -60,7 +60,7 @@ func (a *App) Bind(root *cobra.Command) {
 	flags.StringVar(&a.caCert, "cacert", "",
 		"PEM file of the CA that signed the nodes' certificates (default $"+caVariable+" or the system's CAs)")
 	flags.StringVarP(&a.Output, "output", "o", FormatTable, "output format: table, json or yaml")
-	flags.DurationVar(&a.Timeout, "timeout", 0, "time limit for the whole command (default 30s, with --wait 15m)")
+	flags.DurationVar(&a.Timeout, "timeout", 0, "time limit for the command (default 30s; --wait: 15m without progress)")
 	refuseRepeats(root)
 }
 

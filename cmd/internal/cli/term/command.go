@@ -46,6 +46,13 @@ func (a *App) Asking(call Call) func(*cobra.Command, []string) error { return ca
 // Reading returns a command's RunE, which makes a call with [App.Reader].
 func (a *App) Reading(call Call) func(*cobra.Command, []string) error { return call.with(a.Reader) }
 
+// ReadingLong is like [App.Reading] with [WaitTimeout], for a command that searches the storage.
+func (a *App) ReadingLong(call Call) func(*cobra.Command, []string) error {
+	return call.with(func(cmd *cobra.Command) (*client.Client, context.Context, context.CancelFunc, error) {
+		return a.readerFor(cmd, WaitTimeout)
+	})
+}
+
 func (call Call) with(connect func(*cobra.Command) (*client.Client, context.Context, context.CancelFunc, error)) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c, ctx, cancel, err := connect(cmd)

@@ -45,7 +45,12 @@ func (a *App) Client(cmd *cobra.Command) (*client.Client, context.Context, conte
 // leader, the client reads what this node last knew, and the command ends with
 // ExitNoLeader. With --stale, it always reads that.
 func (a *App) Reader(cmd *cobra.Command) (*client.Client, context.Context, context.CancelFunc, error) {
-	c, ctx, cancel, err := a.Client(cmd)
+	return a.readerFor(cmd, CallTimeout)
+}
+
+// readerFor is like [App.Reader] for a command with another usual time limit.
+func (a *App) readerFor(cmd *cobra.Command, usual time.Duration) (*client.Client, context.Context, context.CancelFunc, error) {
+	c, ctx, cancel, err := a.ClientFor(cmd, usual)
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -89,7 +94,7 @@ func (a *App) ClientFor(cmd *cobra.Command, usual time.Duration) (*client.Client
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(cmd.Context(), limit, ErrDeadline)
+	ctx, cancel := a.withTimeout(cmd.Context(), usual)
 	if len(a.Addrs) > 1 {
 		a.Addrs = c.PreferAwake(ctx)
 	}
