@@ -206,7 +206,8 @@ def _compare_promotion(source: Any, target: Any, name: str, found: Copy) -> list
         if plan.interrupted:
             promoted.set_snap_by_id(plan.to)
         pieces = {at: original.read(at, PIECE) for at in _sample(original)}
-        differing = [at for at, want in pieces.items() if promoted.read(at, PIECE) != want and not _raced(source, target, name, at, want)]
+        with rbd.Image(source.io, name, read_only=True) as volume:  # a piece that it no longer has may have raced with the snapshot
+            differing = [at for at, want in pieces.items() if promoted.read(at, PIECE) != want and volume.read(at, PIECE) == want]
         after = rbdrollback.read_plan(target.io, promoted)
     if (after.to, after.last_complete) != (plan.to, plan.last_complete):
         raise copying

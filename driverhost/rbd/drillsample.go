@@ -27,17 +27,22 @@ type racer func(at int64, want []byte) (bool, error)
 // racerOf takes a piece for raced if the volume no longer has it, or if the replica has it by now.
 func (o *drilling) racerOf(name string) racer {
 	return func(at int64, want []byte) (bool, error) {
-		now := func(p *pool) (piece []byte, err error) {
-			piece = make([]byte, len(want))
-			return piece, p.view(name, func(i *rbd.Image) error { _, err := i.ReadAt(piece, at); return err })
-		}
-		volume, err := now(o.from)
-		if err != nil || !bytes.Equal(volume, want) {
+		unchanged, err := o.from.hasPiece(name, at, want)
+		if err != nil || !unchanged {
 			return err == nil, err
 		}
-		replica, err := now(o.to)
-		return err == nil && bytes.Equal(replica, want), err
+		return o.to.hasPiece(name, at, want)
 	}
+}
+
+// hasPiece reports whether an image now has the wanted bytes at an offset.
+func (p *pool) hasPiece(name string, at int64, want []byte) (bool, error) {
+	piece := make([]byte, len(want))
+	err := p.view(name, func(i *rbd.Image) error {
+		_, err := i.ReadAt(piece, at)
+		return err
+	})
+	return err == nil && bytes.Equal(piece, want), err
 }
 
 // examine compares pieces of a copy with its source, and writes to it.
@@ -93,9 +98,15 @@ func (o *drilling) comparePromotion(ctx context.Context, image *rbd.Image, found
 	if err != nil || plan.Older {
 		return 0, cmp.Or(err, errCopying)
 	}
+
+	// Right bytes in the replica's image excuse nothing here: a rollback would discard them.
+	overwritten := func(at int64, want []byte) (bool, error) {
+		unchanged, err := o.from.hasPiece(name, at, want)
+		return err == nil && !unchanged, err
+	}
 	err = o.from.viewSnapshotID(name, plan.LastComplete.SourceID, func(source disk) error {
 		return o.to.viewSnapshotID(name, plan.To, func(promoted disk) (err error) {
-			differs, err = compare(ctx, promoted, source, o.racerOf(name), found)
+			differs, err = compare(ctx, promoted, source, overwritten, found)
 			return err
 		})
 	})

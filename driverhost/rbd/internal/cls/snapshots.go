@@ -8,7 +8,7 @@ import (
 // Head is the snapshot id that stands for the image itself.
 const Head uint64 = 1<<64 - 2
 
-// Namespace says who has taken a snapshot.
+// Namespace is the kind of a snapshot.
 type Namespace uint32
 
 // The namespaces that the driver tells apart.
