@@ -173,7 +173,7 @@ func (p *pool) unmarkAll(ctx context.Context, images []string) error {
 }
 
 func (p *pool) removeAll(ctx context.Context, copies []string) error {
-	return cmp.Or(each(copies, func(name string) error { return p.removeCopy(ctx, name) })...)
+	return cmp.Or(each(copies, step(ctx, func(name string) error { return p.removeCopy(ctx, name) }))...)
 }
 
 // removeCopy also removes the snapshots that a test has taken of a copy.

@@ -205,6 +205,7 @@ func (d *Driver) viewEach(ctx context.Context, site string, images []string, rea
 				keeping.Lock()
 				defer keeping.Unlock()
 				keep()
+				driverhost.ReportProgress(ctx)
 				return err
 			})
 			if code(err) == codeNotFound {

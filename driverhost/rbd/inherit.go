@@ -110,7 +110,7 @@ func (in *inheritance) flawsOf(ctx context.Context, volumes []driverhost.Volume,
 func (in *inheritance) check(ctx context.Context, s *site, names []string) error {
 	other := in.d.otherThan(s.id)
 	originals := func(p *pool) (err error) {
-		names, err = in.note(s, names, each(names, func(name string) error { return in.original(ctx, p, name, other != nil) }))
+		names, err = in.note(s, names, each(names, step(ctx, func(name string) error { return in.original(ctx, p, name, other != nil) })))
 		return err
 	}
 	var err error

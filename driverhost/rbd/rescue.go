@@ -65,10 +65,19 @@ func (d *Driver) lostAt(ctx context.Context, s *site) (names []string, err error
 	err = both(ctx, s, active, func(p, home *pool) error {
 		volumes, aside, err := p.contents()
 		names = append(names, aside...)
-		if s != active {
-			names = append(names, scope(func(name string) bool { return v.hasOwn(name, p, home) }).of(volumes)...)
+		if s == active || err != nil {
+			return err
 		}
-		return err
+		hasOwn := each(volumes, func(name string) bool {
+			defer driverhost.ReportProgress(ctx)
+			return v.hasOwn(name, p, home)
+		})
+		for i, name := range volumes {
+			if hasOwn[i] {
+				names = append(names, name)
+			}
+		}
+		return nil
 	})
 	return names, err
 }

@@ -88,6 +88,7 @@ func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site,
 	}
 	return active.use(ctx, func(home *pool) error {
 		errs := each(allBut(replicas).of(only(volumes).of(there)), func(name string) error {
+			defer driverhost.ReportProgress(ctx)
 			if !old.isNamesake(name, home) {
 				return nil
 			}
