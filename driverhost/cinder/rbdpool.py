@@ -124,6 +124,8 @@ class Pool:
             if is_primary(image):
                 if failover:
                     mark(image, failover)
+                if uses_snapshots(image):  # or a waiting write succeeds after the last snapshot, see demote in driverhost/rbd/demote.go
+                    image.lock_acquire(rbd.RBD_LOCK_MODE_EXCLUSIVE)
                 image.mirror_image_demote()
         for name, error in self.each(names, demote).items():
             raise Failed(f"close {name}: {error}")

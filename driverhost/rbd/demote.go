@@ -198,7 +198,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 				return err
 			}
 		}
-		if err := i.MirrorDemote(); err != nil {
+		if err := demote(i); err != nil {
 			return err
 		}
 		driverhost.ReportProgress(ctx)
@@ -208,6 +208,22 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 		return err
 	}
 	return p.withdraw(images...)
+}
+
+// demote makes one image read-only. With snapshot mirroring, librbd only borrows the lock for that.
+// A write that waits for the lock would succeed after the last mirror snapshot, and never be
+// replicated. An explicit lock makes that write fail instead.
+func demote(image *rbd.Image) error {
+	mode, err := modeOf(image)
+	if err != nil {
+		return err
+	}
+	if mode == Snapshot {
+		if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
+			return fmt.Errorf("take the lock: %w", err)
+		}
+	}
+	return image.MirrorDemote()
 }
 
 // onPrimary calls do for those of the images that accept writes.
