@@ -46,6 +46,9 @@ type Volume struct {
 	// Rewriting says that a reimage or a revert of it has not ended, and is repeated after a
 	// failover. Only then may a replica be promoted that has a part of the new content.
 	Rewriting bool
+	// Deleting says that its deletion has not ended, and is repeated after a failover. The storage
+	// may lack it already, which must not stop a planned failover.
+	Deleting bool
 	// Suspect says that a drill has found its replica at the target of this failover faulty. With the
 	// capability Ancestry, a planned failover compares all of it, and mends it or refuses.
 	Suspect bool

@@ -8,6 +8,7 @@ driverhost/rbd/DESIGN.md explains each step: the driver in Go takes the same one
 import contextlib
 import functools
 import json
+from typing import Any
 
 import rados
 import rbd
@@ -426,12 +427,22 @@ class RBD(CinderDriver):
     def names(self, request):
         return {image_of(volume): volume for volume in request.volumes}
 
+    def names_to_switch(self, request: Any) -> dict[str, Any]:
+        """Like names, for a planned failover. It omits volumes whose interrupted deletion has removed their image."""
+        names: dict[str, Any] = self.names(request)
+        for name, volume in list(names.items()):
+            if volume.deleting:
+                with Pool(self.options, volume.site) as pool:
+                    if name not in rbd.RBD().list(pool.io):
+                        del names[name]
+        return names
+
     def may_wait(self, what, replicas, names):
         """Report whether a planned failover may wait any longer. The first call begins the wait."""
         return self.waits.setdefault(what, rbdwait.DataWait()).continues(replicas, names)
 
     def demote(self, request):
-        names, failover = list(self.names(request)), request.id
+        names, failover = list(self.names_to_switch(request)), request.id
         with Pool(self.options, request.target) as target, Pool(self.options, getattr(request, "from")) as active:
             active.each(names, lambda image: mark(image, failover))
             behind = target.each(names, lambda image: arrived(image, failover))
@@ -443,7 +454,7 @@ class RBD(CinderDriver):
             active.close(names, failover)
 
     def failover(self, request):
-        names = self.names(request)
+        names = self.names_to_switch(request) if request.planned else self.names(request)
         with Pool(self.options, request.target, request.identity) as target:
             target.take_over(request)
             there = set(rbd.RBD().list(target.io)) & set(names)

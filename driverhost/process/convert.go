@@ -148,7 +148,8 @@ func fillVolume(wire *driverpb.Volume, v driverhost.Volume) {
 		Id: utf8Of(v.ID), Name: utf8Of(v.Name), SizeGib: v.SizeGiB, Replicated: v.Replicated, ProviderId: utf8Of(v.ProviderID),
 		ProviderLocation: utf8Of(v.ProviderLocation), ReplicationDriverData: utf8Of(v.ReplicationDriverData),
 		Group: utf8Of(v.Group), Site: utf8Of(v.Site), Missed: v.Missed, Rewriting: v.Rewriting, Suspect: v.Suspect, NameId: utf8Of(v.NameID), Pool: utf8Of(v.Pool),
-		Type: typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status, Details: detailsToWire(v.Details),
+		Deleting: v.Deleting,
+		Type:     typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status, Details: detailsToWire(v.Details),
 	}
 }
 
@@ -176,7 +177,8 @@ func volumeOf(v *driverpb.Volume) driverhost.Volume {
 		ID: v.GetId(), Name: v.GetName(), SizeGiB: v.GetSizeGib(), Replicated: v.GetReplicated(), ProviderID: v.GetProviderId(),
 		ProviderLocation: v.GetProviderLocation(), ReplicationDriverData: v.GetReplicationDriverData(),
 		Group: v.GetGroup(), Site: v.GetSite(), Missed: v.GetMissed(), Rewriting: v.GetRewriting(), Suspect: v.GetSuspect(), NameID: v.GetNameId(), Pool: v.GetPool(),
-		Type: typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(), Details: detailsOf(v.GetDetails()),
+		Deleting: v.GetDeleting(),
+		Type:     typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(), Details: detailsOf(v.GetDetails()),
 	}
 }
 

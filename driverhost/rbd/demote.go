@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
@@ -66,6 +67,9 @@ type handOver struct {
 }
 
 func (d *Driver) handOver(ctx context.Context, req driverhost.DemoteRequest) (h handOver, err error) {
+	if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
+		return h, fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+	}
 	elsewhere := d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
 	h = handOver{d: d, req: req, images: allBut(elsewhere).of(d.imagesOf(req.Volumes))}
 	if h.from, err = d.site(req.From); err == nil {
@@ -78,6 +82,29 @@ func (d *Driver) handOver(ctx context.Context, req driverhost.DemoteRequest) (h 
 		return h, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
 	return h, nil
+}
+
+// withoutDeleted omits the volumes whose deletion has removed their image, but was interrupted by
+// the failover before it could report that.
+func (d *Driver) withoutDeleted(ctx context.Context, volumes []driverhost.Volume) ([]driverhost.Volume, error) {
+	deleted := map[string]bool{}
+	for _, v := range volumes {
+		if !v.Deleting {
+			continue
+		}
+		s, err := d.site(v.Site)
+		if err != nil {
+			return nil, err
+		}
+		err = s.use(ctx, func(p *pool) error {
+			deleted[v.ID] = !p.mayHave(d.imageOf(v))
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(volumes), func(v driverhost.Volume) bool { return deleted[v.ID] }), nil
 }
 
 // awaitFollower returns an error, and has changed nothing of importance, unless the target

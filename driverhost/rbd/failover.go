@@ -58,6 +58,11 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	if _, err := target.connect(ctx); err != nil {
 		return res, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
+	if req.Planned {
+		if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
+			return res, err
+		}
+	}
 	o := newPromotion(d, req)
 	err = target.use(ctx, func(p *pool) error {
 		o.p = p

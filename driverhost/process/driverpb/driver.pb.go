@@ -3159,6 +3159,9 @@ type Volume struct {
 	// The pool in which it was placed: one of StatsResponse.pools. If it is empty, the driver chooses,
 	// or knows it from an earlier call.
 	Pool string `protobuf:"bytes,19,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Its deletion has not ended, and is repeated after a failover. The storage may lack it already,
+	// which must not stop a planned failover.
+	Deleting bool `protobuf:"varint,20,opt,name=deleting,proto3" json:"deleting,omitempty"`
 	// Lists of volumes omit the following fields.
 	Type          *VolumeType       `protobuf:"bytes,10,opt,name=type,proto3" json:"type,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set by users
@@ -3295,6 +3298,13 @@ func (x *Volume) GetPool() string {
 		return x.Pool
 	}
 	return ""
+}
+
+func (x *Volume) GetDeleting() bool {
+	if x != nil {
+		return x.Deleting
+	}
+	return false
 }
 
 func (x *Volume) GetType() *VolumeType {
@@ -8067,7 +8077,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a6\n" +
 	"\bQosEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd8\x05\n" +
 	"\x06Volume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -8085,7 +8095,8 @@ const file_driver_proto_rawDesc = "" +
 	"\trewriting\x18\x10 \x01(\bR\trewriting\x12\x17\n" +
 	"\aname_id\x18\x11 \x01(\tR\x06nameId\x12\x18\n" +
 	"\asuspect\x18\x12 \x01(\bR\asuspect\x12\x12\n" +
-	"\x04pool\x18\x13 \x01(\tR\x04pool\x122\n" +
+	"\x04pool\x18\x13 \x01(\tR\x04pool\x12\x1a\n" +
+	"\bdeleting\x18\x14 \x01(\bR\bdeleting\x122\n" +
 	"\x04type\x18\n" +
 	" \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12D\n" +
 	"\bmetadata\x18\v \x03(\v2(.lockstep.driver.v1.Volume.MetadataEntryR\bmetadata\x12 \n" +
