@@ -31,6 +31,9 @@ UNSEALED_EVERY = 30
 
 COMMIT_MARGIN = 5  # seconds that a client may need to save its position in the journal
 
+# Every primary image passes through these states every 30 seconds.
+IN_TRANSITION = {rbd.MIRROR_IMAGE_STATUS_STATE_STARTING_REPLAY, rbd.MIRROR_IMAGE_STATUS_STATE_STOPPING_REPLAY}
+
 
 class Report(NamedTuple):
     """What the mirror daemon of another site says about its replica."""
@@ -52,6 +55,7 @@ class Mirrored:
     first_seen: float = dataclasses.field(default_factory=time.monotonic)
     role_read: float = -math.inf
     journal_read: float = -math.inf
+    states_at_role: tuple[int | None, ...] = ()  # of the mirror daemons, when the role was read
 
     # By the mirror UUID of the other site:
     reports: dict[str, Report] = dataclasses.field(default_factory=dict)
@@ -109,7 +113,10 @@ class Monitor:
 
     def _may_have_changed(self, status: dict[str, Any]) -> bool:
         image = self.images.get(status["name"])
-        if not image or _summary(status) != _summary(self._statuses[status["name"]]):
+        if not image or (image.id, image.global_id) != (status["id"], status["info"]["global_id"]):
+            return True
+        states = _daemon_states(status)
+        if states != image.states_at_role and IN_TRANSITION.isdisjoint(states):
             return True
         return image.is_primary and not image.is_sealed and time.monotonic() - image.role_read >= UNSEALED_EVERY
 
@@ -128,6 +135,7 @@ class Monitor:
         if known and (known.id, known.global_id, known.is_primary) == (image.id, image.global_id, image.is_primary):
             image = known
         image.is_sealed = is_sealed
+        image.states_at_role = _daemon_states(status)
         image.role_read = time.monotonic()
         return image
 
@@ -140,9 +148,9 @@ class Monitor:
         return time.monotonic() - image.journal_read >= every
 
 
-def _summary(status: dict[str, Any]) -> object:
-    """Return a value that changes when an image is replaced, or a mirror daemon reacts to a change of its role."""
-    return status["id"], status["info"]["global_id"], status.get("state"), [remote["state"] for remote in status["remote_statuses"]]
+def _daemon_states(status: dict[str, Any]) -> tuple[int | None, ...]:
+    """Return a value that changes when a mirror daemon reacts to a change of an image's role."""
+    return (status.get("state"), *(remote["state"] for remote in status["remote_statuses"]))
 
 
 def _note_reports(image: Mirrored, status: dict[str, Any]) -> None:

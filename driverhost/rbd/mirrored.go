@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 // listPage is how many images one request lists.
@@ -27,8 +28,9 @@ type mirrored struct {
 
 	// Only a [monitor] sets the following fields.
 
-	recoveryPoint time.Time // of the other site's replica; zero if unknown
-	firstSeen     time.Time // in its present role
+	recoveryPoint time.Time            // of the other site's replica; zero if unknown
+	firstSeen     time.Time            // in its present role
+	statesAtRole  replica.DaemonStates // when its role was last read
 }
 
 func (p *pool) classes() cls.Reader { return native.Reader(p.io) }

@@ -27,6 +27,13 @@ const (
 	journalTimePerImage = 100 * time.Millisecond
 )
 
+// An update of a large, loaded pool leaves some work to the next one, because the agent discards
+// a measurement that is 30 s old.
+const (
+	roleChecksPerUpdate = 2 * parallel
+	journalsWithin      = 4 * time.Second
+)
+
 // monitor keeps track of the mirrored images of a site with few requests. The role of an image is
 // expensive to read, so the monitor reads it only when something suggests a change, and in rotation.
 // Nothing that changes the storage may rely on it.
@@ -83,18 +90,31 @@ func (m *monitor) update(ctx context.Context, p *pool, open roster) (images map[
 // updateRoles sets the role of each image, and carries over what is known about the image in that role.
 func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mirrored, open roster) error {
 	var due []string
+	checks := 0
 	m.rotation++
 	for i, name := range slices.Sorted(maps.Keys(images)) {
+		before := m.images[name]
 		image := images[name]
-		image.primary = m.images[name].primary
-		images[name] = image
+		image.primary = before.primary
+		image.statesAtRole = before.statesAtRole
 
 		_, isDoubtful := m.doubtful.LoadAndDelete(name)
 		_, isOpen := open[name]
 		_, wasOpen := m.roster[name]
-		if isDoubtful || isOpen != wasOpen || mayHaveSwitched(m.images[name], image) || i == m.rotation%len(images) {
+		isDue := before.ID != image.ID || isDoubtful || isOpen != wasOpen || i == m.rotation%len(images)
+
+		// A daemon that reports another state may have noticed a switch.
+		states := before.statesAtRole.Update(image.MirroredImage)
+		if states != before.statesAtRole && checks < roleChecksPerUpdate {
+			checks++
+			isDue = true
+		}
+
+		if isDue {
+			image.statesAtRole = states
 			due = append(due, name)
 		}
+		images[name] = image
 	}
 	if err := p.readRoles(ctx, images, due); err != nil {
 		return err
@@ -110,11 +130,6 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 		images[name] = image
 	}
 	return nil
-}
-
-// mayHaveSwitched reports whether an image is new, or a mirror daemon has reacted to a change of it.
-func mayHaveSwitched(before, now mirrored) bool {
-	return before.ID != now.ID || before.Local.State != now.Local.State || before.Remote.State != now.Remote.State
 }
 
 // updateRecoveryPoints finds out how recent the other site's replica of each primary image is.
@@ -141,6 +156,10 @@ func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[
 	}
 	m.journals = journals
 
+	// Read the journals that have waited longest, until the time is up.
+	slices.SortFunc(due, func(a, b string) int { return journals[images[a].ID].read.Compare(journals[images[b].ID].read) })
+	ctx, cancel := context.WithTimeout(ctx, journalsWithin)
+	defer cancel()
 	delay := p.commitDelay()
 	points := each(due, func(name string) time.Time { return journals[images[name].ID].measure(ctx, p, images[name], delay) })
 	for i, name := range due {

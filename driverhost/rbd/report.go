@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -105,21 +106,25 @@ func (s *site) silent() bool {
 
 func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 	err = s.use(ctx, func(p *pool) error {
-		rec, _, err := p.record()
-		if err != nil {
-			return err
-		}
-		names, aside, err := s.recentContents(p)
-		if err != nil {
-			return err
-		}
-		groups, err := p.places()
-		if err != nil {
+		// On a loaded cluster, these requests would not fit into answerWithin one after the other.
+		var (
+			rec          record
+			names, aside []string
+			groups       places
+			errs         [3]error
+			wg           sync.WaitGroup
+		)
+		wg.Go(func() { rec, _, errs[0] = p.record() })
+		wg.Go(func() { names, aside, errs[1] = s.recentContents(p) })
+		wg.Go(func() { groups, errs[2] = p.places() })
+		wg.Go(func() { r.Pulse = p.pulse() })
+		wg.Wait()
+		if err := cmp.Or(errs[:]...); err != nil {
 			return err
 		}
 		r.Volumes, r.Aside = uint64(len(names)), groups.aside(aside)
 		r.Identity, r.Token, r.InUse = p.identity, rec.Token, rec.Open
-		r.Pulse, r.PulseEvery = p.pulse(), greetsEvery
+		r.PulseEvery = greetsEvery
 		if rec.Open {
 			r.Since = rec.Since
 		}

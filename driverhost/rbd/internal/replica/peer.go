@@ -13,14 +13,31 @@ func PeerLostItsCluster(images []cls.MirroredImage) bool {
 		if !image.Remote.Up {
 			continue
 		}
-		switch image.Remote.State {
-		case cls.StateStarting, cls.StateStopping:
+		if inTransition(image.Remote.State) {
 			stuck++
-		case cls.StateStopped:
+		}
+		if image.Remote.State == cls.StateStopped {
 			finished++
-		case cls.StateUnknown, cls.StateError, cls.StateSyncing, cls.StateReplaying:
-			// The image is not primary there.
 		}
 	}
 	return stuck > finished
+}
+
+// DaemonStates is what the mirror daemons of both sites have last concluded about an image.
+type DaemonStates struct{ local, remote cls.State }
+
+// Update returns the states after a new report. It ignores starting and stopping, because every
+// primary image passes through both every 30 seconds.
+func (s DaemonStates) Update(image cls.MirroredImage) DaemonStates {
+	if !inTransition(image.Local.State) {
+		s.local = image.Local.State
+	}
+	if !inTransition(image.Remote.State) {
+		s.remote = image.Remote.State
+	}
+	return s
+}
+
+func inTransition(state cls.State) bool {
+	return state == cls.StateStarting || state == cls.StateStopping
 }

@@ -132,3 +132,15 @@ func TestPeerHasLostItsClusterIfMostImagesAreStuck(t *testing.T) {
 		}
 	}
 }
+
+func TestPeriodicCheckOfAPrimaryImageIsNoChange(t *testing.T) {
+	report := func(local cls.State) cls.MirroredImage {
+		return cls.MirroredImage{Local: cls.Status{State: local}, Remote: cls.Status{State: cls.StateReplaying}}
+	}
+	primary := replica.DaemonStates{}.Update(report(cls.StateStopped))
+	for state, changes := range map[cls.State]bool{cls.StateStarting: false, cls.StateStopping: false, cls.StateUnknown: true, cls.StateReplaying: true} {
+		if got := primary.Update(report(state)) != primary; got != changes {
+			t.Errorf("state %d is a change: got %t", state, got)
+		}
+	}
+}
