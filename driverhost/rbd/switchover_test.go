@@ -15,7 +15,7 @@ import (
 )
 
 // The pool has a client that writes until it is refused, and a deletion that the drain has interrupted.
-func TestG17_SwitchoverOfABusyPoolLosesNoWrite(t *testing.T) {
+func TestG17_SwitchoverUnderLoadLosesNoWrite(t *testing.T) {
 	withEach(t, func(t *testing.T, driver program) {
 		d := newDrilled(t, driver)
 		all := volumes(2)
