@@ -16,6 +16,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
+// directoryObject maps the names of a pool's images to their ids, and back.
+const directoryObject = "rbd_directory"
+
 // listPage is how many images one request lists.
 const listPage = 512
 
@@ -39,7 +42,7 @@ func (p *pool) classes() cls.Reader { return native.Reader(p.io) }
 // primary. That takes a few requests in all, where librbd's lists take three for each image.
 func (p *pool) listMirrored() (map[string]mirrored, error) {
 	const idPrefix = "id_"
-	directory, err := p.io.GetAllOmapValues("rbd_directory", "", idPrefix, listPage)
+	directory, err := p.io.GetAllOmapValues(directoryObject, "", idPrefix, listPage)
 	if err != nil && code(err) != codeNotFound {
 		return nil, fmt.Errorf("list the images: %w", err)
 	}

@@ -3,11 +3,13 @@
 package rbd_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	ceph "github.com/ceph/go-ceph/rbd"
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -64,4 +66,23 @@ func (d *drilled) repeatsCreations(mode string) {
 	if req.Planned {
 		d.discards("default", fresh)
 	}
+}
+
+func TestCreationIsRepeatedAfterACrashBeforeTheHeader(t *testing.T) {
+	l := newLab(t)
+	d, token := l.primary()
+	pool := l.client("a")
+	all := volumes(1)
+	all[0].Replicated = false
+	l.create(d, token, all)
+	var id string
+	err := onAll(pool, all, func(i *ceph.Image) (err error) {
+		id, err = i.GetId()
+		return err
+	})
+	if err = errors.Join(err, pool.Delete("rbd_header."+id)); err != nil {
+		t.Fatal(err)
+	}
+	l.create(d, token, all)
+	l.writeAll(pool, all, "created again")
 }

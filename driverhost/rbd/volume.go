@@ -11,6 +11,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 const gib = 1 << 30
@@ -81,10 +82,30 @@ func (p *pool) create(name string, sizeGiB int64) error {
 		return err
 	}
 	defer options.Destroy()
-	if err := rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options); err != nil && code(err) != codeExists {
+	err = rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options)
+	if code(err) == codeExists && p.lacksHeader(name) {
+		if err := rbd.RemoveImage(p.io, name); err != nil && code(err) != codeNotFound {
+			return fmt.Errorf("remove the half-created image %s: %w", name, err)
+		}
+		err = rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options)
+	}
+	if err != nil && code(err) != codeExists {
 		return fmt.Errorf("create %s: %w", name, err)
 	}
 	return nil
+}
+
+// lacksHeader reports whether the pool's directory lists an image that has no header. librbd writes
+// the header after the name, so that is what a driver leaves if it is killed during a creation.
+func (p *pool) lacksHeader(name string) bool {
+	key := "name_" + name
+	entries, err := p.io.GetOmapValues(directoryObject, "", key, 1)
+	id := cls.String(entries[key])
+	if err != nil || id == "" {
+		return false
+	}
+	_, err = p.io.Stat(cls.Header(id))
+	return code(err) == codeNotFound
 }
 
 // newOptions returns the options of a new image. The caller destroys them.
