@@ -16,7 +16,7 @@ import (
 // usually an erasure-coded one.
 const dataPoolOption = "rbd_default_data_pool"
 
-// dataPool returns the name of the separate data pool, or "" if there is none. As in librbd, a
+// dataPool returns the name of the separate data pool, or "" without one. As in librbd, a
 // setting of the pool overrides that of the client.
 func (p *pool) dataPool() (string, error) {
 	name, err := rbd.GetPoolMetadata(p.io, "conf_"+dataPoolOption)

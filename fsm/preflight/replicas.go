@@ -118,7 +118,7 @@ func (s subject) measuredSources() []Replication {
 	cl, _ := s.state.Cluster(s.Cluster)
 	all := append([]Replication{s.replicationTo(s.To)}, GroupReplications(s.state, &cl, s.Evidence)...)
 	return slices.DeleteFunc(all, func(r Replication) bool {
-		// An old report can still name a problem, but does not prove that there is none.
+		// An old report can still name a problem, but does not prove that all replicas are healthy.
 		old := r.Health == Stale || r.Health == Unmeasured
 		return r.BackendID != s.To || r.Replicas == nil || (old && r.Replicas.Excluded() == 0)
 	})
