@@ -235,7 +235,7 @@ help-all:
 lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
 	$(INSTALL) $(NEEDS_tags)
 	go vet -tags=earlierformat ./fsm/...
-	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd ./cmd/internal/backups/ceph/images
+	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd/... ./cmd/lockstep-driver-rbd ./cmd/internal/backups/ceph/images
 
 .PHONY: lint-scripts
 lint-scripts: ## Lint JavaScript, new Python and shell files, and check the types of new Python source
