@@ -1,5 +1,6 @@
 """Calls the object classes in Ceph's OSDs where librbd hides the answer, like driverhost/rbd/internal/cls."""
 import dataclasses
+import errno
 import struct
 from typing import Any, NamedTuple
 
@@ -191,23 +192,24 @@ def attribute(io: Any, image_id: str, name: str) -> str:
         return ""
 
 
-def remote_daemons(io: Any) -> set[int]:
-    """Return the client ids of the other sites' mirror daemons, as far as their stored reports can be read."""
-    sample = 256  # reports; each daemon has written many
-    daemons = set()
-    try:
-        with rados.ReadOpCtx() as operation:
-            reports, _ = io.get_omap_vals(operation, "", "remote_status_global_", sample)
-            io.operate_read_op(operation, "rbd_mirroring")
-            for _, report in reports:
-                author = Decoder(report).structure()
-                author.uint(8)  # entity type
-                daemons.add(author.uint(64))
-    except rados.Error:
-        pass  # an unrecognised daemon is blocklisted like any client, which is safe
+def daemons_watching(io: Any, name: str) -> set[int]:
+    """Return the client ids of the mirror daemons that watch an object.
+
+    A daemon that answers late counts too. If it is dead, Ceph drops its watch within 30 s.
+    """
+    daemons: set[int] = set()
+
+    def note(_completion: Any, _result: int, answered: list[Any] | None, late: list[Any] | None) -> None:
+        daemons.update(watcher[0] for watcher in (answered or []) + (late or []))
+
+    completion = io.aio_notify(name, note, _ping(), timeout_ms=1000)
+    completion.wait_for_complete_and_cb()
+    code = -completion.get_return_value()
+    if code not in (0, errno.ENOENT, errno.ETIMEDOUT):
+        raise rados.OSError("notify the mirror daemons", errno=code)
     return daemons
 
 
-def ping() -> str:
+def _ping() -> str:
     """Return a notification of an unknown type, which mirror daemons acknowledge and ignore. The binding sends only text."""
     return _structure(b"\x7f" * 4).decode("ascii")

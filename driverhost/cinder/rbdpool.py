@@ -102,7 +102,9 @@ class Pool:
     def cut(self, names, seconds=AT_TARGET):
         """Blocklist the other clients of images. The site's own mirror daemon is one: it may keep them read-only."""
         clients, own = set(), self.cluster.get_instance_id()
-        spared = {own} | rbdcls.remote_daemons(self.io)  # those only read, and must fetch the last writes
+        spared = {own}
+        if seconds == AT_OLD_SITE:  # the mirror daemons only read there, and must fetch the last writes
+            spared |= rbdcls.daemons_watching(self.io, "rbd_mirroring")
 
         def look(image):
             lockers = image.list_lockers() or {"lockers": []}
@@ -126,6 +128,7 @@ class Pool:
                     mark(image, failover)
                 if uses_snapshots(image):  # or a waiting write succeeds after the last snapshot, see demote in driverhost/rbd/demote.go
                     image.lock_acquire(rbd.RBD_LOCK_MODE_EXCLUSIVE)
+                    self.cut([image.get_name()], AT_OLD_SITE)
                 image.mirror_image_demote()
         for name, error in self.each(names, demote).items():
             raise Failed(f"close {name}: {error}")

@@ -1,9 +1,7 @@
 """Checks the mirror mode, the peers and the mirror daemon of a pool, like driverhost/rbd/setup.go."""
-import errno
 import time
 from typing import Any, NamedTuple
 
-import rados
 import rbd
 
 import rbdcls
@@ -34,7 +32,7 @@ class Setup:
         is_enabled = self._mode != rbd.RBD_MIRROR_MODE_DISABLED
         self.mirror_uuid: str = rbd.RBD().mirror_uuid_get(io) if is_enabled else ""
         self._peers = list(rbd.RBD().mirror_peer_list(io))
-        self._has_daemon = is_enabled and _has_daemon(io)
+        self._has_daemon = is_enabled and bool(rbdcls.daemons_watching(io, "rbd_mirror_leader"))
 
     def is_recent(self) -> bool:
         return self._has_daemon and time.monotonic() - self._read < CHECK_EVERY
@@ -59,21 +57,6 @@ class Setup:
         """Look for a peer in any but the excluded direction. A peer has no UUID until its daemon has connected."""
         candidates = [peer for peer in self._peers if not mirror_uuid or peer["mirror_uuid"] in ("", mirror_uuid)]
         return any(peer["direction"] != excluded for peer in candidates)
-
-
-def _has_daemon(io: Any) -> bool:
-    """A daemon that answers late counts as running. If it is dead, Ceph drops its watch within 30 s."""
-    answers: list[object] = []
-
-    def note(_completion: Any, _result: int, answered: list[object] | None, _late: Any) -> None:
-        answers.extend(answered or [])
-
-    completion = io.aio_notify("rbd_mirror_leader", note, rbdcls.ping(), timeout_ms=1000)
-    completion.wait_for_complete_and_cb()
-    code = -completion.get_return_value()
-    if code not in (0, errno.ENOENT, errno.ETIMEDOUT):
-        raise rados.OSError("notify the mirror daemons", errno=code)
-    return bool(answers) or code == errno.ETIMEDOUT
 
 
 def require_image_mode(io: Any) -> None:

@@ -34,7 +34,12 @@ const (
 // has succeeded. The daemon starts again by itself. An executor that was killed also seems
 // to use its images for another 30 s, and each change of them waits 10 s for its answer.
 func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, blocked time.Duration) error {
-	readers := p.remoteDaemons()
+	// At a site that is being closed, the mirror daemons only read, and must fetch the last writes.
+	var readers map[uint64]bool
+	if blocked == atOldSite {
+		readers, _ = p.daemonsWatching(cls.MirroringObject) // to blocklist them too is safe
+	}
+
 	var mu sync.Mutex
 	clients := map[string]bool{}
 	err := errors.Join(each(images, step(ctx, func(name string) error {
@@ -65,19 +70,21 @@ func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, block
 // blocklistAtOnce is how many blocklist commands are in flight. Each occupies a thread.
 const blocklistAtOnce = 256
 
-// remoteDaemons returns the client ids of the other site's mirror daemons. They only read this
-// pool's images, and must stay connected to fetch the last writes. A daemon that is not
-// recognised is blocklisted like any client, which is safe.
-func (p *pool) remoteDaemons() map[uint64]bool {
-	const sample = 256 // statuses; each daemon has written many
-	statuses, _ := p.io.GetOmapValues(cls.MirroringObject, "", cls.RemoteStatusPrefix, sample)
+// daemonsWatching returns the client ids of the mirror daemons that watch an object. A daemon that
+// answers late counts too. If it is dead, Ceph drops its watch within 30 s.
+func (p *pool) daemonsWatching(object string) (map[uint64]bool, error) {
+	answered, late, err := p.io.NotifyWithTimeout(object, cls.Ping(), time.Second)
 	daemons := map[uint64]bool{}
-	for _, status := range statuses {
-		if id, ok := cls.StatusAuthor(status); ok {
-			daemons[id] = true
-		}
+	for _, daemon := range answered {
+		daemons[uint64(daemon.NotifierID)] = true
 	}
-	return daemons
+	for _, daemon := range late {
+		daemons[uint64(daemon.NotifierID)] = true
+	}
+	if len(daemons) > 0 || code(err) == codeNotFound {
+		return daemons, nil
+	}
+	return nil, err
 }
 
 // clientsOf returns the addresses of the other clients that have locked or opened an image.

@@ -225,7 +225,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 				return err
 			}
 		}
-		if err := demote(i); err != nil {
+		if err := d.demote(ctx, p, i); err != nil {
 			return err
 		}
 		driverhost.ReportProgress(ctx)
@@ -237,10 +237,12 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 	return p.withdraw(images...)
 }
 
-// demote makes one image read-only. With snapshot mirroring, librbd only borrows the lock for that.
-// A write that waits for the lock would succeed after the last mirror snapshot, and never be
-// replicated. An explicit lock makes that write fail instead.
-func demote(image *rbd.Image) error {
+// demote makes one image read-only.
+//
+// With snapshot mirroring, a write that waits for the lock during Ceph's demotion succeeds after the
+// last mirror snapshot, and is never replicated. So demote first takes the lock, which makes the
+// clients flush their writes, and then blocklists them.
+func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image) error {
 	mode, err := modeOf(image)
 	if err != nil {
 		return err
@@ -248,6 +250,9 @@ func demote(image *rbd.Image) error {
 	if mode == Snapshot {
 		if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
 			return fmt.Errorf("take the lock: %w", err)
+		}
+		if err := d.cutClients(ctx, p, []string{image.GetName()}, atOldSite); err != nil {
+			return err
 		}
 	}
 	return image.MirrorDemote()

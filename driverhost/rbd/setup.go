@@ -66,13 +66,8 @@ func (p *pool) readSetup() (setup siteSetup, err error) {
 	if setup.peers, err = rbd.ListMirrorPeerSite(p.io); err != nil {
 		return setup, err
 	}
-
-	// A daemon that answers late counts as running. If it is dead, Ceph drops its watch within 30 s.
-	answered, late, err := p.io.NotifyWithTimeout(cls.LeaderObject, cls.Ping(), time.Second)
-	setup.hasDaemon = len(answered)+len(late) > 0
-	if setup.hasDaemon || code(err) == codeNotFound {
-		return setup, nil
-	}
+	daemons, err := p.daemonsWatching(cls.LeaderObject)
+	setup.hasDaemon = len(daemons) > 0
 	return setup, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	ceph "github.com/ceph/go-ceph/rbd"
 	"github.com/google/uuid"
@@ -31,6 +32,7 @@ func TestG17_SwitchoverUnderLoadLosesNoWrite(t *testing.T) {
 		t.Cleanup(writer.Wait)
 		writer.Go(func() {
 			defer image.Close()
+			pace := time.Tick(50 * time.Millisecond)
 			for n := 0; t.Context().Err() == nil; n++ {
 				text := fmt.Sprintf("%08d", n)
 				_, err := image.WriteAt([]byte(text), 0)
@@ -38,6 +40,7 @@ func TestG17_SwitchoverUnderLoadLosesNoWrite(t *testing.T) {
 					return
 				}
 				acknowledged = text
+				<-pace // so that the next write can fall within the demotion
 			}
 		})
 

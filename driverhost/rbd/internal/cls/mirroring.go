@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// MirroringObject lists the mirrored images of a pool, with the status of each.
+// MirroringObject lists the mirrored images of a pool, with the status of each. The mirror daemons
+// of both sites watch it.
 const MirroringObject = "rbd_mirroring"
 
 // State is what a mirror daemon is doing with an image.
@@ -117,19 +118,6 @@ func decodeStatus(d *decoder, mirrorUUID string) Status {
 	s.Updated = d.time()
 	s.Up = d.bool()
 	return s
-}
-
-// RemoteStatusPrefix begins the keys of [MirroringObject] that store the reports of a peer's daemons.
-const RemoteStatusPrefix = "remote_status_global_"
-
-// StatusAuthor returns the client id of the daemon that has written a stored status.
-func StatusAuthor(stored []byte) (client uint64, ok bool) {
-	d := &decoder{data: stored}
-	d.structure(1, func(d *decoder) {
-		d.uint8() // entity type
-		client = d.uint64()
-	})
-	return client, d.err == nil
 }
 
 // LeaderObject is watched by every mirror daemon that replicates into the pool.
