@@ -12,7 +12,7 @@ from imagecalls import GIB
 from lockstep_driver import Failed, allowed, pause
 from rbdinherit import owners
 from rbdnames import image_of
-from rbdpool import UNANSWERED, arrived, is_primary, prove, whole
+from rbdpool import UNANSWERED, arrived, prove, whole
 
 # A failover has no deadline. These are the seconds for which a step may finish no image.
 PROMOTE_STALL = 45  # Ceph takes 30 s to forget a dead client
@@ -33,7 +33,7 @@ class Promotion:
     def without_force(self, names: Collection[str], stall: float = 0) -> Errors:
         """Promote the images that have all data, and verify those that are primary already."""
         def promote(image: Any) -> None:
-            if is_primary(image):
+            if not self._needs_promotion(image):
                 return
             if not self._volumes[image.get_name()].missed:  # or the other site has only older data
                 arrived(image, self._request.id)
@@ -54,14 +54,14 @@ class Promotion:
             with rbd.Image(self._pool.io, name, read_only=True) as image:
                 if owners(image):  # during a long failover, the mirror daemon reconnects
                     self._pool.cut([name])
-                is_replica = not is_primary(image)
+                is_replica = self._needs_promotion(image)
                 whole(image, self._volumes[name].rewriting)
                 if is_replica and rbdrollback.uses_snapshots(image):
                     rbdrollback.roll_back(self._pool, image, self._request.id)
             if is_replica:
                 driver_failover(name)
             with rbd.Image(self._pool.io, name) as image:
-                if not is_primary(image):  # RBDDriver only logs its error, which may be a timeout
+                if self._needs_promotion(image):  # RBDDriver only logs its error, which may be a timeout
                     allowed()
                     image.mirror_image_promote(True)
                 self._finish(image)
@@ -95,6 +95,12 @@ class Promotion:
             if not names or began - last_success >= stall:
                 return final | errors
             pause(0.2)
+
+    def _needs_promotion(self, image: Any) -> bool:
+        """A volume that has stayed here because its mirroring was turned off was never demoted."""
+        info = image.mirror_image_get_info()
+        stayed_open = info["state"] == rbd.RBD_MIRROR_IMAGE_DISABLED and self._volumes[image.get_name()].missed
+        return not info["primary"] and not stayed_open
 
     def _finish(self, image: Any) -> None:
         """Take the last step of a promotion that has crashed before it. Ceph calls such an image primary, but opens it read-only."""

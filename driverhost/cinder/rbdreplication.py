@@ -18,7 +18,7 @@ from rbdsetup import Fault, Setup
 
 FIRST_REPORT_WITHIN = 180  # seconds that a mirror daemon may take to notice a new image
 UNSEALED = f"a forced failover would leave it behind: set its metadata {WHOLE} to true, or stop mirroring it if it is no volume"
-UNMIRRORED = "it is no longer mirrored: run rbd mirror image enable"
+UNMIRRORED = "it is no longer mirrored: run rbd mirror image enable POOL/IMAGE journal (or snapshot) at the volume's site"
 
 Fields = dict[str, Any]  # of a message of the driver protocol
 

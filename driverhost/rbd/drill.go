@@ -28,7 +28,7 @@ const (
 
 var _ driverhost.Driller = (*Driver)(nil)
 
-var errNotMirrored = errors.New("it is no longer mirrored: run rbd mirror image enable")
+var errNotMirrored = errors.New("it is no longer mirrored: run rbd mirror image enable POOL/IMAGE journal (or snapshot) at the volume's site")
 
 func isDrills(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, drillPrefix) }
 

@@ -130,6 +130,9 @@ func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error)
 	if info.Primary {
 		return o.p.finishPromotion(image)
 	}
+	if info.State == rbd.MirrorImageDisabled && o.volumes[image.GetName()].Missed {
+		return nil // it has stayed here because its mirroring was turned off, and was never demoted
+	}
 	if err := how(image); err != nil {
 		return fmt.Errorf("promote %s: %w", image.GetName(), err)
 	}

@@ -57,3 +57,18 @@ func TestG17_SwitchoverUnderLoadLosesNoWrite(t *testing.T) {
 		}
 	})
 }
+
+func TestFailbackFindsAVolumeWhoseMirroringWasTurnedOff(t *testing.T) {
+	withEach(t, func(t *testing.T, driver program) {
+		d := newDrilled(t, driver)
+		all := d.filled(1)
+		want := d.sums(d.a, all)
+		d.tool("rbd", "mirror", "image", "disable", "volumes/volume-"+all[0].ID)
+		all[0].Missed = true
+		all[0].Site = "default"
+		req := driverhost.FailoverRequest{Token: d.token(), ID: uuid.NewString(), From: target, Target: "default", Planned: true, Volumes: all}
+		_, err := d.driver.Failover(d.leased(), req)
+		d.must(err)
+		d.has(d.a, all, want)
+	})
+}
