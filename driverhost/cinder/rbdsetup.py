@@ -48,7 +48,7 @@ class Setup:
         if not receives or (self._has_daemon and not other_sends):
             faults.append(Fault("peer", self._site, f"pool {self._pool} has no mirroring peer that sends from site {source} to site {self._site}",
                                 "run rbd mirror pool peer bootstrap create, and import its token at the other site with --direction rx-tx"))
-        elif not self._has_daemon:
+        elif other and not self._has_daemon:  # a daemon does not join the pool while its peer is lost
             faults.append(Fault("mirror_daemon", self._site, f"no rbd-mirror daemon replicates into pool {self._pool}",
                                 f"start or restart rbd-mirror at site {self._site}, and check that it reaches site {source}"))
         return faults

@@ -100,7 +100,7 @@ func (s *site) setupFaults(own, other sight) (faults []driverhost.SetupFault) {
 		add(driverhost.SetupPeer,
 			fmt.Sprintf("pool %s has no mirroring peer that sends from site %s to site %s", s.cfg.Pool, other.site, s.id),
 			"run rbd mirror pool peer bootstrap create, and import its token at the other site with --direction rx-tx")
-	case !own.setup.hasDaemon:
+	case !own.setup.hasDaemon && other.err == nil: // a daemon does not join the pool while its peer is lost
 		add(driverhost.SetupMirrorDaemon,
 			fmt.Sprintf("no rbd-mirror daemon replicates into pool %s", s.cfg.Pool),
 			fmt.Sprintf("start or restart rbd-mirror at site %s, and check that it reaches site %s", s.id, other.site))

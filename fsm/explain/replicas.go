@@ -60,7 +60,8 @@ func listOf(names []string, count int, noun string) string {
 
 // SetupProblem says what is wrong at a site, and what follows from it.
 func SetupProblem(f preflight.SetupFault, activeSite string) string {
-	if f.BackendID == activeSite {
+	affectsOnlyReceiving := f.Code == "peer" || f.Code == "mirror_daemon"
+	if f.BackendID == activeSite && affectsOnlyReceiving {
 		return fmt.Sprintf("replication is misconfigured at the active site %s, so nothing may replicate back after a failover: %s", f.BackendID, f.Message)
 	}
 	return fmt.Sprintf("replication is misconfigured at site %s: %s", f.BackendID, f.Message)
