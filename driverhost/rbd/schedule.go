@@ -53,7 +53,7 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 		return last.err
 	}
 	if answers(ctx, s) != nil {
-		return nil //nolint:nilerr // Sites reports a lost site
+		return nil // Sites reports a lost site
 	}
 
 	// A failover does not wait for a manager that is down. A schedule that arrives late does no harm.

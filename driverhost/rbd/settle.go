@@ -81,7 +81,7 @@ func (s settling) fetch(ctx context.Context) error {
 	if there.Primary {
 		err = catchUp(ctx, s.other, s.home, s.name)
 		if errors.Is(err, errDiverged) {
-			return s.promote(ctx, true)
+			return withStatusHint(s.promotion().force(ctx, []string{s.name})[0])
 		}
 		if err == nil {
 			err = s.d.demoteAll(ctx, s.other, []string{s.name}, "")
@@ -90,24 +90,23 @@ func (s settling) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.promote(ctx, false)
+	return withStatusHint(s.promotion().promote(ctx, []string{s.name}, settleWithin, s.afterDemotion)[0])
 }
 
-// promote waits until the last demotion has arrived, unless it is forced.
-func (s settling) promote(ctx context.Context, force bool) error {
-	// A half-rewritten image is opened too: it is the volume itself, and no replica.
-	o := poolPromotion{d: s.d, p: s.home, volumes: map[string]driverhost.Volume{s.name: {Rewriting: true}}}
-	var err error
-	if force {
-		err = o.force(ctx, []string{s.name})[0]
-	} else {
-		err = o.promote(ctx, []string{s.name}, settleWithin, func(i *rbd.Image) error {
-			if err := cmp.Or(whole(i, true), s.home.refuseUnfinishedCopy(i)); err != nil {
-				return err
-			}
-			return i.MirrorPromote(false)
-		})[0]
+// promotion opens the image at home even if it is half rewritten: it is the volume itself, not a replica.
+func (s settling) promotion() *poolPromotion {
+	return &poolPromotion{d: s.d, p: s.home, volumes: map[string]driverhost.Volume{s.name: {Rewriting: true}}}
+}
+
+// afterDemotion promotes the image if the other site's demotion has arrived.
+func (s settling) afterDemotion(image *rbd.Image) error {
+	if err := cmp.Or(whole(image, true), s.home.refuseUnfinishedCopy(image)); err != nil {
+		return err
 	}
+	return image.MirrorPromote(false)
+}
+
+func withStatusHint(err error) error {
 	if err != nil {
 		return fmt.Errorf("%w: see rbd mirror image status", err)
 	}
