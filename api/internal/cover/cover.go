@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -110,20 +111,29 @@ type kind struct{ code, verdict, cluster, site string }
 func kindOf(c client.Cause) kind { return kind{c.Code, c.Verdict, c.Cluster, c.Site} }
 
 // tally counts volumes and servers by their causes.
-type tally map[kind]*client.SharedCause
+type tally map[kind]*talliedCause
 
-func (t tally) of(c client.Cause) *client.SharedCause {
+type talliedCause struct {
+	client.SharedCause
+
+	longestLag time.Duration // of its volumes
+}
+
+func (t tally) of(c client.Cause) *talliedCause {
 	if t[kindOf(c)] == nil {
-		t[kindOf(c)] = &client.SharedCause{Cause: c}
+		t[kindOf(c)] = &talliedCause{SharedCause: client.SharedCause{Cause: c}}
 	}
 	return t[kindOf(c)]
 }
 
-// addVolume words a cause only for its first volume, since that costs more than to judge it.
+// addVolume words a cause only for the volume with the longest lag so far, since that costs more than to judge it.
 func (t tally) addVolume(cluster string, e preflight.Exposure) {
 	shared := t[kind{string(e.Cause), verdictOf(e.Cause), cluster, e.Site}]
-	if shared == nil {
-		shared = t.of(causeOf(cluster, e))
+	if shared == nil || e.Lag > shared.longestLag {
+		cause := causeOf(cluster, e)
+		shared = t.of(cause)
+		shared.Cause = cause
+		shared.longestLag = e.Lag
 	}
 	shared.Volumes++
 	shared.Example = ""
@@ -140,8 +150,8 @@ func (t tally) addServer(s *client.ServerProtection) {
 func (t tally) sorted() []client.SharedCause {
 	all := []client.SharedCause{}
 	for _, shared := range t {
-		shared.Remedy = advice.Protect(*shared).String()
-		all = append(all, *shared)
+		shared.Remedy = advice.Protect(shared.SharedCause).String()
+		all = append(all, shared.SharedCause)
 	}
 	slices.SortFunc(all, func(a, b client.SharedCause) int {
 		return cmp.Or(rank(a.Verdict)-rank(b.Verdict), b.Volumes-a.Volumes, b.Servers-a.Servers,

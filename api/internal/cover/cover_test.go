@@ -1,7 +1,9 @@
 package cover_test
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,6 +55,24 @@ func TestPagesAreBoundedAndOutlastTheirLastVolume(t *testing.T) {
 	marker, _ := strconv.ParseUint(p.NextVolumes, 10, 64)
 	if rest := c.Volumes(marker); len(rest.Volumes) != 1000 || rest.Volumes[0].ID != "1999" || rest.NextVolumes != "" {
 		t.Errorf("got %d rows from %s, and the marker %q", len(rest.Volumes), rest.Volumes[0].ID, rest.NextVolumes)
+	}
+}
+
+func TestSharedCauseNamesTheLongestLag(t *testing.T) {
+	t.Parallel()
+	c := halfProtected(t, 4)
+	e := preflight.Evidence{Now: time.Now(), Live: map[string]bool{host: true}}
+	report := &preflight.ReplicaReport{At: e.Now, Replicating: 2, Lag: 50 * time.Minute, Worst: []preflight.Replica{
+		{VolumeID: "0", RecoveryPoint: e.Now.Add(-50 * time.Minute)},
+		{VolumeID: "2", RecoveryPoint: e.Now.Add(-10 * time.Minute)},
+	}}
+	e.Measured = []preflight.Measurement{{BackendID: "site-b", At: e.Now, Reachable: true, Healthy: true, Lag: report.Lag, Replicas: report}}
+	cl, _ := c.State.Cluster(host)
+	c.Covers[host] = preflight.NewCover(c.State, c.State, &cl, e)
+
+	causes := c.Take(t.Context(), nil).Causes
+	if !slices.ContainsFunc(causes, func(s client.SharedCause) bool { return s.Volumes == 2 && strings.Contains(s.Detail, "50m") }) {
+		t.Errorf("got %+v, want two volumes that lose up to 50m", causes)
 	}
 }
 
