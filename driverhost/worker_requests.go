@@ -82,6 +82,6 @@ func (w *worker) answer(ctx context.Context, driver Process, q request) error {
 		defer w.watchCopy(admitted, driver)()
 	}
 	defer leave()
-	reportToCaller := func() { ReportProgress(q.ctx) } //nolint:contextcheck // the caller owns the timeout
+	reportToCaller := func() { ReportProgress(q.ctx) } // the caller owns the timeout
 	return q.call(WithProgress(admitted, reportToCaller), driver, token)
 }

@@ -91,7 +91,7 @@ func TestSequenceCheckerDetectsDamage(t *testing.T) {
 	// Write n is acknowledged at second n. The rings have wrapped, and 10 writes are reported as lost.
 	var history writeHistory
 	for n := range int64(1000) {
-		history = append(history, writeTimes{acknowledged: time.Unix(n+1, 0)})
+		history = append(history, writeTimes{began: time.Unix(n, 0), acknowledged: time.Unix(n+1, 0)})
 	}
 	reported := time.Unix(990, 1)
 	damaged := func(damage func(*sequenceContent)) *sequenceContent {
