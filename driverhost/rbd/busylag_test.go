@@ -139,8 +139,8 @@ func (p *busyPool) oldestAcceptable(v *trackedVolume, now time.Time) time.Time {
 		case p.mode == rbd.Journal:
 			return sample.recoveryPoint(history).Add(-lagTolerance)
 		case now.Sub(sample.at) >= lagTolerance:
-			// The mirror snapshot was taken after its newest write began.
-			return history[min(sample.newest, len(history))-1].began
+			// The mirror snapshot was taken after its newest write began. Ceph reports its time in whole seconds.
+			return history[min(sample.newest, len(history))-1].began.Truncate(time.Second)
 		}
 	}
 	return time.Time{}
