@@ -10,7 +10,7 @@ import (
 )
 
 // Unrecorded is the warning for a cluster of which [client.Cluster.Unrecorded] is true.
-const Unrecorded = "the Raft log knows none of the volumes on the storage, and an adoption brings none back: if you have a state backup, restore it first"
+const Unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a backup of the deployment, restore it first"
 
 // BeforeAdoption warns of volumes that the storage has and the log lacks. It is empty without any.
 func BeforeAdoption(cl client.Cluster) string {
