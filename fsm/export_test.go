@@ -25,4 +25,4 @@ func OperationKinds() map[OperationKind]VolumeStatus {
 }
 
 // Repeatable reports whether an operation is declared to outlast a recovery.
-func Repeatable(op *Operation) bool { return op.is(repeatable) }
+func Repeatable(op *Operation) bool { return op.hasFlag(repeatable) }

@@ -1,7 +1,7 @@
 package fsm
 
-// DiscardAside requests the deletion of what a site has set aside. Mark is the one that the
-// operator was shown, so the consent covers nothing that was set aside later.
+// DiscardAside requests the deletion of the quarantined volume copies of a site. Mark is the one that the
+// operator was shown, so the consent covers nothing that was quarantined later.
 type DiscardAside struct {
 	Cluster   string `cbor:"1,keyasint"`
 	BackendID string `cbor:"2,keyasint"`
@@ -19,7 +19,8 @@ func (c DiscardAside) apply(s *State, m Meta) error {
 	if err := s.refuseRescuing(c.Cluster, c.BackendID); err != nil {
 		return err
 	}
-	site.Discard, site.Index = true, m.Index
+	site.Discard = true
+	site.Index = m.Index
 	s.restoreSite(&site)
 	s.touchCluster(c.Cluster, m)
 	return nil

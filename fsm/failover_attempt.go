@@ -45,11 +45,20 @@ const (
 	maxReports  = 8
 )
 
-// begin records a new attempt. Call it and the methods below only on a copy that is not in
-// the state yet: the old record shares the list.
-func (f *Failover) begin(m Meta) {
+// beginAttempt starts the next attempt, unclaimed. Call it and the methods below only on a copy
+// that is not in the state yet.
+func (f *Failover) beginAttempt(executor string, m Meta) {
+	f.Attempt++
+	f.Executor = executor
+	f.StepAt = m.At
+	f.ClaimIndex = 0
+	f.Ended = false
+	f.LeaseLost = false
+	f.ProgressClaims = 0
+
+	// The stored record shares the history, so append to a clone.
 	kept := f.Attempts[max(0, len(f.Attempts)-maxAttempts+1):]
-	f.Attempts = append(slices.Clone(kept), Attempt{Number: f.Attempt, Executor: f.Executor, AssignedAt: m.At})
+	f.Attempts = append(slices.Clone(kept), Attempt{Number: f.Attempt, Executor: executor, AssignedAt: m.At})
 }
 
 // editAttempt changes the record of the current attempt, unless that has ended.
@@ -62,22 +71,26 @@ func (f *Failover) editAttempt(edit func(*Attempt)) {
 	edit(&f.Attempts[last])
 }
 
-// end records how the current attempt has ended. It does nothing if that is known already.
-func (f *Failover) end(how AttemptEnd, why *Refusal, m Meta) {
-	f.editAttempt(func(a *Attempt) { a.End, a.Error, a.EndedAt = how, why.brief(), m.At })
+// endAttempt records how the current attempt has ended. It does nothing if that is known already.
+func (f *Failover) endAttempt(how AttemptEnd, why *Refusal, m Meta) {
+	f.editAttempt(func(a *Attempt) {
+		a.End = how
+		a.Error = why.truncated()
+		a.EndedAt = m.At
+	})
 }
 
-// replaced records that the current attempt is over without a report of its executor.
-func (f *Failover) replaced(why *Refusal, m Meta) {
+// endUnreportedAttempt records that the current attempt is over without a report of its executor.
+func (f *Failover) endUnreportedAttempt(why *Refusal, m Meta) {
 	how := AttemptUnclaimed
 	if f.ClaimIndex != 0 {
 		how = AttemptLost
 	}
-	f.end(how, why, m)
+	f.endAttempt(how, why, m)
 }
 
-// broken returns why a service cannot execute a failover, if that is known.
-func (s *State) broken(host string) *Refusal {
+// driverProblem returns why a service cannot execute a failover, if that is known.
+func (s *State) driverProblem(host string) *Refusal {
 	svc, ok := s.services.Get(host)
 	if !ok {
 		return nil
@@ -85,27 +98,29 @@ func (s *State) broken(host string) *Refusal {
 	return svc.Broken()
 }
 
-// report adds a state of the member to its reports, unless it is the last one already.
-func (v *Member) report() {
-	if n := len(v.Reports); n < maxReports && (n == 0 || v.Reports[n-1].State != v.State) {
-		v.Reports = append(slices.Clip(v.Reports), MemberReport{State: v.State, At: v.At, Error: v.Error.brief()})
+// appendReport adds a state of the member to its reports, unless it is the last one already.
+func (v *Member) appendReport() {
+	n := len(v.Reports)
+	changed := n == 0 || v.Reports[n-1].State != v.State
+	if changed && n < maxReports {
+		v.Reports = append(slices.Clip(v.Reports), MemberReport{State: v.State, At: v.At, Error: v.Error.truncated()})
 	}
 }
 
-// brief returns the refusal with short facts, because a history keeps many of them.
-func (r *Refusal) brief() *Refusal {
+// truncated returns a copy with shortened arguments, because a history keeps many refusals.
+func (r *Refusal) truncated() *Refusal {
 	if r == nil {
 		return nil
 	}
 	next := new(*r)
 	next.Args = slices.Clone(r.Args)
 	for i, arg := range next.Args {
-		next.Args[i] = short(arg)
+		next.Args[i] = truncateReason(arg)
 	}
 	return next
 }
 
-// short cuts a text to maxReason bytes.
-func short(text string) string {
+// truncateReason cuts a text to maxReason bytes.
+func truncateReason(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxReason)], "")
 }

@@ -2,31 +2,38 @@ package fsm
 
 import "slices"
 
-// mayGetTurn reports whether a member that has not had its turn at f may still hold a lease. A new
+// hasUntriedMember reports whether a member that has not attempted f may still hold a lease. A new
 // leader, for example, has not heard from every member yet.
-func (s *State) mayGetTurn(f *Failover, o Observation) bool {
+func (s *State) hasUntriedMember(f *Failover, o Observation) bool {
 	for svc := range s.Members(f.Cluster) {
-		if !o.Live[svc.Host] && !o.LeaseExpired[svc.Host] && svc.hasTarget(f.Target) && !slices.Contains(f.NotBegun, svc.Host) {
+		leaseUnknown := !o.Live[svc.Host] && !o.LeaseExpired[svc.Host]
+		if leaseUnknown && svc.hasTarget(f.Target) && !slices.Contains(f.NotBegun, svc.Host) {
 			return true
 		}
 	}
 	return false
 }
 
-// passesOn reports whether an unclaimed attempt goes to another member. It does if the
-// executor's driver is broken, or if the executor is late and another member is able. The
+// mayAttempt reports whether a member may get an attempt. While nothing can have been promoted, failing
+// is harmless, so a member whose driver could not begin is not asked again.
+func (f *Failover) mayAttempt(host string) bool {
+	return f.mayHavePromoted() || !slices.Contains(f.NotBegun, host)
+}
+
+// shouldReassignUnclaimed reports whether an unclaimed attempt goes to another member. It does if the
+// executor's driver is broken, or if the executor is late and another member is eligible. The
 // log orders the claim and the next Assign, so one of them loses.
-func (s *State) passesOn(cl *Cluster, f *Failover, o Observation) bool {
+func (s *State) shouldReassignUnclaimed(cl *Cluster, f *Failover, o Observation) bool {
 	if f.ClaimIndex != 0 || f.Ended {
 		return false
 	}
-	if svc, ok := s.services.Get(f.Executor); ok && svc.Broken() != nil {
+	if s.driverProblem(f.Executor) != nil {
 		return true
 	}
-	another := slices.ContainsFunc(s.able(cl, f, o), func(v Service) bool {
-		return v.Host != f.Executor && (f.mayHavePromoted() || !slices.Contains(f.NotBegun, v.Host))
+	hasAlternative := slices.ContainsFunc(s.eligibleExecutors(cl, f, o), func(svc Service) bool {
+		return svc.Host != f.Executor && f.mayAttempt(svc.Host)
 	})
-	return another && o.lasted(f) >= o.Limits.claim(f.Unclaimed)
+	return hasAlternative && o.stepAge(f) >= o.Limits.claimTimeout(f.Unclaimed)
 }
 
 // NoExecutor returns why no member of a cluster can execute a failover to a site, however
@@ -62,31 +69,33 @@ func (v *Service) hasTarget(id string) bool {
 	return id == DefaultBackendID || slices.Contains(v.Targets, id)
 }
 
-// able returns the live members that can execute f, by name. Each is configured with the
-// target, has a working driver and sees the cluster's own storage.
-func (s *State) able(cl *Cluster, f *Failover, o Observation) (able []Service) {
+// eligibleExecutors returns the live members that can execute f, sorted by name.
+func (s *State) eligibleExecutors(cl *Cluster, f *Failover, o Observation) []Service {
+	var eligible []Service
 	for svc := range s.Members(cl.Name) {
-		if o.Live[svc.Host] && svc.Broken() == nil && s.Foreign(svc.Host) == nil && svc.hasTarget(f.Target) { //mutant:executor-without-a-driver,foreign-executes
-			able = append(able, svc)
+		driverWorks := svc.Broken() == nil           //mutant:executor-without-a-driver
+		seesOwnStorage := s.Foreign(svc.Host) == nil //mutant:foreign-executes
+		if o.Live[svc.Host] && driverWorks && seesOwnStorage && svc.hasTarget(f.Target) {
+			eligible = append(eligible, svc)
 		}
 	}
-	return able
+	return eligible
 }
 
 // CanExecute reports whether a live member could execute a failover of a cluster to a site.
 func (s *State) CanExecute(cluster, target string, live map[string]bool) bool {
 	cl, ok := s.clusters.Get(cluster)
-	return ok && len(s.able(cl, &Failover{Target: target}, Observation{Live: live})) > 0
+	return ok && len(s.eligibleExecutors(cl, &Failover{Target: target}, Observation{Live: live})) > 0
 }
 
-// executor picks the next member to execute a failover: first the member on the leader's
+// nextExecutor picks the next member to execute a failover: first the member on the leader's
 // node, then each in turn, by name.
-func (f *Failover) executor(able []Service, o Observation) string {
-	next := slices.IndexFunc(able, func(v Service) bool {
+func (f *Failover) nextExecutor(eligible []Service, o Observation) string {
+	next := slices.IndexFunc(eligible, func(v Service) bool {
 		if f.Executor == "" {
 			return v.Node == o.Node
 		}
 		return v.Host > f.Executor
 	})
-	return able[max(next, 0)].Host
+	return eligible[max(next, 0)].Host // without a match, start over with the first
 }

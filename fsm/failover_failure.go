@@ -21,17 +21,17 @@ func (c AbortFailover) apply(s *State, m Meta) error {
 	case !f.abortable():
 		return refuseField(ErrConflict, FailoverMayHavePromoted, "failover", c.ID, f.Phase, f.Target)
 	}
-	s.abort(f, f.Error, m)
+	s.abortFailover(f, f.Error, m)
 	return nil
 }
 
-// abort ends f, which must be abortable, and opens the gates again.
-func (s *State) abort(f *Failover, why *Refusal, m Meta) {
-	next := new(*f)
-	next.replaced(nil, m)
-	next.Phase, next.FinishedAt, next.Error = Aborted, m.At, why
-	old, _ := s.clusters.Get(f.Cluster)
-	cl := new(*old)
+// abortFailover ends f, which must be abortable, and opens the gates again.
+func (s *State) abortFailover(f *Failover, reason *Refusal, m Meta) {
+	next, cl := s.editFailover(f)
+	next.endUnreportedAttempt(nil, m)
+	next.Phase = Aborted
+	next.FinishedAt = m.At
+	next.Error = reason
 	cl.ReplicationStatus = f.PreviousStatus
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
@@ -39,7 +39,9 @@ func (s *State) abort(f *Failover, why *Refusal, m Meta) {
 
 // abortable reports whether f can be aborted: it is under way, and no attempt can have
 // promoted anything (G9).
-func (f *Failover) abortable() bool { return !f.Phase.Terminal() && !f.mayHavePromoted() } //mutant:abort-after-an-earlier-claim
+func (f *Failover) abortable() bool {
+	return !f.Phase.Terminal() && !f.mayHavePromoted() //mutant:abort-after-an-earlier-claim
+}
 
 // DriverRefusal is a driver's reason to refuse a failover. Each one promises that nothing
 // is promoted, or that the driver has undone all of it.
@@ -74,29 +76,37 @@ type FailoverRefused struct {
 func (c FailoverRefused) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
 
 func (c FailoverRefused) apply(s *State, m Meta) error {
-	f, err := s.claimed(c.Failover, c.Attempt, c.ClaimIndex)
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
 	}
-	if allowed := []string{string(InvalidReplicationTarget), string(UnableToFailOver), string(NotBegun)}; !slices.Contains(allowed, string(c.Refusal)) {
+	allowed := []string{string(InvalidReplicationTarget), string(UnableToFailOver), string(NotBegun)}
+	if !slices.Contains(allowed, string(c.Refusal)) {
 		return refuseField(ErrInvalid, DriverRefusalInvalid, "refusal", c.Refusal).allowing(allowed...)
 	}
-	unopened := c.Reopened && c.Results > 0
-	if err := s.checkStaged(f.Cluster, c.Results); unopened && err != nil {
-		return err
+	hasUnopenedVolumes := c.Reopened && c.Results > 0
+	if hasUnopenedVolumes {
+		if err := s.checkStaged(f.Cluster, c.Results); err != nil {
+			return err
+		}
 	}
-	next, cl := s.copies(f)
+
+	// Reopening has raised the fencing token of the active site, which now rejects the old epoch.
+	next, cl := s.editFailover(f)
 	if c.Reopened { //mutant:reopened-under-the-same-epoch
-		next.nextEpoch(cl)
+		next.advanceEpoch(cl)
 	}
-	if unopened { //mutant:unopened-volume-looks-whole
+	if hasUnopenedVolumes { //mutant:unopened-volume-looks-whole
 		s.commitStaged(next)
 	}
+
 	next.Error = driverError(c.Error)
-	next.end(AttemptRefused, next.Error, m)
-	s.fail(next, cl, c.Refusal, m)
-	if c.Reopened && f.Unknown && f.Group == "" && f.From != f.Target { // an earlier attempt may have promoted the target
-		s.leaveSite(next, f.Target, c.OldSite, m)
+	next.endAttempt(AttemptRefused, next.Error, m)
+	s.failFailover(next, cl, c.Refusal, m)
+
+	// An earlier attempt may have promoted the target, which must then be demoted like a former primary.
+	if c.Reopened && f.Unknown && f.Group == "" && f.From != f.Target {
+		s.recordReportedOldSite(next, f.Target, c.OldSite, m)
 	}
 	return nil
 }
@@ -120,12 +130,14 @@ type AttemptEnded struct {
 func (c AttemptEnded) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
 
 func (c AttemptEnded) apply(s *State, m Meta) error {
-	f, err := s.claimed(c.Failover, c.Attempt, c.ClaimIndex)
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
 	}
 	next := new(*f)
-	next.Ended, next.Error, next.LeaseLost = true, driverError(c.Error), c.LeaseLost
+	next.Ended = true
+	next.Error = driverError(c.Error)
+	next.LeaseLost = c.LeaseLost
 	if !c.LeaseLost { // otherwise the leader must still see whether the call had used up its time
 		next.StepAt = m.At
 	}
@@ -133,11 +145,11 @@ func (c AttemptEnded) apply(s *State, m Meta) error {
 		next.NotBegun = append(slices.Clip(f.NotBegun), f.Executor)
 	}
 	if c.NotBegun {
-		next.end(AttemptNotBegun, next.Error, m)
+		next.endAttempt(AttemptNotBegun, next.Error, m)
 	} else { //mutant:nothing-begun-counts-as-unknown
 		next.Unknown = true
 	}
-	next.end(AttemptUnknown, next.Error, m) // unless it was not begun
+	next.endAttempt(AttemptUnknown, next.Error, m) // has no effect after AttemptNotBegun
 	s.putFailover(next, m)
 	return nil
 }
@@ -153,68 +165,73 @@ type GiveUp struct {
 }
 
 func (c GiveUp) apply(s *State, m Meta) error {
-	f, err := s.current(c.Failover, c.Attempt, Draining, Promoting)
+	f, err := s.currentFailover(c.Failover, c.Attempt, Draining, Promoting)
 	if err != nil {
 		return err
 	}
 	if c.Term != m.Term || c.ClaimIndex != f.ClaimIndex {
 		return overtaken()
 	}
-	next, cl := s.copies(f)
-	next.replaced(s.broken(f.Executor), m)
-	next.Unknown, next.Error = f.mayHavePromoted(), c.Error
-	if svc, ok := s.stuck(f.Cluster); ok { // maybe only since the leader looked //mutant:giving-up-forgets-the-stuck
+
+	next, cl := s.editFailover(f)
+	next.endUnreportedAttempt(s.driverProblem(f.Executor), m)
+	next.Unknown = f.mayHavePromoted()
+	next.Error = c.Error
+
+	// A stuck member is the more urgent reason, and may have been reported since the leader looked.
+	if svc, ok := s.stuck(f.Cluster); ok && s.has(blamesStuckDriver) { //mutant:giving-up-forgets-the-stuck
 		next.Error = svc.StuckReason()
 	}
-	if !s.has(blamesStuckDriver) {
-		next.Error = c.Error
-	}
+
 	refusal := NotBegun // unless an outcome is unknown, nothing was promoted
 	if len(f.NotBegun) == 0 && !s.has(givesUpHarmlessly) {
 		refusal = UnableToFailOver
 	}
-	s.fail(next, cl, refusal, m)
+	s.failFailover(next, cl, refusal, m)
 	return nil
 }
 
-// fail ends a failover that did not switch. It edits f and cl, which must be copies, and
-// stores them. If the promotion did not begin, or the target is invalid, the active site
-// is healthy. The cluster then returns to its status from before the request, unless
-// something may be promoted elsewhere.
-func (s *State) fail(f *Failover, cl *Cluster, refusal DriverRefusal, m Meta) {
-	f.Phase, f.FinishedAt = Failed, m.At
-	cl.hold(f)
-	if f.Unknown {
-		s.doubtTarget(cl, f)
+// failFailover ends a failover that did not switch. It edits f and cl, which must be copies, and
+// stores them.
+func (s *State) failFailover(f *Failover, cl *Cluster, refusal DriverRefusal, m Meta) {
+	f.Phase = Failed
+	f.FinishedAt = m.At
+
+	// If the target may be promoted, serving either site would risk split brain (G9).
+	if f.Unknown { //mutant:refusal-after-unknown-opens
+		cl.holdGates(f.Group)
+		s.markTargetUncertain(cl, f)
 	}
+
+	// If the promotion did not begin, or the target is invalid, the active site is healthy and the
+	// status is as before the request. Any other failure shows as an error.
 	cl.ReplicationStatus = f.PreviousStatus
-	alone := f.Group != "" && !cl.Held // the failure concerns only the group
-	switch {
-	case alone && refusal == UnableToFailOver:
+	if cl.Held || refusal == UnableToFailOver {
 		s.failGroup(f, cl, m)
-	case cl.Held || !alone && refusal == UnableToFailOver:
-		s.failGroup(f, cl, m)
-		cl.ReplicationStatus = ReplicationFailoverError
-		s.disable(cl, ReasonFailoverError, m)
+		affectsCluster := cl.Held || f.Group == ""
+		if affectsCluster {
+			cl.ReplicationStatus = ReplicationFailoverError
+			s.disable(cl, ReasonFailoverError, m)
+		}
 	}
+
 	s.dropStaged(f.Cluster)
 	s.putCluster(cl, m)
 	s.putFailover(f, m)
 }
 
-// hold closes the gates of a cluster after a failover that may have promoted something.
-// Only a switch opens them again. If a single group is uncertain, a switch of that group
-// is enough.
-func (c *Cluster) hold(f *Failover) {
-	switch {
-	case !f.Unknown: //mutant:refusal-after-unknown-opens
-	case !c.Held:
-		c.Held, c.HeldGroup = true, f.Group
-	case c.HeldGroup != f.Group:
+// holdGates keeps the gates of a cluster closed until the next switch. Group is the only group whose
+// site is uncertain, or empty. While only one group is uncertain, a switch of that group is enough.
+func (c *Cluster) holdGates(group string) {
+	if !c.Held {
+		c.Held = true
+		c.HeldGroup = group
+	} else if c.HeldGroup != group {
 		c.HeldGroup = ""
 	}
 }
 
-// mayHavePromoted reports whether any attempt of f may have promoted something: its
-// outcome is unknown, or it is claimed and has not ended.
-func (f *Failover) mayHavePromoted() bool { return f.Unknown || f.ClaimIndex != 0 && !f.Ended } //mutant:replaced-attempt-counts-as-not-begun
+// mayHavePromoted reports whether any attempt of f, past or current, may have promoted something.
+func (f *Failover) mayHavePromoted() bool {
+	return f.Unknown || f.hasOpenClaim() //mutant:replaced-attempt-counts-as-not-begun
+}

@@ -37,7 +37,7 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 		replication = append(replication, "error")
 	}
 	statuses := []string{"available"}
-	if c.forces(s) && g.Status != GroupDeleting && g.Status != GroupCreating {
+	if c.ignoresStatuses(s) && g.Status != GroupDeleting && g.Status != GroupCreating {
 		statuses = []string{string(g.Status)}
 	}
 	if err := s.checkReplicated(g, "failover", statuses, replication); err != nil {
@@ -46,16 +46,17 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	return c.checkVolumes(s, g)
 }
 
-// forces reports whether the failover of a group ignores the statuses that its users can cause.
-func (c RequestFailover) forces(s *State) bool {
+// ignoresStatuses reports whether the failover of a group ignores the statuses that its users can cause.
+func (c RequestFailover) ignoresStatuses(s *State) bool {
 	return c.Mode == Forced && s.has(forcesAnyGroup) //mutant:tenant-blocks-a-forced-failover
 }
 
+// checkVolumes rejects a group failover if the status of a volume does not allow it.
 func (c RequestFailover) checkVolumes(s *State, g *Group) error {
 	for _, id := range s.GroupVolumes(g.ID) {
 		v, _ := s.stored(id)
 		switch {
-		case v.Status != StatusAvailable && v.Status != StatusInUse && !v.busy() && !c.forces(s):
+		case v.Status != StatusAvailable && v.Status != StatusInUse && !v.busy() && !c.ignoresStatuses(s):
 			return refuseField(ErrConflict, GroupedVolumeStatus, "volume_id", id, v.Status)
 		case v.Status == StatusInUse && !c.Attached:
 			return refuseField(ErrConflict, GroupedVolumeAttached, "volume_id", id)
@@ -64,23 +65,23 @@ func (c RequestFailover) checkVolumes(s *State, g *Group) error {
 	return nil
 }
 
-// from returns the site that a failover leaves.
-func (c RequestFailover) from(s *State, cl *Cluster) string {
+// sourceSite returns the site that a failover leaves.
+func (c RequestFailover) sourceSite(s *State, cl *Cluster) string {
 	if g, ok := s.groups.Get(c.Group); ok {
 		return cl.siteOf(g).backend
 	}
 	return cl.ActiveBackendID
 }
 
-// gatherGroups makes all groups follow their cluster, whose failover has taken them along.
-func (s *State) gatherGroups(cluster string) {
-	var away []Group
+// resetGroupSites clears the separate sites of groups, because a cluster failover includes all groups.
+func (s *State) resetGroupSites(cluster string) {
+	var separate []Group
 	for g := range values(s.groups) {
 		if g.Cluster == cluster && g.Switch.Own {
-			away = append(away, g)
+			separate = append(separate, g)
 		}
 	}
-	for _, g := range away {
+	for _, g := range separate {
 		g.Switch = GroupSwitch{} //mutant:group-stays-behind-its-cluster
 		s.groups.Set(g.ID, &g)
 	}

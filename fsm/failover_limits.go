@@ -12,14 +12,14 @@ type Limits struct {
 	Attempts uint64        // that may fail before the failover does; a lost lease is no failure
 }
 
-// claim returns how long an executor has to claim its attempt. The time doubles with each attempt
+// claimTimeout returns how long an executor has to claim its attempt. The time doubles with each attempt
 // that passed unclaimed, up to eight times. A healthy executor must be able to claim even where
 // every commit is slow.
-func (l Limits) claim(unclaimed uint64) time.Duration { return l.Drain / 2 << min(unclaimed, 3) }
+func (l Limits) claimTimeout(unclaimed uint64) time.Duration { return l.Drain / 2 << min(unclaimed, 3) }
 
-// absence returns how long the leader waits for a member when none can do the work. That covers the
+// memberReturnTimeout returns how long the leader waits for a member when none can do the work. That covers the
 // restart of a node and its driver while every commit is slow.
-func (l Limits) absence() time.Duration { return 2 * (l.Drain + l.Switch) }
+func (l Limits) memberReturnTimeout() time.Duration { return 2 * (l.Drain + l.Switch) }
 
 // backoff returns how long to wait after an attempt has ended.
 func (l Limits) backoff(attempt uint64) time.Duration {
@@ -52,9 +52,9 @@ type Observation struct {
 	Date Time // the time that an entry of this leader would have
 }
 
-// lasted returns for how long the leader has seen the current step of f. It avoids
+// stepAge returns for how long the leader has seen the current step of f. It avoids
 // StepAt, which comes from the clock of an earlier leader and may be an hour ahead.
-func (o Observation) lasted(f *Failover) time.Duration {
+func (o Observation) stepAge(f *Failover) time.Duration {
 	if seen, ok := o.FirstSeen[f.ID]; ok {
 		return o.Now.Sub(seen)
 	}

@@ -9,21 +9,25 @@ import (
 // unreplicated one. Its record names that site in BackendID, until a failover to that site has
 // promoted it. A copy at any other site is older, so no other failover may promote it (G17).
 
-// missedBy yields the id and the site of each volume that f would promote if it had not missed
+// missedVolumes yields the id and the site of each volume that f would promote if it had not missed
 // an earlier failover.
-func (s *State) missedBy(f *Failover) iter.Seq2[string, string] {
+func (s *State) missedVolumes(f *Failover) iter.Seq2[string, string] {
 	return func(yield func(id, site string) bool) {
 		eachChild(s.missed, f.Cluster, func(key, site string) bool {
 			v, _ := s.stored(key[len(f.Cluster)+1:])
-			return v.unmade() || f.Group != "" && f.Group != v.GroupID || yield(v.ID, site)
+			inScope := f.Group == "" || f.Group == v.GroupID
+			if v.unmade() || !inScope {
+				return true
+			}
+			return yield(v.ID, site)
 		})
 	}
 }
 
-// reopensMissed reports whether a failover to the site in use has work to do there: a volume
+// reopensMissed reports whether a failover to the active site has work to do there: a volume
 // that an earlier one could not open.
 func (s *State) reopensMissed(f *Failover) bool {
-	for _, site := range s.missedBy(f) {
+	for _, site := range s.missedVolumes(f) {
 		if site == f.Target && f.Mode == Forced {
 			return true
 		}
@@ -31,9 +35,9 @@ func (s *State) reopensMissed(f *Failover) bool {
 	return false
 }
 
-// placed returns a result with the site at which it leaves its volume. Whatever a driver says, a
+// locateResult returns a result with the site at which it leaves its volume. Whatever a driver says, a
 // volume has failed if its newest data are at another site than the target.
-func (s *State) placed(f *Failover, r VolumeResult) VolumeResult {
+func (s *State) locateResult(f *Failover, r VolumeResult) VolumeResult {
 	r.LeftAt = ""
 	v, ok := s.stored(r.VolumeID)
 	cl, known := s.clusters.Get(f.Cluster)
@@ -52,10 +56,10 @@ func (s *State) placed(f *Failover, r VolumeResult) VolumeResult {
 // stageMissed adds the missing results of volumes that had missed a failover. A driver may
 // omit the volumes that it has promoted, and is not asked for the others.
 func (s *State) stageMissed(f *Failover, m Meta) {
-	for id := range s.missedBy(f) {
+	for id := range s.missedVolumes(f) {
 		st := s.stageOf(f, m)
 		if _, reported := st.results.Get(id); !reported {
-			st.add(s.placed(f, VolumeResult{VolumeID: id}))
+			st.add(s.locateResult(f, VolumeResult{VolumeID: id}))
 		}
 	}
 }

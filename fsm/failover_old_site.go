@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// OldSite is a site that a failover has left, and that does not follow the active site
-// again yet. Until it is closed it may accept writes, beside the active site. After that
+// OldSite is a former primary: a site that a failover has left, and that does not replicate
+// again yet. Until it is demoted (closed) it may accept writes, beside the active site. After that
 // it has data that no other site has, so only an operator may have it resynchronised.
 type OldSite struct {
 	Cluster   string       `cbor:"1,keyasint"`
@@ -70,13 +70,10 @@ func (s *State) restoreOldSite(old *OldSite) {
 	s.oldSites.Set(childKey(old.Cluster, old.BackendID), old)
 }
 
-// leaveSites records which sites the switch of f has left, and in which state the
+// recordOldSites records which sites a cluster failover has left, and in which state the
 // executor found the previous one. The state is empty for a storage that closes and
 // resynchronises its sites by itself. The new active site needs neither any more.
-func (s *State) leaveSites(f *Failover, was *Cluster, state OldSiteState, m Meta) {
-	if f.Group != "" {
-		return // the cluster has not left any site
-	}
+func (s *State) recordOldSites(f *Failover, was *Cluster, state OldSiteState, m Meta) {
 	s.oldSites.Delete(childKey(f.Cluster, f.Target)) //mutant:active-site-closed
 	if f.Mode == Forced {                            //mutant:resync-outlives-its-source
 		s.endResyncs(f.Cluster, m)
@@ -85,22 +82,22 @@ func (s *State) leaveSites(f *Failover, was *Cluster, state OldSiteState, m Meta
 		return
 	}
 	if was.Held {
-		s.leaveUncertain(f, was, m)
+		s.recordUncertainSites(f, was, m)
 	}
 	if f.From != f.Target {
-		s.leaveSite(f, f.From, state, m)
+		s.recordReportedOldSite(f, f.From, state, m)
 	}
 }
 
-// leaveSite records a site in the state in which the executor of f has left it.
-func (s *State) leaveSite(f *Failover, backendID string, state OldSiteState, m Meta) {
+// recordReportedOldSite records a site in the state in which the executor of f has left it.
+func (s *State) recordReportedOldSite(f *Failover, backendID string, state OldSiteState, m Meta) {
 	if state == "" || state == OldSiteProtected {
 		return
 	}
 	if state != OldSiteClosed && state != OldSiteOpen { // a later release may know more states
 		state = OldSiteUnreachable
 	}
-	s.leave(f, backendID, state, m)
+	s.addOldSite(f, backendID, state, m)
 }
 
 // endResyncs ends the requests to resynchronise old sites after a forced failover or an adoption. The
@@ -109,45 +106,53 @@ func (s *State) leaveSite(f *Failover, backendID string, state OldSiteState, m M
 func (s *State) endResyncs(cluster string, m Meta) {
 	for _, old := range slices.Collect(s.OldSites(cluster)) {
 		if old.State == OldSiteResyncing {
-			s.putOldSite(&OldSite{Cluster: cluster, BackendID: old.BackendID, State: OldSiteClosed, Owner: old.Owner, LeftAt: old.LeftAt}, m)
+			s.resetOldSite(&old, OldSiteClosed, old.Owner, m)
 		}
 	}
 }
 
-// leaveUncertain records the sites that earlier failovers may have promoted. The gates
+// recordUncertainSites records the sites that earlier failovers may have promoted. The gates
 // were closed since then, and f has decided for another site.
-func (s *State) leaveUncertain(f *Failover, was *Cluster, m Meta) {
-	sites := was.uncertain()
+func (s *State) recordUncertainSites(f *Failover, was *Cluster, m Meta) {
+	sites := was.uncertainSites()
 	if !s.has(recordsSites) {
 		sites = s.uncertainInHistory(f.Cluster)
 	}
 	for _, site := range sites {
 		if site != f.Target { //mutant:old-site-not-left
-			s.leave(f, site, OldSiteUnreachable, m)
+			s.addOldSite(f, site, OldSiteUnreachable, m)
 		}
 	}
 }
 
-// doubtTarget records that f may have promoted its target. The cluster must be a copy.
-func (s *State) doubtTarget(cl *Cluster, f *Failover) {
+// markTargetUncertain records that f may have promoted its target. The cluster must be a copy.
+func (s *State) markTargetUncertain(cl *Cluster, f *Failover) {
 	if s.has(recordsSites) && f.Group == "" {
-		cl.doubt(f.Target) //mutant:uncertain-site-forgotten
+		cl.addUncertainSite(f.Target) //mutant:uncertain-site-forgotten
 	}
 }
 
-func (c *Cluster) doubt(site string) {
-	if !slices.Contains(c.uncertain(), site) {
-		c.Uncertain = strings.Join(append(c.uncertain(), site), "\n")
+func (c *Cluster) addUncertainSite(site string) {
+	if !slices.Contains(c.uncertainSites(), site) {
+		c.Uncertain = strings.Join(append(c.uncertainSites(), site), "\n")
 	}
 }
 
-func (c *Cluster) uncertain() []string {
+func (c *Cluster) uncertainSites() []string {
 	return strings.FieldsFunc(c.Uncertain, func(r rune) bool { return r == '\n' })
 }
 
-func (s *State) leave(f *Failover, backendID string, state OldSiteState, m Meta) {
+// addOldSite records a site that f has left. The executor of f becomes responsible for the site.
+func (s *State) addOldSite(f *Failover, backendID string, state OldSiteState, m Meta) {
 	s.expectClosed(f.Cluster, backendID)
-	s.putOldSite(&OldSite{Cluster: f.Cluster, BackendID: intern(backendID), State: state, Owner: f.Executor, LeftAt: m.At}, m)
+	old := &OldSite{Cluster: f.Cluster, BackendID: intern(backendID), State: state, Owner: f.Executor, LeftAt: m.At}
+	s.putOldSite(old, m)
+}
+
+// resetOldSite sets the state and the owner of an old site, and drops any resync request and its progress.
+func (s *State) resetOldSite(old *OldSite, state OldSiteState, owner string, m Meta) {
+	next := &OldSite{Cluster: old.Cluster, BackendID: old.BackendID, State: state, Owner: owner, LeftAt: old.LeftAt}
+	s.putOldSite(next, m)
 }
 
 // expectClosed makes the next report that the site accepts writes differ from the last
@@ -161,25 +166,25 @@ func (s *State) expectClosed(cluster, backendID string) {
 	}
 }
 
-// foundOpen records that a member found an old site accepting writes. That member reaches
+// markOldSiteOpen records that a member found an old site accepting writes. That member reaches
 // the site, so it closes it. An operator's request ends, because the site may have new
 // data that the operator did not know of.
-func (s *State) foundOpen(cluster, backendID, host string, m Meta) {
+func (s *State) markOldSiteOpen(cluster, backendID, host string, m Meta) {
 	old, ok := s.oldSite(cluster, backendID)
 	if !ok || old.State == OldSiteOpen {
 		return
 	}
-	s.putOldSite(&OldSite{Cluster: cluster, BackendID: old.BackendID, State: OldSiteOpen, Owner: host, LeftAt: old.LeftAt}, m)
+	s.resetOldSite(old, OldSiteOpen, host, m)
 }
 
-// foundAgain records that a member found storage at a site that an operator had forgotten.
+// rediscoverOldSite records that a member found storage at a site that an operator had forgotten.
 // It may be the old storage, which may accept writes. So that member closes it.
-func (s *State) foundAgain(cluster, backendID, host string, m Meta) {
+func (s *State) rediscoverOldSite(cluster, backendID, host string, m Meta) {
 	old, ok := s.oldSite(cluster, backendID)
 	if !ok || old.State != OldSiteForgotten {
 		return
 	}
-	s.putOldSite(&OldSite{Cluster: cluster, BackendID: old.BackendID, State: OldSiteUnreachable, Owner: host, LeftAt: old.LeftAt}, m)
+	s.resetOldSite(old, OldSiteUnreachable, host, m)
 }
 
 // SiteTask is the work that a member owes at an old site: to resynchronise it if AskedIn
@@ -199,15 +204,15 @@ func (s *State) OwedSites(host string) (tasks []SiteTask) {
 		return nil
 	}
 	for old := range s.OldSites(svc.ClusterName()) {
-		if (old.unclosed() || old.State == OldSiteResyncing) && s.memberOr(old.Cluster, old.Owner) == host {
+		if (old.needsDemotion() || old.State == OldSiteResyncing) && s.memberOr(old.Cluster, old.Owner) == host {
 			tasks = append(tasks, SiteTask{Cluster: old.Cluster, BackendID: old.BackendID, State: old.State, AskedIn: old.AskedIn})
 		}
 	}
 	return tasks
 }
 
-// moveSites hands the work at old sites to another member.
-func (s *State) moveSites(from, to string, m Meta) {
+// reassignOldSites hands the work at old sites to another member.
+func (s *State) reassignOldSites(from, to string, m Meta) {
 	for _, task := range s.OwedSites(from) {
 		old, _ := s.oldSite(task.Cluster, task.BackendID)
 		next := new(*old)
@@ -246,18 +251,21 @@ type SiteClosed struct {
 func (c SiteClosed) service() string { return c.Host }
 
 func (c SiteClosed) apply(s *State, m Meta) error {
-	old, err := s.owedSite(c.Host, c.BackendID, c.Epoch, (*OldSite).unclosed)
+	old, err := s.owedSite(c.Host, c.BackendID, c.Epoch, (*OldSite).needsDemotion)
 	if err != nil {
 		return err
 	}
 	s.expectClosed(old.Cluster, old.BackendID)
-	old.State, old.Note = OldSiteClosed, ""
+	old.State = OldSiteClosed
+	old.Note = ""
 	s.putOldSite(old, m)
 	return nil
 }
 
-// unclosed reports whether the site must still be closed.
-func (o *OldSite) unclosed() bool { return o.State == OldSiteOpen || o.State == OldSiteUnreachable }
+// needsDemotion reports whether the site must still be closed.
+func (o *OldSite) needsDemotion() bool {
+	return o.State == OldSiteOpen || o.State == OldSiteUnreachable
+}
 
 // SiteFailed reports that a driver keeps failing at an old site, and why. Another member
 // may reach the site, so the work moves on.
@@ -277,11 +285,12 @@ func (c SiteFailed) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if old.State == OldSiteOpen { // the member that finds it open next reaches it, see foundOpen
+	if old.State == OldSiteOpen { // the member that finds it open next reaches it, see markOldSiteOpen
 		old.State = OldSiteUnreachable
 		s.expectClosed(old.Cluster, old.BackendID)
 	}
-	old.Owner, old.Note = s.memberAfter(old.Cluster, c.Host), c.Error
+	old.Owner = s.memberAfter(old.Cluster, c.Host)
+	old.Note = c.Error
 	s.putOldSite(old, m)
 	return nil
 }
@@ -311,7 +320,8 @@ func (c SiteResynced) apply(s *State, m Meta) error {
 		s.touchCluster(old.Cluster, m)
 		return nil
 	}
-	old.Remaining, old.Note = c.Remaining, c.Note
+	old.Remaining = c.Remaining
+	old.Note = c.Note
 	s.putOldSite(old, m)
 	return nil
 }
@@ -342,7 +352,7 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching {
 		return failingOver(f)
 	}
-	old, err := c.site(s, cl)
+	old, err := c.selectOldSite(s, cl)
 	if err != nil {
 		return err
 	}
@@ -350,19 +360,21 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	case old.State == OldSiteResyncing:
 		return nil
 	case old.State != OldSiteClosed: //mutant:open-site-resynchronised
-		return old.unprotected()
+		return old.unprotectedReason()
 	}
 	if err := s.refuseRescuing(c.Cluster, old.BackendID); err != nil {
 		return err
 	}
 	next := new(*old)
-	next.State, next.AskedIn, next.AskedBy = OldSiteResyncing, m.Index, c.AskedBy
+	next.State = OldSiteResyncing
+	next.AskedIn = m.Index
+	next.AskedBy = c.AskedBy
 	s.putOldSite(next, m)
 	return nil
 }
 
-// site returns the old site that the request names or, if it names none, the only one.
-func (c ReprotectSite) site(s *State, cl *Cluster) (*OldSite, error) {
+// selectOldSite returns the old site that the request names or, if it names none, the only one.
+func (c ReprotectSite) selectOldSite(s *State, cl *Cluster) (*OldSite, error) {
 	var sites []string
 	for old := range s.OldSites(cl.Name) {
 		sites = append(sites, old.BackendID)
@@ -371,7 +383,8 @@ func (c ReprotectSite) site(s *State, cl *Cluster) (*OldSite, error) {
 	if name == "" && len(sites) == 1 {
 		name = sites[0]
 	}
-	switch old, ok := s.oldSite(cl.Name, name); {
+	old, ok := s.oldSite(cl.Name, name)
+	switch {
 	case ok:
 		return old, nil
 	case name == cl.ActiveBackendID:
@@ -384,8 +397,8 @@ func (c ReprotectSite) site(s *State, cl *Cluster) (*OldSite, error) {
 	return nil, refuseField(ErrConflict, SiteProtected, "backend_id", name, cl.Name).allowing(sites...)
 }
 
-// unprotected returns why a planned failover cannot lead to the site, and what to do.
-func (o *OldSite) unprotected() *Refusal {
+// unprotectedReason returns why a planned failover cannot lead to the site, and what to do.
+func (o *OldSite) unprotectedReason() *Refusal {
 	switch o.State {
 	case OldSiteClosed:
 		return refuseField(ErrConflict, SiteUnprotected, "backend_id", o.BackendID, o.Cluster)
@@ -403,10 +416,10 @@ func (o *OldSite) unprotected() *Refusal {
 // the active site may be lost. A group alone would open a site that must stay closed.
 func (c RequestFailover) checkProtected(s *State, target string) error {
 	old, ok := s.oldSite(c.Cluster, target)
-	if !ok || c.Mode == Forced && c.Group == "" { //mutant:planned-to-an-old-site
+	if !ok || (c.Mode == Forced && c.Group == "") { //mutant:planned-to-an-old-site
 		return nil
 	}
-	return old.unprotected()
+	return old.unprotectedReason()
 }
 
 // forgetOldSites forgets the old sites of a cluster that is being removed.

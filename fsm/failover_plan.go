@@ -7,20 +7,24 @@ import (
 	"time"
 )
 
+// planFailover returns the command that advances an unfinished failover, or nil if the leader must wait.
 func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
-	if cmd, decided := s.planAhead(f, o); decided { //mutant:ahead-waits
+	// Two conditions rule out any promotion, whichever member would execute it.
+	if cmd, decided := s.planStorageAhead(f, o); decided { //mutant:ahead-waits
 		return cmd
 	}
-	if cmd, decided := s.planStuck(f, o); decided {
+	if cmd, decided := s.planStuckMember(f, o); decided {
 		return cmd
 	}
+
 	switch f.Phase {
 	case Draining:
-		if !f.draining(o) {
+		if !f.awaitsDrain(o) {
 			return s.planAssign(cl, f, o)
 		}
 	case Promoting:
-		if !f.promoting(o) || s.passesOn(cl, f, o) { //mutant:unclaimed-attempt-waits
+		// A successful executor commits the switch itself. The leader only replaces attempts.
+		if !f.awaitsAttempt(o) || s.shouldReassignUnclaimed(cl, f, o) { //mutant:unclaimed-attempt-waits
 			return s.planAssign(cl, f, o)
 		}
 	case Switching:
@@ -30,110 +34,120 @@ func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 	return nil
 }
 
-// draining reports whether f still waits for a member to drain. It does not wait for a
+// awaitsDrain reports whether f still waits for a member to drain. It does not wait for a
 // member that has lost its lease for certain.
-func (f *Failover) draining(o Observation) bool {
+func (f *Failover) awaitsDrain(o Observation) bool {
 	return slices.ContainsFunc(f.Members, func(v Member) bool {
 		return v.State == MemberStateWaiting && !o.LeaseExpired[v.Host] //mutant:silent-member-counts-as-drained
 	})
 }
 
-// promoting reports whether the current attempt needs no successor yet: its executor is
-// at work, or the backoff after its end has not passed. After attempts that changed
-// nothing, and after a lost lease, the next member starts at once.
-func (f *Failover) promoting(o Observation) bool {
-	switch {
-	case f.Ended && (!f.Unknown || f.LeaseLost):
-		return false
-	case f.Ended:
-		lasted := o.lasted(f)
-		return lasted >= 0 && lasted < o.Limits.backoff(f.Attempt-f.Lapsed)
+// awaitsAttempt reports whether it is too early to replace the current attempt: its executor may
+// still be working, or the backoff after its end has not passed.
+func (f *Failover) awaitsAttempt(o Observation) bool {
+	if !f.Ended {
+		return !o.LeaseExpired[f.Executor] //mutant:silent-executor-replaced
 	}
-	return !o.LeaseExpired[f.Executor] //mutant:silent-executor-replaced
+	if !f.Unknown || f.LeaseLost {
+		return false // no backoff follows attempts that changed nothing, or a lost lease
+	}
+	age := o.stepAge(f)
+	return age >= 0 && age < o.Limits.backoff(f.Attempt-f.Lapsed)
 }
 
-// lapsesPerAttempt times [Limits.Attempts] is how many lost leases a failover forgives. Later ones
+// leaseLossesPerAttempt times [Limits.Attempts] is how many lost leases a failover tolerates. Later ones
 // count as failed attempts, so that a member that keeps losing its lease cannot prevent the end (G5).
-const lapsesPerAttempt = 8
+const leaseLossesPerAttempt = 8
 
-// interrupted reports whether the executor has claimed this attempt, and no result of its driver has
+// attemptInterrupted reports whether the executor has claimed this attempt, and no result of its driver has
 // ended it.
-func (f *Failover) interrupted() bool { return f.ClaimIndex != 0 && (!f.Ended || f.LeaseLost) }
+func (f *Failover) attemptInterrupted() bool { return f.ClaimIndex != 0 && (!f.Ended || f.LeaseLost) }
 
-// forgives reports whether the attempt that the leader is about to replace lost only its lease. A call
-// that has used up its time also loses its lease, see [State.Overdue], and that is a failure.
-func (s *State) forgives(f *Failover, o Observation) bool {
-	inTime := o.lasted(f) < o.Limits.Promote                                                                   //mutant:hung-promotion-is-forgiven
-	return s.has(forgivesLapses) && f.interrupted() && inTime && f.Lapsed/lapsesPerAttempt < o.Limits.Attempts //mutant:lapses-without-end
+// isExemptLeaseLoss reports whether the attempt that the leader is about to replace lost only its
+// lease, and therefore does not count as failed.
+func (s *State) isExemptLeaseLoss(f *Failover, o Observation) bool {
+	// A call that times out also loses its lease, see [State.Overdue], and that is a failure.
+	inTime := o.stepAge(f) < o.Limits.Promote                         //mutant:hung-promotion-is-forgiven
+	withinLimit := f.Lapsed/leaseLossesPerAttempt < o.Limits.Attempts //mutant:lapses-without-end
+	return s.has(forgivesLapses) && f.attemptInterrupted() && inTime && withinLimit
 }
 
-// awaitsMember reports whether a failover without an able member still waits for one. An interrupted
-// attempt first keeps the time of its call, because the leader does not know when its executor left.
+// awaitsMember reports whether a failover without an eligible executor still waits for one. An interrupted
+// attempt adds the timeout of its call, because the leader does not know when its executor left.
 func (f *Failover) awaitsMember(o Observation) bool {
-	wait := o.Limits.absence()
-	if f.interrupted() {
+	wait := o.Limits.memberReturnTimeout()
+	if f.attemptInterrupted() {
 		wait += o.Limits.Promote
 	}
-	return o.lasted(f) < wait
+	return o.stepAge(f) < wait
 }
 
-// planAssign gives a failover to its next executor, or gives it up. After a failed
-// attempt another member takes its turn, because it may reach storage that the last one
-// could not.
+// planAssign assigns a failover to its next executor, or gives the failover up. Attempts rotate
+// among the members, because one member may reach storage that another cannot.
 func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
-	if st, ok := s.staged.Get(cl.Name); ok && st.Epoch != 0 {
-		return nil // the results of the previous switch are settled first
-	}
-	giveUp := GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term}
-	forgiven := s.forgives(f, o)
-	switch {
-	case !forgiven && f.Attempt-f.Unclaimed-f.Lapsed >= o.Limits.Attempts: //mutant:attempts-without-end
-		giveUp.Error = refuse(ErrConflict, AttemptsFailed, f.Attempt-f.Unclaimed).because(f.Error)
-		return giveUp
-	case f.Unclaimed >= o.Limits.Attempts:
-		giveUp.Error = refuse(ErrConflict, AttemptsUnclaimed, f.Unclaimed)
-		return giveUp
-	}
-	able := s.able(cl, f, o)
-	if len(able) == 0 {
-		giveUp.Error = s.NoExecutor(cl.Name, f.Target)
-		if giveUp.Error == nil && f.awaitsMember(o) { //mutant:foreign-members-are-awaited
-			return nil // a member may return
-		}
-		giveUp.Error = cmp.Or(giveUp.Error, s.whyNoExecutor(f, o))
-		return giveUp
-	}
-	if !f.mayHavePromoted() { // each member gets one turn
-		able = slices.DeleteFunc(able, func(v Service) bool { return slices.Contains(f.NotBegun, v.Host) })
-	}
-	if len(able) == 0 && s.mayGetTurn(f, o) && f.awaitsMember(o) {
+	if s.hasUnsettledResults(cl.Name) {
 		return nil
 	}
-	if len(able) == 0 {
-		giveUp.Error = refuse(ErrConflict, NoMemberBegan, strings.Join(f.NotBegun, ", ")).because(f.Error)
-		return giveUp
+
+	// Failed attempts and unclaimed attempts are limited separately (G5).
+	leaseLost := s.isExemptLeaseLoss(f, o)
+	claimed := f.Attempt - f.Unclaimed
+	if !leaseLost && claimed-f.Lapsed >= o.Limits.Attempts { //mutant:attempts-without-end
+		return f.giveUpCommand(o, refuse(ErrConflict, AttemptsFailed, claimed).because(f.Error))
 	}
+	if f.Unclaimed >= o.Limits.Attempts {
+		return f.giveUpCommand(o, refuse(ErrConflict, AttemptsUnclaimed, f.Unclaimed))
+	}
+
+	// Without an eligible member, wait for one to return, unless waiting cannot help.
+	eligible := s.eligibleExecutors(cl, f, o)
+	if len(eligible) == 0 {
+		permanent := s.NoExecutor(cl.Name, f.Target)
+		if permanent == nil && f.awaitsMember(o) { //mutant:foreign-members-are-awaited
+			return nil
+		}
+		return f.giveUpCommand(o, cmp.Or(permanent, s.whyNoExecutor(f, o)))
+	}
+
+	// Skip the members that have already tried in vain.
+	eligible = slices.DeleteFunc(eligible, func(svc Service) bool { return !f.mayAttempt(svc.Host) })
+	if len(eligible) == 0 {
+		if s.hasUntriedMember(f, o) && f.awaitsMember(o) {
+			return nil
+		}
+		return f.giveUpCommand(o, refuse(ErrConflict, NoMemberBegan, strings.Join(f.NotBegun, ", ")).because(f.Error))
+	}
+
 	return Assign{
-		Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term,
-		Executor: f.executor(able, o), LeaseLost: forgiven,
+		Failover:   f.ID,
+		Attempt:    f.Attempt,
+		ClaimIndex: f.ClaimIndex,
+		Term:       o.Term,
+		Executor:   f.nextExecutor(eligible, o),
+		LeaseLost:  leaseLost,
 	}
+}
+
+// giveUpCommand returns the command that fails f, provided that f is still as the leader saw it.
+func (f *Failover) giveUpCommand(o Observation, reason *Refusal) GiveUp {
+	return GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term, Error: reason}
 }
 
 // planFinish ends a failover once every reachable member has reported, cannot report, or
 // is late.
 func (s *State) planFinish(cl *Cluster, f *Failover, o Observation) Command {
-	late := o.lasted(f) >= o.Limits.Switch
-	var silent []string
+	timedOut := o.stepAge(f) >= o.Limits.Switch
+	var unresponsive []string
 	for svc := range s.Members(cl.Name) {
 		if svc.Reported.Epoch == cl.Epoch || o.LeaseExpired[svc.Host] {
 			continue
 		}
-		if !late && svc.Broken() == nil {
+		if !timedOut && svc.Broken() == nil {
 			return nil
 		}
-		silent = append(silent, svc.Host)
+		unresponsive = append(unresponsive, svc.Host)
 	}
-	return FinishFailover{Failover: f.ID, Attempt: f.Attempt, Term: o.Term, Silent: silent}
+	return FinishFailover{Failover: f.ID, Attempt: f.Attempt, Term: o.Term, Silent: unresponsive}
 }
 
 // Overdue reports whether a member has exceeded its time in a failover: it has not
@@ -160,15 +174,15 @@ func (s *State) Awaits(host string, o Observation) (phase Phase, left time.Durat
 	waits := false
 	switch f.Phase {
 	case Draining:
-		waits = slices.ContainsFunc(f.Members, func(v Member) bool { return v.Host == host && v.State == MemberStateWaiting })
-		left = o.Limits.Drain - o.lasted(f) //mutant:no-deadline-for-a-drain
+		waits = f.awaitsDrainOf(host)
+		left = o.Limits.Drain - o.stepAge(f) //mutant:no-deadline-for-a-drain
 	case Promoting:
 		waits = f.Executor == host && !f.Ended
-		left = o.Limits.Promote - o.lasted(f)
+		left = o.Limits.Promote - o.stepAge(f)
 	case Switching:
 		cl, _ := s.clusters.Get(f.Cluster)
 		waits = svc.Reported.Epoch != cl.Epoch && svc.Broken() == nil
-		left = o.Limits.Switch - o.lasted(f)
+		left = o.Limits.Switch - o.stepAge(f)
 	case Done, Failed, Aborted:
 	}
 	if !waits {
@@ -177,28 +191,32 @@ func (s *State) Awaits(host string, o Observation) (phase Phase, left time.Durat
 	return f.Phase, left
 }
 
-// planAhead gives up a failover at once if the storage is ahead of the log, because every
-// attempt would be fenced. It waits for a call that is under way.
-func (s *State) planAhead(f *Failover, o Observation) (cmd Command, decided bool) {
+// planStorageAhead gives up a failover at once if the storage has seen a newer fencing token than
+// the log, because the storage would reject every attempt. Decided is false if that does not apply.
+func (s *State) planStorageAhead(f *Failover, o Observation) (cmd Command, decided bool) {
 	reason := s.AheadReason(f.Cluster)
-	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.LeaseExpired[f.Executor]
-	if reason == nil || atWork || f.Phase != Draining && f.Phase != Promoting {
+	if reason == nil || !f.canGiveUp(o) {
 		return nil, false
 	}
-	return GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term, Error: reason}, true
+	return f.giveUpCommand(o, reason), true
 }
 
-// planStuck decides on a failover while a member is stuck. Decided is false if that does
-// not matter now. The processes may still end, so planStuck waits as long as a member may
-// take to drain. Then it gives up the failover (G5).
-func (s *State) planStuck(f *Failover, o Observation) (cmd Command, decided bool) {
-	svc, ok := s.stuck(f.Cluster)
-	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.LeaseExpired[f.Executor]
-	if !ok || atWork || f.Phase == Switching {
+// planStuckMember blocks a failover while a member has driver processes that it cannot end. They may
+// still end, so the leader waits for the drain timeout before it gives up (G5). Decided is false if
+// that does not apply.
+func (s *State) planStuckMember(f *Failover, o Observation) (cmd Command, decided bool) {
+	svc, stuck := s.stuck(f.Cluster)
+	if !stuck || !f.canGiveUp(o) {
 		return nil, false
 	}
-	if o.lasted(f) < o.Limits.Drain {
+	if o.stepAge(f) < o.Limits.Drain {
 		return nil, true
 	}
-	return GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term, Error: svc.StuckReason()}, true
+	return f.giveUpCommand(o, svc.StuckReason()), true
+}
+
+// canGiveUp reports whether f is before its switch, and no promotion call can be running.
+func (f *Failover) canGiveUp(o Observation) bool {
+	callMayRun := f.hasOpenClaim() && !o.LeaseExpired[f.Executor]
+	return f.Phase == Draining || (f.Phase == Promoting && !callMayRun)
 }

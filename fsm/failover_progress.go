@@ -27,7 +27,7 @@ func (c PromotionProgressed) attempt() (failover string, attempt uint64) {
 }
 
 func (c PromotionProgressed) apply(s *State, m Meta) error {
-	f, err := s.claimed(c.Failover, c.Attempt, c.ClaimIndex)
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
 	}

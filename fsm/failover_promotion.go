@@ -16,24 +16,32 @@ type MemberDrained struct {
 func (c MemberDrained) service() string { return c.Host }
 
 func (c MemberDrained) apply(s *State, m Meta) error {
-	f, err := s.current(c.Failover, c.Attempt, Draining)
+	f, err := s.currentFailover(c.Failover, c.Attempt, Draining)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(f.Members, func(v Member) bool { return v.Host == c.Host && v.State == MemberStateWaiting }) {
+	if !f.awaitsDrainOf(c.Host) {
 		return refuse(ErrStale, DrainNotOwed, c.Host, c.Failover)
 	}
 	next := new(*f)
 	next.setMember(c.Host, MemberStateDrained, nil, m)
-	next.noteDrain(m)
+	next.confirmRequestInTime(m)
 	s.putFailover(next, m)
 	return nil
 }
 
-// noteDrain records whether a member's report proves that the request of f was committed in time.
-// A report in the term of the request does so whatever the clocks say.
-func (f *Failover) noteDrain(m Meta) {
-	if f.AskedTerm != 0 && (m.Term == f.AskedTerm || m.At.Sub(f.RequestedAt).Abs() < RequestLifetime) { //mutant:late-drain-saves-a-request
+// awaitsDrainOf reports whether a member has yet to report that it has drained.
+func (f *Failover) awaitsDrainOf(host string) bool {
+	return slices.ContainsFunc(f.Members, func(v Member) bool { return v.Host == host && v.State == MemberStateWaiting })
+}
+
+// confirmRequestInTime records whether a member's report proves that the request of f was committed
+// in time (G20). A report in the term of the request does so whatever the clocks say.
+func (f *Failover) confirmRequestInTime(m Meta) {
+	if f.AskedTerm == 0 {
+		return // the log format of the request has no expiry
+	}
+	if m.Term == f.AskedTerm || m.At.Sub(f.RequestedAt).Abs() < RequestLifetime { //mutant:late-drain-saves-a-request
 		f.InTime = true
 	}
 }
@@ -53,7 +61,8 @@ type Assign struct {
 }
 
 func (c Assign) apply(s *State, m Meta) error {
-	f, err := s.current(c.Failover, c.Attempt, Draining, Promoting)
+	// The leader planned from an earlier state. Check that its decision still holds.
+	f, err := s.currentFailover(c.Failover, c.Attempt, Draining, Promoting)
 	if err != nil {
 		return err
 	}
@@ -66,23 +75,26 @@ func (c Assign) apply(s *State, m Meta) error {
 	if svc, ok := s.services.Get(c.Executor); !ok || svc.ClusterName() != f.Cluster {
 		return refuse(ErrStale, ExecutorNotMember, c.Executor, f.Cluster)
 	}
-	if st, ok := s.staged.Get(f.Cluster); ok && st.Epoch != 0 {
+	if s.hasUnsettledResults(f.Cluster) {
 		return refuse(ErrStale, ResultsNotSettled)
 	}
-	s.dropStaged(f.Cluster) // results that an earlier attempt staged are void
+
+	// Close the previous attempt, if any. Its results are void, but it may have promoted something (G9).
+	s.dropStaged(f.Cluster)
 	next := new(*f)
-	next.replaced(s.broken(f.Executor), m)
-	next.PromotingAt = cmp.Or(f.PromotingAt, m.At)
-	next.Phase, next.Attempt, next.Executor, next.StepAt = Promoting, f.Attempt+1, c.Executor, m.At
+	next.endUnreportedAttempt(s.driverProblem(f.Executor), m)
 	next.Unknown = f.mayHavePromoted() //mutant:replaced-attempt-forgotten
-	if f.Phase == Promoting && f.ClaimIndex == 0 && !f.Ended {
-		next.Unclaimed++ //mutant:unclaimed-attempts-use-up-the-tries
-	} else if c.LeaseLost && f.Phase == Promoting {
-		next.Lapsed++ //mutant:lapses-use-up-the-tries
+	if f.Phase == Promoting {
+		if f.ClaimIndex == 0 && !f.Ended {
+			next.Unclaimed++ //mutant:unclaimed-attempts-use-up-the-tries
+		} else if c.LeaseLost {
+			next.Lapsed++ //mutant:lapses-use-up-the-tries
+		}
 	}
-	next.ClaimIndex, next.Ended, next.LeaseLost = 0, false, false
-	next.ProgressClaims = 0
-	next.begin(m)
+
+	next.Phase = Promoting
+	next.PromotingAt = cmp.Or(f.PromotingAt, m.At)
+	next.beginAttempt(c.Executor, m)
 	s.putFailover(next, m)
 	return nil
 }
@@ -99,13 +111,15 @@ type Claim struct {
 func (c Claim) service() string { return c.Host }
 
 func (c Claim) apply(s *State, m Meta) error {
-	f, err := s.current(c.Failover, c.Attempt, Promoting)
+	f, err := s.currentFailover(c.Failover, c.Attempt, Promoting)
 	if err != nil {
 		return err
 	}
 	if f.Executor != c.Host || f.Ended { //mutant:executor-not-compared
 		return refuse(ErrStale, ExecutorReplaced, c.Host, c.Failover)
 	}
+
+	// This is the last check before the driver changes the storage.
 	if err := s.refuseStuck(f.Cluster); err != nil {
 		return err
 	}
@@ -115,9 +129,10 @@ func (c Claim) apply(s *State, m Meta) error {
 	if problem := s.Foreign(c.Host); problem != nil { //mutant:foreign-claims
 		return problem
 	}
-	next := new(*f)
+
+	next, cl := s.editFailover(f)
 	if f.ClaimIndex == 0 {
-		next.StepAt = m.At
+		next.StepAt = m.At // the promotion timeout starts now
 	} else {
 		// An earlier claim of this attempt led to a call whose outcome is unknown: the
 		// lease expired, or the member restarted. The executor gets no extra time.
@@ -125,10 +140,13 @@ func (c Claim) apply(s *State, m Meta) error {
 		next.Unknown = true
 	}
 	next.ClaimIndex = m.Index
-	next.editAttempt(func(a *Attempt) { a.ClaimedAt, a.ClaimIndex = cmp.Or(a.ClaimedAt, m.At), m.Index })
+	next.editAttempt(func(a *Attempt) {
+		a.ClaimedAt = cmp.Or(a.ClaimedAt, m.At)
+		a.ClaimIndex = m.Index
+	})
 	s.dropStaged(f.Cluster)
-	old, _ := s.clusters.Get(f.Cluster)
-	cl := new(*old)
+
+	// Remember the claim, so that its token at the storage is not mistaken for one that the log lacks.
 	cl.noteClaim(m.Index) //mutant:claims-not-remembered
 	if s.has(remembersClaims) {
 		s.putCluster(cl, m)
@@ -137,18 +155,18 @@ func (c Claim) apply(s *State, m Meta) error {
 	return nil
 }
 
-// claimed returns a failover if claim is its latest one. It rejects the result of a
-// replaced executor, or of a claim that a newer one superseded.
-func (s *State) claimed(id string, attempt, claim uint64) (*Failover, error) {
-	f, err := s.current(id, attempt, Promoting)
-	if err == nil && (f.ClaimIndex != claim || claim == 0 || f.Ended) { //mutant:report-of-an-old-claim
+// claimedFailover returns a failover if claim is its open claim. It rejects the report of a
+// replaced executor, or of a claim that a newer one superseded (G16).
+func (s *State) claimedFailover(id string, attempt, claim uint64) (*Failover, error) {
+	f, err := s.currentFailover(id, attempt, Promoting)
+	if err != nil {
+		return nil, err
+	}
+	if !f.hasOpenClaim() || f.ClaimIndex != claim { //mutant:report-of-an-old-claim
 		return nil, refuse(ErrStale, ClaimSuperseded, claim, id)
 	}
-	return f, err
+	return f, nil
 }
 
-// copies returns copies of f and its cluster, for the caller to edit and put back.
-func (s *State) copies(f *Failover) (*Failover, *Cluster) {
-	cl, _ := s.clusters.Get(f.Cluster)
-	return new(*f), new(*cl)
-}
+// hasOpenClaim reports whether the executor has claimed the current attempt, and has not reported its end.
+func (f *Failover) hasOpenClaim() bool { return f.ClaimIndex != 0 && !f.Ended }

@@ -142,7 +142,8 @@ type Contact struct {
 // the failover has ended. The rest are the states of members that follow later.
 func (f *Failover) Frozen() (Failover, bool) {
 	frozen := *f
-	frozen.Index, frozen.Members = 0, slices.Clone(f.Members)
+	frozen.Index = 0
+	frozen.Members = slices.Clone(f.Members)
 	for i, m := range f.Members {
 		frozen.Members[i] = Member{Host: m.Host, Reports: m.Reports}
 	}
@@ -180,19 +181,19 @@ func (s *State) Failovers(before uint64) iter.Seq[Failover] {
 }
 
 // switchOf returns the failover whose switch began an epoch of a cluster, if the history still
-// has it. A request for the site in use has the same epoch, and switched nothing.
+// has it. A request for the active site has the same epoch, and switched nothing.
 func (s *State) switchOf(cluster string, epoch uint64) (found *Failover, ok bool) {
 	if epoch == firstEpoch {
 		return nil, false
 	}
 	s.failoverOrder.Reverse(func(_ uint64, id string) bool {
 		f, _ := s.failovers.Get(id)
-		if ok = f.Cluster == cluster && f.Epoch == epoch && f.SwitchedAt != 0; ok {
+		if f.Cluster == cluster && f.Epoch == epoch && f.SwitchedAt != 0 {
 			found = f
 		}
-		return !ok
+		return found == nil
 	})
-	return found, ok
+	return found, found != nil
 }
 
 // Unfinished returns the failover of a cluster that is still under way.
@@ -249,9 +250,9 @@ func (s *State) trimFailovers() {
 	}
 }
 
-// current returns a failover if it is still in the given attempt and in one of phases.
+// currentFailover returns a failover if it is still in the given attempt and in one of phases.
 // This makes every report and every command of [State.Plan] a compare-and-set.
-func (s *State) current(id string, attempt uint64, phases ...Phase) (*Failover, error) {
+func (s *State) currentFailover(id string, attempt uint64, phases ...Phase) (*Failover, error) {
 	f, ok := s.failovers.Get(id)
 	if !ok || f.Attempt != attempt || !slices.Contains(phases, f.Phase) {
 		return nil, refuse(ErrStale, FailoverMovedOn, id)
@@ -259,11 +260,19 @@ func (s *State) current(id string, attempt uint64, phases ...Phase) (*Failover, 
 	return f, nil
 }
 
+// editFailover returns copies of f and its cluster, for the caller to edit and put back.
+func (s *State) editFailover(f *Failover) (*Failover, *Cluster) {
+	cl, _ := s.clusters.Get(f.Cluster)
+	return new(*f), new(*cl)
+}
+
 // setMember records how far a member has followed f. Call it only on a copy that is not
 // in the state yet. It replaces the list of members, which the old record shares.
 func (f *Failover) setMember(host string, state MemberState, problem *Refusal, m Meta) {
 	member := Member{Host: host, State: state, Error: problem, At: m.At}
-	at, known := slices.BinarySearchFunc(f.Members, host, func(e Member, host string) int { return strings.Compare(e.Host, host) })
+	at, known := slices.BinarySearchFunc(f.Members, host, func(e Member, host string) int {
+		return strings.Compare(e.Host, host)
+	})
 	if !known && f.Phase.Terminal() {
 		return // it has joined since, and had no part in f
 	}
@@ -273,9 +282,10 @@ func (f *Failover) setMember(host string, state MemberState, problem *Refusal, m
 	}
 	member.Reports = members[at].Reports
 	if !f.Phase.Terminal() { //mutant:history-changes-after-the-end
-		member.report()
+		member.appendReport()
 	}
-	members[at], f.Members = member, members
+	members[at] = member
+	f.Members = members
 }
 
 func (s *State) restoreFailover(v *Failover) {
@@ -288,11 +298,16 @@ func (s *State) recordPhase(f *Failover, m Meta) {
 	if old, ok := s.failovers.Get(f.ID); ok && old.Phase == f.Phase {
 		return
 	}
-	was := *f
-	was.Members, was.Attempts, was.NotBegun, was.NamedFailed = nil, nil, nil, nil
+
+	// The event carries the record without its lists, which can be long.
+	summary := *f
+	summary.Members = nil
+	summary.Attempts = nil
+	summary.NotBegun = nil
+	summary.NamedFailed = nil
 	if f.Recovery != nil {
-		was.Recovery = new(*f.Recovery)
-		was.Recovery.Exceptions = nil
+		summary.Recovery = new(*f.Recovery)
+		summary.Recovery.Exceptions = nil
 	}
-	s.addEvent(Event{Kind: KindFailover, What: string(f.Phase), Cluster: f.Cluster, Failover: &was}, m)
+	s.addEvent(Event{Kind: KindFailover, What: string(f.Phase), Cluster: f.Cluster, Failover: &summary}, m)
 }

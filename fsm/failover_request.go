@@ -29,7 +29,7 @@ type RequestFailover struct {
 	Contact Contact `cbor:"9,keyasint,omitzero" since:"3"` // as the node that was asked knows it
 
 	// Run asks for more than the switch. With it, or if members have announced steps, the request
-	// opens a [Run] with the same id. A planned failover then begins when its step is in turn.
+	// opens a [Run] with the same id. A planned failover then begins when the run reaches that step.
 	Run *RunOptions `cbor:"10,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
@@ -38,102 +38,145 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
-	if old, ok := s.failovers.Get(c.ID); ok {
-		if old.Cluster == c.Cluster && old.Group == c.Group && (old.Target == c.Target || c.Target == "") && old.Mode == c.Mode {
+	if existing, ok := s.failovers.Get(c.ID); ok {
+		if c.isRetryOf(existing) {
 			return nil
 		}
 		return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
 	}
-	return c.withRun(s, cl, m) // calls admit, and then begin
+
+	// The run layer calls admit. It then calls begin, either now or when the run reaches the failover.
+	return c.withRun(s, cl, m)
 }
 
-// admit returns why the failover cannot begin now.
+// isRetryOf reports whether the request asks for the same switch as an existing failover.
+func (c RequestFailover) isRetryOf(f *Failover) bool {
+	sameTarget := c.Target == "" || c.Target == f.Target
+	return sameTarget && c.Cluster == f.Cluster && c.Group == f.Group && c.Mode == f.Mode
+}
+
+// admit returns why the failover cannot begin now, or nil.
 func (c RequestFailover) admit(s *State, cl *Cluster) error {
-	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching { //mutant:second-failover-accepted
-		return failingOver(f)
+	if previous, ok := s.unfinished(c.Cluster); ok {
+		if previous.Phase != Switching { //mutant:second-failover-accepted
+			return failingOver(previous)
+		}
+		if !s.has(succeedsSwitch) { // an older log format waits for the end of the switching phase, too
+			return failingOver(previous)
+		}
 	}
-	if f, ok := s.unfinished(c.Cluster); ok && !s.has(succeedsSwitch) {
-		return failingOver(f)
+	if err := s.refuseAhead(cl.Name); err != nil { //mutant:ahead-fails-over
+		return err
 	}
-	return cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl), c.checkSuspects(s)) //mutant:ahead-fails-over
+	return cmp.Or(c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s))
 }
 
-func (c RequestFailover) record(s *State, cl *Cluster, m Meta) *Failover {
+// newRecord returns the failover in its first phase, without storing it.
+func (c RequestFailover) newRecord(s *State, cl *Cluster, m Meta) *Failover {
 	return &Failover{
-		ID: c.ID, Cluster: cl.Name, Group: c.Group, From: c.from(s, cl), Target: c.target(s), Mode: c.Mode,
-		Reason: c.Reason, RequestedBy: c.RequestedBy, Phase: Draining, Contact: c.Contact,
-		RequestedAt: m.At, StepAt: m.At, RequestedIn: m.Index, PreviousStatus: cl.ReplicationStatus,
-		AskedTerm: s.askedIn(m),
+		ID:             c.ID,
+		Cluster:        cl.Name,
+		Group:          c.Group,
+		From:           c.sourceSite(s, cl),
+		Target:         c.targetSite(s),
+		Mode:           c.Mode,
+		Reason:         c.Reason,
+		RequestedBy:    c.RequestedBy,
+		Contact:        c.Contact,
+		Phase:          Draining,
+		PreviousStatus: cl.ReplicationStatus,
+		RequestedAt:    m.At,
+		RequestedIn:    m.Index,
+		AskedTerm:      s.requestTerm(m),
+		StepAt:         m.At,
 	}
 }
 
+// begin starts an admitted failover and adds it to the history.
 func (c RequestFailover) begin(s *State, cl *Cluster, m Meta) {
-	f := c.record(s, cl, m)
+	f := c.newRecord(s, cl, m)
 	s.beginFailover(f, cl, m)
 	s.putFailover(f, m)
 	s.failoverOrder.Set(m.Index, f.ID)
 	s.trimFailovers()
 }
 
+// switchesNothing reports whether the target is already active, with nothing left to promote there.
 func (s *State) switchesNothing(f *Failover, cl *Cluster) bool {
 	return f.Target == f.From && !cl.Held && !s.reopensMissed(f)
 }
 
-// beginFailover closes the gates of a cluster for a new failover. If the target is
-// already active and the gates are not held, it ends f at once instead.
+// beginFailover closes the gates of a cluster for a new failover. If there is nothing to
+// switch, it ends f at once instead.
 func (s *State) beginFailover(f *Failover, cl *Cluster, m Meta) {
 	if s.switchesNothing(f, cl) {
-		f.Phase, f.Epoch, f.FinishedAt = Done, cl.Epoch, m.At
+		f.Phase = Done
+		f.Epoch = cl.Epoch
+		f.FinishedAt = m.At
 		if f.Group == "" {
-			s.forgetFailoverError(cl, m)
+			s.clearFailoverError(cl, m)
 		}
 		return
 	}
-	s.endSwitched(cl, f.ID, m) //mutant:switching-failover-left-unfinished
-	next := new(*cl)
-	next.Failover, next.ReplicationStatus = f.ID, ReplicationFailingOver
+
+	s.finishPreviousFailover(cl, f.ID, m) //mutant:switching-failover-left-unfinished
+
+	// Every current member must drain. A member that registers later finds its gate closed.
 	for svc := range s.Members(cl.Name) {
 		f.Members = append(f.Members, Member{Host: svc.Host, State: MemberStateWaiting, At: m.At})
 	}
+
+	// Linking the failover to the cluster is what closes the gates, see [State.Admit].
+	next := new(*cl)
+	next.Failover = f.ID
+	next.ReplicationStatus = ReplicationFailingOver
 	s.putCluster(next, m)
 }
 
-// endSwitched ends the previous failover of cl, whose switch is committed, because
-// failover next begins. Members that have not reported the committed epoch stay listed
-// with an error.
-func (s *State) endSwitched(cl *Cluster, next string, m Meta) {
-	old, ok := s.unfinished(cl.Name)
+// finishPreviousFailover ends a failover that is still in its switching phase, because its successor
+// begins. Members that have not reported the committed epoch stay listed with an error.
+func (s *State) finishPreviousFailover(cl *Cluster, successor string, m Meta) {
+	previous, ok := s.unfinished(cl.Name)
 	if !ok {
 		return
 	}
-	var silent []string
+	var hosts []string
 	for svc := range s.Members(cl.Name) {
-		silent = append(silent, svc.Host)
+		hosts = append(hosts, svc.Host)
 	}
-	s.finish(old, silent, refuse(ErrConflict, NoAnswerBefore, next), m)
+	s.finishFailover(previous, hosts, refuse(ErrConflict, NoAnswerBefore, successor), m)
 }
 
-func (c RequestFailover) check(s *State, cl *Cluster) error {
-	if c.ID == "" || len(c.ID) > 64 {
+// checkArguments validates the id, the mode and the target of the request.
+func (c RequestFailover) checkArguments(s *State, cl *Cluster) error {
+	const maxIDBytes = 64
+	if c.ID == "" || len(c.ID) > maxIDBytes {
 		return refuseField(ErrInvalid, FailoverIDInvalid, "id", c.ID)
 	}
 	if c.Mode != Forced && c.Mode != Planned {
 		return refuseField(ErrInvalid, ModeInvalid, "mode", c.Mode).allowing(string(Forced), string(Planned))
 	}
+
+	// A mistyped target must never reach a driver (D2).
 	allowed := s.BackendIDs(cl.Name)
-	target := c.target(s)
+	target := c.targetSite(s)
 	if target == "" {
 		return refuseField(ErrInvalid, TargetNotNamed, "backend_id", c.Target, cl.Name, len(allowed)-1).allowing(allowed...)
 	}
 	if !slices.Contains(allowed, target) { //mutant:unknown-target-accepted
 		return refuseField(ErrInvalid, TargetUnknown, "backend_id", target, cl.Name).allowing(allowed...)
 	}
-	if c.Mode == Planned && (target != c.from(s, cl) || cl.Held) && s.allReport(cl.Name, func(r *Report) bool { return r.ForcedOnly }) { //mutant:held-gates-opened-as-planned
+
+	// The driver must support the mode. A held cluster needs a promotion even at its active site.
+	needsPromotion := target != c.sourceSite(s, cl) || cl.Held //mutant:held-gates-opened-as-planned
+	forcedOnly := s.allReport(cl.Name, func(r *Report) bool { return r.ForcedOnly })
+	if c.Mode == Planned && needsPromotion && forcedOnly {
 		return refuseField(ErrInvalid, PlannedUnsupported, "mode", c.Mode, cl.Name).allowing(string(Forced))
 	}
 	return c.checkProtected(s, target)
 }
 
+// screen keeps a group failover out of the log if the driver can only fail over whole clusters.
 func (c RequestFailover) screen(s *State) error {
 	_, repeated := s.failovers.Get(c.ID)
 	if !repeated && c.Group != "" && s.allReport(c.Cluster, func(r *Report) bool { return r.WholeOnly }) {
@@ -142,9 +185,9 @@ func (c RequestFailover) screen(s *State) error {
 	return nil
 }
 
-// target returns the requested site, or the only replication target if the request names
+// targetSite returns the requested site, or the only replication target if the request names
 // none. Cinder's drivers take the first of several targets, which is a guess.
-func (c RequestFailover) target(s *State) string {
+func (c RequestFailover) targetSite(s *State) string {
 	if c.Target != "" {
 		return c.Target
 	}
@@ -154,9 +197,9 @@ func (c RequestFailover) target(s *State) string {
 	return ""
 }
 
-// forgetFailoverError clears the error of a failover that promoted nothing. The new
+// clearFailoverError clears the error of a failover that promoted nothing. The new
 // request confirms the site that is still active.
-func (s *State) forgetFailoverError(cl *Cluster, m Meta) {
+func (s *State) clearFailoverError(cl *Cluster, m Meta) {
 	if cl.ReplicationStatus != ReplicationFailoverError {
 		return
 	}
@@ -169,8 +212,8 @@ func (s *State) forgetFailoverError(cl *Cluster, m Meta) {
 // one that took longer, see [ExpireRequest]. The time covers an election on slow disks.
 const RequestLifetime = 90 * time.Second
 
-// askedIn returns the term that a record keeps of its request, or zero if the format has no such field.
-func (s *State) askedIn(m Meta) uint64 {
+// requestTerm returns the term that a record keeps of its request, or zero if the format has no such field.
+func (s *State) requestTerm(m Meta) uint64 {
 	if !s.has(expiresRequests) {
 		return 0
 	}
@@ -178,12 +221,13 @@ func (s *State) askedIn(m Meta) uint64 {
 }
 
 // checkSuspects rejects a planned failover to replicas that a drill has found faulty, unless the
-// driver mends them first.
+// driver repairs them first.
 func (c RequestFailover) checkSuspects(s *State) error {
-	if can, _ := s.Abilities(c.Cluster); c.Mode != Planned || can.Ancestry { //mutant:suspect-promoted-by-plan
+	abilities, _ := s.Abilities(c.Cluster)
+	if c.Mode != Planned || abilities.Ancestry { //mutant:suspect-promoted-by-plan
 		return nil
 	}
-	for f := range s.Suspects(c.Cluster, c.Group, c.target(s)) {
+	for f := range s.Suspects(c.Cluster, c.Group, c.targetSite(s)) {
 		return refuseField(ErrConflict, ReplicaSuspect, "backend_id", f.Site, c.Cluster, f.VolumeID, f.Drill)
 	}
 	return nil

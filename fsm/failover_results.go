@@ -9,6 +9,13 @@ func (s *State) dropStaged(cluster string) {
 	}
 }
 
+// hasUnsettledResults reports whether results of the previous switch still wait for [SettleResults].
+// A cluster has one set of staged results, so no new attempt can begin until then.
+func (s *State) hasUnsettledResults(cluster string) bool {
+	st, ok := s.staged.Get(cluster)
+	return ok && st.Epoch != 0
+}
+
 // MaxStagedResults is how many results one [StageResults] may carry, and how many one
 // [SettleResults] settles. Applying either takes at most tens of milliseconds.
 const MaxStagedResults = 2000
@@ -25,7 +32,7 @@ type StageResults struct {
 func (c StageResults) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
 
 func (c StageResults) apply(s *State, m Meta) error {
-	f, err := s.claimed(c.Failover, c.Attempt, c.ClaimIndex)
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
 	}
@@ -34,8 +41,8 @@ func (c StageResults) apply(s *State, m Meta) error {
 	}
 	st := s.stageOf(f, m)
 	for _, r := range c.Results {
-		r.Failed = r.Failed && !s.isDeleted(r.VolumeID) //mutant:deleted-volume-must-follow
-		st.add(s.placed(f, r))
+		r.Failed = r.Failed && !s.isBeingDeleted(r.VolumeID) //mutant:deleted-volume-must-follow
+		st.add(s.locateResult(f, r))
 	}
 	return nil
 }
@@ -61,7 +68,7 @@ func (st *stage) add(r VolumeResult) {
 		st.Failed++
 	}
 	if old.Failed || r.Failed {
-		st.name(r)
+		st.updateNamedFailures(r)
 	}
 }
 
@@ -81,15 +88,17 @@ func (s *State) checkStaged(cluster string, want uint64) error {
 // which must be a copy.
 func (s *State) commitStaged(f *Failover) {
 	if st, ok := s.staged.Get(f.Cluster); ok {
-		f.Results, f.FailedCount, f.NamedFailed = uint64(st.results.Len()), st.Failed, st.Named
+		f.Results = uint64(st.results.Len())
+		f.FailedCount = st.Failed
+		f.NamedFailed = st.Named
 		st.Epoch = f.Epoch
 	}
 }
 
-// isDeleted reports whether a member is deleting a volume. The storage may have deleted
+// isBeingDeleted reports whether a member is deleting a volume. The storage may have deleted
 // it already, so the volume need not follow a failover. The member repeats the deletion
 // at the new site.
-func (s *State) isDeleted(id string) bool {
+func (s *State) isBeingDeleted(id string) bool {
 	v, ok := s.stored(id)
 	return ok && v.Status == StatusDeleting && !v.Nominal && s.has(excusesDeleted)
 }
@@ -101,12 +110,12 @@ const (
 	maxReason = 200 // bytes
 )
 
-// name updates the list of failed volumes after a result. It replaces the list instead of
+// updateNamedFailures updates the list of failed volumes after a result. It replaces the list instead of
 // editing it, because copies of st share it.
-func (st *stage) name(r VolumeResult) {
+func (st *stage) updateNamedFailures(r VolumeResult) {
 	named := slices.DeleteFunc(slices.Clone(st.Named), func(v FailedVolume) bool { return v.ID == r.VolumeID })
 	if r.Failed && len(named) < maxNamed {
-		named = append(named, FailedVolume{ID: r.VolumeID, Reason: short(r.ReplicationExtendedStatus)})
+		named = append(named, FailedVolume{ID: r.VolumeID, Reason: truncateReason(r.ReplicationExtendedStatus)})
 	}
 	st.Named = named
 }
@@ -141,12 +150,13 @@ func (c SettleResults) apply(s *State, m Meta) error {
 	return nil
 }
 
-// leave records the volumes that stay at other sites because their type is not replicated.
+// recordUnreplicated records the volumes that stay at other sites because their type is not replicated.
 // A log of format 1 has only their number.
-func (f *Failover) leave(s *State) {
+func (f *Failover) recordUnreplicated(s *State) {
 	f.NamedFailed = slices.Clip(f.NamedFailed) // the staged results share it
 	for v := range s.LeftBehind(f.Cluster, f.Target) {
-		if f.Unreplicated++; s.has(namesUnreplicated) && len(f.NamedFailed) < maxNamed {
+		f.Unreplicated++
+		if s.has(namesUnreplicated) && len(f.NamedFailed) < maxNamed {
 			f.NamedFailed = append(f.NamedFailed, v)
 		}
 	}

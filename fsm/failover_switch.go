@@ -23,57 +23,78 @@ type FailoverCompleted struct {
 func (c FailoverCompleted) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
 
 func (c FailoverCompleted) apply(s *State, m Meta) error {
-	f, err := s.claimed(c.Failover, c.Attempt, c.ClaimIndex)
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
 	}
 	if err := s.checkStaged(f.Cluster, c.Results); err != nil {
 		return err
 	}
+
+	// A planned failover has repaired the replicas that a drill found faulty, see checkSuspects.
 	if f.Mode == Planned {
-		s.acquit(s.Suspects(f.Cluster, f.Group, f.Target))
+		s.clearSuspects(s.Suspects(f.Cluster, f.Group, f.Target))
 	}
-	s.stageMissed(f, m)
-	next, cl := s.copies(f)
-	next.Phase, next.StepAt, next.SwitchedAt, next.Error = Switching, m.At, m.At, nil
+
+	next, cl := s.editFailover(f)
+	next.Phase = Switching
+	next.StepAt = m.At
+	next.SwitchedAt = m.At
+	next.Error = nil
 	next.Recovery = c.Recovery
-	next.nextEpoch(cl)
+	next.endAttempt(AttemptSwitched, nil, m)
+
+	// The results of all volumes become visible together with the new epoch (G6).
+	s.stageMissed(f, m)
+	next.advanceEpoch(cl)
 	s.commitStaged(next)
-	next.end(AttemptSwitched, nil, m)
+
+	// Record what stays behind. That reads the cluster's former sites, so it precedes switchTo.
 	if f.Group == "" {
-		next.leave(s)
+		next.recordUnreplicated(s)
+		s.recordOldSites(next, cl, c.OldSite, m)
 	}
-	s.leaveSites(next, cl, c.OldSite, m)
+
 	s.switchTo(next, cl, m)
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
 	return nil
 }
 
-// nextEpoch moves cl to the next epoch, and records the claim of f that led to it.
-func (f *Failover) nextEpoch(cl *Cluster) {
-	cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, f.ClaimIndex, "" //mutant:epoch-stays
+// advanceEpoch moves cl to the next epoch, and records the claim of f that led to it.
+func (f *Failover) advanceEpoch(cl *Cluster) {
+	cl.Epoch++ //mutant:epoch-stays
+	cl.Claim = f.ClaimIndex
+	cl.Claims = ""
 	f.Epoch = cl.Epoch
 }
 
-// switchTo commits the site that a failover has led to, for the group or for the cluster.
-// Both records must be copies, because switchTo edits them. The cluster must already have
-// the new epoch.
+// switchTo makes the target of f the active site of its group or cluster. It edits cl, which must
+// be a copy and must already have the new epoch.
 func (s *State) switchTo(f *Failover, cl *Cluster, m Meta) {
+	// The active site is certain again, so the risk of split brain is over.
 	wasHeld := cl.Held
-	cl.Held, cl.HeldGroup, cl.Uncertain = false, "", ""
+	cl.Held = false
+	cl.HeldGroup = ""
+	cl.Uncertain = ""
+
 	g, err := s.editGroup(f.Group)
 	if f.Group == "" || err != nil {
-		cl.ActiveBackendID, cl.SiteEpoch, cl.SwitchedAt = f.Target, cl.Epoch, m.At
+		// The whole cluster switches, including groups that had failed over separately.
+		cl.ActiveBackendID = f.Target
+		cl.SiteEpoch = cl.Epoch
+		cl.SwitchedAt = m.At
 		s.followSite(cl, m)
-		s.gatherGroups(cl.Name)
+		s.resetGroupSites(cl.Name)
 		return
 	}
+
+	// Only the group switches. The cluster keeps its site.
 	g.Switch = GroupSwitch{BackendID: intern(f.Target), Epoch: cl.Epoch, At: m.At, Own: s.has(recordsSites)}
 	s.putGroup(g, m)
 	cl.ReplicationStatus = f.PreviousStatus
 	if wasHeld {
-		s.followSite(cl, m)
+		s.followSite(cl, m) // the previous status was the error of the failed failover
 	}
 }
 
@@ -104,26 +125,52 @@ func (c MemberSwitched) apply(s *State, m Meta) error {
 	if !ok || cl.Epoch != c.Epoch || cl.ActiveBackendID != c.ActiveBackendID {
 		return refuse(ErrStale, EpochNotCommitted, c.Epoch)
 	}
+
 	svc := new(*old)
-	report := Report{
-		Connects: c.Connects, ForcedOnly: c.ForcedOnly, WholeOnly: c.WholeOnly, KeepsGroups: c.KeepsGroups, Vendor: intern(c.Vendor), Protocol: intern(c.Protocol),
-	}
-	if c.Error != "" {
-		report = old.Reported // what its driver can do does not change
-	}
-	report.Epoch, report.ActiveBackendID, report.At = c.Epoch, intern(c.ActiveBackendID), m.At
-	report.Error, report.Serving = c.Error, c.Serving && c.Error != ""
-	svc.Reported = report
+	svc.Reported = c.newReport(old.Reported, m)
+
+	// A driver error disables the member until the driver recovers. An operator's reason is never replaced.
+	disabledByOperator := svc.Disabled && !ownReason(svc.DisabledReason)
 	switch {
-	case c.Error != "" && (!svc.Disabled || ownReason(svc.DisabledReason)):
-		svc.Disabled, svc.DisabledReason = true, ReasonDriverError
+	case c.Error != "" && !disabledByOperator:
+		svc.Disabled = true
+		svc.DisabledReason = ReasonDriverError
 	case c.Error == "" && svc.DisabledReason == ReasonDriverError:
 		svc.Disabled, svc.DisabledReason = cl.disablesMembers()
 	}
 	s.putService(svc, m)
+
+	c.recordInFailover(s, cl, m)
+	return nil
+}
+
+// newReport returns the member's report. After an error, the driver's capabilities stay as last reported.
+func (c MemberSwitched) newReport(previous Report, m Meta) Report {
+	report := previous
+	if c.Error == "" {
+		report = Report{
+			Connects:    c.Connects,
+			ForcedOnly:  c.ForcedOnly,
+			WholeOnly:   c.WholeOnly,
+			KeepsGroups: c.KeepsGroups,
+			Vendor:      intern(c.Vendor),
+			Protocol:    intern(c.Protocol),
+		}
+	}
+	report.Epoch = c.Epoch
+	report.ActiveBackendID = intern(c.ActiveBackendID)
+	report.At = m.At
+	report.Error = c.Error
+	report.Serving = c.Serving && c.Error != ""
+	return report
+}
+
+// recordInFailover updates the member's state in the failover that began the current epoch, even if
+// that failover is done (D8).
+func (c MemberSwitched) recordInFailover(s *State, cl *Cluster, m Meta) {
 	f, ok := s.failovers.Get(cl.Failover)
 	if !ok || f.Epoch != cl.Epoch || f.Phase == Failed {
-		return nil
+		return
 	}
 	state := MemberStateSwitched
 	if c.Error != "" {
@@ -131,12 +178,12 @@ func (c MemberSwitched) apply(s *State, m Meta) error {
 	}
 	next := new(*f)
 	if !s.has(closesMemberList) {
+		// An older log format also adds new members to an ended failover, which setMember would refuse.
 		next.Phase = Switching
 	}
 	next.setMember(c.Host, state, driverError(c.Error), m)
 	next.Phase = f.Phase
 	s.putFailover(next, m)
-	return nil
 }
 
 // FinishFailover ends a failover once every reachable member has reported or is late. The
@@ -149,31 +196,33 @@ type FinishFailover struct {
 }
 
 func (c FinishFailover) apply(s *State, m Meta) error {
-	f, err := s.current(c.Failover, c.Attempt, Switching)
+	f, err := s.currentFailover(c.Failover, c.Attempt, Switching)
 	if err != nil {
 		return err
 	}
 	if c.Term != m.Term {
 		return overtaken()
 	}
-	s.finish(f, c.Silent, refuse(ErrConflict, NoAnswer), m)
+	s.finishFailover(f, c.Silent, refuse(ErrConflict, NoAnswer), m)
 	return nil
 }
 
-// finish ends a failover whose switch is committed. It records problem for each of the
-// given hosts that has not reported the epoch of the switch. It checks each host again,
-// because a member may have reported since the leader looked.
-func (s *State) finish(f *Failover, hosts []string, problem *Refusal, m Meta) {
+// finishFailover ends a failover whose switch is committed. It records problem for each of the
+// given hosts that has not reported the epoch of the switch.
+func (s *State) finishFailover(f *Failover, hosts []string, problem *Refusal, m Meta) {
 	next := new(*f)
 	for _, host := range hosts {
-		if svc, ok := s.services.Get(host); ok && svc.ClusterName() == f.Cluster && svc.Reported.Epoch != f.Epoch {
-			why := problem
-			if s.has(namesBrokenDriver) {
-				why = cmp.Or(svc.Broken(), problem)
-			}
-			next.setMember(host, MemberStateError, why, m)
+		svc, ok := s.services.Get(host)
+		if !ok || svc.ClusterName() != f.Cluster || svc.Reported.Epoch == f.Epoch {
+			continue // the member has left or reported since the leader looked
 		}
+		reason := problem
+		if s.has(namesBrokenDriver) {
+			reason = cmp.Or(svc.Broken(), problem)
+		}
+		next.setMember(host, MemberStateError, reason, m)
 	}
-	next.Phase, next.FinishedAt = Done, m.At
+	next.Phase = Done
+	next.FinishedAt = m.At
 	s.putFailover(next, m)
 }

@@ -13,7 +13,9 @@ func (f *Failover) PhaseTimes() (all []PhaseTime) {
 		return nil
 	}
 	for _, p := range [...]PhaseTime{
-		{Phase: Draining, Began: f.RequestedAt}, {Phase: Promoting, Began: f.PromotingAt}, {Phase: Switching, Began: f.SwitchedAt},
+		{Phase: Draining, Began: f.RequestedAt},
+		{Phase: Promoting, Began: f.PromotingAt},
+		{Phase: Switching, Began: f.SwitchedAt},
 	} {
 		if p.Began == 0 {
 			continue

@@ -46,16 +46,19 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 		return Task{}, false
 	}
 	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching { //mutant:told-before-drain
-		return f.todo(cl, host)
+		return f.taskBeforeSwitch(cl, host)
 	}
-	t := Task{Host: host, Cluster: cl.Name, Target: cl.ActiveBackendID, Epoch: cl.Epoch, Claim: s.Fence(cl.Claim)} //mutant:told-without-the-recovery
+
+	t := Task{Host: host, Cluster: cl.Name, Target: cl.ActiveBackendID, Epoch: cl.Epoch}
+	t.Claim = s.Fence(cl.Claim) //mutant:told-without-the-recovery
 	_, ahead := s.Ahead(cl.Name)
+	switchReported := svc.Reported.Epoch == cl.Epoch && svc.Reported.Error == ""
 	switch {
 	case cl.Held, ahead: // the active site is not certain //mutant:ahead-told
 		return Task{}, false
-	case told != cl.Epoch || svc.Reported.Epoch != cl.Epoch || svc.Reported.Error != "": //mutant:not-told-after-restart
+	case told != cl.Epoch || !switchReported: //mutant:not-told-after-restart
 		t.Kind = TaskSwitch
-	case cl.Survey.AskedIn != 0: // it is part of this task
+	case cl.Survey.AskedIn != 0: // the switch task includes a pending survey of the storage
 		t.Kind = TaskSwitch
 	case s.owesFreeze(cl, host) && cl.Frozen:
 		t.Kind = TaskFreeze
@@ -67,21 +70,21 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 	return t, true
 }
 
-// todo returns the task that a member owes before the switch is committed.
-func (f *Failover) todo(cl *Cluster, host string) (Task, bool) {
+// taskBeforeSwitch returns the task that a member owes while f drains or promotes.
+func (f *Failover) taskBeforeSwitch(cl *Cluster, host string) (Task, bool) {
 	t := Task{Host: host, Cluster: cl.Name, Failover: f.ID, Attempt: f.Attempt}
-	if f.Phase == Draining {
-		for _, member := range f.Members {
-			if member.Host == host && member.State == MemberStateWaiting {
-				t.Kind = TaskDrain
-				return t, true
-			}
-		}
+	switch {
+	case f.Phase == Draining && f.awaitsDrainOf(host):
+		t.Kind = TaskDrain
+	case f.Phase == Promoting && f.Executor == host && !f.Ended:
+		t.Kind = TaskPromote
+		t.Group = f.Group
+		t.From = f.From
+		t.Target = f.Target
+		t.Mode = f.Mode
+		t.Epoch = cl.Epoch + 1
+	default:
 		return Task{}, false
 	}
-	if f.Executor != host || f.Ended {
-		return Task{}, false
-	}
-	t.Kind, t.Group, t.From, t.Target, t.Mode, t.Epoch = TaskPromote, f.Group, f.From, f.Target, f.Mode, cl.Epoch+1
 	return t, true
 }

@@ -28,14 +28,15 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	if !failed && v.Uncreated && !v.Nominal && s.surveyedSince(&v) {
 		return refuse(ErrConflict, DataNotRestored)
 	}
-	return s.problem(id, "", seen.Status, v.Nominal, s.createdIn(v.Index))
+	return s.statusProblem(id, "", seen.Status, v.Nominal, s.createdIn(v.Index))
 }
 
 // notPromoted says which failover left a volume behind, and what its driver said.
 func (s *State) notPromoted(v *Volume, epoch uint64) *Refusal {
 	site, _ := s.lostAt(v)
 	f, ok := s.switchOf(v.clusterName(), epoch)
-	switch cl, known := s.clusters.Get(v.clusterName()); {
+	cl, known := s.clusters.Get(v.clusterName())
+	switch {
 	case s.has(recordsSites) && known && site == cl.siteOf(s.replicaGroup(v)).backend:
 		return refuseField(ErrConflict, VolumeNotOpened, "site", site, cl.Name)
 	case s.has(recordsSites) && !ok:
@@ -71,7 +72,7 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 			if !ok || sn.busy() {
 				return true
 			}
-			why := s.problem(volume, sn.ID, sn.Status, sn.Nominal, s.createdIn(sn.Index))
+			why := s.statusProblem(volume, sn.ID, sn.Status, sn.Nominal, s.createdIn(sn.Index))
 			if slices.Contains(sn.AbsentAt, site) {
 				why = refuseField(ErrConflict, SnapshotAbsent, "site", site)
 			}
@@ -80,9 +81,9 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 	}
 }
 
-// problem returns why a volume or snapshot that is within reach has a status, or nil if
+// statusProblem returns why a volume or snapshot that is within reach has a status, or nil if
 // nothing is wrong. Created is the log index of its creation.
-func (s *State) problem(volume, snapshot string, status VolumeStatus, nominal bool, created uint64) *Refusal {
+func (s *State) statusProblem(volume, snapshot string, status VolumeStatus, nominal bool, created uint64) *Refusal {
 	if f, ok := s.failureOf(volume, snapshot); ok {
 		return f.Refusal()
 	}

@@ -248,6 +248,6 @@ func (s *State) openBackend(b Backend, m Meta) {
 	}
 	_ = SetFrozen{Cluster: b.Cluster, Frozen: b.Frozen}.apply(s, m) // it has a member
 	if check, _ := deref(s.checks.Get(b.Cluster)); b.Site != DefaultBackendID {
-		s.leaveSite(&Failover{Cluster: b.Cluster, Executor: check.Owner}, DefaultBackendID, check.OldSite, m)
+		s.recordReportedOldSite(&Failover{Cluster: b.Cluster, Executor: check.Owner}, DefaultBackendID, check.OldSite, m)
 	}
 }

@@ -43,9 +43,9 @@ func (s *State) firstRegistration(c RegisterService, m Meta) {
 
 // siteFound says that a member has reached a site, which may be an old one.
 func (s *State) siteFound(site *Site, svc *Service, m Meta) {
-	s.foundAgain(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows
+	s.rediscoverOldSite(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows
 	if site.Seen.InUse {
-		s.foundOpen(site.Cluster, site.BackendID, svc.Host, m)
+		s.markOldSiteOpen(site.Cluster, site.BackendID, svc.Host, m)
 	}
 }
 

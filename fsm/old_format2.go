@@ -25,7 +25,7 @@ func (s *State) recordSites(m Meta) {
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		if cl.Held {
 			for _, site := range s.uncertainInHistory(cl.Name) {
-				cl.doubt(site)
+				cl.addUncertainSite(site)
 				cl.Index = m.Index
 			}
 			s.clusters.Set(cl.Name, &cl)
@@ -47,7 +47,7 @@ func (s *State) recordMissed(v *Volume) {
 func (s *State) placeStaged() {
 	s.staged.Scan(func(cluster string, st *stage) bool {
 		if f, ok := s.unfinished(cluster); ok {
-			copyOf(st.results).Scan(func(_ string, r VolumeResult) bool { st.add(s.placed(f, r)); return true })
+			copyOf(st.results).Scan(func(_ string, r VolumeResult) bool { st.add(s.locateResult(f, r)); return true })
 		}
 		return true
 	})

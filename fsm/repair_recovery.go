@@ -34,7 +34,7 @@ func Recover(from *State, r Recovery, has Directory) (*State, Recovery) {
 	s.abandonCopies(Meta{Index: r.Index, At: r.At}) //mutant:recovery-overwrites-again
 	s.outdateRuns(Meta{Index: r.Index, At: r.At})
 	if r.Backup {
-		s.outdateOutbox(r.At) //mutant:backup-bills-again
+		s.dropOutdatedNotices(r.At) //mutant:backup-bills-again
 	}
 	s.addRecovery(&r)
 	s.index = r.Index

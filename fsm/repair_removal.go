@@ -149,7 +149,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 		return failingOver(f)
 	}
 	if left && old.State == OldSiteOpen { //mutant:open-site-forgotten
-		return old.unprotected() // its storage is still there, and nothing else would close it
+		return old.unprotectedReason() // its storage is still there, and nothing else would close it
 	}
 	if ok && c.BackendID == cl.ActiveBackendID {
 		if err := s.refuseUsers(site); err != nil {

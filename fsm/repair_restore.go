@@ -246,7 +246,7 @@ func (s *State) restoreCluster(from *State, cl *Cluster, m Meta) {
 		cl.ReplicationStatus = cl.settledStatus()
 		if f.ClaimIndex != 0 { // its end is unknown
 			cl.Held, cl.HeldGroup, cl.ReplicationStatus = true, "", ReplicationFailoverError
-			s.doubtTarget(cl, f)
+			s.markTargetUncertain(cl, f)
 		}
 	}
 	cl.Failover = ""

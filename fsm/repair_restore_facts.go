@@ -85,7 +85,7 @@ func (r *restoration) keepVolume(v *Volume) {
 		r.keepPresent(v, &is)
 	case r.deleted(v.Index):
 		v.loseData()
-		r.revive(ofVolume, v.ID)
+		r.markRevived(ofVolume, v.ID)
 	default:
 		r.doubted.Set(v.clusterName(), struct{}{})
 		if v.busy() {
@@ -175,7 +175,7 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 		}
 	case r.deleted(sn.Index):
 		sn.Status, sn.Nominal = StatusError, false
-		r.revive(ofSnapshot, sn.ID)
+		r.markRevived(ofSnapshot, sn.ID)
 	case sn.busy():
 		sn.Status, sn.Nominal = StatusError, false
 	}

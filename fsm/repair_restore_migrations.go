@@ -44,7 +44,7 @@ func (r *restoration) keepInternalVolumes() {
 // whole data. The storage then keeps both.
 func (r *restoration) forgets(mg *Migration) bool {
 	_, saved := r.volumes.Get(mg.VolumeID)
-	return !saved && (mg.Connected || mg.checked())
+	return !saved && (mg.Connected || mg.copyComplete())
 }
 
 // keepHome gives the backup's record the storage to which its volume has migrated since, and its present key.

@@ -163,6 +163,6 @@ func (c JudgeAuto) release(s *State, p *AutoPolicy, m Meta) error {
 
 func (s *State) letGo(r *Run, evidence RunAuto, m Meta) {
 	evidence.Released = true
-	r.Auto, r.AskedTerm = &evidence, s.askedIn(m)
+	r.Auto, r.AskedTerm = &evidence, s.requestTerm(m)
 	s.cutDrill(r.Cluster, RunSuperseded, refuse(ErrConflict, DrillTakenOver, r.ID), m)
 }

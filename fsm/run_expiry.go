@@ -59,7 +59,7 @@ func (s *State) pendingSince(id string) (term uint64) {
 // askAgain makes a stopped run pending again if an operator's command can begin its failover.
 func (s *State) askAgain(r *Run, m Meta) {
 	if r.Kind == RunFailover && r.Failover == "" {
-		r.AskedTerm = s.askedIn(m)
+		r.AskedTerm = s.requestTerm(m)
 	}
 }
 
@@ -98,7 +98,7 @@ func (c ExpireRequest) apply(s *State, m Meta) error {
 	}
 	why := refuse(ErrConflict, RequestExpired, int(RequestLifetime.Seconds()))
 	if f, ok := s.failovers.Get(c.ID); ok && f.Phase == Draining {
-		s.abort(f, why, m)
+		s.abortFailover(f, why, m)
 	}
 	if r, ok := s.Run(c.ID); ok && r.Outcome == "" {
 		r.Outcome, r.Error = RunCancelled, why

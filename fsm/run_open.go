@@ -21,7 +21,7 @@ func (s *State) PlannedSteps(c RequestFailover) []Step {
 	}
 	o := c.options(s, cl)
 	programs := func(kind StepKind) []Step {
-		if c.idle(s, cl) || kind == StepFence && c.target(s) == cl.ActiveBackendID { // it would fence the target
+		if c.idle(s, cl) || kind == StepFence && c.targetSite(s) == cl.ActiveBackendID { // it would fence the target
 			return nil
 		}
 		return s.programs(cl.Name, kind)
@@ -49,7 +49,7 @@ func (o RunOptions) steps(kinds ...StepKind) (steps []Step) {
 
 // idle reports whether the failover would be done at once, because its target is in use.
 func (c RequestFailover) idle(s *State, cl *Cluster) bool {
-	return s.switchesNothing(c.record(s, cl, Meta{}), cl)
+	return s.switchesNothing(c.newRecord(s, cl, Meta{}), cl)
 }
 
 // overrides reports whether the request supersedes any open run.
@@ -140,7 +140,7 @@ func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
 
 func (c RequestFailover) run(s *State, cl *Cluster, steps []Step) *Run {
 	return &Run{
-		ID: c.ID, Cluster: cl.Name, Kind: RunFailover, From: cl.ActiveBackendID, Target: c.target(s), Mode: c.Mode,
+		ID: c.ID, Cluster: cl.Name, Kind: RunFailover, From: cl.ActiveBackendID, Target: c.targetSite(s), Mode: c.Mode,
 		Reason: c.Reason, RequestedBy: c.RequestedBy, Options: c.options(s, cl), Contact: c.Contact, Steps: steps,
 	}
 }
@@ -153,7 +153,7 @@ func (s *State) supersede(cluster, by string, m Meta) {
 
 func (s *State) addRun(r *Run, m Meta) {
 	r.State, r.RequestedAt, r.RequestedIn = RunRunning, m.At, m.Index
-	r.AskedTerm = s.askedIn(m)
+	r.AskedTerm = s.requestTerm(m)
 	if r.Options.Servers {
 		r.Servers = s.UnfinishedServers(r.Cluster, r.Kind, m.At)
 	}

@@ -89,7 +89,7 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 
 // late reports whether the leader has waited long enough for a step, or does not know since when.
 func (st *Step) late(o Observation) bool {
-	return st.SeenTerm != o.Term || o.Now.Sub(st.SeenAt) >= max(stepPatience, o.Limits.absence())
+	return st.SeenTerm != o.Term || o.Now.Sub(st.SeenAt) >= max(stepPatience, o.Limits.memberReturnTimeout())
 }
 
 // hasItsMember reports whether a member works on a step, or may still claim it.

@@ -41,7 +41,7 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 		s.putCluster(next, m)
 	}
 	s.moveCheck(c.From, to.Host)
-	s.moveSites(c.From, to.Host, m) //mutant:old-site-stays-with-a-lost-member
+	s.reassignOldSites(c.From, to.Host, m) //mutant:old-site-stays-with-a-lost-member
 	return nil
 }
 

@@ -27,7 +27,7 @@ func (s *State) applyTelling(m Meta, cmd Command) error {
 	news = append(news, caused...)
 	about.tellEnd(s, before, after)
 	for i := range news {
-		s.post(&news[i], m)
+		s.enqueueNotice(&news[i], m)
 	}
 	return nil
 }

@@ -24,8 +24,8 @@ func (c CreateVolumeBackup) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	b := c.Backup.requested(s, m)
-	if err := cmp.Or(c.takeSource(s, b, &seen), c.takeStore(s, b, &seen), s.admitBackup(b), sameEncryption("volume_id", v.ID, v.KeyID, b.KeyID)); err != nil {
+	b := c.Backup.newRecord(s, m)
+	if err := cmp.Or(c.setSource(s, b, &seen), c.setStoreAndParent(s, b, &seen), s.admitBackup(b), sameEncryption("volume_id", v.ID, v.KeyID, b.KeyID)); err != nil {
 		return err
 	}
 	op := &Operation{Kind: OpBackUpVolume, Host: s.ownerFor(v, c.Host), SnapshotID: b.SnapshotID, Job: Job{BackupID: b.ID}}
@@ -44,8 +44,8 @@ func (c CreateVolumeBackup) apply(s *State, m Meta) error {
 	return nil
 }
 
-// requested returns the first record of a backup, with the fields that every request may set.
-func (b *VolumeBackup) requested(s *State, m Meta) *VolumeBackup {
+// newRecord returns the first record of a backup, with the fields that every request may set.
+func (b *VolumeBackup) newRecord(s *State, m Meta) *VolumeBackup {
 	return &VolumeBackup{
 		ID: b.ID, VolumeID: b.VolumeID, SnapshotID: b.SnapshotID, ProjectID: b.ProjectID, UserID: b.UserID, Zone: b.Zone,
 		Name: b.Name, Description: b.Description, Metadata: setPairs(nil, b.Metadata), Container: b.Container, KeyID: b.KeyID, TypeID: b.TypeID,
@@ -53,14 +53,14 @@ func (b *VolumeBackup) requested(s *State, m Meta) *VolumeBackup {
 	}
 }
 
-// takeSource gives a backup the size and the time of its source, if that can be read.
-func (c CreateVolumeBackup) takeSource(s *State, b *VolumeBackup, v *Volume) error {
+// setSource gives a backup the size and the time of its source, if that can be read.
+func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) error {
 	b.Size, b.Zone = v.Size, cmp.Or(b.Zone, s.ZoneOf(v))
 	if b.SnapshotID == "" {
 		if v.Status != StatusAvailable && (v.Status != StatusInUse || !c.Force) {
 			return statusRefusal(v.Status, StatusAvailable)
 		}
-		return cmp.Or(v.refuseUnadopted(), s.refuseFrozenTwice(v.ID))
+		return cmp.Or(v.refuseUnadopted(), s.refuseConcurrentBackup(v.ID))
 	}
 	sn, ok := s.Snapshot(b.SnapshotID)
 	if !ok || sn.VolumeID != v.ID {
@@ -70,8 +70,8 @@ func (c CreateVolumeBackup) takeSource(s *State, b *VolumeBackup, v *Volume) err
 	return sn.CheckSource()
 }
 
-// refuseFrozenTwice allows one backup of a volume itself at a time, because its driver keeps one mark.
-func (s *State) refuseFrozenTwice(volume string) error {
+// refuseConcurrentBackup allows one backup of a volume itself at a time, because its driver keeps one mark.
+func (s *State) refuseConcurrentBackup(volume string) error {
 	for op := range s.Jobs() {
 		if op.VolumeID == volume && op.Freezes() {
 			return statusRefusal(StatusBackingUp, StatusAvailable)
@@ -80,8 +80,8 @@ func (s *State) refuseFrozenTwice(volume string) error {
 	return nil
 }
 
-// takeStore gives a backup its store, and its parent there.
-func (c CreateVolumeBackup) takeStore(s *State, b *VolumeBackup, v *Volume) error {
+// setStoreAndParent gives a backup its store, and its parent there.
+func (c CreateVolumeBackup) setStoreAndParent(s *State, b *VolumeBackup, v *Volume) error {
 	store, err := s.storeFor(v)
 	if b.Store, b.Service = store.Name, store.Service; err != nil || !c.Incremental {
 		return err
@@ -144,7 +144,7 @@ type ImportVolumeBackup struct {
 const maxBackupSize = 1 << 30
 
 func (c ImportVolumeBackup) apply(s *State, m Meta) error {
-	told, b := &c.Backup, c.Backup.requested(s, m)
+	told, b := &c.Backup, c.Backup.newRecord(s, m)
 	store, ok := s.StoreOf(told)
 	if !ok {
 		return noStore(told)

@@ -49,8 +49,8 @@ func (s *State) CheckRestoreInto(cluster string, size int64, backup string) erro
 	return err
 }
 
-// fillFrom marks a new volume as waiting for a backup, unless the backup's id is empty.
-func (s *State) fillFrom(v *Volume, backup string) error {
+// prepareCreateFromBackup marks a new volume as waiting for a backup, unless the backup's id is empty.
+func (s *State) prepareCreateFromBackup(v *Volume, backup string) error {
 	if backup == "" {
 		return nil
 	}
@@ -66,8 +66,8 @@ func (s *State) checkRestore(v *Volume, backup string) error {
 	return cmp.Or(s.CheckRestoreInto(v.clusterName(), v.Size, backup), sameEncryption("backup_id", backup, b.KeyID, v.KeyID))
 }
 
-// restoreCreated owes the restore into a volume that the storage has just created for it.
-func (s *State) restoreCreated(created *Operation, m Meta) {
+// restoreIntoNewVolume owes the restore into a volume that the storage has just created for it.
+func (s *State) restoreIntoNewVolume(created *Operation, m Meta) {
 	if v, _, err := s.editVolume(created.VolumeID); err == nil {
 		op := &Operation{Kind: OpRestoreVolume, Cluster: created.Cluster, Host: created.Host, VolumeID: v.ID, Job: created.Job}
 		s.oweAs(v, StatusRestoringBackup, op, m)

@@ -55,7 +55,7 @@ func (c CreateVolume) admit(s *State, m Meta) (v Volume, err error) {
 	}
 	v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata)
 	s.inheritImage(&v)
-	return v, cmp.Or(err, s.fillFrom(&v, c.BackupID), s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
+	return v, cmp.Or(err, s.prepareCreateFromBackup(&v, c.BackupID), s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
 }
 
 func (v *Volume) checkNew() error {

@@ -121,7 +121,7 @@ type ResetVolume struct {
 
 func (c ResetVolume) apply(s *State, m Meta) error {
 	if mg, ok := s.Migration(c.ID); ok && !mg.Switched && c.endsMigration() {
-		return mg.giveUp(s)
+		return mg.cancelByReset(s)
 	}
 	return s.editVolumeWith(c.ID, m, func(v, _ *Volume) error {
 		if err := c.check(s, v); err != nil {

@@ -209,11 +209,11 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 	}
 	kind := OpCreateSnapshot
 	switch {
-	case op.is(removes) && c.Error == "":
+	case op.hasFlag(removesRecord) && c.Error == "":
 		s.dropGroupSnapshot(&gs)
 		s.dropSnapshots(gs.Snapshots)
 		return
-	case op.is(removes):
+	case op.hasFlag(removesRecord):
 		kind = OpDeleteSnapshot
 	}
 	gs.Status = op.statusAfter(c.why(), StatusAvailable)

@@ -52,7 +52,7 @@ func (c EndOperation) endGroup(s *State, op *Operation, cl *Cluster, m Meta) {
 		g.Status = GroupError
 		s.undoMoves(op, m)
 		c.failCopies(s, op, cl, m)
-	case op.is(removes):
+	case op.hasFlag(removesRecord):
 		s.dropGroup(g)
 		return
 	default:

@@ -95,7 +95,7 @@ func (c ReportJob) apply(s *State, m Meta) error {
 	}
 	op := *owed
 	b, ok := deref(s.backups.Get(op.Job.BackupID))
-	if !ok && !op.reports() || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
+	if !ok && !op.reportsProgress() || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
 		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
 	}
 	if p := c.Progress; op.BacksUp() && p.Epoch != 0 {
@@ -114,8 +114,10 @@ func (c ReportJob) apply(s *State, m Meta) error {
 	return nil
 }
 
-// reports says whether an operation without a backup may have progress.
-func (op *Operation) reports() bool { return op.Image.ID != "" || op.Formats || op.Job.Migration != "" }
+// reportsProgress says whether an operation without a backup may have progress.
+func (op *Operation) reportsProgress() bool {
+	return op.Image.ID != "" || op.Formats || op.Job.Migration != ""
+}
 
 // SteerJob cancels a job, or sets its bandwidth. Cancelling a copy into a volume leaves that in error.
 type SteerJob struct {
@@ -153,7 +155,7 @@ func (c EndOperation) endJob(s *State, op *Operation, m Meta) {
 	case op.BacksUp(), op.Kind == OpImportBackup:
 		s.endBackup(op, why, m)
 	case op.Kind == OpCreateVolume && why == nil:
-		s.restoreCreated(op, m)
+		s.restoreIntoNewVolume(op, m)
 	}
 	if op.Job.Discard && c.Operation != 0 { // an entry that abandons jobs has no id for a new one
 		_ = DeleteVolumeBackup{ID: op.Job.BackupID}.apply(s, m) // if no cluster serves, the user sees the backup stay

@@ -115,11 +115,11 @@ func (c MigrateVolume) apply(s *State, m Meta) error {
 	if err := cmp.Or(err, s.CheckMigration(&seen, c.Type)); err != nil {
 		return err
 	}
-	made, err := c.place(s, v, m)
+	made, err := c.newCopy(s, v, m)
 	if err != nil {
 		return err
 	}
-	mg := &Migration{ID: m.Index, VolumeID: v.ID, CopyID: made.ID, From: s.endAt(v), To: s.endAt(made), BeganAt: m.At}
+	mg := &Migration{ID: m.Index, VolumeID: v.ID, CopyID: made.ID, From: s.migrationEndOf(v), To: s.migrationEndOf(made), BeganAt: m.At}
 	status := StatusMaintenance
 	if made.VolumeType != v.VolumeType {
 		if mg.Reserved, err = s.checkTypeQuota(v, made.VolumeType); err != nil {
@@ -136,8 +136,8 @@ func (c MigrateVolume) apply(s *State, m Meta) error {
 	s.noteEnd(&Operation{Kind: OpReceiveVolume, VolumeID: v.ID}, nil, m) // the failure of an earlier request is over
 	s.putVolume(v, m)
 	s.addVolume(made)
-	mg.enter(MigrationCreating, m)
-	mg.Work = s.oweFor(mg, OpCreateVolume, made.ID, m)
+	mg.setPhase(MigrationCreating, m)
+	mg.Work = s.startMigrationOperation(mg, OpCreateVolume, made.ID, m)
 	s.putMigration(mg)
 	return nil
 }
@@ -175,8 +175,8 @@ func (s *State) CheckMigrates(cluster string) error {
 	return nil
 }
 
-// place returns the first record of the copy.
-func (c MigrateVolume) place(s *State, v *Volume, m Meta) (*Volume, error) {
+// newCopy returns the first record of the copy.
+func (c MigrateVolume) newCopy(s *State, v *Volume, m Meta) (*Volume, error) {
 	made := &Volume{
 		ID: c.CopyID, Name: v.Name, Size: v.Size, Metadata: v.Metadata, Host: c.Host, Pool: c.Pool,
 		VolumeType: v.VolumeType, Replicated: v.Replicated, Multiattach: v.Multiattach, KeyID: v.KeyID,
@@ -207,11 +207,11 @@ func (c MigrateVolume) place(s *State, v *Volume, m Meta) (*Volume, error) {
 	if made.Replicated && len(s.Targets(made.clusterName())) == 0 {
 		return nil, refuseField(ErrConflict, NoReplicationTarget, "new_type", made.VolumeType, made.clusterName())
 	}
-	made.Role, made.MigrationStatus = RoleCopy, targetOf+v.ID
+	made.Role, made.MigrationStatus = RoleCopy, copyStatusPrefix+v.ID
 	return made, s.CheckMigrates(made.clusterName())
 }
 
-func (s *State) endAt(v *Volume) MigrationEnd {
+func (s *State) migrationEndOf(v *Volume) MigrationEnd {
 	cl, _ := s.Cluster(v.clusterName())
 	return MigrationEnd{Cluster: cl.Name, SiteEpoch: cl.SiteEpoch}
 }
@@ -232,7 +232,7 @@ func (c SteerJob) steerMigration(s *State, mg Migration) error {
 	if mg.Bandwidth = *cmp.Or(c.Bandwidth, &mg.Bandwidth); c.Cancel {
 		mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationCancelled))
 	}
-	mg.steerWork(s, func(j *Job) { j.Bandwidth = mg.Bandwidth })
+	mg.editJobs(s, func(j *Job) { j.Bandwidth = mg.Bandwidth })
 	return nil
 }
 

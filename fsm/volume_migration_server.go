@@ -12,10 +12,10 @@ import (
 // changed sides, so its error does not prove that the copy is worthless.
 
 const (
-	// targetOf begins the migration status of a copy. The id of the volume follows.
-	targetOf = "target:"
-	// awaitNova is how long Nova may take to begin, and to report after the server has changed sides.
-	awaitNova = Time(10 * time.Minute / time.Microsecond)
+	// copyStatusPrefix begins the migration status of a copy. The id of the volume follows.
+	copyStatusPrefix = "target:"
+	// novaSwapTimeout is how long Nova may take to begin, and to report after the server has changed sides.
+	novaSwapTimeout = Time(10 * time.Minute / time.Microsecond)
 )
 
 // checkSwap rejects an attached volume that Nova would not copy to one of a type.
@@ -35,20 +35,20 @@ func (s *State) checkSwap(v *Volume, t *VolumeType) error {
 	return nil
 }
 
-func (mg *Migration) askNova(s *State, m Meta) {
-	mg.enter(MigrationSwapping, m)
+func (mg *Migration) enterSwapping(s *State, m Meta) {
+	mg.setPhase(MigrationSwapping, m)
 	s.oweNova(ServerEvent{Name: VolumeSwapped, Server: mg.Server, VolumeID: mg.VolumeID, CopyID: mg.CopyID}, m)
 	s.putMigration(mg)
 }
 
 // migrationTo returns the migration whose copy a volume is.
 func (s *State) migrationTo(v *Volume) (Migration, bool) {
-	mg, ok := s.Migration(strings.TrimPrefix(v.MigrationStatus, targetOf))
+	mg, ok := s.Migration(strings.TrimPrefix(v.MigrationStatus, copyStatusPrefix))
 	return mg, ok && mg.CopyID == v.ID
 }
 
-// followSwap notes that a server is being connected to a copy.
-func (s *State) followSwap(v *Volume) {
+// recordCopyConnected notes that a server is being connected to a copy.
+func (s *State) recordCopyConnected(v *Volume) {
 	if v.Role != RoleCopy || v.Status != StatusAttaching && v.Status != StatusInUse {
 		return
 	}
@@ -65,14 +65,14 @@ func (s *State) checkAttachable(v *Volume) error {
 		return nil
 	}
 	if mg, ok := s.Migration(v.ID); ok && mg.Server != "" {
-		if made, _ := s.stored(mg.CopyID); made.Status != StatusInUse && !mg.swapped() {
+		if made, _ := s.stored(mg.CopyID); made.Status != StatusInUse && !mg.novaReportedSuccess() {
 			return nil
 		}
 	}
 	return s.refuseMigrating(v)
 }
 
-func (mg *Migration) swapped() bool { return mg.Phase == MigrationSwapping && mg.Done }
+func (mg *Migration) novaReportedSuccess() bool { return mg.Phase == MigrationSwapping && mg.Done }
 
 // swapping reports whether Nova has been asked to copy a volume.
 func (s *State) swapping(volume string) bool {
@@ -80,8 +80,8 @@ func (s *State) swapping(volume string) bool {
 	return mg.Phase == MigrationSwapping
 }
 
-func (mg *Migration) serverTrouble(s *State, made *Volume, now Time) *Refusal {
-	if mg.Server == "" || mg.Switched || mg.swapped() || made.Status == StatusInUse {
+func (mg *Migration) serverProblem(s *State, made *Volume, now Time) *Refusal {
+	if mg.Server == "" || mg.Switched || mg.novaReportedSuccess() || made.Status == StatusInUse {
 		return nil
 	}
 	// A mere reservation does not stop a copy that Nova has begun.
@@ -89,15 +89,15 @@ func (mg *Migration) serverTrouble(s *State, made *Volume, now Time) *Refusal {
 	if len(all) != 1 || all[0].ID != mg.Attachment {
 		return refuse(ErrConflict, MigrationServerMoved)
 	}
-	if mg.Phase == MigrationSwapping && made.Status != StatusAttaching && now-max(mg.PhaseAt, made.UpdatedAt) > awaitNova {
+	if mg.Phase == MigrationSwapping && made.Status != StatusAttaching && now-max(mg.PhaseAt, made.UpdatedAt) > novaSwapTimeout {
 		return refuse(ErrConflict, NovaSilent)
 	}
 	return nil
 }
 
-// novaFellSilent reports whether the server uses the copy, and the volume must switch without Nova's report.
-func (mg *Migration) novaFellSilent(s *State, made *Volume, now Time) bool {
-	return made.Status == StatusInUse && (now-made.UpdatedAt > awaitNova || mg.From.left(s) || mg.To.left(s))
+// novaReportOverdue reports whether the server uses the copy, and the volume must switch without Nova's report.
+func (mg *Migration) novaReportOverdue(s *State, made *Volume, now Time) bool {
+	return made.Status == StatusInUse && (now-made.UpdatedAt > novaSwapTimeout || mg.From.failedOver(s) || mg.To.failedOver(s))
 }
 
 // swapAttachments lets the attachments follow the storage that two records have swapped. An old Nova makes
@@ -142,7 +142,7 @@ func (c CompleteMigration) apply(s *State, m Meta) error {
 	mg, _ := s.Migration(c.ID)
 	due := mg.CopyID == c.CopyID && mg.Phase == MigrationSwapping && mg.Problem == nil
 	switch {
-	case v.NameID == c.CopyID, mg.swapped(), c.Refused != "" && (!due || made.Status != StatusAvailable), c.Failed && !due:
+	case v.NameID == c.CopyID, mg.novaReportedSuccess(), c.Refused != "" && (!due || made.Status != StatusAvailable), c.Failed && !due:
 		return nil
 	case c.Refused != "":
 		mg.Problem = refuse(ErrConflict, NovaRefused, c.Refused)
@@ -158,10 +158,10 @@ func (c CompleteMigration) apply(s *State, m Meta) error {
 	return nil
 }
 
-// giveUp ends a migration at the word of an administrator who resets its status, even while Nova copies.
+// cancelByReset ends a migration at the word of an administrator who resets its status, even while Nova copies.
 // That is too late once the server has changed sides.
-func (mg *Migration) giveUp(s *State) error {
-	if made, _ := s.stored(mg.CopyID); mg.swapped() || made.Status == StatusInUse {
+func (mg *Migration) cancelByReset(s *State) error {
+	if made, _ := s.stored(mg.CopyID); mg.novaReportedSuccess() || made.Status == StatusInUse {
 		return refuseField(ErrConflict, VolumeMigrating, "volume_id", mg.VolumeID)
 	}
 	mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationCancelled))

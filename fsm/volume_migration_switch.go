@@ -16,8 +16,8 @@ func (v *Volume) takeStorage(of *Volume) {
 	v.AdminMetadata = setPairs(slices.DeleteFunc(slices.Clone(v.AdminMetadata), ofDriver), notes)
 }
 
-// switchOver makes the copy the volume.
-func (mg *Migration) switchOver(s *State, m Meta) {
+// switchStorage makes the copy the volume.
+func (mg *Migration) switchStorage(s *State, m Meta) {
 	v, _, _ := s.editVolume(mg.VolumeID)
 	other, _, _ := s.editVolume(mg.CopyID)
 	was := *v
@@ -27,7 +27,7 @@ func (mg *Migration) switchOver(s *State, m Meta) {
 	s.swapAttachments(v, other)
 	s.replaceVolume(v, m)
 	s.replaceVolume(other, m)
-	s.acquit(slices.Values(s.SuspectsOf(v.ID)))
+	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
 	s.restores.Delete(v.ID)
 	if o, _ := s.Owner(v.ID); o.Since != 0 {
 		s.tellOwner(v, m)
@@ -38,12 +38,12 @@ func (mg *Migration) switchOver(s *State, m Meta) {
 	mg.Switched, mg.Reserved = true, Usage{}
 	switch {
 	case mg.Server == "":
-	case mg.To.left(s):
+	case mg.To.failedOver(s):
 		mg.Problem = refuse(ErrConflict, MigrationFailedOver)
 	case !mg.Done:
 		mg.Problem = refuse(ErrConflict, NovaSilent)
 	case v.Replicated:
-		mg.awaitReplica(s, m)
+		mg.enterReplicating(s, m)
 		return
 	}
 	mg.finish(s, m)
@@ -68,33 +68,33 @@ func (mg *Migration) finish(s *State, m Meta) {
 	switch _, lost := s.LostAt(v.ID); {
 	case mg.Switched:
 		why = refuse(ErrConflict, MigrationKeptSource, mg.CopyID)
-		s.handOver(mg, v, m)
-	case mg.Connected, mg.checked() && lost: //mutant:copy-with-writes-deleted
+		s.giveUnusedSideToOwner(mg, v, m)
+	case mg.Connected, mg.copyComplete() && lost: //mutant:copy-with-writes-deleted
 		why = refuse(ErrConflict, MigrationKeptCopy, mg.CopyID)
-		s.handOver(mg, v, m)
+		s.giveUnusedSideToOwner(mg, v, m)
 	default:
 		s.discard(mg.CopyID, m)
 	}
-	mg.release(s, v)
+	mg.setStatusAfterFailure(s, v)
 	s.putVolume(v, m)
 	s.noteEnd(&Operation{Kind: OpReceiveVolume, VolumeID: v.ID}, why.because(mg.Problem), m)
 }
 
-// release gives the volume of a failed migration its status. A replica that was promoted before it had all
+// setStatusAfterFailure gives the volume of a failed migration its status. A replica that was promoted before it had all
 // of Nova's copy only looks whole.
-func (mg *Migration) release(s *State, v *Volume) {
+func (mg *Migration) setStatusAfterFailure(s *State, v *Volume) {
 	switch {
 	case !mg.Switched:
 		if v.MigrationStatus = migrationFailed; mg.Server == "" && !v.Uncreated {
 			v.Status, v.Nominal = StatusAvailable, false
 		}
-	case v.Replicated && !v.busy() && mg.To.left(s) && !s.switchWasPlanned(mg.To.Cluster):
+	case v.Replicated && !v.busy() && mg.To.failedOver(s) && !s.switchWasPlanned(mg.To.Cluster):
 		v.Status, v.Partial, v.MigrationStatus = StatusError, true, migrationFailed
 	}
 }
 
-// handOver makes the other side of a migration an ordinary volume of the same owner, whatever the quota.
-func (s *State) handOver(mg *Migration, of *Volume, m Meta) {
+// giveUnusedSideToOwner makes the other side of a migration an ordinary volume of the same owner, whatever the quota.
+func (s *State) giveUnusedSideToOwner(mg *Migration, of *Volume, m Meta) {
 	v, _, err := s.editVolume(mg.CopyID)
 	if err != nil {
 		return

@@ -63,7 +63,7 @@ func (s *State) keepForAudit(n *Notice, m Meta) {
 	if key == "" || !s.outbox.Audit.On() {
 		return
 	}
-	if p, ok := s.fit(n, s.outbox.DeletedBytes, m); ok {
+	if p, ok := s.packNotice(n, s.outbox.DeletedBytes, m); ok {
 		p.Key = key
 		s.putDeleted(p)
 	}

@@ -99,8 +99,8 @@ func (s *State) Notices(limit int) (owed []Notice) {
 	return owed
 }
 
-// post puts a notice into the outbox.
-func (s *State) post(n *Notice, m Meta) {
+// enqueueNotice puts a notice into the outbox.
+func (s *State) enqueueNotice(n *Notice, m Meta) {
 	key, status, _ := n.billed()
 	if _, revived := s.revived.Get(key); revived {
 		if n.Gone || status.healthy() {
@@ -110,7 +110,7 @@ func (s *State) post(n *Notice, m Meta) {
 			return
 		}
 	}
-	if p, ok := s.fit(n, s.outbox.Bytes, m); ok {
+	if p, ok := s.packNotice(n, s.outbox.Bytes, m); ok {
 		s.outbox.Last++
 		p.Number = s.outbox.Last
 		s.putNotice(p)
@@ -120,8 +120,8 @@ func (s *State) post(n *Notice, m Meta) {
 	}
 }
 
-// fit packs a notice, or counts it as lost if it has no room beside so many bytes.
-func (s *State) fit(n *Notice, taken int, m Meta) (*packedNotice, bool) {
+// packNotice packs a notice, or counts it as lost if it has no room beside so many bytes.
+func (s *State) packNotice(n *Notice, taken int, m Meta) (*packedNotice, bool) {
 	body, err := cbor.Marshal(n)
 	p := &packedNotice{At: m.At, Body: body}
 	if err != nil || taken+p.size() > MaxOutbox {
@@ -163,16 +163,16 @@ func (c StrikeNotices) apply(s *State, _ Meta) error { //nolint:unparam // as al
 	return nil
 }
 
-// outdateOutbox is for a state that continues from a backup. The deployment that wrote the backup
+// dropOutdatedNotices is for a state that continues from a backup. The deployment that wrote the backup
 // has gone on to send its notices, and to audit the periods since.
-func (s *State) outdateOutbox(now Time) {
+func (s *State) dropOutdatedNotices(now Time) {
 	s.notices, s.outbox.Bytes = newTree[uint64, *packedNotice](), 0
 	s.outbox.Audit.skipTo(now)
 }
 
-// revive notes that a restore has brought back a record whose deletion was told. It has no data, so
+// markRevived notes that a restore has brought back a record whose deletion was told. It has no data, so
 // it is not billed unless an administrator finds it usable.
-func (s *State) revive(kind, id string) {
+func (s *State) markRevived(kind, id string) {
 	if key := childKey(kind, id); s.outbox.On {
 		s.revived.Set(key, &key)
 	}

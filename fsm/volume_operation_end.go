@@ -75,7 +75,7 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 		c.endJob(s, op, m)
 	}
 	if op.Job.Migration != "" {
-		s.endMigrationWork(op, c.why())
+		s.endMigrationOperation(op, c.why())
 	}
 	s.tellEnded(op, c.Error)
 	if op.CopyID != "" && c.Cause == DriverCannot {
@@ -101,7 +101,7 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		return
 	}
 	e := &ending{State: s, report: c, op: op, v: v, why: c.why(), site: cl.ActiveBackendID, m: m}
-	if e.why == nil && op.is(removes) {
+	if e.why == nil && op.hasFlag(removesRecord) {
 		s.dropWith(op, v)
 		return
 	}
@@ -164,7 +164,7 @@ func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
 	if op.Kind == OpManageSnapshot && why == nil {
 		why = c.adoptSnapshot(s, sn)
 	}
-	if why == nil && op.is(removes) {
+	if why == nil && op.hasFlag(removesRecord) {
 		s.dropSnapshot(sn)
 		return
 	}
@@ -195,7 +195,7 @@ func (s *State) abandonOperation(op *Operation, m Meta) {
 // the log that is lost, and servers may have written to the volumes since.
 func (s *State) abandonCopies(m Meta) {
 	for _, op := range slices.Collect(values(s.operations)) {
-		if !op.is(repeatable) {
+		if !op.hasFlag(repeatable) {
 			s.abandonOperation(&op, m)
 		}
 	}

@@ -60,7 +60,7 @@ func (s *State) refuseHeld(field string, ids ...string) error {
 // refuseBesideReaders returns an error if a new operation on a volume would disturb an unfinished one.
 func (s *State) refuseBesideReaders(volume string, op *Operation) error {
 	for _, as := range s.held(volume) {
-		if !op.is(shares) && (as == itsSources || !op.is(appends)) {
+		if !op.hasFlag(readsOnly) && (as == itsSources || !op.hasFlag(appendsOnly)) {
 			return refuseField(ErrConflict, SourceBeingCopied, "volume_id", volume)
 		}
 	}

@@ -44,13 +44,13 @@ const (
 // keeps an operation while its record announces it. An export waits for all operations. And it holds
 // what it reads, see [State.refuseHeld].
 type operationRules struct {
-	on      subject
-	reads   input
-	is      traits
-	status  VolumeStatus // announces it on a volume or snapshot
-	failed  VolumeStatus // is left by a failure; default: error
-	failure Reason       // names it in that failure; default: OperationFailed
-	tells   string       // the event that Nova gets at its end, if any
+	on        subject
+	reads     input
+	flags     operationFlags
+	status    VolumeStatus // announces it on a volume or snapshot
+	failed    VolumeStatus // is left by a failure; default: error
+	failure   Reason       // names it in that failure; default: OperationFailed
+	novaEvent string       // the event that Nova gets at its end, if any
 
 	// end changes the volume after the call. The volume has its earlier status again, or the failed
 	// one. By default, it only follows the attachments that have ended meanwhile.
@@ -79,55 +79,55 @@ const (
 	itsSnapshot
 )
 
-// traits is a set of the liberties that a kind of operation has.
-type traits uint8
+// operationFlags is a set of the liberties that a kind of operation has.
+type operationFlags uint8
 
 const (
-	quick      traits = 1 << iota // see [Operation.Long]
-	repeatable                    // even after its end, so a recovery need not fail it
-	harmless                      // a failure leaves the status as it was
-	removes                       // its success drops the record
-	shares                        // it changes no data, so it may begin on a volume that another operation reads
-	appends                       // it only adds to the data, which disturbs only a copy of fixed size
+	quick                operationFlags = 1 << iota // see [Operation.Long]
+	repeatable                                      // even after its end, so a recovery need not fail it
+	keepsStatusOnFailure                            // a failure leaves the status as it was
+	removesRecord                                   // its success drops the record
+	readsOnly                                       // it changes no data, so it may begin on a volume that another operation reads
+	appendsOnly                                     // it only adds to the data, which disturbs only a copy of fixed size
 
-	plain = quick | repeatable
+	quickAndRepeatable = quick | repeatable
 )
 
 // rules returns the declaration of k. TestEveryKindOfOperation takes each kind through a crash, a
 // failover and a restore.
 func (k OperationKind) rules() operationRules {
 	all := [...]operationRules{
-		OpCreateVolume:   {reads: itsSources, is: plain, status: StatusCreating, failure: CreationFailed, end: endCreate},
-		OpDeleteVolume:   {is: plain | removes, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed, end: volumeStays},
-		OpExtendVolume:   {is: plain | appends, status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed, end: endExtend, tells: volumeExtended},
-		OpManageVolume:   {is: plain, status: StatusCreating, failure: AdoptionFailed, end: endManage},
-		OpUnmanageVolume: {is: plain | removes, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed, end: volumeStays},
-		OpRetypeVolume:   {is: plain | harmless, status: StatusRetyping, failure: RetypeFailed, end: endRetype},
-		OpReimageVolume:  {status: StatusDownloading, failure: ReimageFailed, end: endOverwrite, tells: volumeReimaged},
-		OpUploadVolume:   {is: harmless | shares, status: StatusUploading, failure: UploadFailed},
+		OpCreateVolume:   {reads: itsSources, flags: quickAndRepeatable, status: StatusCreating, failure: CreationFailed, end: endCreate},
+		OpDeleteVolume:   {flags: quickAndRepeatable | removesRecord, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed, end: volumeStays},
+		OpExtendVolume:   {flags: quickAndRepeatable | appendsOnly, status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed, end: endExtend, novaEvent: volumeExtended},
+		OpManageVolume:   {flags: quickAndRepeatable, status: StatusCreating, failure: AdoptionFailed, end: endManage},
+		OpUnmanageVolume: {flags: quickAndRepeatable | removesRecord, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed, end: volumeStays},
+		OpRetypeVolume:   {flags: quickAndRepeatable | keepsStatusOnFailure, status: StatusRetyping, failure: RetypeFailed, end: endRetype},
+		OpReimageVolume:  {status: StatusDownloading, failure: ReimageFailed, end: endOverwrite, novaEvent: volumeReimaged},
+		OpUploadVolume:   {flags: keepsStatusOnFailure | readsOnly, status: StatusUploading, failure: UploadFailed},
 		OpRevertVolume:   {reads: itsSnapshot, status: StatusReverting, failure: RevertFailed, end: endOverwrite},
 
-		OpCreateSnapshot:   {on: aSnapshot, reads: itsVolumes, is: plain, status: StatusCreating, failure: CreationFailed},
-		OpDeleteSnapshot:   {on: aSnapshot, is: plain | removes, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed},
-		OpManageSnapshot:   {on: aSnapshot, reads: itsVolumes, is: plain, status: StatusCreating, failure: AdoptionFailed},
-		OpUnmanageSnapshot: {on: aSnapshot, is: plain | removes, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed},
+		OpCreateSnapshot:   {on: aSnapshot, reads: itsVolumes, flags: quickAndRepeatable, status: StatusCreating, failure: CreationFailed},
+		OpDeleteSnapshot:   {on: aSnapshot, flags: quickAndRepeatable | removesRecord, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed},
+		OpManageSnapshot:   {on: aSnapshot, reads: itsVolumes, flags: quickAndRepeatable, status: StatusCreating, failure: AdoptionFailed},
+		OpUnmanageSnapshot: {on: aSnapshot, flags: quickAndRepeatable | removesRecord, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed},
 
-		OpCreateGroup:    {on: aGroup, reads: itsSources, is: plain},
-		OpUpdateGroup:    {on: aGroup, is: plain},
-		OpReplicateGroup: {on: aGroup, is: plain},
-		OpDeleteGroup:    {on: aGroup, is: plain | removes},
+		OpCreateGroup:    {on: aGroup, reads: itsSources, flags: quickAndRepeatable},
+		OpUpdateGroup:    {on: aGroup, flags: quickAndRepeatable},
+		OpReplicateGroup: {on: aGroup, flags: quickAndRepeatable},
+		OpDeleteGroup:    {on: aGroup, flags: quickAndRepeatable | removesRecord},
 
-		OpCreateGroupSnapshot: {on: aGroupSnapshot, reads: itsVolumes, is: plain},
-		OpDeleteGroupSnapshot: {on: aGroupSnapshot, is: plain | removes, failed: StatusErrorDeleting},
+		OpCreateGroupSnapshot: {on: aGroupSnapshot, reads: itsVolumes, flags: quickAndRepeatable},
+		OpDeleteGroupSnapshot: {on: aGroupSnapshot, flags: quickAndRepeatable | removesRecord, failed: StatusErrorDeleting},
 
 		OpSettleVolume: {on: theStorage, reads: itsVolumes, failure: SettlingFailed},
-		OpRecordOwner:  {on: theStorage, is: plain, failure: OwnerNotRecorded},
+		OpRecordOwner:  {on: theStorage, flags: quickAndRepeatable, failure: OwnerNotRecorded},
 
-		OpBackUpVolume:  {is: harmless | shares, status: StatusBackingUp, failure: BackingUpFailed},
-		OpBackUpCopy:    {on: theStorage, reads: itsSources, is: shares, failure: BackingUpFailed},
+		OpBackUpVolume:  {flags: keepsStatusOnFailure | readsOnly, status: StatusBackingUp, failure: BackingUpFailed},
+		OpBackUpCopy:    {on: theStorage, reads: itsSources, flags: readsOnly, failure: BackingUpFailed},
 		OpRestoreVolume: {status: StatusRestoringBackup, failed: StatusErrorRestoring, failure: RestoringFailed, end: endRestore},
 		OpImportBackup:  {on: aBackup},
-		OpDeleteBackup:  {on: aBackup, is: removes},
+		OpDeleteBackup:  {on: aBackup, flags: removesRecord},
 
 		OpLendVolume:    {on: theStorage},
 		OpReceiveVolume: {status: StatusDownloading, end: endOverwrite},
@@ -139,17 +139,17 @@ func (k OperationKind) rules() operationRules {
 	return all[k]
 }
 
-// is reports whether an operation has a trait. One that writes an image, a backup or a header is never plain.
-func (op *Operation) is(t traits) bool {
-	return op.Kind.rules().is&t != 0 && (op.Image.ID == "" && op.Job.BackupID == "" && !op.Formats || t&plain == 0)
+// hasFlag reports whether an operation has a trait. One that writes an image, a backup or a header is never plain.
+func (op *Operation) hasFlag(t operationFlags) bool {
+	return op.Kind.rules().flags&t != 0 && (op.Image.ID == "" && op.Job.BackupID == "" && !op.Formats || t&quickAndRepeatable == 0)
 }
 
 // Long reports whether the driver's call may take as long as a copy of the volume.
-func (op *Operation) Long() bool { return !op.is(quick) || op.Lost.Site != "" }
+func (op *Operation) Long() bool { return !op.hasFlag(quick) || op.Lost.Site != "" }
 
 // statusAfter returns the status of a record after the call, given the one after a success.
 func (op *Operation) statusAfter(why *Refusal, sound VolumeStatus) VolumeStatus {
-	if why == nil || op.is(harmless) { //mutant:half-overwritten-looks-whole
+	if why == nil || op.hasFlag(keepsStatusOnFailure) { //mutant:half-overwritten-looks-whole
 		return sound
 	}
 	return cmp.Or(op.Kind.rules().failed, StatusError)

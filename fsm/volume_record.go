@@ -259,7 +259,7 @@ func (s *State) indexVolume(v *Volume, r *record) {
 func (s *State) putVolume(v *Volume, m Meta) {
 	s.dropResult(v)
 	s.followTransfer(v)
-	s.followSwap(v)
+	s.recordCopyConnected(v)
 	v.UpdatedAt = max(v.UpdatedAt, m.At)
 	r := pack(v)
 	if old, ok := s.store(r); ok {
@@ -276,7 +276,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.tellGone(ofVolume, v.ID)
 	s.dropResult(v)
 	s.dropTransfer(v.ID)
-	s.acquit(slices.Values(s.SuspectsOf(v.ID)))
+	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
 	s.restores.Delete(v.ID)
 	s.volumeGone(v)
 	s.removeVolume(v)

@@ -37,7 +37,7 @@ func (c RescueVolume) takeSource(s *State, v *Volume) error {
 		if c.From != (LostCopy{}) {
 			return refuseField(ErrInvalid, SeveralSources, "backup_id", c.BackupID)
 		}
-		return s.fillFrom(v, c.BackupID)
+		return s.prepareCreateFromBackup(v, c.BackupID)
 	}
 	if s.givenUp(v.clusterName(), c.From.Site) { //mutant:rescue-beside-a-resync
 		return refuseField(ErrConflict, LostWritesGivenUp, "backend_id", c.From.Site, v.clusterName())

@@ -49,7 +49,7 @@ func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
 
 // tellServers owes the end of an operation to each server of its volume, if Nova acts on it.
 func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
-	e := ServerEvent{Name: op.Kind.rules().tells, VolumeID: op.VolumeID, Failed: c.Error != ""}
+	e := ServerEvent{Name: op.Kind.rules().novaEvent, VolumeID: op.VolumeID, Failed: c.Error != ""}
 	if e.Name == "" || e.Name == volumeExtended && (e.Failed || !s.has(tellsServers)) {
 		return
 	}

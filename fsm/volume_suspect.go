@@ -6,7 +6,7 @@ import (
 )
 
 // Suspect is a drill's finding that the copy of a volume at a site may not equal the volume. It stays
-// until that copy passes a drill, or a planned failover has mended it. A forced failover to the site
+// until that copy passes a drill, or a planned failover has repaired it. A forced failover to the site
 // does not end it: the volume itself then has these data.
 type Suspect struct {
 	VolumeID string `cbor:"1,keyasint"`
@@ -47,7 +47,8 @@ func (s *State) Suspects(cluster, group, site string) iter.Seq[Suspect] {
 	}
 }
 
-func (s *State) acquit(findings iter.Seq[Suspect]) {
+// clearSuspects deletes findings. It collects them first, because the iterator may read the same table.
+func (s *State) clearSuspects(findings iter.Seq[Suspect]) {
 	for _, f := range slices.Collect(findings) {
 		s.suspects.Delete(f.key())
 	}

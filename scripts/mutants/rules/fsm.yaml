@@ -19,13 +19,13 @@
 - name: not-told-after-restart
   guarantee: G10, D4
   rule: a driver that has just started is told the site, even if its predecessor was told
-  new: 'case svc.Reported.Epoch != cl.Epoch || svc.Reported.Error != "":'
+  new: 'case !switchReported:'
   tests: [./fsm TestG10_LateMembersAreToldBeforeTheyServe, ./fsm, ./driverhost, ./scripts/sim]
 
 - name: second-failover-accepted
   guarantee: G1
   rule: a cluster has one unfinished failover
-  new: 'if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching && f.Target == c.Target {'
+  new: 'if previous.Phase != Switching && previous.Target == c.Target {'
   tests: [./fsm TestG1_OneUnfinishedFailover, ./fsm, ./scripts/sim]
 
 - name: switching-failover-left-unfinished
@@ -56,7 +56,7 @@
 - name: abort-after-an-earlier-claim
   guarantee: G9
   rule: a failover that an executor of any attempt has claimed is not aborted
-  new: 'func (f *Failover) abortable() bool { return !f.Phase.Terminal() && (f.ClaimIndex == 0 || f.Ended) }'
+  new: 'return !f.Phase.Terminal() && !f.hasOpenClaim()'
   tests: [./fsm TestCommandsAreRefused, ./fsm, ./scripts/sim]
 
 - name: assign-without-claim-index
@@ -74,7 +74,7 @@
 - name: report-of-an-old-claim
   guarantee: G16
   rule: an executor's report is valid only under its latest claim
-  new: 'if err == nil && (claim == 0 || f.Ended) {'
+  new: 'if claim == 0 || f.Ended {'
   tests: [./fsm TestG16_ReplacedExecutorHasNoEffect, ./fsm, ./driverhost, ./scripts/sim]
 
 - name: executor-not-compared
@@ -92,7 +92,7 @@
 - name: refusal-after-unknown-opens
   guarantee: G9
   rule: a refusal after an unknown outcome leaves the gates closed
-  new: 'case !f.Unknown || !c.Held:'
+  new: 'if f.Unknown && cl.Held {'
   tests: [./fsm TestG9_GroupDoesNotOpenWhatItsClusterHolds, ./fsm, ./scripts/sim]
 
 - name: nothing-begun-counts-as-unknown
@@ -107,7 +107,7 @@
 - name: replaced-attempt-counts-as-not-begun
   guarantee: G9
   rule: an attempt that claimed and did not end may have promoted something, whatever later attempts report
-  new: 'func (f *Failover) mayHavePromoted() bool { return f.Unknown || f.ClaimIndex != 0 && !f.Ended && len(f.NotBegun) == 0 }'
+  new: 'return f.Unknown || (f.hasOpenClaim() && len(f.NotBegun) == 0)'
   tests: [./fsm G9]
 
 - name: failed-creation-promoted
@@ -142,7 +142,7 @@
 - name: epoch-stays
   guarantee: G2
   rule: every switch has an epoch of its own
-  new: 'cl.Epoch, cl.Claim, cl.Claims = max(cl.Epoch, 2), f.ClaimIndex, ""'
+  new: 'cl.Epoch = max(cl.Epoch, 2)'
   tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost, ./scripts/sim]
 
 - name: registration-rewrites-the-cluster
@@ -224,19 +224,19 @@
 - name: no-deadline-for-a-drain
   guarantee: G5
   rule: a member that does not drain in time is refused its next lease
-  new: 'left = 1000*o.Limits.Drain - o.lasted(f)'
+  new: 'left = 1000*o.Limits.Drain - o.stepAge(f)'
   tests: [./fsm TestOverdue, ./fsm, ./scripts/sim]
 
 - name: attempts-without-end
   guarantee: G5
   rule: a failover ends after a limited number of attempts
-  new: 'case !forgiven && f.Attempt-f.Unclaimed >= 1000*o.Limits.Attempts:'
+  new: 'if !leaseLost && claimed >= 1000*o.Limits.Attempts {'
   tests: [./fsm TestG5_EveryFailoverEnds, ./fsm, ./scripts/sim]
 
 - name: unclaimed-attempt-waits
   guarantee: G5
   rule: an attempt that its executor does not claim goes to another member
-  new: 'if !f.promoting(o) {'
+  new: 'if !f.awaitsAttempt(o) {'
   tests: [./fsm Plan]
 
 - name: unclaimed-attempts-use-up-the-tries
@@ -248,7 +248,7 @@
 - name: executor-without-a-driver
   guarantee: G5
   rule: a member without a working driver executes no failover
-  new: 'if o.Live[svc.Host] && s.Foreign(svc.Host) == nil && svc.hasTarget(f.Target) {'
+  new: 'driverWorks := true'
   tests: [./fsm Plan]
 
 - name: volumes-for-a-member-without-a-driver
@@ -350,7 +350,7 @@
 - name: foreign-executes
   guarantee: G10
   rule: a member that found storage other than its cluster's gets no attempt
-  new: 'if o.Live[svc.Host] && svc.Broken() == nil && svc.hasTarget(f.Target) {'
+  new: 'seesOwnStorage := true'
   tests: [./fsm ForeignMember]
 
 - name: foreign-admitted
@@ -362,7 +362,7 @@
 - name: ahead-fails-over
   guarantee: trust
   rule: a cluster whose storage is ahead of the log takes no failover until it is adopted
-  new: 'return cmp.Or(c.check(s, cl), c.checkGroup(s, cl), c.checkSuspects(s))'
+  new: 'if err := s.refuseAhead(cl.Name); err != nil && false {'
   tests: ['./fsm StorageIsAhead|StorageAhead']
 
 - name: ahead-claims
@@ -374,7 +374,7 @@
 - name: ahead-waits
   guarantee: G5
   rule: a failover whose storage turns out to be ahead of the log ends
-  new: 'if cmd, decided := s.planAhead(f, o); decided && f.Unknown {'
+  new: 'if cmd, decided := s.planStorageAhead(f, o); decided && f.Unknown {'
   tests: ['./fsm StorageIsAhead|StorageAhead']
 
 - name: ahead-admitted
@@ -607,7 +607,7 @@
 - name: deleted-volume-must-follow
   guarantee: G5
   rule: a volume that is being deleted need not follow a failover
-  new: '_ = s.isDeleted'
+  new: '_ = s.isBeingDeleted'
   tests: [./fsm VolumeBeingDeleted]
 
 - name: members-sleep-through-their-turn
@@ -671,7 +671,7 @@
 - name: held-gates-opened-as-planned
   guarantee: G9
   rule: a planned failover that no driver can execute is refused, also while the gates are held
-  new: 'if c.Mode == Planned && target != c.from(s, cl) && s.allReport(cl.Name, func(r *Report) bool { return r.ForcedOnly }) {'
+  new: 'needsPromotion := target != c.sourceSite(s, cl)'
   tests: [./fsm PlannedFailoverNeeds]
 
 - name: open-site-forgotten
@@ -779,7 +779,7 @@
 - name: told-without-the-recovery
   guarantee: G3
   rule: a driver is told its site with a token that contains the last recovery
-  new: 't := Task{Host: host, Cluster: cl.Name, Target: cl.ActiveBackendID, Epoch: cl.Epoch, Claim: cl.Claim}'
+  new: 't.Claim = cl.Claim'
   tests: [./scripts/sim StorageRefuses]
 
 - name: third-attachment-of-a-migration
@@ -1270,7 +1270,7 @@
 - name: lapses-without-end
   guarantee: G5
   rule: a failover forgives a limited number of lost leases
-  new: 'return s.has(forgivesLapses) && f.interrupted() && inTime'
+  new: 'withinLimit := true'
   tests: [./fsm TestG5_EveryFailoverEnds]
 
 - name: late-request-begins
@@ -1366,7 +1366,7 @@
 - name: suspect-promoted-by-plan
   guarantee: G17
   rule: a planned failover promotes no faulty replica
-  new: 'if true {'
+  new: 'if abilities.Ancestry || true {'
   tests: ['./fsm FindingStays']
 
 - name: served-before-the-survey
