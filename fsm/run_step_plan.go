@@ -7,7 +7,7 @@ import (
 
 const (
 	// stepPatience is the least time that a step waits for a member that can run it, and for that
-	// member's claim. With the default limits it waits longer, see [Limits.absence].
+	// member's claim. With the default limits it waits longer, see [Limits.memberReturnTimeout].
 	stepPatience = 30 * time.Second
 	// longestStepPause bounds the pause before the next attempt at a step that is repeated.
 	longestStepPause = 5 * time.Minute

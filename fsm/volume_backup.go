@@ -27,14 +27,14 @@ type VolumeBackup struct {
 	UpdatedAt   Time         `cbor:"16,keyasint,omitempty"`
 	Index       uint64       `cbor:"17,keyasint,omitempty"` // log index of its creation, see nextIn
 
-	Store     string `cbor:"18,keyasint,omitempty"` // empty after a move from Cinder, see [State.StoreOf]
+	Store     string `cbor:"18,keyasint,omitempty"` // empty after an import from Cinder, see [State.StoreOf]
 	Service   string `cbor:"19,keyasint,omitempty"` // see [BackupStore]
-	Account   string `cbor:"20,keyasint,omitempty"` // the project in whose account at the store it lies, if not its own
+	Account   string `cbor:"20,keyasint,omitempty"` // the project whose store account holds it, if not ProjectID
 	Container string `cbor:"21,keyasint,omitempty"`
 	Key       string `cbor:"22,keyasint,omitempty"` // Cinder's service_metadata
 	Objects   int    `cbor:"23,keyasint,omitempty"`
 	Stored    bool   `cbor:"24,keyasint,omitempty"` // the store may have a part of it, which its deletion removes
-	Whole     bool   `cbor:"25,keyasint,omitempty"` // the store has all of it; no other backup is available
+	Whole     bool   `cbor:"25,keyasint,omitempty"` // the store has all of it; required for the status available
 
 	// Remains is the driver's note of a job that was not closed. The backup's deletion closes it.
 	Remains string `cbor:"26,keyasint,omitempty" bytes:"16384"`
@@ -110,7 +110,8 @@ func (s *State) BackupChain(id string) (chain []VolumeBackup) {
 		if !ok || len(chain) == maxChain {
 			return nil
 		}
-		chain, id = append(chain, b), b.ParentID
+		chain = append(chain, b)
+		id = b.ParentID
 	}
 	return chain
 }
@@ -151,12 +152,15 @@ func (s *State) removeBackup(b *VolumeBackup) {
 	s.countBackup(b, -1)
 }
 
+// countBackup updates the quota usage and the parent's child count. By is 1 or -1.
 func (s *State) countBackup(b *VolumeBackup, by int) {
 	if b.ParentID != "" {
 		add(s.increments, b.ParentID, by)
 	}
 	u := s.BackupUsage(b.ProjectID)
-	if u = (BackupUsage{u.Backups + int64(by), u.Gigabytes + int64(by)*b.Size}); u.Backups == 0 {
+	u.Backups += int64(by)
+	u.Gigabytes += int64(by) * b.Size
+	if u.Backups == 0 {
 		s.backupUsage.Delete(b.ProjectID)
 		return
 	}

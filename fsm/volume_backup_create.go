@@ -1,16 +1,13 @@
 package fsm
 
-import (
-	"cmp"
-	"strings"
-)
+import "cmp"
 
 // CreateVolumeBackup requests a backup of a volume, or of one of its snapshots.
 //
 // An idle volume is backing-up meanwhile, which keeps servers away. A volume in use is read from a
 // frozen copy and keeps its status, because its servers must be able to follow a failover.
 type CreateVolumeBackup struct {
-	Backup VolumeBackup `cbor:"1,keyasint"`           // its id, source, owner, description, zone and container count
+	Backup VolumeBackup `cbor:"1,keyasint"`           // only id, source, owner, description, zone and container are used
 	Force  bool         `cbor:"2,keyasint,omitempty"` // allow it while the volume is in use
 	Host   string       `cbor:"3,keyasint,omitempty"`
 
@@ -25,9 +22,17 @@ func (c CreateVolumeBackup) apply(s *State, m Meta) error {
 		return err
 	}
 	b := c.Backup.newRecord(s, m)
-	if err := cmp.Or(c.setSource(s, b, &seen), c.setStoreAndParent(s, b, &seen), s.admitBackup(b), sameEncryption("volume_id", v.ID, v.KeyID, b.KeyID)); err != nil {
+	if err := c.setSource(s, b, &seen); err != nil {
 		return err
 	}
+	if err := c.setStoreAndParent(s, b, &seen); err != nil {
+		return err
+	}
+	if err := cmp.Or(s.admitBackup(b), sameEncryption("volume_id", v.ID, v.KeyID, b.KeyID)); err != nil {
+		return err
+	}
+
+	// Only a backup that reads the volume itself changes the volume's status.
 	op := &Operation{Kind: OpBackUpVolume, Host: s.ownerFor(v, c.Host), SnapshotID: b.SnapshotID, Job: Job{BackupID: b.ID}}
 	if b.SnapshotID != "" || s.attached(v.ID) {
 		op.Kind = OpBackUpCopy
@@ -44,20 +49,35 @@ func (c CreateVolumeBackup) apply(s *State, m Meta) error {
 	return nil
 }
 
-// newRecord returns the first record of a backup, with the fields that every request may set.
+// newRecord returns the initial record of a backup. It takes from b only the fields that every request may set.
 func (b *VolumeBackup) newRecord(s *State, m Meta) *VolumeBackup {
 	return &VolumeBackup{
-		ID: b.ID, VolumeID: b.VolumeID, SnapshotID: b.SnapshotID, ProjectID: b.ProjectID, UserID: b.UserID, Zone: b.Zone,
-		Name: b.Name, Description: b.Description, Metadata: setPairs(nil, b.Metadata), Container: b.Container, KeyID: b.KeyID, TypeID: b.TypeID,
-		Status: StatusCreating, CreatedAt: m.At, DataAt: m.At, Index: s.nextIn(s.backupOrder, m),
+		ID:          b.ID,
+		VolumeID:    b.VolumeID,
+		SnapshotID:  b.SnapshotID,
+		ProjectID:   b.ProjectID,
+		UserID:      b.UserID,
+		Zone:        b.Zone,
+		Name:        b.Name,
+		Description: b.Description,
+		Metadata:    setPairs(nil, b.Metadata),
+		Container:   b.Container,
+		KeyID:       b.KeyID,
+		TypeID:      b.TypeID,
+		Status:      StatusCreating,
+		CreatedAt:   m.At,
+		DataAt:      m.At,
+		Index:       s.nextIn(s.backupOrder, m),
 	}
 }
 
 // setSource gives a backup the size and the time of its source, if that can be read.
 func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) error {
-	b.Size, b.Zone = v.Size, cmp.Or(b.Zone, s.ZoneOf(v))
+	b.Size = v.Size
+	b.Zone = cmp.Or(b.Zone, s.ZoneOf(v))
 	if b.SnapshotID == "" {
-		if v.Status != StatusAvailable && (v.Status != StatusInUse || !c.Force) {
+		readable := v.Status == StatusAvailable || (v.Status == StatusInUse && c.Force)
+		if !readable {
 			return statusRefusal(v.Status, StatusAvailable)
 		}
 		return cmp.Or(v.refuseUnadopted(), s.refuseConcurrentBackup(v.ID))
@@ -66,7 +86,8 @@ func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) erro
 	if !ok || sn.VolumeID != v.ID {
 		return noSnapshot(b.SnapshotID)
 	}
-	b.Size, b.DataAt = sn.Size, sn.CreatedAt
+	b.Size = sn.Size
+	b.DataAt = sn.CreatedAt
 	return sn.CheckSource()
 }
 
@@ -80,32 +101,46 @@ func (s *State) refuseConcurrentBackup(volume string) error {
 	return nil
 }
 
-// setStoreAndParent gives a backup its store, and its parent there.
+// setStoreAndParent chooses the store of a backup, and the parent of an incremental one.
 func (c CreateVolumeBackup) setStoreAndParent(s *State, b *VolumeBackup, v *Volume) error {
 	store, err := s.storeFor(v)
-	if b.Store, b.Service = store.Name, store.Service; err != nil || !c.Incremental {
+	if err != nil {
 		return err
 	}
+	b.Store = store.Name
+	b.Service = store.Service
+	if !c.Incremental {
+		return nil
+	}
+
 	parent, err := s.parentFor(b)
 	if err != nil {
 		return err
 	}
-	at, _ := s.StoreOf(&parent)
-	if at.Name == b.Store && parent.Size == b.Size && (parent.KeyID == "") == (b.KeyID == "") && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID) {
+	if s.canExtendChain(&parent, b) { // otherwise b becomes a full backup
 		b.ParentID = parent.ID
 	}
 	return nil
+}
+
+// canExtendChain reports whether b can be stored as an increment of parent.
+func (s *State) canExtendChain(parent, b *VolumeBackup) bool {
+	store, _ := s.StoreOf(parent)
+	encryptionMatches := (parent.KeyID == "") == (b.KeyID == "")
+	compatible := store.Name == b.Store && parent.Size == b.Size && encryptionMatches
+	return compatible && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID)
 }
 
 // parentFor returns the project's newest usable backup of the volume. For a snapshot, it prefers one
 // with older data. No two backups of a chain are written at once.
 func (s *State) parentFor(b *VolumeBackup) (parent VolumeBackup, err error) {
 	for _, earlier := range s.BackupsOf(b.VolumeID) {
+		newerThanSnapshot := b.SnapshotID != "" && parent.DataAt > b.DataAt
 		switch {
 		case earlier.ProjectID != b.ProjectID: //mutant:parent-of-another-project
 		case earlier.Status.busy():
 			return parent, refuseField(ErrConflict, BackupParentBusy, "incremental", earlier.ID, earlier.Status)
-		case earlier.Usable() && (parent.ID == "" || b.SnapshotID != "" && parent.DataAt > b.DataAt):
+		case earlier.Usable() && (parent.ID == "" || newerThanSnapshot):
 			parent = earlier
 		}
 	}
@@ -120,75 +155,18 @@ func (s *State) admitBackup(b *VolumeBackup) error {
 	if _, taken := s.backups.Get(b.ID); taken {
 		return refuseField(ErrExists, VolumeBackupExists, "id", b.ID)
 	}
-	if err := checkName("id", b.ID); err != nil || b.ProjectID == "" {
+	if err := checkName("id", b.ID); err != nil {
 		return err
 	}
-	has := s.BackupUsage(b.ProjectID)
-	if limit := s.Limit(b.ProjectID, ResourceBackupGigabytes); limit >= 0 && has.Gigabytes+b.Size > limit {
-		return overQuota(ResourceBackupGigabytes, b.Size, BackupGigabytesExceeded, limit, has.Gigabytes)
+	if b.ProjectID == "" {
+		return nil // no quota applies
 	}
-	if limit := s.Limit(b.ProjectID, ResourceBackups); limit >= 0 && has.Backups >= limit {
+	used := s.BackupUsage(b.ProjectID)
+	if limit := s.Limit(b.ProjectID, ResourceBackupGigabytes); limit >= 0 && used.Gigabytes+b.Size > limit {
+		return overQuota(ResourceBackupGigabytes, b.Size, BackupGigabytesExceeded, limit, used.Gigabytes)
+	}
+	if limit := s.Limit(b.ProjectID, ResourceBackups); limit >= 0 && used.Backups >= limit {
 		return overQuota(ResourceBackups, 1, BackupsExceeded, limit)
-	}
-	return nil
-}
-
-// ImportVolumeBackup adds the record of a backup that a store has already. It is available once a
-// member has found it there. If that fails, deleting the record leaves the store alone.
-type ImportVolumeBackup struct {
-	Backup VolumeBackup `cbor:"1,keyasint"`           // as for [CreateVolumeBackup], and with its size, times, parent and place
-	Others bool         `cbor:"2,keyasint,omitempty"` // it may lead to the data of other projects
-}
-
-// maxBackupSize bounds the size in a record, in GiB, so that its bytes fit into an integer.
-const maxBackupSize = 1 << 30
-
-func (c ImportVolumeBackup) apply(s *State, m Meta) error {
-	told, b := &c.Backup, c.Backup.newRecord(s, m)
-	store, ok := s.StoreOf(told)
-	if !ok {
-		return noStore(told)
-	}
-	if told.Size < 1 || told.Size > maxBackupSize {
-		return refuseField(ErrInvalid, VolumeSizeInvalid, "size", told.Size)
-	}
-	b.Store, b.Service, b.Account, b.Key, b.Objects = store.Name, told.Service, told.Account, told.Key, max(told.Objects, 0)
-	b.Size, b.ParentID, b.DataAt = told.Size, told.ParentID, min(cmp.Or(told.DataAt, told.CreatedAt, m.At), m.At)
-	op, err := s.storeOperation(OpImportBackup, b)
-	if err := cmp.Or(checkName("volume_id", b.VolumeID), s.admitBackup(b), c.checkParent(s, b), c.checkOwner(s, b), err); err != nil {
-		return err
-	}
-	s.addBackup(b)
-	s.owe(op, m)
-	return nil
-}
-
-func (c ImportVolumeBackup) checkParent(s *State, b *VolumeBackup) error {
-	if b.ParentID == "" {
-		return nil
-	}
-	parent, ok := s.VolumeBackup(b.ParentID)
-	if store, _ := s.StoreOf(&parent); !ok || parent.Status == StatusDeleting || store.Name != b.Store || parent.ProjectID != b.ProjectID && !c.Others {
-		return refuseField(ErrConflict, BackupParentUnknown, "parent_id", b.ParentID)
-	}
-	return nil
-}
-
-// checkOwner rejects a record that names the account, the volume or the backup of another project.
-// Every format has one of the last two in its key, unless an escape of JSON hides it.
-func (c ImportVolumeBackup) checkOwner(s *State, b *VolumeBackup) error {
-	if c.Others {
-		return nil
-	}
-	v, known := s.stored(b.VolumeID)
-	foreign := known && v.ProjectID != b.ProjectID || cmp.Or(b.Account, b.ProjectID) != b.ProjectID || strings.Contains(b.Key, `\`)
-	s.backups.Scan(func(_ string, other *VolumeBackup) bool {
-		named := other.VolumeID == b.VolumeID || strings.Contains(b.Key, other.ID) || strings.Contains(b.Key, other.VolumeID)
-		foreign = foreign || named && other.ProjectID != b.ProjectID && other.Stored
-		return !foreign
-	})
-	if foreign { //mutant:backup-of-another-project-imported
-		return refuseField(ErrConflict, BackupOfAnotherProject, "backup_url", b.ID)
 	}
 	return nil
 }
@@ -199,10 +177,14 @@ func (s *State) endBackup(op *Operation, why *Refusal, m Meta) {
 	if !ok {
 		return
 	}
-	if b.Remains = cmp.Or(op.Job.Note, b.Remains); why == nil {
-		b.Status, b.Stored, b.Whole = StatusAvailable, true, true
+	b.Remains = cmp.Or(op.Job.Note, b.Remains)
+	if why == nil {
+		b.Status = StatusAvailable
+		b.Stored = true
+		b.Whole = true
 	} else {
-		b.Status, b.Problem = StatusError, why
+		b.Status = StatusError
+		b.Problem = why
 	}
 	s.putBackup(&b, m)
 }

@@ -3,7 +3,7 @@ package fsm
 import "slices"
 
 // ReportBackup says whether a restore or a drill could read a backup. A damaged one stays available,
-// because the store may be mended, and the next reading or a reset clears the finding.
+// because the store may be repaired, and the next reading or a reset clears the finding.
 type ReportBackup struct {
 	Host  string `cbor:"1,keyasint"`
 	ID    string `cbor:"2,keyasint"`
@@ -13,8 +13,10 @@ type ReportBackup struct {
 func (c ReportBackup) service() string { return c.Host }
 
 func (c ReportBackup) apply(s *State, m Meta) error { //nolint:unparam // as every command
+	// A successful read proves the whole chain. A failed read does not tell which ancestor is damaged.
 	for i, link := range s.BackupChain(c.ID) {
-		switch b, _ := deref(s.backups.Get(link.ID)); {
+		b, _ := deref(s.backups.Get(link.ID))
+		switch {
 		case !b.Usable():
 		case c.Error == "" && b.Problem != nil:
 			b.Problem = nil

@@ -59,43 +59,60 @@ type DeleteVolumeBackup struct {
 
 func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 	b, ok := s.VolumeBackup(c.ID)
-	switch jobs := s.JobsOf(c.ID); {
-	case !ok:
+	if !ok {
 		return noBackup(c.ID)
-	case len(jobs) > 0 && (!c.Force || c.Forget || b.Status != StatusCreating): //mutant:backup-deleted-during-a-restore
+	}
+	jobs := s.JobsOf(c.ID)
+	cancelsCreation := c.Force && !c.Forget && b.Status == StatusCreating
+	switch {
+	case len(jobs) > 0 && !cancelsCreation: //mutant:backup-deleted-during-a-restore
 		return backupStatusRefusal(&b, "available", "error")
 	case s.Increments(b.ID) > 0: //mutant:parent-backup-deleted
 		return refuseField(ErrConflict, VolumeBackupHasIncrements, "backup_id", b.ID)
-	case len(jobs) > 0:
-		jobs[0].Job.Cancelled, jobs[0].Job.Discard = true, true
-		s.replaceOperation(&jobs[0])
+	}
+
+	// The end of the cancelled job repeats this command, see endJob.
+	if len(jobs) > 0 {
+		creation := &jobs[0]
+		creation.Job.Cancelled = true
+		creation.Job.Discard = true
+		s.replaceOperation(creation)
 		return nil
-	case c.Forget || !b.Stored:
+	}
+	if c.Forget || !b.Stored {
 		s.dropBackup(&b)
 		return nil
-	case b.Remains != "" && s.workedOn(b.VolumeID): // closing its job could end the connection of another
+	}
+
+	// A member deletes the data. It also closes a leftover job, which could disconnect another job on the volume.
+	if b.Remains != "" && s.workedOn(b.VolumeID) {
 		return refuseField(ErrConflict, SourceBeingCopied, "volume_id", b.VolumeID)
 	}
 	op, err := s.storeOperation(OpDeleteBackup, &b)
 	if err != nil {
 		return err
 	}
-	b.Status, b.Whole, b.Problem = StatusDeleting, false, nil
+	b.Status = StatusDeleting
+	b.Whole = false
+	b.Problem = nil
 	s.putBackup(&b, m)
 	s.owe(op, m)
 	return nil
 }
 
 // endBackupDeletion drops a backup, or leaves it in error as Cinder does.
-func (s *State) endBackupDeletion(op *Operation, why *Refusal, m Meta) {
-	switch b, ok := deref(s.backups.Get(op.Job.BackupID)); {
-	case !ok:
-	case why == nil:
-		s.dropBackup(&b)
-	default:
-		b.Status, b.Problem = StatusError, refuse(ErrConflict, DeletionFailed).because(why)
-		s.putBackup(&b, m)
+func (s *State) endBackupDeletion(op *Operation, failure *Refusal, m Meta) {
+	b, ok := deref(s.backups.Get(op.Job.BackupID))
+	if !ok {
+		return
 	}
+	if failure == nil {
+		s.dropBackup(&b)
+		return
+	}
+	b.Status = StatusError
+	b.Problem = refuse(ErrConflict, DeletionFailed).because(failure)
+	s.putBackup(&b, m)
 }
 
 func (s *State) dropBackup(b *VolumeBackup) {

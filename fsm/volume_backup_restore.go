@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"cmp"
-	"strings"
-)
+import "strings"
 
 // RestoreVolume overwrites a volume that is available, or whose last restore has failed. The bytes
 // beyond the backup's size stay.
@@ -28,7 +25,8 @@ func (c RestoreVolume) apply(s *State, m Meta) error {
 	if err := s.checkRestore(v, c.BackupID); err != nil {
 		return err
 	}
-	return s.beginOverwrite(v, &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}, KeyID: c.KeyID}, m)
+	op := &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}, KeyID: c.KeyID}
+	return s.beginOverwrite(v, op, m)
 }
 
 // CheckRestoreInto returns why a cluster cannot restore a backup into a volume of a size in GiB.
@@ -43,10 +41,13 @@ func (s *State) CheckRestoreInto(cluster string, size int64, backup string) erro
 		return refuseField(ErrInvalid, SmallerThanBackup, "size", size, b.Size)
 	}
 	stores, err := s.storesOf(cluster)
-	if _, has := b.StoreAmong(stores); err == nil && !has {
+	if err != nil {
+		return err
+	}
+	if _, ok := b.StoreAmong(stores); !ok {
 		return noStore(&b)
 	}
-	return err
+	return nil
 }
 
 // prepareCreateFromBackup marks a new volume as waiting for a backup, unless the backup's id is empty.
@@ -62,8 +63,11 @@ func (s *State) prepareCreateFromBackup(v *Volume, backup string) error {
 }
 
 func (s *State) checkRestore(v *Volume, backup string) error {
+	if err := s.CheckRestoreInto(v.clusterName(), v.Size, backup); err != nil {
+		return err
+	}
 	b, _ := s.VolumeBackup(backup)
-	return cmp.Or(s.CheckRestoreInto(v.clusterName(), v.Size, backup), sameEncryption("backup_id", backup, b.KeyID, v.KeyID))
+	return sameEncryption("backup_id", backup, b.KeyID, v.KeyID)
 }
 
 // restoreIntoNewVolume owes the restore into a volume that the storage has just created for it.
@@ -91,20 +95,26 @@ const SourceBackupKey = "src_backup_id"
 
 // endRestore gives a volume what its backup has kept, by Cinder's rules.
 func endRestore(e *ending) {
-	if endOverwrite(e); e.why != nil {
+	endOverwrite(e)
+	if e.why != nil {
 		return
 	}
-	was, _ := deref(e.report.Restored, true)
-	if was.Name != "" && (e.v.Name == "" || strings.HasPrefix(e.v.Name, RestoredNamePrefix)) {
-		e.v.Name, e.v.Description = was.Name, was.Description
+
+	// A name that the user has chosen stays. Saved metadata replace the volume's own.
+	saved, _ := deref(e.report.Restored, true)
+	if saved.Name != "" && (e.v.Name == "" || strings.HasPrefix(e.v.Name, RestoredNamePrefix)) {
+		e.v.Name = saved.Name
+		e.v.Description = saved.Description
 	}
-	if len(was.Metadata) > 0 {
-		e.v.Metadata = setPairs(nil, was.Metadata)
+	if len(saved.Metadata) > 0 {
+		e.v.Metadata = setPairs(nil, saved.Metadata)
 	}
-	if image, _ := setProperties(nil, was.ImageMetadata); len(image) > 0 { // none, if they exceed the bound
+	if image, _ := setProperties(nil, saved.ImageMetadata); len(image) > 0 { // none, if they exceed the bound
 		e.v.ImageMetadata = image
 	}
-	e.v.Bootable = e.v.Bootable || was.Bootable || len(was.ImageMetadata) > 0
+	e.v.Bootable = e.v.Bootable || saved.Bootable || len(saved.ImageMetadata) > 0
+
+	// Record where the data came from.
 	if b, _ := e.VolumeBackup(e.op.Job.BackupID); b.VolumeID != e.v.ID {
 		e.v.Metadata = setPairs(e.v.Metadata, []KeyValue{{Key: SourceBackupKey, Value: b.ID}})
 	}

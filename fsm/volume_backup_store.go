@@ -21,8 +21,8 @@ func (s *State) BackupStores() (all []BackupStore) {
 // StoreOf returns the store of a backup, if a member has it.
 func (s *State) StoreOf(b *VolumeBackup) (BackupStore, bool) { return b.StoreAmong(s.BackupStores()) }
 
-// StoreAmong finds the backup's store in a list. Cinder has no names for stores, so a backup that has
-// moved in is in the first one of its format.
+// StoreAmong finds the backup's store in a list. Cinder has no names for stores, so an imported
+// backup is in the first store of its format.
 func (b *VolumeBackup) StoreAmong(stores []BackupStore) (BackupStore, bool) {
 	for _, st := range stores {
 		if sameFormat(st.Service, b.Service) && (b.Store == "" || b.Store == st.Name) {
@@ -39,7 +39,7 @@ func sameFormat(service, other string) bool {
 		"cinder.backup.drivers.nfs.NFSBackupDriver",
 		"cinder.backup.drivers.glusterfs.GlusterfsBackupDriver",
 	}
-	return service == other || slices.Contains(directories, service) && slices.Contains(directories, other)
+	return service == other || (slices.Contains(directories, service) && slices.Contains(directories, other))
 }
 
 func noStore(b *VolumeBackup) error {
@@ -48,7 +48,8 @@ func noStore(b *VolumeBackup) error {
 
 // storesOf returns the stores to and from which a cluster can copy volumes, or why it cannot.
 func (s *State) storesOf(cluster string) ([]BackupStore, error) {
-	switch offered, _ := s.Abilities(cluster); {
+	offered, _ := s.Abilities(cluster)
+	switch {
 	case len(offered.Stores) == 0:
 		return nil, refuseField(ErrConflict, BackupStoreMissing, "cluster", cluster)
 	case !offered.Blocks:
@@ -83,9 +84,12 @@ func (s *State) storeOperation(kind OperationKind, b *VolumeBackup) (op *Operati
 			continue
 		}
 		svc, _ := s.Service(s.ownerFor(&Volume{Cluster: cl.Name}, ""))
-		if err = s.serves(&cl); err != nil {
+		err = s.serves(&cl)
+		if err != nil {
 			continue
 		}
+
+		// A member that cannot work now is the last resort: the operation then waits.
 		able := svc.CannotWork(&cl) == nil
 		if op == nil || able {
 			op = &Operation{Kind: kind, Cluster: cl.Name, Host: svc.Host, Job: Job{BackupID: b.ID}}

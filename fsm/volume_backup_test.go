@@ -69,7 +69,7 @@ func (h *history) checkBackups() {
 	h.Helper()
 	usage := map[string]fsm.BackupUsage{}
 	for b := range h.s.VolumeBackups(0) {
-		changes := slices.ContainsFunc(h.s.JobsOf(b.ID), func(op fsm.Operation) bool { return op.RunsJob() && op.Kind != fsm.OpRestoreVolume })
+		changes := slices.ContainsFunc(h.s.JobsOf(b.ID), func(op fsm.Operation) bool { return op.UsesBackupStore() && op.Kind != fsm.OpRestoreVolume })
 		if changes != busy(b.Status, false) || b.Usable() && (!b.Whole || len(h.s.BackupChain(b.ID)) == 0) {
 			h.Errorf("%+v has the jobs %+v", b, h.s.JobsOf(b.ID))
 		}

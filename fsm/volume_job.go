@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"cmp"
-	"iter"
-)
+import "iter"
 
 // Job is the part of an [Operation] that works on a backup, an image or a migration, perhaps for hours. Any member
 // continues it from what the log has.
@@ -13,7 +10,7 @@ type Job struct {
 	BackupID  string `cbor:"2,keyasint,omitempty"`
 	Bandwidth int64  `cbor:"3,keyasint,omitempty"` // MiB a second; 0: as the node is configured
 	Cancelled bool   `cbor:"4,keyasint,omitempty"` // the member cleans up, and the job fails
-	Discard   bool   `cbor:"5,keyasint,omitempty"` // the backup is deleted then
+	Discard   bool   `cbor:"5,keyasint,omitempty"` // delete the backup once the job has ended
 
 	Migration string `cbor:"6,keyasint,omitempty"` // the volume whose migration it serves
 }
@@ -21,11 +18,11 @@ type Job struct {
 // JobProgress is how far a job has got. A member commits its outcome before it cleans up, so the next
 // member never continues a copy whose source or beginning is gone.
 type JobProgress struct {
-	Reports uint64 `cbor:"1,keyasint,omitempty"` // counts them, so a late report cannot undo a later one
+	Reports uint64 `cbor:"1,keyasint,omitempty"` // sequence number, so a late report cannot undo a later one
 	Epoch   uint64 `cbor:"2,keyasint,omitempty"` // in which the copy has begun; 0 before that
 	BeganAt Time   `cbor:"3,keyasint,omitempty"`
 	Opened  bool   `cbor:"4,keyasint,omitempty"`               // the driver has opened the blocks, and frozen them if need be
-	Note    string `cbor:"5,keyasint,omitempty" bytes:"16384"` // the driver's
+	Note    string `cbor:"5,keyasint,omitempty" bytes:"16384"` // the driver's own state, for resuming or closing the job
 
 	// Done is the work that is durable, in bytes. Total may exceed the volume's size, and is 0 while unknown.
 	Done  int64 `cbor:"6,keyasint,omitempty"`
@@ -34,7 +31,7 @@ type JobProgress struct {
 	Copied bool   `cbor:"8,keyasint,omitempty"`
 	Error  string `cbor:"9,keyasint,omitempty" chars:"4096"`
 
-	// The place of a new backup. The log has it before the store has a byte.
+	// The location of a new backup. It is committed before the first write to the store.
 	Container string `cbor:"10,keyasint,omitempty"`
 	Key       string `cbor:"11,keyasint,omitempty"`
 	Objects   int    `cbor:"12,keyasint,omitempty"`
@@ -42,19 +39,26 @@ type JobProgress struct {
 	Waits string `cbor:"13,keyasint,omitempty" chars:"4096"` // why the store is unavailable, while it is
 
 	Cause Reason `cbor:"14,keyasint,omitempty"` // as in [EndOperation]
-	// Grown is the size in GiB to which the job has extended its volume, to make room for the header of its encryption.
+	// Grown is the size in GiB to which the job has extended its volume, for the encryption header.
 	Grown int64 `cbor:"15,keyasint,omitempty"`
 }
 
-// HasJob reports whether [State.Jobs] yields the operation. The copy of an image becomes a job with its
-// first report, because only its member knows whether the driver does it alone.
-// A [Migration] is one job, with several operations.
-func (op *Operation) HasJob() bool {
-	return op.Job.BackupID != "" || op.Job.Reports > 0 && op.Job.Migration == ""
+// IsListedJob reports whether [State.Jobs] yields the operation, so that users can see and cancel it.
+// Every operation for a volume backup is listed. An image copy is listed from its first progress report,
+// because only its member knows whether the driver copies by itself. The operations of a [Migration]
+// are not: the migration is shown as one job.
+func (op *Operation) IsListedJob() bool {
+	if op.Job.BackupID != "" {
+		return true
+	}
+	return op.Job.Reports > 0 && op.Job.Migration == ""
 }
 
-// RunsJob reports whether the operation works on a backup, and does not just create a volume for one.
-func (op *Operation) RunsJob() bool { return op.Job.BackupID != "" && op.Kind != OpCreateVolume }
+// UsesBackupStore reports whether the operation creates, restores, imports or deletes a volume backup.
+// Creating the empty volume for a restore is a listed job, but needs no backup store.
+func (op *Operation) UsesBackupStore() bool {
+	return op.Job.BackupID != "" && op.Kind != OpCreateVolume
+}
 
 // BacksUp reports whether the operation makes a backup.
 func (op *Operation) BacksUp() bool { return op.Kind == OpBackUpVolume || op.Kind == OpBackUpCopy }
@@ -94,22 +98,34 @@ func (c ReportJob) apply(s *State, m Meta) error {
 		return err
 	}
 	op := *owed
-	b, ok := deref(s.backups.Get(op.Job.BackupID))
-	if !ok && !op.reportsProgress() || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
+	progress := c.Progress
+	b, hasBackup := deref(s.backups.Get(op.Job.BackupID))
+	isJob := hasBackup || op.reportsProgress()
+	inSequence := progress.Reports == op.Job.Reports+1 //mutant:late-progress-of-a-job
+	if !isJob || !inSequence {
 		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
 	}
-	if p := c.Progress; op.BacksUp() && p.Epoch != 0 {
-		if p.Opened && !op.Job.Opened && op.Freezes() {
-			b.DataAt = m.At // it may have waited for its turn
+
+	// Record where a new backup is written, so that a deletion finds even a partial one.
+	if op.BacksUp() && progress.Epoch != 0 {
+		justFrozen := op.Freezes() && progress.Opened && !op.Job.Opened
+		if justFrozen {
+			b.DataAt = m.At // the job may have been queued since the request
 		}
-		b.Container, b.Key, b.Objects, b.Stored = p.Container, p.Key, p.Objects, true
+		b.Container = progress.Container
+		b.Key = progress.Key
+		b.Objects = progress.Objects
+		b.Stored = true
 		s.putBackup(&b, m)
 	}
-	if v, _, err := s.editVolume(op.VolumeID); err == nil && v.Partial && c.Progress.Grown == v.Size+1 {
+
+	// The job may have extended its volume by 1 GiB for the encryption header.
+	if v, _, err := s.editVolume(op.VolumeID); err == nil && v.Partial && progress.Grown == v.Size+1 {
 		v.Size++
 		s.putVolume(v, m)
 	}
-	op.Job.JobProgress = c.Progress
+
+	op.Job.JobProgress = progress
 	s.replaceOperation(&op)
 	return nil
 }
@@ -139,17 +155,23 @@ func (c SteerJob) apply(s *State, _ Meta) error {
 		}
 	}
 	op, _ := s.Operation(c.Operation)
-	if !op.HasJob() {
+	if !op.IsListedJob() {
 		return refuseField(ErrNotFound, JobNotFound, "job", c.Operation)
 	}
-	op.Job.Cancelled, op.Job.Bandwidth = op.Job.Cancelled || c.Cancel, *cmp.Or(c.Bandwidth, &op.Job.Bandwidth)
+	if c.Cancel {
+		op.Job.Cancelled = true
+	}
+	if c.Bandwidth != nil {
+		op.Job.Bandwidth = *c.Bandwidth
+	}
 	s.replaceOperation(&op)
 	return nil
 }
 
 // endJob commits what the end of an operation means for its backup.
 func (c EndOperation) endJob(s *State, op *Operation, m Meta) {
-	switch why := c.why(); {
+	why := c.why()
+	switch {
 	case op.Kind == OpDeleteBackup:
 		s.endBackupDeletion(op, why, m)
 	case op.BacksUp(), op.Kind == OpImportBackup:
@@ -157,7 +179,9 @@ func (c EndOperation) endJob(s *State, op *Operation, m Meta) {
 	case op.Kind == OpCreateVolume && why == nil:
 		s.restoreIntoNewVolume(op, m)
 	}
-	if op.Job.Discard && c.Operation != 0 { // an entry that abandons jobs has no id for a new one
+
+	// Complete a forced deletion, unless this entry abandons jobs and so has no id for a new operation.
+	if op.Job.Discard && c.Operation != 0 {
 		_ = DeleteVolumeBackup{ID: op.Job.BackupID}.apply(s, m) // if no cluster serves, the user sees the backup stay
 	}
 }

@@ -9,36 +9,36 @@ import (
 
 // Nova migrates an attached volume. It attaches the copy to the same server, lets QEMU mirror the disk,
 // completes the new attachment, deletes the old one, and reports. It can fail after the server has
-// changed sides, so its error does not prove that the copy is worthless.
+// moved to the copy, so its error does not prove that the copy is worthless.
 
 const (
 	// copyStatusPrefix begins the migration status of a copy. The id of the volume follows.
 	copyStatusPrefix = "target:"
-	// novaSwapTimeout is how long Nova may take to begin, and to report after the server has changed sides.
+	// novaSwapTimeout is how long Nova may take to begin, and to report after the server has moved to the copy.
 	novaSwapTimeout = Time(10 * time.Minute / time.Microsecond)
 )
 
-// checkSwap rejects an attached volume that Nova would not copy to one of a type.
+// checkSwap rejects an attached volume that Nova cannot copy to a volume of type t.
 func (s *State) checkSwap(v *Volume, t *VolumeType) error {
-	switch all := s.Attachments(v.ID); {
-	case len(all) == 0:
+	attachments := s.Attachments(v.ID)
+	if len(attachments) == 0 {
 		return nil
-	case t.Multiattach() != v.Multiattach:
+	}
+	if t.Multiattach() != v.Multiattach {
 		return refuseField(ErrConflict, MultiattachFixed, "multiattach", v.Status).allowing(string(StatusAvailable))
-	case len(all) > 1, all[0].Instance == "", all[0].Status != AttachAttached, all[0].Mode == ModeReadOnly, v.ReadOnly(), v.KeyID != "", t.Encrypted():
+	}
+
+	a := &attachments[0]
+	usedByOneServer := len(attachments) == 1 && a.Instance != "" && a.Status == AttachAttached
+	readOnly := a.Mode == ModeReadOnly || v.ReadOnly()
+	encrypted := v.KeyID != "" || t.Encrypted()
+	if !usedByOneServer || readOnly || encrypted {
 		return refuseField(ErrConflict, NovaCannotMigrate, "volume_id", v.ID)
-	default:
-		if _, stale := s.Stale(&all[0]); stale { // Nova would copy the site that a failover has left
-			return refuseField(ErrConflict, MigrationOfAStaleServer, "volume_id", v.ID, v.clusterName())
-		}
+	}
+	if _, stale := s.Stale(a); stale { // Nova would copy from the former primary
+		return refuseField(ErrConflict, MigrationOfAStaleServer, "volume_id", v.ID, v.clusterName())
 	}
 	return nil
-}
-
-func (mg *Migration) enterSwapping(s *State, m Meta) {
-	mg.setPhase(MigrationSwapping, m)
-	s.oweNova(ServerEvent{Name: VolumeSwapped, Server: mg.Server, VolumeID: mg.VolumeID, CopyID: mg.CopyID}, m)
-	s.putMigration(mg)
 }
 
 // migrationTo returns the migration whose copy a volume is.
@@ -49,7 +49,8 @@ func (s *State) migrationTo(v *Volume) (Migration, bool) {
 
 // recordCopyConnected notes that a server is being connected to a copy.
 func (s *State) recordCopyConnected(v *Volume) {
-	if v.Role != RoleCopy || v.Status != StatusAttaching && v.Status != StatusInUse {
+	connected := v.Status == StatusAttaching || v.Status == StatusInUse
+	if v.Role != RoleCopy || !connected {
 		return
 	}
 	if mg, ok := s.migrationTo(v); ok {
@@ -58,18 +59,30 @@ func (s *State) recordCopyConnected(v *Volume) {
 	}
 }
 
-// checkAttachable lets Nova attach a copy once. A further attachment to the source ends the migration,
-// because a server must be able to leave a dead host. That is too late once it has changed sides.
+// checkAttachable rejects a new attachment to either side of a migration, with two exceptions.
 func (s *State) checkAttachable(v *Volume) error {
-	if mg, ok := s.migrationTo(v); ok && mg.Phase == MigrationSwapping && mg.Problem == nil && !mg.Connected && !s.attached(v.ID) {
+	// Nova may attach the copy, once.
+	if mg, ok := s.migrationTo(v); ok && mg.awaitsNova() && !mg.Connected && !s.attached(v.ID) {
 		return nil
 	}
+
+	// An instance must be able to leave a dead host, so Nova may attach the source again until the
+	// instance has moved to the copy. That ends the migration, see serverProblem.
 	if mg, ok := s.Migration(v.ID); ok && mg.Server != "" {
-		if made, _ := s.stored(mg.CopyID); made.Status != StatusInUse && !mg.novaReportedSuccess() {
+		dest, _ := s.stored(mg.CopyID)
+		if !mg.serverMovedTo(&dest) {
 			return nil
 		}
 	}
 	return s.refuseMigrating(v)
+}
+
+// awaitsNova reports whether Nova has been asked to copy the volume, and the request still stands.
+func (mg *Migration) awaitsNova() bool { return mg.Phase == MigrationSwapping && mg.Problem == nil }
+
+// serverMovedTo reports whether Nova's report or an attachment shows that the instance uses the copy.
+func (mg *Migration) serverMovedTo(dest *Volume) bool {
+	return mg.novaReportedSuccess() || dest.Status == StatusInUse
 }
 
 func (mg *Migration) novaReportedSuccess() bool { return mg.Phase == MigrationSwapping && mg.Done }
@@ -80,39 +93,51 @@ func (s *State) swapping(volume string) bool {
 	return mg.Phase == MigrationSwapping
 }
 
-func (mg *Migration) serverProblem(s *State, made *Volume, now Time) *Refusal {
-	if mg.Server == "" || mg.Switched || mg.novaReportedSuccess() || made.Status == StatusInUse {
+// serverProblem returns why Nova will not complete the migration of an attached volume, or nil.
+func (mg *Migration) serverProblem(s *State, dest *Volume, now Time) *Refusal {
+	if mg.Server == "" || mg.Switched || mg.serverMovedTo(dest) {
 		return nil
 	}
-	// A mere reservation does not stop a copy that Nova has begun.
-	all := slices.DeleteFunc(s.Attachments(mg.VolumeID), func(a Attachment) bool { return mg.Connected && a.Status == AttachReserved })
-	if len(all) != 1 || all[0].ID != mg.Attachment {
+
+	// The source must still have exactly its original attachment.
+	attachments := s.Attachments(mg.VolumeID)
+	if mg.Connected { // a mere reservation does not stop a copy that Nova has begun
+		attachments = slices.DeleteFunc(attachments, func(a Attachment) bool { return a.Status == AttachReserved })
+	}
+	if len(attachments) != 1 || attachments[0].ID != mg.Attachment {
 		return refuse(ErrConflict, MigrationServerMoved)
 	}
-	if mg.Phase == MigrationSwapping && made.Status != StatusAttaching && now-max(mg.PhaseAt, made.UpdatedAt) > novaSwapTimeout {
+
+	// Nova must begin in time. The copying itself has no timeout.
+	novaIsCopying := dest.Status == StatusAttaching
+	idleFor := now - max(mg.PhaseAt, dest.UpdatedAt)
+	if mg.Phase == MigrationSwapping && !novaIsCopying && idleFor > novaSwapTimeout {
 		return refuse(ErrConflict, NovaSilent)
 	}
 	return nil
 }
 
 // novaReportOverdue reports whether the server uses the copy, and the volume must switch without Nova's report.
-func (mg *Migration) novaReportOverdue(s *State, made *Volume, now Time) bool {
-	return made.Status == StatusInUse && (now-made.UpdatedAt > novaSwapTimeout || mg.From.failedOver(s) || mg.To.failedOver(s))
+func (mg *Migration) novaReportOverdue(s *State, dest *Volume, now Time) bool {
+	timedOut := now-dest.UpdatedAt > novaSwapTimeout
+	return dest.Status == StatusInUse && (timedOut || mg.From.failedOver(s) || mg.To.failedOver(s))
 }
 
-// swapAttachments lets the attachments follow the storage that two records have swapped. An old Nova makes
-// no attachment to the copy, and keeps the one that it has.
+// swapAttachments exchanges the attachments of two records that have just exchanged their storage.
 func (s *State) swapAttachments(v, other *Volume) {
-	old, made := s.Attachments(v.ID), s.Attachments(other.ID)
-	if len(made) == 0 {
-		old, made = nil, old
-		for i := range made {
-			made[i].Export = Export{}
-			s.connect(&made[i], v)
+	toSource := s.Attachments(v.ID)
+	toCopy := s.Attachments(other.ID)
+	if len(toCopy) == 0 {
+		// An old Nova creates no attachment to the copy, and reuses the one that it has.
+		toCopy = toSource
+		toSource = nil
+		for i := range toCopy {
+			toCopy[i].Export = Export{}
+			s.connect(&toCopy[i], v)
 		}
 	}
-	s.moveAttachments(old, other)
-	s.moveAttachments(made, v)
+	s.moveAttachments(toSource, other)
+	s.moveAttachments(toCopy, v)
 	for _, side := range [...]*Volume{v, other} {
 		side.Status = StatusInUse
 		s.followAttachments(side)
@@ -122,7 +147,8 @@ func (s *State) swapAttachments(v, other *Volume) {
 func (s *State) moveAttachments(all []Attachment, to *Volume) {
 	for _, a := range all {
 		s.dropAttachment(&a)
-		a.VolumeID, a.ProjectID = to.ID, to.ProjectID
+		a.VolumeID = to.ID
+		a.ProjectID = to.ProjectID
 		s.putAttachment(&a)
 	}
 }
@@ -138,17 +164,27 @@ type CompleteMigration struct {
 
 func (c CompleteMigration) apply(s *State, m Meta) error {
 	v, _ := s.stored(c.ID)
-	made, _ := s.stored(c.CopyID)
+	dest, _ := s.stored(c.CopyID)
 	mg, _ := s.Migration(c.ID)
-	due := mg.CopyID == c.CopyID && mg.Phase == MigrationSwapping && mg.Problem == nil
+	expected := mg.CopyID == c.CopyID && mg.awaitsNova()
+
+	// An old Nova creates no attachment, so its finished copy still has the status attaching.
+	copied := dest.Status == StatusInUse || (dest.Status == StatusAttaching && !s.attached(dest.ID))
+
 	switch {
-	case v.NameID == c.CopyID, mg.novaReportedSuccess(), c.Refused != "" && (!due || made.Status != StatusAvailable), c.Failed && !due:
-		return nil
+	case v.NameID == c.CopyID, mg.novaReportedSuccess():
+		return nil // a repeated report
 	case c.Refused != "":
+		if !expected || dest.Status != StatusAvailable {
+			return nil
+		}
 		mg.Problem = refuse(ErrConflict, NovaRefused, c.Refused)
 	case c.Failed:
+		if !expected {
+			return nil
+		}
 		mg.Problem = refuse(ErrConflict, NovaFailed, mg.Server)
-	case due && (made.Status == StatusInUse || made.Status == StatusAttaching && !s.attached(made.ID)): //mutant:completed-before-nova-has-copied
+	case expected && copied: //mutant:completed-before-nova-has-copied
 		mg.Done = true
 	default:
 		return refuseField(ErrConflict, MigrationNotCopied, "new_volume", c.CopyID, c.ID)
@@ -158,10 +194,10 @@ func (c CompleteMigration) apply(s *State, m Meta) error {
 	return nil
 }
 
-// cancelByReset ends a migration at the word of an administrator who resets its status, even while Nova copies.
-// That is too late once the server has changed sides.
+// cancelByReset ends a migration whose status an administrator resets, even while Nova copies.
+// That is too late once the server has moved to the copy.
 func (mg *Migration) cancelByReset(s *State) error {
-	if made, _ := s.stored(mg.CopyID); mg.novaReportedSuccess() || made.Status == StatusInUse {
+	if dest, _ := s.stored(mg.CopyID); mg.serverMovedTo(&dest) {
 		return refuseField(ErrConflict, VolumeMigrating, "volume_id", mg.VolumeID)
 	}
 	mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationCancelled))

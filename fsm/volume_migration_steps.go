@@ -3,7 +3,7 @@ package fsm
 import "cmp"
 
 // AdvanceMigration takes the next step of a migration. The leader proposes it whenever one is due, so a
-// migration depends on no event: it notices a failover, a cancel or a restore by looking.
+// migration depends on no event: the state itself shows a failover, a cancellation or a restore.
 type AdvanceMigration struct {
 	VolumeID string `cbor:"1,keyasint"`
 }
@@ -18,175 +18,115 @@ func (c AdvanceMigration) apply(s *State, m Meta) error {
 // migrationStep changes a copy of a migration's record, and stores or drops it.
 type migrationStep func(*Migration, *State, Meta)
 
+// advanceMigration takes the step that is due, and reports whether there was one.
 func (s *State) advanceMigration(volume string, m Meta) bool {
 	mg, ok := s.Migration(volume)
 	if !ok {
 		return false
 	}
 	step := mg.nextStep(s, s.usedMigrationSlots(), m.At)
-	if step != nil {
-		step(&mg, s, m)
+	if step == nil {
+		return false
 	}
-	return step != nil
+	step(&mg, s, m)
+	return true
 }
 
 // planMigrations returns the next step of the oldest migration that has one, or nil.
 func (s *State) planMigrations(now Time) (cmd Command) {
 	var oldest uint64
-	taken := s.usedMigrationSlots()
+	slots := s.usedMigrationSlots()
 	for mg := range s.Migrations() {
-		if (cmd == nil || mg.ID < oldest) && mg.nextStep(s, taken, now) != nil {
-			cmd, oldest = AdvanceMigration{VolumeID: mg.VolumeID}, mg.ID
+		if (cmd == nil || mg.ID < oldest) && mg.nextStep(s, slots, now) != nil {
+			cmd = AdvanceMigration{VolumeID: mg.VolumeID}
+			oldest = mg.ID
 		}
 	}
 	return cmd
 }
 
-// migrationSlots counts the migrations that copy from and to each cluster. Members have as many slots, so no two
-// of them wait for each other.
+// migrationSlots counts the migrations that copy from and to each cluster. Each member has
+// [MigrationsAtOnce] slots for either direction, so two members never wait for each other.
 type migrationSlots struct {
-	from, to map[string]int
-	servers  map[string]bool // Nova copies one volume of a server at a time
+	from, to map[string]int  // by cluster
+	servers  map[string]bool // instances for which Nova is copying; it copies one volume at a time
 }
 
-func (s *State) usedMigrationSlots() (t migrationSlots) {
-	if s.migrations.Len() > 0 {
-		t = migrationSlots{map[string]int{}, map[string]int{}, map[string]bool{}}
+func (s *State) usedMigrationSlots() migrationSlots {
+	if s.migrations.Len() == 0 {
+		return migrationSlots{} // the leader plans after every entry, so avoid the allocations
 	}
+	slots := migrationSlots{from: map[string]int{}, to: map[string]int{}, servers: map[string]bool{}}
 	for mg := range s.Migrations() {
-		if mg.Phase != MigrationCreating && mg.Phase != MigrationReplicating {
-			t.from[mg.From.Cluster]++
-			t.to[mg.To.Cluster]++
-			t.servers[mg.Server] = t.servers[mg.Server] || mg.Phase == MigrationSwapping
+		if mg.Phase == MigrationCreating || mg.Phase == MigrationReplicating {
+			continue
+		}
+		slots.from[mg.From.Cluster]++
+		slots.to[mg.To.Cluster]++
+		if mg.Phase == MigrationSwapping {
+			slots.servers[mg.Server] = true
 		}
 	}
-	return t
+	return slots
 }
-
-// nextStep returns the step that is due, or nil. It may note a problem in mg.
-func (mg *Migration) nextStep(s *State, taken migrationSlots, now Time) migrationStep {
-	loan, lends := s.Operation(mg.Loan)
-	work, works := s.Operation(mg.Work)
-	if mg.Problem == nil || mg.replicaUnconfirmed() {
-		mg.Problem = cmp.Or(mg.detectProblem(s, now), mg.Problem)
-	}
-	stops := mg.Problem != nil || mg.Done
-	switch {
-	case stops && (lends && !loan.Job.Cancelled || works && !work.Job.Cancelled):
-		return (*Migration).cancelOperations
-	case works, stops && lends:
-		return nil
-	case mg.Problem != nil && !mg.replicaUnconfirmed(), stops && mg.Switched:
-		return (*Migration).finish
-	case !mg.clustersReady(s):
-		return nil
-	}
-	return mg.nextPhase(s, taken, &loan, now)
-}
-
-// nextPhase is next for a migration whose destination owes nothing.
-func (mg *Migration) nextPhase(s *State, taken migrationSlots, loan *Operation, now Time) migrationStep {
-	switch made, _ := s.stored(mg.CopyID); {
-	case mg.Phase == MigrationCreating && max(taken.from[mg.From.Cluster], taken.to[mg.To.Cluster]) >= MigrationsAtOnce,
-		mg.Phase == MigrationLending && loan.Job.Total == 0,
-		mg.Phase == MigrationCopying && taken.servers[mg.Server],
-		mg.Phase == MigrationSwapping && !mg.Done && !mg.novaReportOverdue(s, &made, now):
-		return nil
-	case mg.Phase == MigrationCreating && mg.Server == "":
-		return (*Migration).enterLending
-	case mg.Phase == MigrationCreating, mg.Phase == MigrationLending:
-		return (*Migration).enterCopying
-	case mg.Phase == MigrationCopying && mg.Server != "":
-		return (*Migration).enterSwapping
-	case mg.Phase == MigrationCopying && made.Replicated: //mutant:source-deleted-before-the-replica
-		return (*Migration).enterReplicating
-	}
-	return (*Migration).switchStorage
-}
-
-// clustersReady reports whether the clusters allow the next phase. A server that has changed sides waits for no thaw.
-func (mg *Migration) clustersReady(s *State) bool {
-	if mg.Phase == MigrationSwapping {
-		_, from := s.promotion(mg.From.Cluster)
-		_, to := s.promotion(mg.To.Cluster)
-		return !from && !to
-	}
-	_, promotes := s.promotion(mg.From.Cluster)
-	return s.acceptsOperations(mg.To.Cluster) && (mg.copyComplete() && !promotes || s.acceptsOperations(mg.From.Cluster))
-}
-
-// copyComplete reports whether the copy has all data of the source.
-func (mg *Migration) copyComplete() bool { return mg.Phase == MigrationReplicating }
-
-// acceptsOperations reports whether a cluster can take an operation now.
-func (s *State) acceptsOperations(cluster string) bool {
-	cl, _ := s.Cluster(cluster)
-	return s.serves(&cl) == nil && s.memberOr(cluster, "") != ""
-}
-
-// failedOver reports whether the cluster has failed over since the migration began.
-func (e MigrationEnd) failedOver(s *State) bool {
-	cl, _ := s.Cluster(e.Cluster)
-	return cl.SiteEpoch != e.SiteEpoch
-}
-
-// detectProblem returns why a migration cannot continue, or nil. Once the copy is checked, the source's site no
-// longer matters: a volume that was being protected survives the loss of it.
-func (mg *Migration) detectProblem(s *State, now Time) *Refusal {
-	_, exists := s.volumes.Get(mg.VolumeID)
-	made, _ := s.stored(mg.CopyID)
-	switch {
-	case !exists, s.memberOr(mg.To.Cluster, "") == "", !mg.Switched && made.Uncreated, !mg.copyComplete() && s.memberOr(mg.From.Cluster, "") == "":
-		return refuse(ErrConflict, OperationAbandoned)
-	case mg.Phase == MigrationSwapping && mg.Connected: // only Nova knows which side its server uses
-	case mg.copyComplete() && mg.Done: // both sites have it
-	case mg.To.failedOver(s): //mutant:copy-survives-a-failover
-		return refuse(ErrConflict, MigrationFailedOver)
-	case mg.From.failedOver(s) && !mg.copyComplete():
-		return refuse(ErrConflict, MigrationFailedOver)
-	}
-	return mg.serverProblem(s, &made, now)
-}
-
-// replicaUnconfirmed reports whether the copy is whole, and only its replica is in doubt. The volume then
-// switches, and keeps its source.
-func (mg *Migration) replicaUnconfirmed() bool { return mg.Problem.Reason == ReplicaUnconfirmed }
 
 func (mg *Migration) setPhase(phase MigrationPhase, m Meta) {
-	mg.Phase, mg.PhaseAt, mg.Done = phase, m.At, false
+	mg.Phase = phase
+	mg.PhaseAt = m.At
+	mg.Done = false
 }
 
-// startMigrationOperation has a member work for a migration, and returns the operation.
+// startMigrationOperation assigns an operation to a member of the volume's cluster, and returns its id.
 func (s *State) startMigrationOperation(mg *Migration, kind OperationKind, volume string, m Meta) uint64 {
 	v, _ := s.stored(volume)
-	op := &Operation{Kind: kind, VolumeID: volume, Cluster: v.clusterName(), Host: s.ownerFor(&v, ""), Job: Job{Migration: mg.VolumeID, Bandwidth: mg.Bandwidth}}
-	s.oweNth(op, 1, m) // the first of the entry may record the volume's owner
+	op := &Operation{
+		Kind:     kind,
+		VolumeID: volume,
+		Cluster:  v.clusterName(),
+		Host:     s.ownerFor(&v, ""),
+		Job:      Job{Migration: mg.VolumeID, Bandwidth: mg.Bandwidth},
+	}
+	s.oweNth(op, 1, m) // the entry's first operation id is reserved for recording the volume's owner
 	return op.ID
 }
 
+// enterLending has a member open the source for reading. The source stays open during the copying phase.
 func (mg *Migration) enterLending(s *State, m Meta) {
 	mg.setPhase(MigrationLending, m)
 	mg.Loan = s.startMigrationOperation(mg, OpLendVolume, mg.VolumeID, m)
 	s.putMigration(mg)
 }
 
+// enterCopying has a member at the destination fill and verify the copy. For an attached volume,
+// the member only prepares the copy for Nova.
 func (mg *Migration) enterCopying(s *State, m Meta) {
 	mg.setPhase(MigrationCopying, m)
-	if made, _, err := s.editVolume(mg.CopyID); err == nil {
-		made.PreviousStatus, made.Status, made.Copying, made.Partial = made.Status, StatusDownloading, true, true
-		s.putVolume(made, m)
+	if dest, _, err := s.editVolume(mg.CopyID); err == nil {
+		dest.PreviousStatus = dest.Status
+		dest.Status = StatusDownloading
+		dest.Copying = true
+		dest.Partial = true
+		s.putVolume(dest, m)
 	}
 	mg.Work = s.startMigrationOperation(mg, OpReceiveVolume, mg.CopyID, m)
 	s.putMigration(mg)
 }
 
+// enterSwapping asks Nova to copy an attached volume. Nova answers with [CompleteMigration].
+func (mg *Migration) enterSwapping(s *State, m Meta) {
+	mg.setPhase(MigrationSwapping, m)
+	s.oweNova(ServerEvent{Name: VolumeSwapped, Server: mg.Server, VolumeID: mg.VolumeID, CopyID: mg.CopyID}, m)
+	s.putMigration(mg)
+}
+
+// enterReplicating has a member wait until a replica has all data of the copy.
 func (mg *Migration) enterReplicating(s *State, m Meta) {
 	mg.setPhase(MigrationReplicating, m)
-	at := mg.CopyID
+	destID := mg.CopyID
 	if mg.Switched {
-		at = mg.VolumeID
+		destID = mg.VolumeID
 	}
-	mg.Work = s.startMigrationOperation(mg, OpAwaitReplica, at, m)
+	mg.Work = s.startMigrationOperation(mg, OpAwaitReplica, destID, m)
 	s.putMigration(mg)
 }
 
@@ -206,18 +146,35 @@ func (mg *Migration) editJobs(s *State, change func(*Job)) {
 	s.putMigration(mg)
 }
 
-// endMigrationOperation notes how an operation of a migration has ended.
-func (s *State) endMigrationOperation(op *Operation, why *Refusal) {
+// endMigrationOperation records the result of an operation. The leader then plans the next step.
+func (s *State) endMigrationOperation(op *Operation, failure *Refusal) {
 	mg, ok := s.Migration(op.Job.Migration)
-	switch {
-	case !ok || op.ID != mg.Work && op.ID != mg.Loan || op.Job.Cancelled:
+	isCurrent := op.ID == mg.Work || op.ID == mg.Loan
+	if !ok || !isCurrent || op.Job.Cancelled {
 		return
+	}
+	switch {
 	case mg.To.failedOver(s):
 		mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationFailedOver))
-	case why == nil && op.ID == mg.Work: //mutant:failed-copy-switches
+	case failure == nil && op.ID == mg.Work: //mutant:failed-copy-switches
 		mg.Done = true
-	default:
-		mg.Problem = cmp.Or(mg.Problem, why, refuse(ErrConflict, OperationAbandoned))
+	default: // the operation has failed, or the source was closed too early
+		mg.Problem = cmp.Or(mg.Problem, failure, refuse(ErrConflict, OperationAbandoned))
 	}
 	s.putMigration(&mg)
+}
+
+// steerMigration is [SteerJob] for a migration.
+func (c SteerJob) steerMigration(s *State, mg Migration) error {
+	if c.Cancel {
+		if mg.Connected && !mg.Switched {
+			return refuseField(ErrConflict, NovaIsCopying, "job", mg.ID, mg.VolumeID)
+		}
+		mg.Problem = cmp.Or(mg.Problem, refuse(ErrConflict, MigrationCancelled))
+	}
+	if c.Bandwidth != nil {
+		mg.Bandwidth = *c.Bandwidth
+	}
+	mg.editJobs(s, func(j *Job) { j.Bandwidth = mg.Bandwidth })
+	return nil
 }

@@ -5,108 +5,164 @@ import (
 	"slices"
 )
 
-// takeStorage gives a record the data of another.
-func (v *Volume) takeStorage(of *Volume) {
-	v.setFacts(of.facts())
-	v.setHome(of.home())
-	v.NameID, v.VolumeType, v.Multiattach, v.Reference = cmp.Or(of.NameID, of.ID), of.VolumeType, of.Multiattach, of.Reference
-	v.Status, v.PreviousStatus, v.Nominal = StatusAvailable, "", false
-	ofDriver := func(kv KeyValue) bool { return kv.Key != metadataReadonly && kv.Key != metadataAttachedMode }
-	notes := slices.DeleteFunc(slices.Clone(of.AdminMetadata), func(kv KeyValue) bool { return !ofDriver(kv) })
-	v.AdminMetadata = setPairs(slices.DeleteFunc(slices.Clone(v.AdminMetadata), ofDriver), notes)
-}
-
-// switchStorage makes the copy the volume.
+// switchStorage makes the volume use the copy's storage. The two records exchange their storage
+// fields, so the record with the id CopyID describes the source from now on.
 func (mg *Migration) switchStorage(s *State, m Meta) {
 	v, _, _ := s.editVolume(mg.VolumeID)
 	other, _, _ := s.editVolume(mg.CopyID)
-	was := *v
+	source := *v
 	v.takeStorage(other)
-	other.takeStorage(&was)
+	other.takeStorage(&source)
 	v.MigrationStatus = migrated
 	s.swapAttachments(v, other)
 	s.replaceVolume(v, m)
 	s.replaceVolume(other, m)
+
+	// Drill findings and the last restore concern the replicas of the old storage.
 	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
 	s.restores.Delete(v.ID)
-	if o, _ := s.Owner(v.ID); o.Since != 0 {
+
+	// Record the owner at the new storage, and notify billing of a new type.
+	if owner, _ := s.Owner(v.ID); owner.Since != 0 {
 		s.tellOwner(v, m)
 	}
 	if s.news != nil && mg.Type != "" {
 		s.tell(s.notice(ofVolume, v.ID), "retype")
 	}
-	mg.Switched, mg.Reserved = true, Usage{}
-	switch {
-	case mg.Server == "":
-	case mg.To.failedOver(s):
-		mg.Problem = refuse(ErrConflict, MigrationFailedOver)
-	case !mg.Done:
-		mg.Problem = refuse(ErrConflict, NovaSilent)
-	case v.Replicated:
-		mg.enterReplicating(s, m)
-		return
+	mg.Switched = true
+	mg.Reserved = Usage{} // the volume itself now counts towards the new type's quota
+
+	// An attached volume had to switch as soon as its instance did, so its checks come only now.
+	// A problem keeps the source.
+	if mg.Server != "" {
+		switch {
+		case mg.To.failedOver(s):
+			mg.Problem = refuse(ErrConflict, MigrationFailedOver)
+		case !mg.Done:
+			mg.Problem = refuse(ErrConflict, NovaSilent)
+		case v.Replicated:
+			mg.enterReplicating(s, m)
+			return
+		}
 	}
 	mg.finish(s, m)
 }
 
-// finish ends a migration for which no member owes anything. The side that the volume does not use is
-// deleted, unless it may have data that the volume lacks.
+// takeStorage points a record at the storage of another record.
+func (v *Volume) takeStorage(from *Volume) {
+	v.setFacts(from.facts())
+	v.setHome(from.home())
+	v.NameID = cmp.Or(from.NameID, from.ID)
+	v.VolumeType = from.VolumeType
+	v.Multiattach = from.Multiattach
+	v.Reference = from.Reference
+	v.Status = StatusAvailable
+	v.PreviousStatus = ""
+	v.Nominal = false
+
+	// The access mode stays with the volume. All other admin metadata belong to the driver.
+	isAccessMode := func(kv KeyValue) bool { return kv.Key == metadataReadonly || kv.Key == metadataAttachedMode }
+	accessMode := slices.DeleteFunc(slices.Clone(v.AdminMetadata), func(kv KeyValue) bool { return !isAccessMode(kv) })
+	driverMetadata := slices.DeleteFunc(slices.Clone(from.AdminMetadata), isAccessMode)
+	v.AdminMetadata = setPairs(accessMode, driverMetadata)
+}
+
+// finish ends a migration that has no operation left, and carries out its [Migration.outcome].
+// A discarded side is deleted from the storage later, see [DeleteRemains].
 func (mg *Migration) finish(s *State, m Meta) {
+	unusedSide := mg.CopyID // the source after the switch, the copy before it
 	s.dropMigration(mg.VolumeID)
 	s.withdrawEvents(mg.VolumeID, VolumeSwapped)
-	for _, a := range s.Attachments(mg.CopyID) {
+	for _, a := range s.Attachments(unusedSide) {
 		if !a.Connected {
 			s.dropAttachment(&a)
 		}
 	}
 	v, _, err := s.editVolume(mg.VolumeID)
-	if err != nil || mg.Problem == nil {
-		s.discard(mg.CopyID, m)
+	if err != nil { // the volume no longer exists
+		s.discard(unusedSide, m)
 		return
 	}
-	why := refuse(ErrConflict, MigrationFailed)
-	switch _, lost := s.LostAt(v.ID); {
-	case mg.Switched:
-		why = refuse(ErrConflict, MigrationKeptSource, mg.CopyID)
+
+	var failure *Refusal
+	switch mg.outcome(s) {
+	case deleteSource:
+		s.discard(unusedSide, m)
+		return
+	case keepSource:
 		s.giveUnusedSideToOwner(mg, v, m)
-	case mg.Connected, mg.copyComplete() && lost: //mutant:copy-with-writes-deleted
-		why = refuse(ErrConflict, MigrationKeptCopy, mg.CopyID)
+		failure = refuse(ErrConflict, MigrationKeptSource, unusedSide)
+	case keepCopy:
 		s.giveUnusedSideToOwner(mg, v, m)
-	default:
-		s.discard(mg.CopyID, m)
+		failure = refuse(ErrConflict, MigrationKeptCopy, unusedSide)
+	case deleteCopy:
+		s.discard(unusedSide, m)
+		failure = refuse(ErrConflict, MigrationFailed)
 	}
+
+	// Tell the user what went wrong, and which volume was kept.
 	mg.setStatusAfterFailure(s, v)
 	s.putVolume(v, m)
-	s.noteEnd(&Operation{Kind: OpReceiveVolume, VolumeID: v.ID}, why.because(mg.Problem), m)
+	s.noteEnd(&Operation{Kind: OpReceiveVolume, VolumeID: v.ID}, failure.because(mg.Problem), m)
 }
 
-// setStatusAfterFailure gives the volume of a failed migration its status. A replica that was promoted before it had all
-// of Nova's copy only looks whole.
+// setStatusAfterFailure sets the status of a volume whose migration ends with a problem.
 func (mg *Migration) setStatusAfterFailure(s *State, v *Volume) {
-	switch {
-	case !mg.Switched:
-		if v.MigrationStatus = migrationFailed; mg.Server == "" && !v.Uncreated {
-			v.Status, v.Nominal = StatusAvailable, false
+	if !mg.Switched {
+		v.MigrationStatus = migrationFailed
+		if mg.Server == "" && !v.Uncreated {
+			v.Status = StatusAvailable
+			v.Nominal = false
 		}
-	case v.Replicated && !v.busy() && mg.To.failedOver(s) && !s.switchWasPlanned(mg.To.Cluster):
-		v.Status, v.Partial, v.MigrationStatus = StatusError, true, migrationFailed
+		return
+	}
+
+	// A forced failover may have promoted the replica before all of Nova's copy had reached it.
+	forcedFailover := mg.To.failedOver(s) && !s.switchWasPlanned(mg.To.Cluster)
+	if forcedFailover && v.Replicated && !v.busy() {
+		v.Status = StatusError
+		v.Partial = true
+		v.MigrationStatus = migrationFailed
 	}
 }
 
-// giveUnusedSideToOwner makes the other side of a migration an ordinary volume of the same owner, whatever the quota.
-func (s *State) giveUnusedSideToOwner(mg *Migration, of *Volume, m Meta) {
-	v, _, err := s.editVolume(mg.CopyID)
+// giveUnusedSideToOwner turns the side that v does not use into an ordinary volume of the same
+// owner, even if that exceeds the quota.
+func (s *State) giveUnusedSideToOwner(mg *Migration, v *Volume, m Meta) {
+	kept, _, err := s.editVolume(mg.CopyID)
 	if err != nil {
 		return
 	}
-	v.Role, v.MigrationStatus, v.ProjectID, v.UserID = "", "", of.ProjectID, of.UserID
-	v.Name, v.Bootable, v.ImageMetadata = "migration-source-"+of.ID, of.Bootable, of.ImageMetadata
-	if !mg.Switched {
-		v.Name, v.Status, v.Partial, v.Uncreated = "migration-copy-"+of.ID, StatusError, true, false
+	kept.Role = ""
+	kept.MigrationStatus = ""
+	kept.ProjectID = v.ProjectID
+	kept.UserID = v.UserID
+	kept.Bootable = v.Bootable
+	kept.ImageMetadata = v.ImageMetadata
+	if mg.Switched {
+		kept.Name = "migration-source-" + v.ID
+	} else { // the copy may be incomplete
+		kept.Name = "migration-copy-" + v.ID
+		kept.Status = StatusError
+		kept.Partial = true
+		kept.Uncreated = false
 	}
-	s.moveAttachments(s.Attachments(v.ID), v)
-	s.replaceVolume(v, m)
+	s.moveAttachments(s.Attachments(kept.ID), kept) // updates their project
+	s.replaceVolume(kept, m)
 	if s.news != nil {
-		s.tell(s.notice(ofVolume, v.ID), "create.end")
+		s.tell(s.notice(ofVolume, kept.ID), "create.end")
+	}
+}
+
+// abandonMigrations ends all migrations of a state that lacks the end of its log.
+func (s *State) abandonMigrations(m Meta) {
+	for _, mg := range slices.Collect(s.Migrations()) {
+		if op, ok := s.Operation(mg.Work); ok {
+			s.abandonOperation(&op, m)
+		}
+		mg.Problem = refuse(ErrConflict, OperationAbandoned)
+		// The lost entries may include the switch, so the copy may have newer data and must be kept.
+		mg.Connected = true //mutant:recovery-deletes-the-copy
+		mg.finish(s, m)
 	}
 }

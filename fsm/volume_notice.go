@@ -145,7 +145,7 @@ func (s *State) tell(n Notice, suffix string) {
 
 // tellOperation tells an event about each record that an operation changes.
 func (s *State) tellOperation(op *Operation, suffix string) {
-	if op.RunsJob() {
+	if op.UsesBackupStore() {
 		s.tell(s.notice(ofBackup, op.Job.BackupID), suffix)
 		return
 	}

@@ -15,7 +15,7 @@ type Outbox struct {
 	On     bool   `cbor:"1,keyasint,omitempty"`
 	Audit  Audit  `cbor:"2,keyasint,omitzero"`  // zero without an audit
 	Last   uint64 `cbor:"3,keyasint,omitempty"` // number of the newest notice
-	Lost   uint64 `cbor:"4,keyasint,omitempty"` // notices and deleted records that found no room
+	Lost   uint64 `cbor:"4,keyasint,omitempty"` // notices and deleted records dropped because the outbox was full
 	LostAt Time   `cbor:"5,keyasint,omitempty"` // of the last of them
 
 	Waiting      int  `cbor:"-"` // derived: notices that the broker has not confirmed
@@ -44,7 +44,8 @@ func (p *packedNotice) unpack() (n Notice) {
 	if cbor.Unmarshal(p.Body, &n) != nil { // only in a snapshot that someone has edited
 		n = Notice{}
 	}
-	n.Number, n.At = p.Number, p.At
+	n.Number = p.Number
+	n.At = p.At
 	return n
 }
 
@@ -58,7 +59,10 @@ type outboxTable struct {
 }
 
 func (t *outboxTable) copyFrom(s *State) {
-	t.outbox, t.notices, t.deleted, t.revived = s.outbox, copyOf(s.notices), copyOf(s.deleted), copyOf(s.revived)
+	t.outbox = s.outbox
+	t.notices = copyOf(s.notices)
+	t.deleted = copyOf(s.deleted)
+	t.revived = copyOf(s.revived)
 }
 
 func (t *outboxTable) sections(*State) []section {
@@ -83,7 +87,8 @@ func (t *outboxTable) putNotice(p *packedNotice) {
 func (s *State) Outbox() Outbox {
 	o := s.outbox
 	if _, first, ok := s.notices.Min(); ok {
-		o.Waiting, o.Oldest = s.notices.Len(), first.At
+		o.Waiting = s.notices.Len()
+		o.Oldest = first.At
 	}
 	return o
 }
@@ -101,6 +106,7 @@ func (s *State) Notices(limit int) (owed []Notice) {
 
 // enqueueNotice puts a notice into the outbox.
 func (s *State) enqueueNotice(n *Notice, m Meta) {
+	// A revived record is not billed until it is usable, see markRevived.
 	key, status, _ := n.billed()
 	if _, revived := s.revived.Get(key); revived {
 		if n.Gone || status.healthy() {
@@ -110,7 +116,9 @@ func (s *State) enqueueNotice(n *Notice, m Meta) {
 			return
 		}
 	}
-	if p, ok := s.packNotice(n, s.outbox.Bytes, m); ok {
+
+	p, fits := s.packNotice(n, s.outbox.Bytes, m)
+	if fits {
 		s.outbox.Last++
 		p.Number = s.outbox.Last
 		s.putNotice(p)
@@ -120,12 +128,13 @@ func (s *State) enqueueNotice(n *Notice, m Meta) {
 	}
 }
 
-// packNotice packs a notice, or counts it as lost if it has no room beside so many bytes.
-func (s *State) packNotice(n *Notice, taken int, m Meta) (*packedNotice, bool) {
+// packNotice encodes a notice, or counts it as lost if adding it to usedBytes would exceed [MaxOutbox].
+func (s *State) packNotice(n *Notice, usedBytes int, m Meta) (*packedNotice, bool) {
 	body, err := cbor.Marshal(n)
 	p := &packedNotice{At: m.At, Body: body}
-	if err != nil || taken+p.size() > MaxOutbox {
-		s.outbox.Lost, s.outbox.LostAt = s.outbox.Lost+1, m.At
+	if err != nil || usedBytes+p.size() > MaxOutbox {
+		s.outbox.Lost = s.outbox.Lost + 1
+		s.outbox.LostAt = m.At
 		return nil, false
 	}
 	return p, true
@@ -139,13 +148,16 @@ type SetNotifying struct {
 }
 
 func (c SetNotifying) apply(s *State, m Meta) error { //nolint:unparam // as all commands
-	switch s.outbox.On = c.On; {
+	s.outbox.On = c.On
+	switch {
 	case !c.On:
 		empty(&s.outboxTable)
 	case c.Audit:
 		s.outbox.Audit.Since = cmp.Or(s.outbox.Audit.Since, m.At)
-	default:
-		s.outbox.Audit, s.outbox.DeletedBytes, s.deleted = Audit{}, 0, newTree[string, *packedNotice]()
+	default: // notices continue without the audit
+		s.outbox.Audit = Audit{}
+		s.outbox.DeletedBytes = 0
+		s.deleted = newTree[string, *packedNotice]()
 	}
 	return nil
 }
@@ -156,7 +168,11 @@ type StrikeNotices struct {
 }
 
 func (c StrikeNotices) apply(s *State, _ Meta) error { //nolint:unparam // as all commands
-	for number, p, ok := s.notices.Min(); ok && number <= c.Through; number, p, ok = s.notices.Min() { //mutant:unsent-notices-struck
+	for s.notices.Len() > 0 {
+		number, p, _ := s.notices.Min()
+		if number > c.Through { //mutant:unsent-notices-struck
+			break
+		}
 		s.notices.PopMin()
 		s.outbox.Bytes -= p.size()
 	}
@@ -166,14 +182,16 @@ func (c StrikeNotices) apply(s *State, _ Meta) error { //nolint:unparam // as al
 // dropOutdatedNotices is for a state that continues from a backup. The deployment that wrote the backup
 // has gone on to send its notices, and to audit the periods since.
 func (s *State) dropOutdatedNotices(now Time) {
-	s.notices, s.outbox.Bytes = newTree[uint64, *packedNotice](), 0
+	s.notices = newTree[uint64, *packedNotice]()
+	s.outbox.Bytes = 0
 	s.outbox.Audit.skipTo(now)
 }
 
-// markRevived notes that a restore has brought back a record whose deletion was told. It has no data, so
+// markRevived notes that a restore has brought back a record whose deletion was notified. It has no data, so
 // it is not billed unless an administrator finds it usable.
 func (s *State) markRevived(kind, id string) {
-	if key := childKey(kind, id); s.outbox.On {
+	if s.outbox.On {
+		key := childKey(kind, id)
 		s.revived.Set(key, &key)
 	}
 }

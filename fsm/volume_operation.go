@@ -113,7 +113,7 @@ func (s *State) putOperation(op *Operation) {
 	if len(s.reads(op)) > 0 {
 		s.readers.Set(op.ID, op)
 	}
-	if op.HasJob() {
+	if op.IsListedJob() {
 		s.jobs.Set(childKey(op.Job.BackupID, indexKey(op.ID)), op)
 	}
 	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
@@ -140,7 +140,7 @@ func (s *State) dropOperation(op *Operation) {
 	s.reserve(op, op.Reserved.negative())
 	s.operations.Delete(op.ID)
 	s.readers.Delete(op.ID)
-	if op.HasJob() {
+	if op.IsListedJob() {
 		s.jobs.Delete(childKey(op.Job.BackupID, indexKey(op.ID)))
 	}
 	s.owed.Delete(childKey(op.Host, indexKey(op.ID)))

@@ -38,7 +38,7 @@ const (
 	OpAwaitReplica
 )
 
-// operationRules declares a kind of operation. Except for reads, the zero value of each field is the careful one.
+// operationRules declares a kind of operation. Except for reads, the zero value of each field is the safe default.
 //
 // Four rules hold for every kind. After a crash or a switch, a member repeats the call. A restore
 // keeps an operation while its record announces it. An export waits for all operations. And it holds
@@ -47,9 +47,9 @@ type operationRules struct {
 	on        subject
 	reads     input
 	flags     operationFlags
-	status    VolumeStatus // announces it on a volume or snapshot
-	failed    VolumeStatus // is left by a failure; default: error
-	failure   Reason       // names it in that failure; default: OperationFailed
+	status    VolumeStatus // status of the volume or snapshot during the operation
+	failed    VolumeStatus // status after a failure; default: error
+	failure   Reason       // reason recorded for a failure; default: OperationFailed
 	novaEvent string       // the event that Nova gets at its end, if any
 
 	// end changes the volume after the call. The volume has its earlier status again, or the failed
@@ -79,7 +79,8 @@ const (
 	itsSnapshot
 )
 
-// operationFlags is a set of the liberties that a kind of operation has.
+// operationFlags relaxes the default rules for a kind of operation. Without flags, an operation may
+// take hours, needs exclusive access to its volume, and leaves an error status if it fails.
 type operationFlags uint8
 
 const (
@@ -97,20 +98,50 @@ const (
 // failover and a restore.
 func (k OperationKind) rules() operationRules {
 	all := [...]operationRules{
-		OpCreateVolume:   {reads: itsSources, flags: quickAndRepeatable, status: StatusCreating, failure: CreationFailed, end: endCreate},
-		OpDeleteVolume:   {flags: quickAndRepeatable | removesRecord, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed, end: volumeStays},
-		OpExtendVolume:   {flags: quickAndRepeatable | appendsOnly, status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed, end: endExtend, novaEvent: volumeExtended},
-		OpManageVolume:   {flags: quickAndRepeatable, status: StatusCreating, failure: AdoptionFailed, end: endManage},
-		OpUnmanageVolume: {flags: quickAndRepeatable | removesRecord, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed, end: volumeStays},
-		OpRetypeVolume:   {flags: quickAndRepeatable | keepsStatusOnFailure, status: StatusRetyping, failure: RetypeFailed, end: endRetype},
-		OpReimageVolume:  {status: StatusDownloading, failure: ReimageFailed, end: endOverwrite, novaEvent: volumeReimaged},
-		OpUploadVolume:   {flags: keepsStatusOnFailure | readsOnly, status: StatusUploading, failure: UploadFailed},
-		OpRevertVolume:   {reads: itsSnapshot, status: StatusReverting, failure: RevertFailed, end: endOverwrite},
+		OpCreateVolume: {
+			reads: itsSources, flags: quickAndRepeatable,
+			status: StatusCreating, failure: CreationFailed, end: endCreate,
+		},
+		OpDeleteVolume: {
+			flags:  quickAndRepeatable | removesRecord,
+			status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed, end: volumeStays,
+		},
+		OpExtendVolume: {
+			flags:  quickAndRepeatable | appendsOnly,
+			status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed,
+			end: endExtend, novaEvent: volumeExtended,
+		},
+		OpManageVolume: {flags: quickAndRepeatable, status: StatusCreating, failure: AdoptionFailed, end: endManage},
+		OpUnmanageVolume: {
+			flags:  quickAndRepeatable | removesRecord,
+			status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed, end: volumeStays,
+		},
+		OpRetypeVolume: {
+			flags:  quickAndRepeatable | keepsStatusOnFailure,
+			status: StatusRetyping, failure: RetypeFailed, end: endRetype,
+		},
+		OpReimageVolume: {
+			status: StatusDownloading, failure: ReimageFailed, end: endOverwrite, novaEvent: volumeReimaged,
+		},
+		OpUploadVolume: {flags: keepsStatusOnFailure | readsOnly, status: StatusUploading, failure: UploadFailed},
+		OpRevertVolume: {reads: itsSnapshot, status: StatusReverting, failure: RevertFailed, end: endOverwrite},
 
-		OpCreateSnapshot:   {on: aSnapshot, reads: itsVolumes, flags: quickAndRepeatable, status: StatusCreating, failure: CreationFailed},
-		OpDeleteSnapshot:   {on: aSnapshot, flags: quickAndRepeatable | removesRecord, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed},
-		OpManageSnapshot:   {on: aSnapshot, reads: itsVolumes, flags: quickAndRepeatable, status: StatusCreating, failure: AdoptionFailed},
-		OpUnmanageSnapshot: {on: aSnapshot, flags: quickAndRepeatable | removesRecord, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed},
+		OpCreateSnapshot: {
+			on: aSnapshot, reads: itsVolumes, flags: quickAndRepeatable,
+			status: StatusCreating, failure: CreationFailed,
+		},
+		OpDeleteSnapshot: {
+			on: aSnapshot, flags: quickAndRepeatable | removesRecord,
+			status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed,
+		},
+		OpManageSnapshot: {
+			on: aSnapshot, reads: itsVolumes, flags: quickAndRepeatable,
+			status: StatusCreating, failure: AdoptionFailed,
+		},
+		OpUnmanageSnapshot: {
+			on: aSnapshot, flags: quickAndRepeatable | removesRecord,
+			status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed,
+		},
 
 		OpCreateGroup:    {on: aGroup, reads: itsSources, flags: quickAndRepeatable},
 		OpUpdateGroup:    {on: aGroup, flags: quickAndRepeatable},
@@ -118,16 +149,20 @@ func (k OperationKind) rules() operationRules {
 		OpDeleteGroup:    {on: aGroup, flags: quickAndRepeatable | removesRecord},
 
 		OpCreateGroupSnapshot: {on: aGroupSnapshot, reads: itsVolumes, flags: quickAndRepeatable},
-		OpDeleteGroupSnapshot: {on: aGroupSnapshot, flags: quickAndRepeatable | removesRecord, failed: StatusErrorDeleting},
+		OpDeleteGroupSnapshot: {
+			on: aGroupSnapshot, flags: quickAndRepeatable | removesRecord, failed: StatusErrorDeleting,
+		},
 
 		OpSettleVolume: {on: theStorage, reads: itsVolumes, failure: SettlingFailed},
 		OpRecordOwner:  {on: theStorage, flags: quickAndRepeatable, failure: OwnerNotRecorded},
 
-		OpBackUpVolume:  {flags: keepsStatusOnFailure | readsOnly, status: StatusBackingUp, failure: BackingUpFailed},
-		OpBackUpCopy:    {on: theStorage, reads: itsSources, flags: readsOnly, failure: BackingUpFailed},
-		OpRestoreVolume: {status: StatusRestoringBackup, failed: StatusErrorRestoring, failure: RestoringFailed, end: endRestore},
-		OpImportBackup:  {on: aBackup},
-		OpDeleteBackup:  {on: aBackup, flags: removesRecord},
+		OpBackUpVolume: {flags: keepsStatusOnFailure | readsOnly, status: StatusBackingUp, failure: BackingUpFailed},
+		OpBackUpCopy:   {on: theStorage, reads: itsSources, flags: readsOnly, failure: BackingUpFailed},
+		OpRestoreVolume: {
+			status: StatusRestoringBackup, failed: StatusErrorRestoring, failure: RestoringFailed, end: endRestore,
+		},
+		OpImportBackup: {on: aBackup},
+		OpDeleteBackup: {on: aBackup, flags: removesRecord},
 
 		OpLendVolume:    {on: theStorage},
 		OpReceiveVolume: {status: StatusDownloading, end: endOverwrite},
@@ -139,18 +174,23 @@ func (k OperationKind) rules() operationRules {
 	return all[k]
 }
 
-// hasFlag reports whether an operation has a trait. One that writes an image, a backup or a header is never plain.
-func (op *Operation) hasFlag(t operationFlags) bool {
-	return op.Kind.rules().flags&t != 0 && (op.Image.ID == "" && op.Job.BackupID == "" && !op.Formats || t&quickAndRepeatable == 0)
+// hasFlag reports whether an operation has a flag.
+func (op *Operation) hasFlag(flag operationFlags) bool {
+	// Writing an image, a backup or an encryption header is never quick or repeatable, whatever the kind.
+	writesData := op.Image.ID != "" || op.Job.BackupID != "" || op.Formats
+	if writesData && flag&quickAndRepeatable != 0 {
+		return false
+	}
+	return op.Kind.rules().flags&flag != 0
 }
 
 // Long reports whether the driver's call may take as long as a copy of the volume.
 func (op *Operation) Long() bool { return !op.hasFlag(quick) || op.Lost.Site != "" }
 
 // statusAfter returns the status of a record after the call, given the one after a success.
-func (op *Operation) statusAfter(why *Refusal, sound VolumeStatus) VolumeStatus {
+func (op *Operation) statusAfter(why *Refusal, afterSuccess VolumeStatus) VolumeStatus {
 	if why == nil || op.hasFlag(keepsStatusOnFailure) { //mutant:half-overwritten-looks-whole
-		return sound
+		return afterSuccess
 	}
 	return cmp.Or(op.Kind.rules().failed, StatusError)
 }

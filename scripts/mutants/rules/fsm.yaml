@@ -37,7 +37,7 @@
   guarantee: G14
   rule: a refused request, and a request for the site in use, end no failover
   new: |
-    s.endSwitched(cl, c.ID, m)
+    s.finishPreviousFailover(cl, c.ID, m)
     c.open(s, cl, m)
   tests: [./fsm RequestForTheSiteInUse]
 
@@ -1127,7 +1127,7 @@
 - name: half-overwritten-looks-whole
   guarantee: G17
   rule: a failed overwrite leaves the volume in error
-  new: 'if why == nil || op.is(harmless) || op.Long() {'
+  new: 'if why == nil || op.hasFlag(keepsStatusOnFailure) || op.Long() {'
   tests: [./fsm HalfOverwritten]
 
 - name: recovery-overwrites-again
@@ -1444,7 +1444,7 @@
 - name: unsent-notices-struck
   guarantee: G13
   rule: only notices that the broker has confirmed leave the outbox
-  new: 'for number, p, ok := s.notices.Min(); ok && number > 0; number, p, ok = s.notices.Min() {'
+  new: 'if number == 0 {'
   tests: [./fsm NoticesWaitUntilTheyAreStruck]
 
 - name: deleted-volumes-not-audited
@@ -1492,7 +1492,7 @@
 - name: backup-of-another-project-imported
   guarantee: G17
   rule: an imported record reaches no other project's data
-  new: 'if foreign && false {'
+  new: 'if false {'
   tests: [./fsm TestAnImportedRecordReachesNoOtherProject]
 
 - name: half-made-backup-available
@@ -1504,13 +1504,13 @@
 - name: late-progress-of-a-job
   guarantee: G17
   rule: a late report does not undo a later one
-  new: 'if !ok {'
+  new: 'inSequence := true'
   tests: [./fsm TestAHalfMadeBackupIsNeverAvailable]
 
 - name: backup-deleted-during-a-restore
   guarantee: G17
   rule: a backup stays while it is restored
-  new: 'case false:'
+  new: 'case cancelsCreation && false:'
   tests: [./fsm TestAVolumeFromABackupIsAvailableOnlyWithItsData]
 
 - name: restored-under-a-server
@@ -1540,13 +1540,13 @@
 - name: recovery-deletes-the-copy
   guarantee: G21
   rule: a recovered log keeps a copy that may have become the volume
-  new: 'mg.Problem = refuse(ErrConflict, OperationAbandoned)'
+  new: '_ = mg.Connected'
   tests: [./fsm G21_]
 
 - name: source-deleted-before-the-replica
   guarantee: G21
   rule: a source stays until its copy has a replica
-  new: 'case false:'
+  new: 'return dest.Replicated && false'
   tests: [./fsm G21_]
 
 - name: copy-survives-a-failover
@@ -1564,13 +1564,13 @@
 - name: copy-with-writes-deleted
   guarantee: G21
   rule: a copy stays if a server may have written to it
-  new: 'case mg.checked() && lost:'
+  new: 'case false:'
   tests: [./fsm G21_]
 
 - name: completed-before-nova-has-copied
   guarantee: G21
   rule: a report counts only if a server uses the copy
-  new: 'case due:'
+  new: 'case expected && (copied || true):'
   tests: [./fsm G21_]
 
 - name: restore-undoes-a-migration
