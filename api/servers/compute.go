@@ -1,7 +1,3 @@
-// Package servers makes the servers of Nova follow their volumes to another site.
-//
-// Nova keeps its own copy of each connection, and fetches a new one only when it replaces the
-// attachment. [Look] says which operation does that for each server. [Mover] carries it out.
 package servers
 
 import (
@@ -13,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers/room"
 )
 
-// Compute is the part of Nova that servers need to follow. Each call has a deadline of its own.
+// Compute is the part of Nova that instance recovery needs. Each call has a deadline of its own.
 type Compute interface {
 	// Servers lists the servers of all projects, and tells Nova's time. Unless since is zero, it
 	// lists only those that have changed since then. It may miss some.
@@ -32,7 +28,7 @@ type Compute interface {
 	Act(ctx context.Context, server string, action Action) error
 }
 
-// Placer is a [Compute] that shows where there is room, and takes a destination. Without one, sites
+// Placer is a [Compute] that reports capacity, and accepts a destination. Without one, sites
 // have no hosts, and Nova's scheduler chooses alone.
 type Placer interface {
 	// Aggregates lists the aggregates of hosts.
@@ -72,11 +68,14 @@ const (
 	Evacuate Action = "evacuate"
 )
 
-// places reports whether an action puts a server on a host.
-func (a Action) places() bool { return a == Evacuate || a == Migrate || a == Unshelve }
+// choosesHost reports whether an action puts a server on a host.
+func (a Action) choosesHost() bool { return a == Evacuate || a == Migrate || a == Unshelve }
 
-// shelving reports whether an action belongs to the way shelve.
-func (a Action) shelving() bool { return a == Shelve || a == Offload || a == Unshelve }
+// isShelveStep reports whether an action belongs to the shelve method.
+func (a Action) isShelveStep() bool { return a == Shelve || a == Offload || a == Unshelve }
+
+// isMigrateStep reports whether an action belongs to the migrate method.
+func (a Action) isMigrateStep() bool { return a == Migrate || a == Confirm }
 
 // The values of Nova's vm_state that matter here.
 const (
@@ -107,12 +106,16 @@ type Server struct {
 	Locked, TPM       bool
 }
 
+// running reports whether the guest runs, and is not being shut down.
 func (s *Server) running() bool {
-	return s.State == Active && s.Task != "powering-off" && s.Task != "shelving" || s.State == Broken && s.PoweredOn
+	if s.State == Broken {
+		return s.PoweredOn
+	}
+	return s.State == Active && s.Task != "powering-off" && s.Task != "shelving"
 }
 
-// shelves reports whether a server keeps its data when it is shelved. A local root disk goes through Glance.
-func (s *Server) shelves() bool { return s.Flavor.EphemeralGB == 0 } //mutant:ephemeral-disk-shelved
+// canShelve reports whether a server keeps its data when it is shelved. A local root disk goes through Glance.
+func (s *Server) canShelve() bool { return s.Flavor.EphemeralGB == 0 } //mutant:ephemeral-disk-shelved
 
 // Host is a compute host as Nova shows it.
 type Host struct {
@@ -132,8 +135,8 @@ type Evacuation struct {
 // maxCalls bounds the requests that wait for Nova at once.
 const maxCalls = 16
 
-// each calls do for all items, several at once, and waits for them.
-func each[T any](items []T, do func(T)) {
+// forEachParallel calls do for all items, several at once, and waits for them.
+func forEachParallel[T any](items []T, do func(T)) {
 	var calls sync.WaitGroup
 	slots := make(chan struct{}, maxCalls)
 	for _, item := range items {

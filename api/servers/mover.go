@@ -6,16 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const (
-	// placementPatience is how long a move waits for Placement and the server groups, before it does without.
-	placementPatience = 20 * time.Second
-	// twinPatience is how long servers without room wait for a drill to delete its twins.
-	twinPatience = 2 * time.Minute
+	// placementTimeout is how long a move waits for Placement and the server groups before it continues without them.
+	placementTimeout = 20 * time.Second
+	// drillCleanupTimeout is how long servers without capacity wait for a drill to delete its test instances.
+	drillCleanupTimeout = 2 * time.Minute
 )
 
 // Log is the replicated log.
@@ -34,45 +35,40 @@ type Mover struct {
 	Disconnect func(ctx context.Context, cluster string, a fsm.Attachment) error
 }
 
-// Do runs a claimed attempt, and may run several at once. The context must end with the member's
-// lease. A server that fails is no error: its record says why, and the log then fails the step.
+// Do runs a claimed attempt at a step, and is safe for concurrent use. The context must end with the
+// member's lease. A failed server is not an error: its record says why, and the log then fails the step.
 func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	run, ok := m.Log.Applied().Run(task.Run)
 	if !ok {
 		return fmt.Errorf("run %s: %w", task.Run, fsm.ErrStale)
 	}
-	w := &work{Mover: m, task: task, run: run, began: time.Now(), since: declared(&run, task)}
-	w.early = run.Kind == fsm.RunFailover && time.Since(run.RequestedAt.Time()) < companyDue
-	w.Survey = &Survey{nova: m.Compute}
-	w.Question = Question{
-		Cluster: run.Cluster, Forced: run.Mode == fsm.Forced, LostHosts: run.DeadHosts(), Leave: run.Options.Leave,
-		HostsOff: run.Options.HostsOff, With: run.Options.With,
-	}
-	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop {
-		w.Target = run.Target
-	}
-	if task.Kind == fsm.StepStart {
-		w.With, w.HostsOff = nil, false // the site was not left
-	}
-	if err := w.insist(ctx, w.list); err != nil {
+	w := m.newStepWorker(&run, task)
+
+	// Every step lists the servers again, because tenants attach volumes during a run.
+	if err := w.retryNova(ctx, w.listServers); err != nil {
 		return err
 	}
 	if task.Kind == fsm.StepStart {
-		w.keep(func(t *trip) bool { return t.Sent != "" && t.Running && !t.State.Settled() })
-		return w.pursue(ctx, fsm.ServerStopped, w.restart)
+		return w.restartAll(ctx)
 	}
-	if err := w.save(ctx); err != nil {
+	if err := w.commitRecords(ctx); err != nil {
 		return err
 	}
-	// At the first attempt, a server that has failed has just had its tries in another run.
-	w.keep(func(t *trip) bool {
-		return t.State != fsm.ServerFollowed && (t.State != fsm.ServerFailed || task.Attempt > 1)
+
+	// A server that is already failed at the first attempt has just used its tries in a peer run.
+	w.keepOnly(func(t *trackedServer) bool {
+		failedInPeerRun := t.State == fsm.ServerFailed && task.Attempt <= 1
+		return t.State != fsm.ServerFollowed && !failedInPeerRun
 	})
 	if task.Kind == fsm.StepMove {
 		return w.moveAll(ctx)
 	}
-	if err := w.listed.Refusal(); err != nil && !w.Forced {
-		return err
+
+	// A blocked server ends a planned failover before any guest is stopped.
+	if !w.Forced {
+		if err := w.plan.Refusal(); err != nil {
+			return err
+		}
 	}
 	if task.Kind == fsm.StepList {
 		return nil
@@ -80,60 +76,107 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	return w.stopAll(ctx)
 }
 
-func (w *work) stopAll(ctx context.Context) error {
-	if err := w.muster(ctx); err != nil {
-		return err
-	}
-	slices.Reverse(w.trips) // the most important run longest
-	return w.pursue(ctx, fsm.ServerStopping, w.stop)
+// stepWorker runs one attempt at a step. Its decisions depend on Nova and the log, so another member
+// can take over at any point.
+type stepWorker struct {
+	*Mover
+	planner
+
+	task            fsm.StepTask
+	run             fsm.Run // as it was before the servers were listed
+	began           time.Time
+	heartbeatsSince time.Time     // only a later heartbeat proves that a host is alive
+	requests        atomic.Uint64 // numbers the request ids of log entries
+
+	plan    Plan                      // from the last listing
+	tracked []*trackedServer          // the servers that the step works on, in order
+	byID    map[string]*trackedServer // every listed server
 }
 
-// declared returns the time from which the lost hosts are said to be off.
-func declared(run *fsm.Run, task fsm.StepTask) time.Time {
+func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask) *stepWorker {
+	q := Question{
+		Cluster:   run.Cluster,
+		Forced:    run.Mode == fsm.Forced,
+		LostHosts: run.DeadHosts(),
+		Leave:     run.Options.Leave,
+	}
+	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop { // the volumes may not have switched yet
+		q.Target = run.Target
+	}
+	if task.Kind != fsm.StepStart { // a start step means that the cluster stays at its site
+		q.HostsOff = run.Options.HostsOff
+		q.With = run.Options.With
+	}
+	return &stepWorker{
+		Mover: m,
+		planner: planner{
+			Question:     q,
+			Survey:       &Survey{nova: m.Compute},
+			peersPending: run.Kind == fsm.RunFailover && time.Since(run.RequestedAt.Time()) < peerRequestTimeout,
+		},
+		task:            task,
+		run:             *run,
+		began:           time.Now(),
+		heartbeatsSince: hostsDeclaredLostAt(run, task),
+	}
+}
+
+// hostsDeclaredLostAt returns the time from which the lost hosts are said to be off.
+func hostsDeclaredLostAt(run *fsm.Run, task fsm.StepTask) time.Time {
 	at := run.RequestedAt
 	for i, st := range run.Steps {
-		if st.Kind == fsm.StepFence || i == task.Step && st.Tries < st.Attempt { // an operator has retried it
+		retriedByOperator := i == task.Step && st.Tries < st.Attempt
+		if st.Kind == fsm.StepFence || retriedByOperator {
 			at = max(at, st.ChangedAt)
 		}
 	}
 	return at.Time()
 }
 
-// list finds the servers. Each step does so, because tenants attach volumes during a run. A move
-// also borrows those of the other clusters that leave the site, so that all go by one order.
-func (w *work) list(ctx context.Context) error {
-	if err := w.read(ctx, w.since); err != nil {
+// listServers surveys the cloud, plans, and replaces the tracked servers.
+func (w *stepWorker) listServers(ctx context.Context) error {
+	if err := w.read(ctx, w.heartbeatsSince); err != nil {
 		return err
 	}
-	missing := cmp.Or(w.noCapacity, w.noGroups)
-	if missing != nil && w.task.Kind == fsm.StepMove && !errors.Is(missing, ErrRefused) && time.Since(w.began) < placementPatience {
-		return missing
+	if err := cmp.Or(w.capacityErr, w.groupsErr); err != nil {
+		worthRetrying := !errors.Is(err, ErrRefused) && time.Since(w.began) < placementTimeout
+		if w.task.Kind == fsm.StepMove && worthRetrying {
+			return err
+		}
 	}
-	w.refresh()
-	listed, all, err := w.plan(ctx, w.recorded)
+
+	w.refreshState()
+	plan, candidates, err := w.buildPlan(ctx, w.recordedServers)
 	if err != nil {
 		return err
 	}
-	w.listed, w.byID, w.trips = listed, map[string]*trip{}, nil
-	for _, id := range listed.Others {
+	w.plan = plan
+	w.byID = map[string]*trackedServer{}
+	w.tracked = nil
+
+	// The record of a server that was deleted during the run still needs a final state.
+	for _, id := range plan.Others {
 		if _, recorded := w.run.Server(id); recorded {
-			w.add(w.servers[id])
+			w.trackServer(w.servers[id])
 		}
 	}
-	for _, c := range all {
-		if c.borrowed && w.task.Kind != fsm.StepMove {
+
+	// A move includes the servers of peer runs, so that the whole site moves in one priority order.
+	for _, c := range candidates {
+		if c.peerOnly && w.task.Kind != fsm.StepMove {
 			continue
 		}
-		t := w.add(c.server)
-		if t.borrowed = c.borrowed; t.ID == "" || w.task.Kind == fsm.StepList { // no verdict is final before the fence and the switch
-			t.ID, t.Name, t.Project, t.Host, t.Priority, t.State = c.ID, c.Name, c.Project, c.origin(), c.Priority, fsm.ServerWaiting
-			t.note(c)
+		t := w.trackServer(c.server)
+		t.peerOnly = c.peerOnly
+		if t.ID == "" || w.task.Kind == fsm.StepList {
+			t.initRecord(c)
 		}
 	}
 	return nil
 }
 
-func (w *work) recorded(cluster string) []fsm.RunServer {
+// recordedServers returns the server records of a cluster's open run.
+func (w *stepWorker) recordedServers(cluster string) []fsm.RunServer {
 	if cluster == w.Cluster {
 		return w.run.Servers
 	}
@@ -141,69 +184,19 @@ func (w *work) recorded(cluster string) []fsm.RunServer {
 	return other.Servers
 }
 
-func (w *work) add(s *Server) *trip {
+func (w *stepWorker) trackServer(s *Server) *trackedServer {
 	record, _ := w.run.Server(s.ID)
-	t := &trip{RunServer: record, saved: record, tries: map[Action]int{}}
-	t.see(*s)
-	w.trips, w.byID[s.ID] = append(w.trips, t), t
+	t := &trackedServer{RunServer: record, committed: record, tries: map[Action]int{}}
+	t.observe(*s)
+	w.tracked = append(w.tracked, t)
+	w.byID[s.ID] = t
 	return t
 }
 
-func (w *work) keep(wanted func(*trip) bool) {
-	for _, t := range w.trips {
+// keepOnly excludes the unwanted servers from the step, without changing their records.
+func (w *stepWorker) keepOnly(wanted func(*trackedServer) bool) {
+	for _, t := range w.tracked {
 		t.done = !wanted(t)
 	}
-	w.trips = slices.DeleteFunc(w.trips, func(t *trip) bool { return t.done })
-}
-
-func (w *work) moveAll(ctx context.Context) error {
-	if err := w.insist(ctx, w.forceDown); err != nil {
-		return err
-	}
-	if err := w.pursue(ctx, fsm.ServerMoving, w.move); err != nil {
-		return err
-	}
-	if err := w.succeedTwins(ctx); err != nil {
-		return err
-	}
-	// A fence may also name machines that are not compute hosts.
-	return Plan{UnknownHosts: w.hosts.unknown(w.run.Options.LostHosts), UnknownLeave: w.listed.UnknownLeave, NoSite: w.listed.NoSite}.Mistake()
-}
-
-// succeedTwins gives the room of a drill's twins to the servers that have found none. The failover
-// has ended that drill, but no other server has waited for its clean-up.
-func (w *work) succeedTwins(ctx context.Context) error {
-	if len(w.twins) == 0 {
-		return nil
-	}
-	exists := func(id string) bool {
-		s, err := w.Compute.Server(ctx, id)
-		return err != nil || s.State != Deleted
-	}
-	for began := time.Now(); time.Since(began) < twinPatience && slices.ContainsFunc(w.twins, exists); {
-		if err := pause(ctx, time.Second); err != nil {
-			return err
-		}
-	}
-	w.run, _ = w.state.Run(w.run.ID)
-	if err := w.insist(ctx, w.list); err != nil {
-		return err
-	}
-	w.keep(func(t *trip) bool { return t.borrowed || t.State == fsm.ServerBlocked })
-	return w.pursue(ctx, fsm.ServerMoving, w.move)
-}
-
-// forceDown lets Nova evacuate the lost hosts that have missed a heartbeat, and keeps its scheduler
-// from them. Nova itself would wait a minute.
-func (w *work) forceDown(ctx context.Context) error {
-	for _, name := range w.dead.sorted() {
-		if host := w.hosts.byName[name]; host.Up && w.hosts.missed[name] && !w.hosts.alive[name] {
-			if err := w.Compute.ForceDown(ctx, host); err != nil {
-				return fmt.Errorf("force host %s down: %w", name, err)
-			}
-			host.Up = false
-			w.hosts.byName[name] = host
-		}
-	}
-	return nil
+	w.tracked = slices.DeleteFunc(w.tracked, func(t *trackedServer) bool { return t.done })
 }

@@ -109,7 +109,7 @@ func TestThePlanWarnsOfALiveHostAndAPriorityThatIsNoNumber(t *testing.T) {
 	inCloud(t, func(t *testing.T, c *cloud) {
 		c.add(servers.Server{ID: "s", Host: "a", Metadata: map[string]string{"lockstep:priority": "high"}})
 		p, err := servers.Look(t.Context(), c, c.Applied(), servers.Question{Cluster: cluster, Target: "site-b", LostHosts: []string{"a"}})
-		if got := fmt.Sprint(p); err != nil || !strings.Contains(got, "{host_heard its host a") || !strings.Contains(got, "{priority its") {
+		if got := fmt.Sprint(p); err != nil || !strings.Contains(got, "{host_heard compute host a") || !strings.Contains(got, "{priority the instance") {
 			t.Errorf("got %s, %v", got, err)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// Question describes the failover that servers are to follow. If a forced one names no lost host,
-// the plan assumes that all hosts of the site are.
+// Question describes the failover for which servers are recovered. If a forced one names no lost host,
+// the plan assumes that all hosts of the site are lost.
 type Question struct {
 	Cluster   string
 	Target    string // empty: where the volumes are now
@@ -17,7 +17,7 @@ type Question struct {
 	Leave     []string // ids, or names that only one of the servers has
 
 	HostsOff bool     // all compute hosts of the site that is left are lost
-	With     []string // the other clusters that leave the site; their servers need room too
+	With     []string // the other clusters that leave the site; their servers need capacity too
 	SiteLost bool     // in place of With: all clusters whose site has the same hosts
 }
 
@@ -45,7 +45,7 @@ const (
 	Unknown = "unknown" // a run tries it; Doubts says why that may fail
 )
 
-// Verdict says whether a server can follow, and how.
+// Verdict says whether a server can be recovered, and how.
 type Verdict struct {
 	ID        string   `json:"id"`
 	Name      string   `json:"name"`
@@ -64,15 +64,18 @@ type Verdict struct {
 	NewZone   string   `json:"new_zone,omitempty"` // of NewHost
 }
 
-// Note is an obstacle, a loss, a doubt or a warning.
+// Note is a blocker, a loss, a doubt or a warning.
 type Note struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 }
 
-func has(notes []Note, code string) bool {
+func hasNote(notes []Note, code string) bool {
 	return slices.ContainsFunc(notes, func(n Note) bool { return n.Code == code })
 }
+
+// AboutVolume reports whether a blocker says that a volume stays behind.
+func (n Note) AboutVolume() bool { return n.Code == "volume_lost" || n.Code == "unreplicated" }
 
 // Count returns how many servers have an outlook.
 func (p Plan) Count(outlook string) (n int) {
@@ -94,28 +97,32 @@ func (p Plan) Refusal() error {
 		return nil
 	}
 	v := blocked[0]
-	return fmt.Errorf("%s cannot be recovered: %s; or leave it behind with --leave %s", several(cmp.Or(v.Name, v.ID), len(blocked)), v.Obstacles[0].Message, v.ID)
+	return fmt.Errorf("%s cannot be recovered: %s; or leave it behind with --leave %s",
+		describeServers(cmp.Or(v.Name, v.ID), len(blocked)), v.Obstacles[0].Message, v.ID)
 }
 
-const noSite = "--hosts-off names no host, because the site has no hosts of its own: name them with --lost-host, and set compute_hosts of the backend"
+const noSite = "--hosts-off names no host, because the site has no hosts of its own: " +
+	"name them with --lost-host, and set compute_hosts of the backend"
 
 // Mistake returns an error if the question names a host or a server that Nova does not have.
 func (p Plan) Mistake() error {
 	switch {
 	case len(p.UnknownHosts) > 0:
-		return fmt.Errorf("--lost-host %q is not a compute host: take the name from `openstack compute service list`", p.UnknownHosts[0])
+		return fmt.Errorf("--lost-host %q is not a compute host: "+
+			"take the name from `openstack compute service list`", p.UnknownHosts[0])
 	case p.NoSite:
 		return errors.New(noSite)
 	case len(p.UnknownLeave) > 0:
-		return fmt.Errorf("--leave %q matches no server of the cluster, or several: take the id from `lockstep servers list`", p.UnknownLeave[0])
+		return fmt.Errorf("--leave %q matches no instance of the cluster, or several: "+
+			"take the id from `lockstep servers list`", p.UnknownLeave[0])
 	}
 	return nil
 }
 
-// several names the first of n servers.
-func several(first string, n int) string {
+// describeServers names the first of n servers.
+func describeServers(first string, n int) string {
 	if n == 1 {
-		return fmt.Sprintf("server %.64q", first)
+		return fmt.Sprintf("instance %.64q", first)
 	}
-	return fmt.Sprintf("server %.64q (and %d more)", first, n-1)
+	return fmt.Sprintf("instance %.64q (and %d more)", first, n-1)
 }

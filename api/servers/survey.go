@@ -14,21 +14,21 @@ import (
 )
 
 // ErrSlow means that Nova answers, but its lists take longer than the caller waits.
-var ErrSlow = errors.New("its lists take long")
+var ErrSlow = errors.New("listing the instances takes too long")
 
 // Survey is what Nova and Placement have said at one time. Several questions can share it, one after another.
 type Survey struct {
-	nova    Compute
-	hosts   hosts
-	servers map[string]*Server
-	at      time.Time // of the last list, by Nova's clock
+	nova     Compute
+	hosts    hostTracker
+	servers  map[string]*Server
+	listedAt time.Time // of the last list, by Nova's clock
 
 	// Only with a Placer:
-	cloud                *room.Cloud
-	noCapacity, noGroups error // why cloud lacks them; one dead cell fails the list of groups
+	cloud                  *room.Cloud
+	capacityErr, groupsErr error // why cloud lacks them; one dead cell fails the list of groups
 }
 
-// Ask lists the hosts, the servers and the room of a cloud.
+// Ask lists the hosts, the servers and the capacity of a cloud.
 func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 	v := &Survey{nova: nova}
 	return v, v.read(ctx, time.Now())
@@ -37,7 +37,7 @@ func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 // AskHosts returns a survey without servers, for [Survey.HasHostAt].
 func AskHosts(ctx context.Context, nova Compute) (*Survey, error) {
 	v := &Survey{nova: nova}
-	err := v.hosts.read(ctx, nova, time.Now())
+	err := v.hosts.refresh(ctx, nova, time.Now())
 	if placer, ok := nova.(Placer); ok && err == nil {
 		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName))}
 		err = v.readAggregates(ctx, placer)
@@ -51,20 +51,21 @@ func AskHosts(ctx context.Context, nova Compute) (*Survey, error) {
 // read asks for everything at once, because the list of servers alone may take a minute.
 // Heartbeats count from since.
 func (v *Survey) read(ctx context.Context, since time.Time) error {
-	if err := v.hosts.read(ctx, v.nova, since); err != nil {
+	if err := v.hosts.refresh(ctx, v.nova, since); err != nil {
 		return err
 	}
 	var calls sync.WaitGroup
-	var noLayout error
+	var aggregatesErr error
 	if placer, ok := v.nova.(Placer); ok {
 		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName)), HostOf: v.hostOf}
-		calls.Go(func() { v.cloud.Capacity, v.noCapacity = placer.Capacity(ctx) })
-		calls.Go(func() { v.cloud.Groups, v.noGroups = placer.Groups(ctx) })
-		calls.Go(func() { noLayout = v.readAggregates(ctx, placer) })
+		calls.Go(func() { v.cloud.Capacity, v.capacityErr = placer.Capacity(ctx) })
+		calls.Go(func() { v.cloud.Groups, v.groupsErr = placer.Groups(ctx) })
+		calls.Go(func() { aggregatesErr = v.readAggregates(ctx, placer) })
 	}
 	err := v.readServers(ctx)
 	calls.Wait()
-	if err = cmp.Or(err, noLayout, ctx.Err()); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	err = cmp.Or(err, aggregatesErr, ctx.Err())
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %w", ErrSlow, err)
 	}
 	return err
@@ -82,7 +83,8 @@ func (v *Survey) readServers(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list servers: %w", err)
 	}
-	v.at, v.servers = at, make(map[string]*Server, len(listed))
+	v.listedAt = at
+	v.servers = make(map[string]*Server, len(listed))
 	for i := range listed {
 		v.servers[listed[i].ID] = &listed[i]
 	}
@@ -103,9 +105,9 @@ func (v *Survey) hostOf(id string) string {
 	return ""
 }
 
-// find returns a server for each id. Nova's list silently omits a cell that is down, so only the
+// findServers returns a server for each id. Nova's list silently omits a cell that is down, so only the
 // answer for a single server proves that it does not exist.
-func (v *Survey) find(ctx context.Context, ids []string) (found []*Server, err error) {
+func (v *Survey) findServers(ctx context.Context, ids []string) (found []*Server, err error) {
 	var missing []*Server
 	for _, id := range ids {
 		if v.servers[id] == nil {
@@ -114,7 +116,7 @@ func (v *Survey) find(ctx context.Context, ids []string) (found []*Server, err e
 		}
 		found = append(found, v.servers[id])
 	}
-	each(missing, func(s *Server) {
+	forEachParallel(missing, func(s *Server) {
 		if got, err := v.nova.Server(ctx, s.ID); err == nil {
 			*s = got
 		}
@@ -133,7 +135,8 @@ func (v *Survey) hostsIn(names []string) (all hostSet, empty []string) {
 		found := false
 		for _, h := range v.hosts.byName {
 			if h.Zone == name || slices.Contains(listed, h.Name) {
-				all[h.Name], found = true, true
+				all[h.Name] = true
+				found = true
 			}
 		}
 		if !found {

@@ -13,13 +13,16 @@ type choice struct {
 	counted  string         // the host on which members has the server itself
 }
 
-// choose returns the best host that fits. Among equals that is the one with the most free memory, as in Nova.
-func (l *Ledger) choose(w *Wish, shunned map[*host]int64) (best *host, lack Lack) {
+// chooseHost returns the best host that fits. Among equals that is the one with the most free memory, as in Nova.
+func (l *Ledger) chooseHost(w *Wish, failures map[*host]int64) (best *host, lack Lack) {
 	need := w.Flavor.Need()
 	c := choice{
-		Wish: w, all: l.counted(need.Plus(w.Along)), one: l.counted(need), rules: rules(w, l.byName[w.From]),
+		Wish: w, all: l.normalizeCPUs(need.Plus(w.Along)), one: l.normalizeCPUs(need),
+		rules: rules(w, l.byName[w.From]),
 		group: l.Group(w.Server), members: l.members[l.groups[w.Server]], counted: l.hostOf(w.Server),
 	}
+
+	// Costs compare element by element, so an earlier criterion outweighs all later ones.
 	var least [5]int64
 	for _, h := range l.hosts {
 		rank := w.Rank(h.name)
@@ -27,22 +30,24 @@ func (l *Ledger) choose(w *Wish, shunned map[*host]int64) (best *host, lack Lack
 			continue
 		}
 		kept := min(len(h.metadata[tenantKey]), 1) // if such a host suits, it is for this project
-		cost := [5]int64{shunned[h], int64(rank), int64(-kept), int64(c.crowding(h)), -h.Free[MemoryMB]}
+		cost := [5]int64{failures[h], int64(rank), int64(-kept), int64(c.crowding(h)), -h.Free[MemoryMB]}
 		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
 			continue
 		}
-		lacks := c.lacks(h)
-		if lack = max(lack, lacks); lacks == Nothing {
-			best, least = h, cost
+		lacks := c.checkHost(h)
+		lack = max(lack, lacks)
+		if lacks == Nothing {
+			best = h
+			least = cost
 		}
 	}
 	return best, lack
 }
 
-func (c *choice) lacks(h *host) Lack {
+func (c *choice) checkHost(h *host) Lack {
 	switch {
 	case h.name == c.Holds:
-	case !h.holds(c.all, c.one):
+	case !h.hasCapacity(c.all, c.one):
 		return NoRoom
 	case slices.ContainsFunc(c.rules, func(suits rule) bool { return !suits(h) }):
 		return NoMatch

@@ -1,4 +1,4 @@
-// Package room gives the room of compute hosts to servers, on paper.
+// Package room simulates the allocation of compute host capacity to servers.
 //
 // Nova's scheduler answers only by moving a server, and refuses to take a pinned one out of its zone.
 // So a [Ledger] repeats those of its rules that Nova and Placement show, and [Unjudged] names the rest.
@@ -52,11 +52,11 @@ type Capacity struct {
 	Hosts map[string]Stock // by name; one that is missing is full
 	// Nested holds the servers that also use a device of their host, such as a GPU or the bandwidth of a port.
 	Nested map[string]bool
-	// Evacuated holds those that still have room on a host from which they were evacuated.
+	// Evacuated holds those that still have an allocation on a host from which they were evacuated.
 	Evacuated map[string]bool
 }
 
-// Stock is what one host can still give.
+// Stock is the free capacity of one host.
 type Stock struct {
 	Free       Amounts // with overcommitment
 	Largest    Amounts // for one server
@@ -89,7 +89,7 @@ const (
 // Cloud is what a [Ledger] begins with.
 type Cloud struct {
 	Hosts      []string
-	Capacity   *Capacity // nil if it is unknown: then every host has room
+	Capacity   *Capacity // nil if it is unknown: then every host has enough
 	Aggregates []Aggregate
 	Groups     []Group
 	HostOf     func(server string) string

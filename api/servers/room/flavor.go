@@ -17,7 +17,8 @@ type Flavor struct {
 func (f Flavor) Need() Amounts {
 	need := Amounts{VCPU: f.CPUs, MemoryMB: f.MemoryMB, DiskGB: f.RootGB + f.EphemeralGB + (f.SwapMB+1023)/1024}
 	if f.Specs["hw:cpu_policy"] == "dedicated" || f.Specs["hw_cpu_policy"] == "dedicated" || f.Specs["resources:PCPU"] != "" {
-		need[VCPU], need[PCPU] = 0, f.CPUs
+		need[VCPU] = 0
+		need[PCPU] = f.CPUs
 	}
 	for c := range need {
 		if spec, ok := f.Specs["resources:"+Class(c).String()]; ok {
@@ -42,7 +43,8 @@ func unjudged(key, value string) bool {
 	scope, name, _ := strings.Cut(strings.Replace(key, "hw_", "hw:", 1), ":")
 	switch scope {
 	case "hw":
-		return name == "cpu_policy" && value != "shared" || slices.Contains([]string{"numa_nodes", "mem_page_size", "mem_encryption", "pmem"}, name)
+		pinsCPUs := name == "cpu_policy" && value != "shared"
+		return pinsCPUs || slices.Contains([]string{"numa_nodes", "mem_page_size", "mem_encryption", "pmem"}, name)
 	case "resources":
 		return name != VCPU.String() && name != MemoryMB.String() && name != DiskGB.String()
 	case aggregateScope:

@@ -15,19 +15,19 @@ const (
 type host struct {
 	Stock
 
-	name     string
-	measured bool                // Stock is known
-	metadata map[string][]string // of its aggregates
-	demands  []string            // the traits that its aggregates require of each server
+	name           string
+	measured       bool                // Stock is known
+	metadata       map[string][]string // of its aggregates
+	requiredTraits []string            // the traits that its aggregates require of each server
 }
 
-func (h *host) join(a Aggregate) {
+func (h *host) addAggregate(a Aggregate) {
 	for key, values := range a.Metadata {
 		if strings.HasPrefix(key, tenantKey) {
 			key = tenantKey
 		}
 		if strings.HasPrefix(key, "trait:") && values == "required" {
-			h.demands = append(h.demands, key)
+			h.requiredTraits = append(h.requiredTraits, key)
 		}
 		for value := range strings.SplitSeq(values, ",") {
 			h.metadata[key] = append(h.metadata[key], strings.TrimSpace(value))
@@ -35,18 +35,19 @@ func (h *host) join(a Aggregate) {
 	}
 }
 
-// holds reports whether the host has room for servers of which the largest needs one.
-func (h *host) holds(all, one Amounts) bool {
+// hasCapacity reports whether the host can take servers that need all in total, and one at most each.
+func (h *host) hasCapacity(all, one Amounts) bool {
 	if h.SharedDisk {
-		all[DiskGB], one[DiskGB] = 0, 0
+		all[DiskGB] = 0
+		one[DiskGB] = 0
 	}
-	return !h.measured || h.Free.Covers(all) && h.Largest.Covers(one) //mutant:room-given-twice
+	return !h.measured || (h.Free.Covers(all) && h.Largest.Covers(one)) //mutant:room-given-twice
 }
 
 // A rule says whether a host suits a server.
 type rule func(*host) bool
 
-// rules returns what a server asks of a host besides room. Nova does not tell which filters it has,
+// rules returns what a server asks of a host besides capacity. Nova does not tell which filters it has,
 // so a rule of aggregates counts only if the server's present host meets it.
 func rules(w *Wish, present *host) (all []rule) {
 	filter := func(r rule) {
@@ -59,12 +60,15 @@ func rules(w *Wish, present *host) (all []rule) {
 		return kept == nil || slices.Contains(kept, w.Project) //mutant:host-of-another-project
 	})
 	filter(func(h *host) bool {
-		return !slices.ContainsFunc(h.demands, func(trait string) bool { return w.Flavor.Specs[trait] != "required" })
+		return !slices.ContainsFunc(h.requiredTraits, func(trait string) bool { return w.Flavor.Specs[trait] != "required" })
 	})
 	for key, value := range w.Flavor.Specs {
-		switch scope, name, scoped := strings.Cut(key, ":"); {
+		scope, name, scoped := strings.Cut(key, ":")
+		switch {
 		case scope == "trait":
-			all = append(all, func(h *host) bool { return !h.measured || slices.Contains(h.Traits, name) == (value == "required") })
+			all = append(all, func(h *host) bool {
+				return !h.measured || slices.Contains(h.Traits, name) == (value == "required")
+			})
 		case scope == aggregateScope && !hasOperator(value):
 			filter(func(h *host) bool { return slices.Contains(h.metadata[name], value) })
 		case !scoped && present != nil: // an older spelling of the same, or a property of the image

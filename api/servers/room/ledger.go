@@ -5,67 +5,72 @@ import (
 	"sync"
 )
 
-// Wish asks for a host.
+// Wish is a placement request for one server.
 type Wish struct {
 	Server, Project string
 	Flavor          Flavor
 	Along           Amounts // what the servers need that must share its host
 	From            string  // the host on which it is, or last was
 	Holds           string  // a host on which Placement counts it already
-	Frees           bool    // later wishes may have the room that it holds
-	// Rank orders the hosts: the lowest wins, and a negative one is out of the question.
+	Frees           bool    // later requests may use the capacity that it frees
+	// Rank orders the hosts: the lowest wins, and a negative one excludes the host.
 	Rank func(host string) int
 }
 
-// Lack says why a wish gets no host. A greater one has come nearer.
+// Lack says why a request gets no host. A greater value means that some host passed more checks.
 type Lack int
 
 // The lacks.
 const (
 	NoHost  Lack = iota // Rank allows none
 	NoRoom              // all are too full
-	NoMatch             // those with room lack a trait or an aggregate
+	NoMatch             // those with capacity lack a trait or an aggregate
 	NoPlace             // those that match have a member of its anti-affinity group
 	Nothing             // it has a host
 )
 
-// Ledger gives hosts out in the order of the wishes. It is safe for concurrent use.
+// Ledger reserves host capacity in the order of the requests. It is safe for concurrent use.
 type Ledger struct {
-	mu      sync.Mutex
-	hosts   []*host // by name
-	byName  map[string]*host
-	groups  map[string]*Group         // by member
-	members map[*Group]map[string]int // by host
-	grants  map[string]*grant         // by server
-	hostOf  func(server string) string
-	pins    bool // some host has PCPU; otherwise Nova pins its VCPU
+	mu           sync.Mutex
+	hosts        []*host // by name
+	byName       map[string]*host
+	groups       map[string]*Group         // by member
+	members      map[*Group]map[string]int // by host
+	reservations map[string]*reservation   // by server
+	hostOf       func(server string) string
+	hasPCPU      bool // some host has PCPU; otherwise Nova pins its VCPU
 }
 
-// grant is the host of one server.
-type grant struct {
-	host    *host // nil: none at present
-	took    Amounts
-	joined  bool            // it was added to the members on the host
-	shunned map[*host]int64 // how often
+// reservation is the host of one server.
+type reservation struct {
+	host     *host // nil: none at present
+	amounts  Amounts
+	joined   bool            // it was added to the members on the host
+	failures map[*host]int64 // how often the server has failed on each host
 }
 
-// New returns a ledger in which nothing is given out.
+// New returns a ledger without reservations.
 func New(c Cloud) *Ledger {
 	l := &Ledger{
-		byName: map[string]*host{}, groups: map[string]*Group{}, members: map[*Group]map[string]int{}, grants: map[string]*grant{},
-		hostOf: c.HostOf,
+		byName:       map[string]*host{},
+		groups:       map[string]*Group{},
+		members:      map[*Group]map[string]int{},
+		reservations: map[string]*reservation{},
+		hostOf:       c.HostOf,
 	}
 	for _, name := range slices.Sorted(slices.Values(c.Hosts)) {
 		h := &host{name: name, measured: c.Capacity != nil, metadata: map[string][]string{}}
 		if h.measured {
 			h.Stock = c.Capacity.Hosts[name]
 		}
-		l.hosts, l.byName[name], l.pins = append(l.hosts, h), h, l.pins || h.Largest[PCPU] > 0
+		l.hosts = append(l.hosts, h)
+		l.byName[name] = h
+		l.hasPCPU = l.hasPCPU || h.Largest[PCPU] > 0
 	}
 	for _, a := range c.Aggregates {
 		for _, name := range a.Hosts {
 			if h, ok := l.byName[name]; ok {
-				h.join(a)
+				h.addAggregate(a)
 			}
 		}
 	}
@@ -93,72 +98,76 @@ func (l *Ledger) Kept(name string) bool {
 	return ok && h.metadata[tenantKey] != nil
 }
 
-// Give returns the host of a server. That stays the same for as long as Rank allows it, and it is not shunned.
+// Give reserves a host for a server. Later calls return the same host while Rank allows it, until [Ledger.Shun].
 func (l *Ledger) Give(w Wish) (string, Lack) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	g, again := l.grants[w.Server]
+	g, again := l.reservations[w.Server]
 	if !again {
-		g = &grant{shunned: map[*host]int64{}}
-		l.grants[w.Server] = g
+		g = &reservation{failures: map[*host]int64{}}
+		l.reservations[w.Server] = g
 	}
 	if g.host != nil && w.Rank(g.host.name) >= 0 {
 		return g.host.name, Nothing
 	}
-	l.takeBack(w.Server, g)
-	best, lack := l.choose(&w, g.shunned)
+	l.release(w.Server, g)
+	best, lack := l.chooseHost(&w, g.failures)
 	if best == nil {
 		return "", lack
 	}
 	w.Frees = w.Frees && !again
-	l.book(&w, g, best)
+	l.reserve(&w, g, best)
 	return best.name, Nothing
 }
 
-// Shun takes a server's host back after a failure there. It gets that one again only if no other fits.
+// Shun releases a server's host after a failure there. The server gets that host again only if no other fits.
 func (l *Ledger) Shun(server string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if g, ok := l.grants[server]; ok && g.host != nil {
-		g.shunned[g.host]++
-		l.takeBack(server, g)
+	if g, ok := l.reservations[server]; ok && g.host != nil {
+		g.failures[g.host]++
+		l.release(server, g)
 	}
 }
 
-func (l *Ledger) book(w *Wish, g *grant, h *host) {
-	g.host, g.took, g.joined = h, Amounts{}, h.name != l.hostOf(w.Server)
+func (l *Ledger) reserve(w *Wish, g *reservation, h *host) {
+	g.host = h
+	g.amounts = Amounts{}
+	g.joined = h.name != l.hostOf(w.Server)
 	if h.name != w.Holds {
-		g.took = l.counted(w.Flavor.Need().Plus(w.Along))
+		g.amounts = l.normalizeCPUs(w.Flavor.Need().Plus(w.Along))
 	}
-	h.Free = h.Free.Minus(g.took)
+	h.Free = h.Free.Minus(g.amounts)
 	if g.joined {
-		l.count(w.Server, h, 1)
+		l.countGroupMember(w.Server, h, 1)
 	}
 	if old, ok := l.byName[w.Holds]; ok && w.Frees && old != h {
-		old.Free = old.Free.Plus(g.took)
-		l.count(w.Server, old, -1)
+		old.Free = old.Free.Plus(g.amounts)
+		l.countGroupMember(w.Server, old, -1)
 	}
 }
 
-func (l *Ledger) takeBack(server string, g *grant) {
+func (l *Ledger) release(server string, g *reservation) {
 	if g.host == nil {
 		return
 	}
 	if g.joined {
-		l.count(server, g.host, -1)
+		l.countGroupMember(server, g.host, -1)
 	}
-	g.host.Free, g.host = g.host.Free.Plus(g.took), nil
+	g.host.Free = g.host.Free.Plus(g.amounts)
+	g.host = nil
 }
 
-func (l *Ledger) count(server string, h *host, n int) {
+func (l *Ledger) countGroupMember(server string, h *host, n int) {
 	if g, ok := l.groups[server]; ok {
 		l.members[g][h.name] += n
 	}
 }
 
-func (l *Ledger) counted(need Amounts) Amounts {
-	if !l.pins {
-		need[VCPU], need[PCPU] = need[VCPU]+need[PCPU], 0
+func (l *Ledger) normalizeCPUs(need Amounts) Amounts {
+	if !l.hasPCPU {
+		need[VCPU] = need[VCPU] + need[PCPU]
+		need[PCPU] = 0
 	}
 	return need
 }

@@ -1,7 +1,7 @@
 - name: evacuated-twice
   guarantee: G18
   rule: no evacuation is sent while an earlier one may still arrive
-  new: 'if open && false {'
+  new: 'if pending && idleFor < 0 {'
   tests: [./api/servers LateEvacuation]
 
 - name: live-host-evacuated
@@ -43,7 +43,7 @@
 - name: site-evacuated-without-a-word
   guarantee: G18
   rule: the hosts of a site are lost only at the word of an operator
-  new: 'if j.Forced {'
+  new: 'if p.Forced {'
   tests: [./api/servers G18_NoHostOfASite]
 
 - name: server-leaves-its-other-volume
@@ -55,19 +55,19 @@
 - name: server-moves-before-its-other-cluster
   guarantee: G18
   rule: a server waits until all its clusters have switched
-  new: 'if h := w.heldBy(t, &v); h.final {'
+  new: 'if d := w.delayByCluster(t, &v); d != nil && d.permanent {'
   tests: [./api/servers SlowCluster]
 
 - name: any-volume-is-the-root
   guarantee: G18
   rule: a data volume does not hide a local root disk
-  new: 'if len(held) > 0 {'
+  new: 'if len(attachments) > 0 {'
   tests: [./api/servers EveryKindOfServer]
 
 - name: ephemeral-disk-shelved
   guarantee: G18
   rule: no shelve erases an ephemeral disk
-  new: 'func (s *Server) shelves() bool { return true }'
+  new: 'func (s *Server) canShelve() bool { return true }'
   tests: [./api/servers NeverShelved]
 
 - name: server-stays-at-the-old-site
@@ -85,7 +85,7 @@
 - name: stopped-server-left-running
   guarantee: G18
   rule: a stopped server is stopped again after an unshelve
-  new: 'case state == Broken, state == Active && !t.Running && t.evacuated():'
+  new: 'return !t.Running && t.evacuationIntended()'
   tests: [./api/servers EmptiesTheSite]
 
 - name: doubt-counts-as-following

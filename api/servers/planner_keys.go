@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// keysWithin bounds the check of the keys for one plan.
-const keysWithin = 10 * time.Second
+// keyCheckTimeout bounds the check of the keys for one plan.
+const keyCheckTimeout = 10 * time.Second
 
 // KeyChecker is a [Compute] whose cloud may have encrypted volumes. Nova reads a volume's key in the name of
 // the account that moves the server. If that fails, a server that was running stays down.
@@ -20,11 +20,11 @@ type KeyChecker interface {
 }
 
 // checkKeys finds the keys that some servers would lack, in whichever cluster their volumes are.
-func (j *judge) checkKeys(ctx context.Context, servers map[string]bool) {
+func (p *planner) checkKeys(ctx context.Context, servers map[string]bool) {
 	var volumes []fsm.Volume
 	users := map[string][]string{}
-	for v := range j.state.EncryptedVolumes() {
-		for _, a := range j.state.Attachments(v.ID) {
+	for v := range p.state.EncryptedVolumes() {
+		for _, a := range p.state.Attachments(v.ID) {
 			if _, listed := servers[strings.ToLower(a.Instance)]; listed {
 				users[v.ID] = append(users[v.ID], strings.ToLower(a.Instance))
 			}
@@ -33,23 +33,25 @@ func (j *judge) checkKeys(ctx context.Context, servers map[string]bool) {
 			volumes = append(volumes, v)
 		}
 	}
-	if checker, ok := j.nova.(KeyChecker); ok && len(volumes) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, keysWithin)
+	if checker, ok := p.nova.(KeyChecker); ok && len(volumes) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, keyCheckTimeout)
 		defer cancel()
-		j.noteKeys(checker.CheckKeys(ctx, volumes), users)
+		p.recordKeyReport(checker.CheckKeys(ctx, volumes), users)
 	}
 }
 
-func (j *judge) noteKeys(report preflight.KeyReport, users map[string][]string) {
-	j.keyless, j.unkeyed = map[string][]Note{}, map[string][]Note{}
+func (p *planner) recordKeyReport(report preflight.KeyReport, users map[string][]string) {
+	p.keyBlockers = map[string][]Note{}
+	p.keyDoubts = map[string][]Note{}
 	for _, v := range report.Lacking {
 		for _, server := range users[v.ID] {
-			j.keyless[server] = []Note{{"key", "volume " + v.ID + " cannot be opened: " + v.Why}}
+			p.keyBlockers[server] = []Note{{"key", "volume " + v.ID + " cannot be opened: " + v.Why}}
 		}
 	}
 	for _, id := range report.Unchecked {
 		for _, server := range users[id] {
-			j.unkeyed[server] = []Note{{"key", "Barbican has not answered in time for the key of volume " + id + ": ask again"}}
+			p.keyDoubts[server] = []Note{{"key", "Barbican has not answered in time for the key of volume " + id +
+				": ask again"}}
 		}
 	}
 }

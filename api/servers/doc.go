@@ -1,0 +1,12 @@
+// Package servers recovers Nova instances after their volumes have failed over to another site. The
+// code says "server" for an instance, as Nova's API does.
+//
+// Nova keeps its own copy of each volume connection, and fetches a new one only when it replaces the
+// attachment. An evacuation, a cold migration and an unshelve all do that. The package has three parts:
+//
+//	survey*.go   read hosts, servers and capacity through [Compute]
+//	planner*.go  choose each server's method and destination, or name its blockers; see [Look]
+//	mover*.go    carry that out as a step of a run; see [Mover]
+//
+// To understand the mover, read the loop in mover_round.go and the state tables in mover_states.go.
+package servers

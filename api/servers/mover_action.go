@@ -1,0 +1,221 @@
+package servers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// maxTries is how often Nova may accept one action for a server in one attempt.
+	maxTries = 3
+	// actionBackoff times the number of tries is the wait before the next try. It outlasts a leader
+	// election, which may have caused the failure.
+	actionBackoff = 5 * time.Second
+	// requestTimeout is how long an unanswered request may still take effect. A repetition after that is
+	// safe, because Nova refuses it while the first one runs.
+	requestTimeout = 30 * time.Second
+	// evacuationRequestTimeout is longer, because Nova would accept a second evacuation during the first.
+	evacuationRequestTimeout = 2 * time.Minute
+)
+
+// prepareAction decides on the next action for a server, and writes that intent into its record.
+func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProgress fsm.ServerState, next nextAction) {
+	if t.progressAt.IsZero() {
+		t.progressAt = time.Now()
+		t.requestedAt = time.Now() // a predecessor may just have sent a request
+	}
+	action, err := w.decideAction(ctx, t, next)
+	if err != nil {
+		t.lastErr = err // unless Nova has refused, the next round tries again
+	}
+	switch {
+	case t.done:
+	case errors.Is(err, ErrRefused):
+		t.fail("Nova does not show the instance")
+	case t.timedOut():
+		t.failAfterTimeout()
+	case err == nil && action != noAction:
+		t.intent = action
+		t.State = inProgress
+		t.Problem = ""
+		t.Sent = string(action)
+		t.SentAt = fsm.TimeOf(time.Now())
+		w.recordDestination(t)
+	}
+}
+
+// recordDestination records where the intended action takes a server. After a failure it tries another host.
+func (w *stepWorker) recordDestination(t *trackedServer) {
+	t.LostZone = ""
+	if !t.intent.choosesHost() {
+		return
+	}
+	if t.destination.Host != "" && t.tries[t.intent] > 0 {
+		w.ledger.Shun(t.ID)
+		w.reassess(t)
+	}
+	t.NewHost = t.destination.Host
+	if t.intent == Evacuate && t.changesZone {
+		t.LostZone = w.hosts.byName[t.server.Host].Zone
+	}
+}
+
+// decideAction returns the action to send now, or noAction. It consults the step's state table only
+// for a server that is idle and safe to act on.
+func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next nextAction) (Action, error) {
+	if time.Since(t.observedAt) > maxServerAge || t.server.State == unknown {
+		if err := w.reloadServer(ctx, t); err != nil {
+			return noAction, err
+		}
+	}
+	if t.server.State == Deleted {
+		t.finish(fsm.ServerLeft, "the instance was deleted")
+		return noAction, nil
+	}
+
+	// The operator may have named the wrong host, or the host may be on again. An evacuation would
+	// then start a second guest on the same disks.
+	if w.lossUnconfirmed(t.server.Host) { //mutant:evacuated-before-a-missed-heartbeat
+		t.Problem = "compute host " + t.server.Host + " is named as lost, and must miss a heartbeat first"
+		return noAction, nil
+	}
+	if w.novaIsBusy(t) {
+		return noAction, nil
+	}
+
+	// A repair outdates this round's state, so the server then waits for the next round.
+	changed, err := w.repairAttachments(ctx, t)
+	if err != nil || changed {
+		return noAction, err
+	}
+
+	action := next(t)
+	switch {
+	case action == verify:
+		return noAction, w.verifyAttachments(ctx, t)
+	case t.inBackoff(action):
+		return noAction, nil
+	case action == Evacuate:
+		return w.decideEvacuation(ctx, t)
+	default:
+		return action, nil
+	}
+}
+
+func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
+	s, err := w.Compute.Server(ctx, t.ID)
+	if err != nil {
+		return err
+	}
+	t.observe(s)
+	return nil
+}
+
+// novaIsBusy reports whether Nova works on a server, or may be about to.
+func (w *stepWorker) novaIsBusy(t *trackedServer) bool {
+	s := &t.server
+	switch {
+	case w.hostLost(s.Host) || w.hostDown(s.Host): // no task can end there, except an evacuation
+		return strings.HasPrefix(s.Task, "rebuild")
+	case s.Task != "", s.State == Offloaded && s.Host != "": // Nova clears the host after the task
+		return true
+	}
+	return t.requestInFlight() && !showsEffect(s, t.lastAction()) && time.Since(t.requestedAt) < requestTimeout
+}
+
+// showsEffect reports whether a server on a live host shows the effect of an action.
+func showsEffect(s *Server, action Action) bool {
+	switch action {
+	case Stop:
+		return s.State == Stopped
+	case Start, Unshelve:
+		return s.State == Active
+	case Shelve:
+		return s.State == Offloaded || s.State == Shelved
+	case Offload:
+		return s.State == Offloaded
+	case Migrate:
+		return s.State == Resized
+	case Confirm, Evacuate, verify:
+	}
+	return s.State != Resized
+}
+
+// decideEvacuation returns Evacuate unless an earlier evacuation may be under way. Only Nova's
+// evacuation records show that, because Nova ends the server's task before it changes the host.
+func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Action, error) {
+	last, err := w.Compute.Evacuation(ctx, t.ID)
+	if err != nil || last.Building {
+		return noAction, err
+	}
+
+	// Mark is Nova's newest record from before the last request, so any other record belongs to that request.
+	knownToHaveFailed := last.ID != t.Mark && last.Failed
+	pending := t.lastAction() == Evacuate && t.requestInFlight() && !knownToHaveFailed
+	idleFor := min(time.Since(t.requestedAt), time.Since(t.progressAt))
+	if pending && idleFor < evacuationRequestTimeout { //mutant:evacuated-twice
+		return noAction, nil
+	}
+	t.Mark = cmp.Or(last.ID, "none")
+	return Evacuate, nil
+}
+
+// sendAction sends a committed intent to Nova.
+func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next nextAction) {
+	action := t.intent
+	t.intent = noAction
+	if action == noAction || ctx.Err() != nil {
+		return
+	}
+
+	// Decide again. Before the commit, this node may not have known the attachments that Nova had completed.
+	needed := next(t)
+	if needed != action {
+		t.clearRequestInFlight()
+		return
+	}
+	if t.tries[action] >= maxTries {
+		t.clearRequestInFlight()
+		t.fail(fmt.Sprintf("%s has failed %d times", action, maxTries))
+		return
+	}
+
+	err := w.callNova(ctx, t, action)
+	t.recordResponse(action, err)
+}
+
+// recordResponse records Nova's response to an action. After an error that is not listed here, the
+// outcome is unknown and the request stays in flight.
+func (t *trackedServer) recordResponse(action Action, err error) {
+	t.lastErr = err
+	t.requestedAt = time.Now()
+	t.observedAt = time.Time{}
+	switch {
+	case errors.Is(err, ErrNotNow): // the next round repeats the action, without using a try
+		t.clearRequestInFlight()
+	case action == Confirm: // no task shows it, and a refusal may only mean that an earlier one is running
+	case errors.Is(err, ErrRefused):
+		t.clearRequestInFlight()
+		t.fail(string(action) + " did not begin")
+	case err == nil:
+		t.tries[action]++
+		t.progressAt = t.requestedAt
+		if action != Evacuate { // see decideEvacuation
+			t.clearRequestInFlight()
+		}
+	}
+}
+
+func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Action) error {
+	placer, ok := w.Compute.(Placer)
+	if !ok || !action.choosesHost() || t.destination.Host == "" {
+		return w.Compute.Act(ctx, t.ID, action)
+	}
+	return placer.Place(ctx, t.ID, action, t.destination)
+}

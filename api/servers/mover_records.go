@@ -1,0 +1,86 @@
+package servers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// maxRecordsPerEntry bounds the servers in one entry of the log.
+const maxRecordsPerEntry = 64
+
+// ownRun is the value of [fsm.ReportServers.For] that means the reporting run. It sorts before every run id.
+const ownRun = ""
+
+func (w *stepWorker) refreshState() { w.state = w.Log.Applied() }
+
+// takeChanges returns the records that have changed, by [fsm.ReportServers.For]. Other runs that
+// list a server learn what is sent for it.
+func (w *stepWorker) takeChanges() map[string][]fsm.RunServer {
+	changed := map[string][]fsm.RunServer{}
+	for _, t := range w.tracked {
+		if t.RunServer == t.committed {
+			continue
+		}
+		t.committed = t.RunServer
+		if !t.peerOnly {
+			changed[ownRun] = append(changed[ownRun], t.RunServer)
+		}
+		for _, run := range t.sharedWith {
+			if t.Sent != "" {
+				changed[run] = append(changed[run], t.RunServer)
+			}
+		}
+	}
+	return changed
+}
+
+// commitRecords writes the changed records to the log, and refreshes the state.
+func (w *stepWorker) commitRecords(ctx context.Context) error {
+	changed := w.takeChanges()
+
+	// A successor reads this run's records. They come last, so that the peers have all that it finds.
+	for _, run := range slices.Backward(slices.Sorted(maps.Keys(changed))) {
+		for batch := range slices.Chunk(changed[run], maxRecordsPerEntry) {
+			if err := w.propose(ctx, w.reportCommand(run, batch)); err != nil {
+				return fmt.Errorf("record servers: %w", err)
+			}
+		}
+	}
+	w.refreshState()
+	return ctx.Err()
+}
+
+// reportCommand omits what the log cannot take before an upgrade is finalized.
+func (w *stepWorker) reportCommand(run string, records []fsm.RunServer) fsm.Command {
+	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run}
+	if w.state.Supports(cmd) != nil {
+		for i := range records {
+			records[i].LostZone = ""
+			records[i].VolumeRoot = false
+		}
+	}
+	return cmd
+}
+
+// propose repeats a command under one request id, so that a late copy cannot undo a newer report.
+func (w *stepWorker) propose(ctx context.Context, cmd fsm.Command) error {
+	request := fmt.Sprintf("servers/%d/%d/%d/%d", w.run.RequestedIn, w.task.Step, w.task.Attempt, w.requests.Add(1))
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	for {
+		_, err := w.Log.Propose(ctx, request, cmd)
+		_, refused := errors.AsType[*fsm.Refusal](err)
+		permanent := refused && !errors.Is(err, fsm.ErrNoLeader)
+		if err == nil || permanent {
+			return err
+		}
+		if interrupted := pause(ctx, minPause); interrupted != nil {
+			return err // more informative than the context's error
+		}
+	}
+}

@@ -1,0 +1,145 @@
+package servers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// maxActiveServers limits the servers in one round. Each may wait a minute for its guest to shut down.
+	maxActiveServers = 32
+	// The pause between rounds grows with the active servers, because each costs Nova time to list.
+	minPause       = 250 * time.Millisecond
+	pausePerServer = 30 * time.Millisecond
+	// pollOverlap is how far a list of changed servers reaches back into the previous one.
+	pollOverlap = 2 * time.Second
+	// maxServerAge is how long a server may be missing from those lists, which depend on Nova's clocks.
+	maxServerAge = 20 * time.Second
+	// progressTimeout is how long Nova may be unreachable, or a server make no progress.
+	progressTimeout = 5 * time.Minute
+	// diskCopyTimeout replaces progressTimeout while Nova copies a local disk.
+	diskCopyTimeout = time.Hour
+)
+
+// runRounds repeats rounds until all servers have finished. A server's record has the state inProgress
+// from its first action on.
+func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, next nextAction) error {
+	for {
+		// Decide on an action for each active server.
+		w.refreshState()
+		active := w.selectActive()
+		forEachParallel(active, func(t *trackedServer) { w.prepareAction(ctx, t, inProgress, next) })
+
+		// Commit the intents first. Nova takes no fencing token, but the log rejects a replaced
+		// attempt, and tells a successor what may have been sent (G18).
+		if err := w.commitRecords(ctx); err != nil {
+			return err
+		}
+		for _, t := range active {
+			w.cancelOutdatedIntent(t)
+		}
+
+		// Send the actions, and commit the results.
+		forEachParallel(active, func(t *trackedServer) { w.sendAction(ctx, t, next) })
+		if err := w.commitRecords(ctx); err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(w.tracked, (*trackedServer).keepsStepOpen) {
+			return nil
+		}
+
+		// Give Nova time, and read what has changed.
+		active = slices.DeleteFunc(active, func(t *trackedServer) bool { return t.done })
+		if err := pause(ctx, minPause+time.Duration(len(active))*pausePerServer); err != nil {
+			return err
+		}
+		if err := w.retryNova(ctx, w.pollNova); err != nil {
+			return w.failRemaining(ctx, err)
+		}
+	}
+}
+
+// selectActive returns the first unfinished servers that nothing delays.
+func (w *stepWorker) selectActive() []*trackedServer {
+	var active []*trackedServer
+	for _, t := range w.tracked {
+		if len(active) == maxActiveServers {
+			break
+		}
+		if t.done {
+			continue
+		}
+		if d := w.delayOf(t); d != nil {
+			t.applyDelay(d)
+			continue
+		}
+		t.delayedSince = time.Time{}
+		t.sharedWith = w.sharingRuns(t)
+		w.mergePeerRecords(t)
+		active = append(active, t)
+	}
+	return active
+}
+
+// pollNova reads the changes in Nova. A move also forces down the hosts that are due.
+func (w *stepWorker) pollNova(ctx context.Context) error {
+	if err := w.hosts.refresh(ctx, w.Compute, w.heartbeatsSince); err != nil {
+		return err
+	}
+	if w.task.Kind == fsm.StepMove {
+		if err := w.forceDownLostHosts(ctx); err != nil {
+			return err
+		}
+	}
+	changed, at, err := w.Compute.Servers(ctx, w.listedAt.Add(-pollOverlap))
+	if err != nil {
+		return fmt.Errorf("list servers: %w", err)
+	}
+	w.listedAt = at
+	for _, s := range changed {
+		if t, ok := w.byID[s.ID]; ok {
+			t.observe(s)
+		}
+	}
+	return nil
+}
+
+// retryNova repeats a call until it succeeds, Nova refuses it, or progressTimeout has passed.
+func (w *stepWorker) retryNova(ctx context.Context, call func(context.Context) error) error {
+	began := time.Now()
+	for {
+		err := call(ctx)
+		if err == nil || errors.Is(err, ErrRefused) || time.Since(began) > progressTimeout {
+			return err
+		}
+		if err := pause(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+// failRemaining fails the servers that have not ended, so that the record names them.
+func (w *stepWorker) failRemaining(ctx context.Context, cause error) error {
+	if err := ctx.Err(); err != nil {
+		return err // a successor takes them
+	}
+	for _, t := range w.tracked {
+		if !t.done {
+			t.finish(fsm.ServerFailed, cause.Error())
+		}
+	}
+	return w.commitRecords(ctx)
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,132 @@
+package servers
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// trackedServer is one server within an attempt. Only the embedded record reaches the log. The other
+// fields start afresh when another attempt takes over.
+type trackedServer struct {
+	fsm.RunServer
+
+	committed fsm.RunServer // the record as last proposed to the log
+	done      bool          // the step does nothing more for the server
+
+	server     Server    // as Nova last showed it
+	observedAt time.Time // when that was; zero after an action, which forces a new read
+	progressAt time.Time // when the server last changed; zero while it is queued or delayed
+
+	intent      Action         // to be sent in this round, once the record is committed
+	requestedAt time.Time      // of the last request, by this node's clock
+	tries       map[Action]int // how often Nova has accepted each action
+	lastErr     error          // explains a later failure
+
+	destination Destination // as last planned; zero if Nova's scheduler chooses
+	changesZone bool        // the destination is in another availability zone
+
+	peerOnly     bool      // only peer runs list the server
+	sharedWith   []string  // ids of the peer runs that also receive the record
+	delayedSince time.Time // zero unless a delay applies
+}
+
+// initRecord describes a newly listed server. Even a blocked server starts as waiting, because no
+// verdict is final before the fence and the switch.
+func (t *trackedServer) initRecord(c *candidate) {
+	t.ID = c.ID
+	t.Name = c.Name
+	t.Project = c.Project
+	t.Host = c.originHost()
+	t.Priority = c.Priority
+	t.State = fsm.ServerWaiting
+	t.applyVerdict(c)
+}
+
+func (t *trackedServer) applyVerdict(c *candidate) {
+	t.Running = c.Running
+	t.Way = fsm.ServerWay(c.Way)
+	t.VolumeRoot = c.server.LocalDisk && !c.localRoot
+	t.destination = Destination{Host: c.NewHost, Zone: c.NewZone, Force: c.changesZone}
+	t.changesZone = c.changesZone
+}
+
+// observe stores Nova's view of the server. A change restarts the progress timeout.
+func (t *trackedServer) observe(s Server) {
+	changed := s.State != t.server.State || s.Task != t.server.Task || s.Host != t.server.Host
+	if changed && !t.progressAt.IsZero() {
+		t.progressAt = time.Now()
+	}
+	t.server = s
+	t.observedAt = time.Now()
+}
+
+// lastAction returns the last action that any run may have sent for the server.
+func (t *trackedServer) lastAction() Action { return Action(t.Sent) }
+
+// requestInFlight reports whether the last action may still take effect without a task that shows it.
+func (t *trackedServer) requestInFlight() bool { return t.SentAt != 0 }
+
+func (t *trackedServer) clearRequestInFlight() { t.SentAt = 0 }
+
+// inBackoff reports whether it is too early to repeat an action.
+func (t *trackedServer) inBackoff(action Action) bool {
+	wait := time.Duration(t.tries[action]) * actionBackoff
+	return action == t.lastAction() && time.Since(t.requestedAt) < wait
+}
+
+// evacuationIntended reports whether an evacuation was ever intended. Sent tells only the last intent.
+func (t *trackedServer) evacuationIntended() bool { return t.Mark != "" }
+
+// pinnedToZone reports whether Nova accepted a migration to another zone and then left the server in
+// place. That indicates a pin to its zone, which only an unshelve can change.
+func (t *trackedServer) pinnedToZone() bool {
+	migrationTried := t.lastAction() == Migrate && t.tries[Migrate] > 0
+	unmoved := t.server.State == Active || t.server.State == Stopped
+	return t.changesZone && migrationTried && unmoved
+}
+
+// keepsStepOpen reports whether the step must continue for the server.
+func (t *trackedServer) keepsStepOpen() bool {
+	leftToOwnRun := t.peerOnly && !t.delayedSince.IsZero()
+	return !t.done && !leftToOwnRun
+}
+
+// timedOut reports whether the server has made no progress for too long.
+func (t *trackedServer) timedOut() bool {
+	diskCopyTasks := []string{"resize_migrating", "shelving_image_pending_upload", "shelving_image_uploading", "spawning"}
+	timeout := progressTimeout
+	if t.server.LocalDisk && slices.Contains(diskCopyTasks, t.server.Task) {
+		timeout = diskCopyTimeout
+	}
+	return time.Since(t.progressAt) > timeout
+}
+
+// finish ends the step for the server. It truncates the problem to fit into the log.
+func (t *trackedServer) finish(state fsm.ServerState, problem string) {
+	t.State = state
+	t.Problem = fmt.Sprintf("%.1000s", problem)
+	t.done = true
+}
+
+// fail finishes the server as failed, with the last known cause and the operator's next step.
+func (t *trackedServer) fail(problem string) {
+	if t.lastErr != nil {
+		problem += ": " + t.lastErr.Error()
+	} else if t.server.Fault != "" {
+		problem += ": " + t.server.Fault
+	}
+	t.finish(fsm.ServerFailed, fmt.Sprintf("%.600s; the instance status is %s, and the guest may be off: "+
+		"find the cause with `openstack server event list %s`, and retry", problem, t.server.Status, t.ID))
+}
+
+func (t *trackedServer) failAfterTimeout() {
+	if t.server.Task == "" {
+		t.fail("the instance makes no progress")
+		return
+	}
+	t.finish(fsm.ServerFailed, fmt.Sprintf("Nova's task %s does not end, and the guest may be off: "+
+		"if no host works on it, run `openstack server set --state error %s`, and retry", t.server.Task, t.ID))
+}

@@ -1,0 +1,147 @@
+package servers
+
+import "github.com/lockstep-storage/lockstep/fsm"
+
+// This file decides the next Nova action for an idle server. The mover keeps no position in a sequence:
+// each round looks the server's vm_state up again, so another member can resume at any point.
+// The server's record in the run passes through these states:
+//
+//	stop step   waiting -> stopping -> stopped            stopTransitions
+//	move step   waiting or stopped -> moving -> followed  moveTransitions, then reconnectedTransitions
+//	start step  stopped -> restarted                      restartTransitions
+//
+// Instead, the planner may end a server as current, left or blocked. A timeout or a refusal by Nova
+// ends it as failed, see mover_action.go.
+
+// transition is a row of a state table.
+type transition struct {
+	vmState string
+	when    func(*trackedServer) bool
+	then    nextAction
+}
+
+// nextAction returns the action that a server needs, or noAction if the server must wait or has finished.
+type nextAction func(*trackedServer) Action
+
+const (
+	// anyState matches every vm_state in a state table.
+	anyState = "*"
+
+	noAction Action = ""
+	// verify is never sent to Nova. The mover checks the attachments, and ends the server as followed.
+	verify Action = "verify"
+)
+
+// stopTransitions shuts the guests down before a planned failover, so that none writes.
+func (w *stepWorker) stopTransitions() []transition {
+	hostNotLost := func(t *trackedServer) bool { return !w.hostLost(t.server.Host) }
+	return []transition{
+		{Resized, always, perform(Confirm)},
+		{Active, hostNotLost, perform(Stop)},
+		{Broken, hostNotLost, perform(Stop)},
+		{anyState, touchedByRun, finishAs(fsm.ServerStopped)},
+		{anyState, always, finishUnchanged}, // the guest was already off
+	}
+}
+
+// restartTransitions starts the guests again if the planned failover does not happen.
+func restartTransitions() []transition {
+	return []transition{
+		{Stopped, always, perform(Start)},
+		{Offloaded, always, perform(Unshelve)},
+		{Active, always, finishAs(fsm.ServerRestarted)},
+		{anyState, always, failWith("the instance cannot be started")},
+	}
+}
+
+// moveTransitions makes Nova replace the attachments of a server, by the method that the planner chose.
+func moveTransitions() []transition {
+	return []transition{
+		// Continue a method that has begun.
+		{Offloaded, shelvedByOwner, finishAs(fsm.ServerCurrent)},
+		{Offloaded, always, perform(Unshelve)},
+		{Shelved, always, perform(Offload)},
+		{Resized, always, perform(Confirm)},
+
+		// Begin the method.
+		{anyState, methodIs(fsm.WayEvacuate), perform(Evacuate)},
+		{Broken, always, perform(Stop)}, // Nova neither shelves nor migrates a server in error
+		{anyState, methodIs(fsm.WayShelve), perform(Shelve)},
+		{anyState, methodIs(fsm.WayMigrate), perform(Migrate)},
+	}
+}
+
+// reconnectedTransitions restores the original power state of a server that has its new attachments.
+func reconnectedTransitions() []transition {
+	return []transition{
+		{Resized, migratedByRun, perform(Confirm)},
+		{Broken, always, perform(Stop)}, // clears the error
+		{Active, bootedByMove, perform(Stop)},
+		{Active, activeWithoutGuest, perform(Stop)},
+		{Active, always, perform(verify)},
+		{Stopped, wasRunning, perform(Start)},
+		{Stopped, always, perform(verify)},
+	}
+}
+
+// applyTransition applies the first row that matches. If no row does, the server waits.
+func applyTransition(table []transition, t *trackedServer) Action {
+	for _, row := range table {
+		stateMatches := row.vmState == anyState || row.vmState == t.server.State
+		if stateMatches && row.when(t) {
+			return row.then(t)
+		}
+	}
+	return noAction
+}
+
+// The values of the "when" column follow.
+
+func always(*trackedServer) bool { return true }
+
+func touchedByRun(t *trackedServer) bool { return t.lastAction() != noAction }
+
+func wasRunning(t *trackedServer) bool { return t.Running }
+
+func shelvedByOwner(t *trackedServer) bool { return !t.Running && !t.lastAction().isShelveStep() }
+
+func migratedByRun(t *trackedServer) bool { return t.lastAction().isMigrateStep() }
+
+func methodIs(method fsm.ServerWay) func(*trackedServer) bool {
+	return func(t *trackedServer) bool { return t.Way == method }
+}
+
+// bootedByMove holds for a server that was off, and that its move may have started. An unshelve boots
+// every server, and an evacuation boots one that is in error.
+func bootedByMove(t *trackedServer) bool {
+	return !t.Running && (t.evacuationIntended() || t.Way == fsm.WayShelve) //mutant:stopped-server-left-running
+}
+
+// activeWithoutGuest holds after a repeated migration. Nova forgets the power state in the failed
+// attempt, and then calls the server active without starting it.
+func activeWithoutGuest(t *trackedServer) bool { return !t.server.PoweredOn && t.Way == fsm.WayMigrate }
+
+// The values of the "then" column follow.
+
+func perform(action Action) nextAction {
+	return func(*trackedServer) Action { return action }
+}
+
+func finishAs(state fsm.ServerState) nextAction {
+	return func(t *trackedServer) Action {
+		t.finish(state, "")
+		return noAction
+	}
+}
+
+func finishUnchanged(t *trackedServer) Action {
+	t.done = true
+	return noAction
+}
+
+func failWith(problem string) nextAction {
+	return func(t *trackedServer) Action {
+		t.fail(problem)
+		return noAction
+	}
+}

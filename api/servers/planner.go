@@ -1,0 +1,233 @@
+package servers
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Look asks Nova about the servers of a cluster, and plans the recovery of each. It changes nothing.
+func Look(ctx context.Context, nova Compute, state *fsm.State, q Question) (Plan, error) {
+	survey, err := Ask(ctx, nova)
+	if err != nil {
+		return Plan{}, err
+	}
+	return survey.Look(ctx, state, q)
+}
+
+// Look is like the function [Look]. It asks Nova only about servers that its list has omitted.
+func (v *Survey) Look(ctx context.Context, state *fsm.State, q Question) (Plan, error) {
+	kind := fsm.RunFailover
+	peersPending := len(q.With) > 0
+	if q.Target == "" {
+		open, _ := state.OpenRun(q.Cluster)
+		kind = fsm.RunFollow
+		q.With = slices.Concat(q.With, open.Options.With)
+	}
+	p := planner{Question: q, Survey: v, state: state, dryRun: true, peersPending: peersPending}
+	plan, _, err := p.buildPlan(ctx, func(cluster string) []fsm.RunServer {
+		return state.UnfinishedServers(cluster, kind, fsm.TimeOf(time.Now()))
+	})
+	return plan, err
+}
+
+// planner decides how each server is recovered. A dry run and the mover share it, and the mover
+// consults it again before each action.
+type planner struct {
+	Question
+	*Survey
+	topology
+
+	state        *fsm.State
+	dryRun       bool
+	peersPending bool // failover requests for the clusters in With may still arrive
+
+	// buildPlan sets the remaining fields.
+	lostHostSet   hostSet               // the only hosts that may be evacuated
+	leaveIDs      []string              // Leave, resolved to ids
+	ledger        *room.Ledger          // remaining capacity; nil without a Placer
+	testInstances []string              // of drills; set only if a server lacks capacity
+	shelvable     map[string]*candidate // by id: the servers that could be shelved
+	keyBlockers   map[string][]Note     // by server: an encryption key cannot be read
+	keyDoubts     map[string][]Note     // by server: an encryption key was not checked
+}
+
+// recordSource returns the server records that runs have written for a cluster.
+type recordSource func(cluster string) []fsm.RunServer
+
+// buildPlan returns the plan for the question's cluster. It also returns the servers of all clusters that
+// leave the site, in the order in which they move.
+func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, []*candidate, error) {
+	// Find the affected servers.
+	p.buildTopology()
+	records, inOwnCluster := p.collectServers(recorded)
+	found, err := p.findServers(ctx, slices.Sorted(maps.Keys(inOwnCluster)))
+	if err != nil {
+		return Plan{}, nil, err
+	}
+	p.checkKeys(ctx, inOwnCluster)
+	plan := p.newPlan(inOwnCluster)
+	p.leaveIDs, plan.UnknownLeave = resolveServerNames(p.Leave, found)
+
+	// Assess each server by itself.
+	var candidates []*candidate
+	for _, s := range found {
+		if s.State != Deleted {
+			candidates = append(candidates, p.assessServer(s, records[s.ID]))
+		} else if inOwnCluster[s.ID] {
+			plan.Others = append(plan.Others, s.ID)
+		}
+	}
+
+	// The servers of all clusters compete for the same capacity.
+	slices.SortStableFunc(candidates, compareMoveOrder)
+	p.allocateCapacity(candidates)
+	p.testInstances = p.competingTestInstances(candidates)
+	if len(p.testInstances) > 0 {
+		plan.Warnings = append(plan.Warnings, Note{"twins", "the test instances of a drill use capacity until it ends: " +
+			"end it with `lockstep drills cancel`"})
+	}
+
+	// Report only the servers of the question's own cluster.
+	down := hostSet{}
+	for _, c := range candidates {
+		c.peerOnly = !inOwnCluster[c.ID]
+		if c.peerOnly {
+			continue
+		}
+		plan.Servers = append(plan.Servers, c.Verdict)
+		if p.hostDown(c.Host) {
+			down[c.Host] = true
+		}
+	}
+	plan.DownHosts = down.sorted()
+	return plan, candidates, nil
+}
+
+// collectServers returns the records of the unsettled servers. Own has a key for every server that
+// is recorded or uses an affected volume. The value is true if the server uses the question's own cluster.
+func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.RunServer, own map[string]bool) {
+	records = map[string]fsm.RunServer{}
+	own = map[string]bool{}
+	for _, cluster := range slices.Sorted(maps.Keys(p.routes)) {
+		for _, r := range recorded(cluster) {
+			own[r.ID] = own[r.ID] || cluster == p.Cluster
+			if !r.State.Settled() {
+				records[r.ID] = mergeRecords(records[r.ID], r)
+			}
+		}
+	}
+	for a := range p.state.EveryAttachment(0) {
+		if v, _ := p.state.Volume(a.VolumeID); a.Instance != "" && p.routes[clusterOf(&v)] != nil {
+			id := strings.ToLower(a.Instance)
+			own[id] = own[id] || clusterOf(&v) == p.Cluster
+		}
+	}
+	return records, own
+}
+
+// newPlan returns a plan with its warnings, but without servers. Listed has a key for each affected server.
+func (p *planner) newPlan(listed map[string]bool) Plan {
+	vacated := p.vacatedHosts()
+	clusters := slices.Sorted(maps.Keys(p.routes))
+	plan := Plan{
+		Servers:      []Verdict{},
+		From:         p.routes[p.Cluster].from,
+		With:         slices.DeleteFunc(clusters, func(name string) bool { return name == p.Cluster }),
+		UnknownHosts: p.hosts.unknownNames(p.LostHosts),
+		NoSite:       p.HostsOff && len(vacated) == 0,
+		Warnings:     p.warnings,
+	}
+	if p.assumesSiteLost() {
+		plan.AssumedLost = vacated.sorted()
+	}
+	if plan.NoSite {
+		plan.Warnings = append(plan.Warnings, Note{"hosts_off", noSite})
+	}
+	if p.siteHostsUnknown {
+		plan.Warnings = append(plan.Warnings, noSitesNote())
+	}
+
+	// Warn about the servers at the site that no failover would move.
+	var staying []string
+	for id, s := range p.servers {
+		if _, ok := listed[id]; !ok && vacated[s.Host] {
+			staying = append(staying, s.Name)
+		}
+	}
+	if len(staying) > 0 && p.Target != "" {
+		message := describeServers(slices.Min(staying), len(staying)) + " would stay on the hosts of " + plan.From +
+			", with no volume that fails over: see `openstack server list --all-projects --long`"
+		plan.Warnings = append(plan.Warnings, Note{"no_volumes", message})
+	}
+	return plan
+}
+
+// compareMoveOrder orders servers by priority. Among equals the running ones come first, and then the
+// large ones, which would not fit into what the small ones leave.
+func compareMoveOrder(a, b *candidate) int {
+	switch {
+	case a.Priority != b.Priority:
+		return cmp.Compare(b.Priority, a.Priority)
+	case a.Running && !b.Running:
+		return -1
+	case b.Running && !a.Running:
+		return 1
+	}
+	return cmp.Or(cmp.Compare(b.server.Flavor.MemoryMB, a.server.Flavor.MemoryMB), cmp.Compare(a.Name, b.Name))
+}
+
+// allocateCapacity starts a new ledger, and completes the verdicts in the given order.
+func (p *planner) allocateCapacity(candidates []*candidate) {
+	if p.cloud != nil {
+		p.ledger = room.New(*p.cloud)
+	}
+
+	// Placing the first member of an affinity group depends on whether all the others can be shelved.
+	p.shelvable = map[string]*candidate{}
+	for _, c := range candidates {
+		if c.Outlook == Follows && len(c.Obstacles) == 0 && c.method != Evacuate && c.server.canShelve() {
+			p.shelvable[c.ID] = c
+		}
+	}
+	for _, c := range candidates {
+		p.completeVerdict(c)
+	}
+}
+
+// competingTestInstances returns the test instances of drills if any server lacks capacity.
+func (p *planner) competingTestInstances(candidates []*candidate) []string {
+	if !slices.ContainsFunc(candidates, func(c *candidate) bool { return hasNote(c.Obstacles, "no_room") }) {
+		return nil
+	}
+	ids := slices.Sorted(maps.Keys(p.servers))
+	return slices.DeleteFunc(ids, func(id string) bool { return !p.state.IsTwin(id) })
+}
+
+// resolveServerNames turns names into ids. An id wins, because any tenant can choose any name.
+func resolveServerNames(names []string, found []*Server) (ids, unclear []string) {
+	for _, name := range names {
+		var matches []string
+		for _, s := range found {
+			if s.ID == name {
+				matches = []string{s.ID}
+				break
+			}
+			if s.Name == name {
+				matches = append(matches, s.ID)
+			}
+		}
+		if len(matches) == 1 {
+			ids = append(ids, matches[0])
+		} else {
+			unclear = append(unclear, name)
+		}
+	}
+	return ids, unclear
+}

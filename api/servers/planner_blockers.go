@@ -1,0 +1,160 @@
+package servers
+
+import (
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// serverBlockers returns the blockers that are properties of the server itself.
+func serverBlockers(c *candidate) []Note {
+	s := c.server
+	var blockers []Note
+	if s.Locked { // Nova would let an administrator ignore the lock
+		blockers = append(blockers, Note{"locked", "the instance is locked: run `openstack server unlock " + s.ID + "`"})
+	}
+	if s.TPM {
+		blockers = append(blockers, tpmBlocker())
+	}
+	if !c.inMovableState() {
+		blockers = append(blockers, stateBlocker(s))
+	}
+	return blockers
+}
+
+// inMovableState reports whether the mover can proceed from the server's vm_state. It completes a
+// resize or a shelve only if a run has begun it.
+func (c *candidate) inMovableState() bool {
+	switch c.server.State {
+	case Active, Stopped, Offloaded:
+		return true
+	case Resized:
+		return Action(c.record.Sent).isMigrateStep()
+	case Shelved:
+		return Action(c.record.Sent).isShelveStep()
+	case Broken:
+		return c.server.Host != "" && !c.hasLocalDisk(c.server)
+	}
+	return false
+}
+
+func stateBlocker(s *Server) Note {
+	switch s.State {
+	case Broken:
+		return Note{"state", "the instance status is ERROR, and the guest may be off: " +
+			"check that its host has its local disks, run `openstack server stop " + s.ID + "`, and retry"}
+	case unknown:
+		return Note{"unknown", "Nova does not answer for the instance: " +
+			"check its cell with `openstack server show " + s.ID + "`"}
+	}
+	return Note{"state", "the instance status is " + s.Status + ": make it ACTIVE, SHUTOFF or SHELVED_OFFLOADED"}
+}
+
+func tpmBlocker() Note {
+	return Note{"vtpm", "Nova neither shelves nor evacuates an instance with a vTPM: " +
+		"have its owner resize it after the failover"}
+}
+
+// hostBlockers returns the blockers that depend on the state of the compute hosts.
+func (p *planner) hostBlockers(c *candidate) []Note {
+	s := c.server
+	if c.method == Evacuate && p.hosts.alive[s.Host] { //mutant:live-host-evacuated
+		return []Note{p.hostAliveBlocker(s.Host)}
+	}
+
+	var blockers []Note
+	if p.hostDown(s.Host) {
+		blockers = append(blockers, p.hostDownBlocker(c))
+	}
+	if c.hasLocalDisk(s) && (c.method == Evacuate || p.hostDown(s.Host)) { //mutant:local-disk-evacuated
+		blockers = append(blockers, p.localDiskBlocker(s))
+	}
+	// With a ledger, chooseDestination gives a more precise reason.
+	if p.ledger == nil && !p.hosts.anySchedulable(func(h Host) bool { return p.canReceive(h, c) }) {
+		blockers = append(blockers, Note{"no_host", "no other compute host is up and enabled: start or enable one"})
+	}
+	return blockers
+}
+
+func (p *planner) hostAliveBlocker(host string) Note {
+	alternative := "omit it from --lost-host"
+	if p.HostsOff {
+		alternative = "name only the dead hosts, with --lost-host"
+	}
+	if p.hosts.byName[host].ForcedDown {
+		alternative = undoForcedDown(host) + " and " + alternative
+	}
+	return Note{"host_alive", "compute host " + host + " was named as lost, but sends heartbeats: " +
+		"power it off and retry, or " + alternative}
+}
+
+func (p *planner) hostDownBlocker(c *candidate) Note {
+	flags := "--lost-host " + c.Host
+	if c.route.sourceHosts[c.Host] {
+		flags += ", or --hosts-off for all hosts of its site"
+	}
+	problem := "is down: bring it back, or make sure that it is powered off and give " + flags
+	if p.hosts.byName[c.Host].ForcedDown {
+		problem = "is forced down: if it works, " + undoForcedDown(c.Host) + "; if it is powered off, give " + flags
+	}
+	return Note{"host_down", "compute host " + c.Host + " " + problem}
+}
+
+func undoForcedDown(host string) string {
+	return "run `openstack compute service set --up " + host + " nova-compute`"
+}
+
+func (p *planner) localDiskBlocker(s *Server) Note {
+	if p.assumesSiteLost() && p.hosts.byName[s.Host].Up {
+		return Note{"local_disk", "the instance's local disk would be lost with its host: " +
+			"recreate the instance with all its disks on replicated volumes"}
+	}
+	return Note{"local_disk", "an evacuation would erase the instance's local disk: bring its host back, " +
+		"or make sure that it is powered off and accept the loss with `openstack server evacuate " + s.ID + "`"}
+}
+
+// placementBlocker explains why the ledger has no host for a server.
+func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
+	noHost := "no other compute host"
+	if c.route.changesHosts() {
+		noHost = "no compute host at " + c.route.to
+	}
+	switch lack {
+	case room.NoRoom:
+		f := c.flavor()
+		return Note{"no_room", fmt.Sprintf("%s has capacity for %d vCPU, %d MiB of memory and %d GiB of local disk: "+
+			"free capacity, or raise the instance's %s", noHost, f.CPUs, f.MemoryMB, f.Need()[room.DiskGB], priorityKey)}
+	case room.NoMatch:
+		return Note{"no_match", noHost + " with free capacity has the traits and aggregates " +
+			"that the instance's flavor, image and project need: add them to a host"}
+	case room.NoPlace:
+		g := p.ledger.Group(c.ID)
+		return Note{"anti_affinity", fmt.Sprintf("%s with free capacity satisfies anti-affinity group %.64q: "+
+			"add a host, or delete the group with `openstack server group delete %s`", noHost, g.Name, g.ID)}
+	case room.NoHost, room.Nothing:
+	}
+	return Note{"no_host", noHost + " is up and enabled: " +
+		"start one, and run `openstack compute service set --enable --up HOST nova-compute`"}
+}
+
+func volumeStaysBlocker(v *fsm.Volume) Note {
+	if v.Replicated {
+		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: "+
+			"detach it, or return to that site", v.ID, v.Site)}
+	}
+	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: "+
+		"detach it, or retype it while that site is active", v.ID, v.Site)}
+}
+
+func (p *planner) otherClusterBlocker(v *fsm.Volume) Note {
+	if !v.Replicated {
+		return volumeStaysBlocker(v)
+	}
+	flags := " --mode planned"
+	if p.Forced {
+		flags = ", and --hosts-off if its hosts are powered off"
+	}
+	return Note{"other_cluster", fmt.Sprintf("the instance also uses cluster %s, which is still at %s: "+
+		"fail all clusters of that site over, with --site %[2]s --servers%s", clusterOf(v), v.Site, flags)}
+}

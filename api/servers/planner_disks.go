@@ -1,0 +1,136 @@
+package servers
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// disks describes the disks of one server.
+type disks struct {
+	ids          []string       // its volumes in the cluster
+	route        *route         // of its first volume that goes to other hosts, or else that of the cluster
+	outdated     bool           // this failover invalidates a connection, or has done so
+	stale        bool           // a past failover of any cluster has invalidated a connection
+	incomplete   bool           // a volume lacks a complete attachment
+	localRoot    bool           // its root disk is not a volume
+	image        []fsm.Property // of its root volume
+	diskBlockers []Note
+	diskDoubts   []Note
+}
+
+// connectionsCurrent reports whether the server has all the connections that it needs.
+func (d *disks) connectionsCurrent() bool { return !d.outdated && !d.stale && !d.incomplete }
+
+func (d *disks) hasLocalDisk(s *Server) bool { return d.localRoot || s.Flavor.EphemeralGB > 0 }
+
+func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
+
+// inspectDisks finds out how the failover affects the volumes of a server.
+func (p *planner) inspectDisks(s *Server, record *fsm.RunServer) disks {
+	d := disks{ids: []string{}, localRoot: s.LocalDisk && !record.VolumeRoot}
+	var others []fsm.Volume
+	for _, id := range s.Volumes {
+		v, ok := p.state.Volume(id)
+		if !ok {
+			continue
+		}
+		if r, affected := p.routes[clusterOf(&v)]; !affected {
+			others = append(others, v)
+		} else if d.route == nil || !d.route.changesHosts() {
+			d.route = r
+		}
+		p.addVolume(&d, s, &v)
+	}
+
+	// Whether an unmoved volume blocks the server depends on the route, which is only known now.
+	d.route = cmp.Or(d.route, p.routes[p.Cluster])
+	for _, v := range others {
+		p.addUnmovedVolume(&d, s, &v)
+	}
+	return d
+}
+
+// addUnmovedVolume checks a volume of a cluster that does not fail over. A server must not leave its site.
+func (p *planner) addUnmovedVolume(d *disks, s *Server, v *fsm.Volume) {
+	cluster := clusterOf(v)
+	departs := d.route.sourceHosts[s.Host]
+	at, known := p.hostsAt[site{cluster, v.Site}]
+	switch {
+	case p.isFailingOver(cluster): // the mover waits for that failover
+	case departs && d.route.leavesBehind(at), slices.Contains(p.With, cluster): //mutant:server-leaves-its-other-volume
+		d.diskBlockers = append(d.diskBlockers, p.otherClusterBlocker(v))
+	case departs && !known:
+		d.diskDoubts = append(d.diskDoubts, Note{"other_cluster", "the instance also uses cluster " + cluster +
+			", which may be at the same site: set compute_hosts of its backend"})
+	}
+}
+
+// addVolume adds the findings about one volume to d.
+func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
+	attachments := p.attachments(s.ID, v.ID)
+	stale := slices.ContainsFunc(attachments, p.isStale)
+	d.stale = d.stale || stale
+	d.incomplete = d.incomplete || !slices.ContainsFunc(attachments, isAttached)
+	changes, stays := p.failoverEffect(v)
+	if _, affected := p.routes[clusterOf(v)]; affected {
+		d.outdated = d.outdated || changes || stale
+	}
+	if clusterOf(v) == p.Cluster {
+		d.ids = append(d.ids, v.ID)
+	}
+	if slices.ContainsFunc(attachments, s.bootsFrom) { //mutant:any-volume-is-the-root
+		d.localRoot = false
+		d.image = v.ImageMetadata
+	}
+	if stays { // Nova would destroy the guest, and then fail to connect the volume
+		d.diskBlockers = append(d.diskBlockers, volumeStaysBlocker(v))
+	}
+	requestsTPM := func(property fsm.Property) bool { return property.Key == "hw_tpm_version" }
+	if !s.TPM && slices.ContainsFunc(v.ImageMetadata, requestsTPM) { // serverBlockers covers s.TPM
+		d.diskBlockers = append(d.diskBlockers, tpmBlocker())
+	}
+}
+
+// bootsFrom reports whether an attachment is the root disk. Nova shows an image for such a server
+// too, if the request has named one beside the volume.
+func (s *Server) bootsFrom(a fsm.Attachment) bool {
+	return s.RootDevice != "" && path.Base(a.Mountpoint) == path.Base(s.RootDevice)
+}
+
+// attachments returns the attachments between a server and a volume.
+func (p *planner) attachments(server, volume string) []fsm.Attachment {
+	return slices.DeleteFunc(p.state.Attachments(volume), func(a fsm.Attachment) bool {
+		return !strings.EqualFold(a.Instance, server)
+	})
+}
+
+func (p *planner) isStale(a fsm.Attachment) bool {
+	_, stale := p.state.Stale(&a)
+	return stale
+}
+
+func isAttached(a fsm.Attachment) bool { return a.Status == fsm.AttachAttached }
+
+// failoverEffect reports whether the failover changes how servers reach a volume, and whether it stays behind.
+func (p *planner) failoverEffect(v *fsm.Volume) (changes, stays bool) {
+	_, lost := p.state.LostAt(v.ID)
+	r, affected := p.routes[clusterOf(v)]
+	alreadySwitched := affected && p.Target == "" && p.activeSite(clusterOf(v)) == r.to
+	if !affected || alreadySwitched {
+		return lost, lost
+	}
+	away := v.Site != r.to
+	return away, away && (lost || !v.Replicated)
+}
+
+// isFailingOver reports whether a failover of a cluster is under way, or its run prepares one.
+func (p *planner) isFailingOver(cluster string) bool {
+	_, unfinished := p.state.Unfinished(cluster)
+	run, _ := p.state.OpenRun(cluster)
+	preparing := run.Kind == fsm.RunFailover && run.State == fsm.RunRunning && run.Outcome == "" && run.Failover == ""
+	return unfinished || preparing
+}

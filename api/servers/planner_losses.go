@@ -1,0 +1,77 @@
+package servers
+
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// expectedLosses returns the side effects of recovering a server.
+func (p *planner) expectedLosses(c *candidate) (all []Note) {
+	if c.Running {
+		all = append(all, Note{"memory", "the instance boots again, and loses its memory"})
+	} else if c.method != Migrate {
+		all = append(all, Note{"boots", "Nova boots the instance for a moment, and then stops it"})
+	}
+	if p.Forced {
+		all = append(all, Note{"writes", "unreplicated writes are lost"})
+	}
+	if p.Forced && c.hasLocalDisk(c.server) {
+		all = append(all, Note{"local_disk", "the local disk may be newer than the volumes, " +
+			"and the instance cannot be recovered if its host is lost"})
+	}
+	if c.method == Shelve && c.localRoot {
+		all = append(all, Note{"image", "the root disk is copied through Glance"})
+	}
+	return slices.Concat(all, p.zoneChangeLosses(c), p.serverWarnings(c))
+}
+
+// zoneChangeLosses returns what a move to another zone means for a pinned server. Nova's lists do not show pins.
+func (p *planner) zoneChangeLosses(c *candidate) []Note {
+	pinned := "if the instance is pinned to zone " + p.zoneOf(c)
+	switch {
+	case !c.changesZone, !c.server.canShelve():
+	case c.method == Evacuate:
+		return []Note{{"scheduler", "the evacuation may bypass Nova's scheduler, " +
+			"so no filter checks networks or cells; " + pinned + ", that pin stays"}}
+	case c.method == Migrate && !c.Running:
+		return []Note{{"boots", pinned + ", it is shelved instead, and boots for a moment"}}
+	case c.method == Migrate:
+		return []Note{{"image", pinned + ", it is shelved instead, and its root disk is copied through Glance"}}
+	}
+	return nil
+}
+
+// shelvedWarning warns about a server that needs no move now, but may later be unshelved at the wrong site.
+func (p *planner) shelvedWarning(c *candidate) []Note {
+	if !c.route.changesHosts() || p.Target == "" {
+		return nil
+	}
+	return []Note{{"shelved", "the instance stays shelved: " +
+		"name a zone or a host at " + c.route.to + " when you unshelve it"}}
+}
+
+// serverWarnings returns what may keep a server from being recovered as planned.
+func (p *planner) serverWarnings(c *candidate) (all []Note) {
+	s := c.server
+	if p.lossUnconfirmed(s.Host) {
+		all = append(all, Note{"host_heard", "compute host " + s.Host + " has not missed a heartbeat yet: " +
+			"check the name, and that it is powered off"})
+	}
+	if _, ok := s.priority(); !ok {
+		all = append(all, Note{"priority", "the instance's " + priorityKey + " is not a whole number, and counts as 0"})
+	}
+	if p.ledger != nil {
+		return all
+	}
+
+	// Without a ledger, no destination was chosen, so check the server's zone here.
+	zone := p.state.Zone(p.Cluster, p.Target)
+	differs := zone != fsm.DefaultZone && zone != s.Zone
+	usableInZone := func(h Host) bool { return h.Zone == s.Zone && p.canReceive(h, c) }
+	if s.Zone != "" && (differs || !p.hosts.anySchedulable(usableInZone)) {
+		all = append(all, Note{"zone", "if the instance was created in zone " + s.Zone +
+			", it needs a host there that reaches the volumes"})
+	}
+	return all
+}

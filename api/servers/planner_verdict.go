@@ -1,0 +1,133 @@
+package servers
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// priorityKey is the key of a server's metadata that orders the moves.
+const priorityKey = "lockstep:priority"
+
+// priority returns the server's priority, or 0 and false if the metadata value is not a whole number.
+func (s *Server) priority() (int64, bool) {
+	n, err := strconv.ParseInt(cmp.Or(strings.TrimSpace(s.Metadata[priorityKey]), "0"), 10, 32)
+	if err != nil {
+		return 0, false
+	}
+	return n, true
+}
+
+// candidate is a server with the planner's findings about it.
+type candidate struct {
+	Verdict
+	disks
+
+	server      *Server
+	record      fsm.RunServer // zero unless a run has listed it
+	method      Action
+	peerOnly    bool // it uses only other clusters of the question
+	anyZone     bool // its own zone has no suitable host; only if the sites share their hosts
+	changesZone bool // it goes to another zone
+}
+
+// hostLost reports whether a host is declared to be powered off, see collectLostHosts.
+func (p *planner) hostLost(host string) bool { return p.lostHostSet[host] }
+
+// hostDown reports whether Nova calls a host down that is not declared lost. Its guests may still run.
+func (p *planner) hostDown(host string) bool {
+	return host != "" && !p.hostLost(host) && !p.hosts.byName[host].Up
+}
+
+// lossUnconfirmed reports whether a host that is named as lost has neither missed a heartbeat nor sent one.
+func (p *planner) lossUnconfirmed(host string) bool {
+	namedAsLost := p.hostLost(host) && !p.assumesSiteLost()
+	knownToNova := p.hosts.byName[host].Name != ""
+	return namedAsLost && knownToNova && !p.hosts.missed[host] && !p.hosts.alive[host]
+}
+
+// assessServer decides whether a server needs recovery, by which method, and what blocks it. It reserves
+// nothing: [planner.completeVerdict] chooses the destination.
+func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
+	c := &candidate{server: s, record: record, disks: p.inspectDisks(s, &record)}
+
+	// Once a run has acted on a server, only the record tells whether the server was running.
+	touched := record.Sent != ""
+	c.Verdict = Verdict{
+		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Status: s.Status,
+		Volumes: c.ids, Running: record.Running || (!touched && s.running()), Outlook: Follows,
+	}
+	c.Priority, _ = s.priority()
+	switch {
+	case !touched && s.State == Offloaded:
+		c.Outlook = Current
+		c.Losses = p.shelvedWarning(c)
+	case !touched && p.needsNoRecovery(c):
+		c.Outlook = Current
+	case slices.Contains(p.leaveIDs, s.ID):
+		c.Outlook = Left
+		c.Losses = []Note{{"left", "the instance keeps its connection to the former primary, and may lose writes"}}
+	default:
+		c.method = p.chooseMethod(c)
+		c.Obstacles = slices.Concat(c.diskBlockers, serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID])
+	}
+	return c
+}
+
+// needsNoRecovery reports whether a server needs neither a new connection, nor a host at the target.
+func (p *planner) needsNoRecovery(c *candidate) bool {
+	state := c.server.State
+	failedMove := state == Broken && c.incomplete
+	lostWithSite := p.hostLost(c.Host) && c.route.sourceHosts[c.Host]
+	return state != unknown && !c.outdated && !failedMove && !lostWithSite
+}
+
+// isReconnected reports whether a run has given a server its new connections, on a live host.
+func (p *planner) isReconnected(c *candidate) bool {
+	return c.record.Sent != "" && c.connectionsCurrent() && p.hosts.byName[c.Host].Up && !p.hostLost(c.Host)
+}
+
+// completeVerdict chooses the destination of a server, and sets its final outlook. Servers get
+// capacity in the order of their first calls.
+func (p *planner) completeVerdict(c *candidate) {
+	if c.Outlook != Follows {
+		return
+	}
+	if len(c.Obstacles) == 0 && p.ledger != nil && !p.isReconnected(c) {
+		p.chooseDestination(c)
+	}
+	if len(c.Obstacles) > 0 {
+		c.Outlook = Blocked
+		return
+	}
+
+	// The mover tries a server despite doubts, but the plan must not predict success.
+	c.Doubts = slices.Concat(c.Doubts, c.diskDoubts, p.heartbeatDoubts(c), p.keyDoubts[c.ID])
+	if p.siteHostsUnknown && p.multiZone {
+		c.Doubts = append(c.Doubts, noSitesNote())
+	}
+	if len(c.Doubts) > 0 { //mutant:doubt-counts-as-following
+		c.Outlook = Unknown
+	}
+	c.Way = string(c.method)
+	c.Losses = p.expectedLosses(c)
+}
+
+// chooseMethod returns Evacuate, Shelve or Migrate.
+func (p *planner) chooseMethod(c *candidate) Action {
+	s := c.server
+	switch {
+	case s.State == Offloaded:
+		return Shelve
+	case p.hostLost(s.Host):
+		return Evacuate
+	case c.record.Sent != "" && c.record.Way == fsm.WayShelve && s.canShelve(): // see [trackedServer.pinnedToZone]
+		return Shelve
+	case c.hasLocalDisk(s) || !c.Running: // shelving drops ephemeral disks, and unshelving boots
+		return Migrate
+	}
+	return Shelve
+}

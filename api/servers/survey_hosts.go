@@ -1,0 +1,74 @@
+package servers
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// heartbeatInterval is the default of Nova's report_interval.
+const heartbeatInterval = 10 * time.Second
+
+// heartbeatRounding is the most by which a heartbeat can seem too young: Nova's times are whole seconds.
+const heartbeatRounding = 2 * time.Second
+
+// hostTracker tracks the heartbeats of compute hosts. Nova's own state is not enough: it calls a dead
+// host up for a minute, and a live one down if it was forced down.
+type hostTracker struct {
+	byName map[string]Host
+	alive  map[string]bool // the host has sent a heartbeat; never reset
+	missed map[string]bool // the host has missed a heartbeat; never reset, because forcing it down hides that
+}
+
+// refresh asks Nova again. Heartbeats count from since.
+func (h *hostTracker) refresh(ctx context.Context, nova Compute, since time.Time) error {
+	passed := time.Since(since)
+	all, err := nova.Hosts(ctx)
+	if err != nil {
+		return fmt.Errorf("list compute hosts: %w", err)
+	}
+	next := hostTracker{byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}}
+	for _, now := range all {
+		old, seen := h.byName[now.Name]
+		// Disabling a host or forcing it down updates the same timestamp as a heartbeat.
+		edited := old.ForcedDown != now.ForcedDown || old.Disabled != now.Disabled
+		beat := seen && !edited && now.Updated.After(old.Updated)
+		// The first reading has nothing to compare with, so it goes by the age of the last heartbeat.
+		recent := !seen && now.Up && !now.Disabled && now.Silent < passed-heartbeatRounding
+		next.byName[now.Name] = now
+		next.alive[now.Name] = h.alive[now.Name] || beat || recent
+		next.missed[now.Name] = h.missed[now.Name] || now.Silent >= heartbeatInterval+heartbeatRounding
+	}
+	*h = next
+	return nil
+}
+
+// unknownNames returns the names that no host has.
+func (h *hostTracker) unknownNames(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return h.byName[name].Name != "" })
+}
+
+// upWithoutHeartbeat reports whether Nova calls a host up that has not been seen to send a heartbeat.
+func (h *hostTracker) upWithoutHeartbeat(name string) bool {
+	return h.byName[name].Up && !h.alive[name]
+}
+
+// anySchedulable reports whether Nova's scheduler may choose a host that matches.
+func (h *hostTracker) anySchedulable(matches func(Host) bool) bool {
+	for _, host := range h.byName {
+		if host.Up && !host.Disabled && matches(host) {
+			return true
+		}
+	}
+	return false
+}
+
+// spansZones reports whether the hosts are in more than one zone.
+func (h *hostTracker) spansZones() bool {
+	zones := map[string]bool{}
+	for _, host := range h.byName {
+		zones[host.Zone] = true
+	}
+	return len(zones) > 1
+}
