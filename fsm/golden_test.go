@@ -69,6 +69,7 @@ func (l *log) everything(format uint8) {
 	}
 	if format > 4 {
 		l.reportsRecovery()
+		l.recordsRescueSource()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {
@@ -301,6 +302,13 @@ func (l *log) reportsRecovery() {
 	l.failsOver("recovered-back", "site-b")
 	l.settle()
 	l.do(fsm.EditGroup{ID: "g5", DismissWarning: true})
+}
+
+// recordsRescueSource rescues a volume that remembers its source.
+func (l *log) recordsRescueSource() {
+	rescue := rescueAs("rescued-with-source")
+	rescue.Volume.RescuedFrom = "copy"
+	l.do(rescue)
 }
 
 // offers applies every command that gives types and volumes to projects.

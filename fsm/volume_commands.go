@@ -120,6 +120,7 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
 	v.NameID, v.Origin, v.Role, v.Cached = "", VolumeOrigin{}, "", ""
+	v.RescuedFrom = ""
 	return s.checkKey(v)
 }
 

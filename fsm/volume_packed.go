@@ -39,6 +39,7 @@ type coldestFields struct {
 	origin                     unique.Handle[VolumeOrigin] // shared by many volumes
 	providerAuth, providerData string
 	keyID, cached              string
+	rescuedFrom                string
 	role                       VolumeRole
 	bootable, multiattach      bool
 	nominal, uncreated         bool
@@ -49,7 +50,7 @@ type coldestFields struct {
 func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
 		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial &&
-		v.NameID == "" && v.Pool == "" && v.KeyID == "" && v.Role == "" && v.Cached == "" && v.Origin == (VolumeOrigin{}) {
+		v.NameID == "" && v.Pool == "" && v.KeyID == "" && v.Role == "" && v.Cached == "" && v.RescuedFrom == "" && v.Origin == (VolumeOrigin{}) {
 		return nil
 	}
 	return &coldestFields{
@@ -57,6 +58,7 @@ func packColdest(v *Volume) *coldestFields {
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
 		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
 		nameID: v.NameID, pool: v.Pool, origin: unique.Make(v.Origin), keyID: v.KeyID, role: v.Role, cached: v.Cached,
+		rescuedFrom: v.RescuedFrom,
 	}
 }
 
@@ -105,6 +107,7 @@ func (r *record) unpack() Volume {
 		v.ImageMetadata, v.Copying, v.Partial = more.imageMetadata, more.copying, more.partial
 		v.NameID, v.Pool, v.Origin = more.nameID, more.pool, more.origin.Value()
 		v.KeyID, v.Role, v.Cached = more.keyID, more.role, more.cached
+		v.RescuedFrom = more.rescuedFrom
 	}
 	return v
 }

@@ -101,6 +101,10 @@ type Volume struct {
 	KeyID  string     `cbor:"42,keyasint,omitempty" json:",omitempty" since:"4"` // in Barbican, if it is encrypted
 	Role   VolumeRole `cbor:"43,keyasint,omitempty" json:",omitempty" since:"4"`
 	Cached string     `cbor:"44,keyasint,omitempty" json:",omitempty" since:"4"` // with [RoleCache]: what it holds
+
+	// RescuedFrom identifies the data from which [RescueVolume] created the volume. The proposer chooses
+	// the value, and no user can change it.
+	RescuedFrom string `cbor:"45,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive

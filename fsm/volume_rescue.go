@@ -27,6 +27,7 @@ func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	if v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata); err != nil {
 		return err
 	}
+	v.RescuedFrom = c.Volume.RescuedFrom // placeVolume clears it, so that only a rescue has one
 	s.addVolume(&v)
 	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From, Job: Job{BackupID: c.BackupID}}, m)
 	return nil

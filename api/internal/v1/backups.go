@@ -48,37 +48,40 @@ func listFallbacks(x *web.Exchange) (any, error) {
 	if err := knownCluster(x, cluster); err != nil {
 		return nil, err
 	}
-	made := madeFromBackups(x.State, cluster)
+	rescues := indexRescues(x.State, cluster, isViable)
 	for _, f := range preflight.Fallbacks(x.State, cluster) {
 		all = append(all, client.Fallback{
 			VolumeID: f.Volume.ID, VolumeName: f.Volume.Name, Torn: f.Torn,
-			BackupID: f.Backup.ID, DataAt: f.Backup.DataAt.Time(), RescuedID: made[originOf(&f)],
+			BackupID: f.Backup.ID, DataAt: f.Backup.DataAt.Time(), RescuedID: findRescueOfFallback(rescues, &f).ID,
 		})
 	}
 	return map[string]any{"fallbacks": all}, nil
 }
 
-// origin tells the volumes of rescues apart. One backup may serve several originals.
-type origin struct{ project, backup, description string }
-
-func originOf(f *preflight.Fallback) origin {
-	return origin{f.Volume.ProjectID, f.Backup.ID, "from a backup, in place of " + f.Volume.ID}
+// sourceOfFallback identifies a backup together with the volume that it replaces, because one backup
+// may serve several volumes.
+func sourceOfFallback(f *preflight.Fallback) rescueSource {
+	return rescueSource{
+		id:          fmt.Sprintf("backup/%.100s/%.100s", f.Backup.ID, f.Volume.ID),
+		description: "from a backup, in place of " + f.Volume.ID,
+	}
 }
 
-// madeFromBackups returns the volumes that were made of backups since a cluster's last switch, and have not failed.
-func madeFromBackups(state *fsm.State, cluster string) map[origin]string {
-	cl, _ := state.Cluster(cluster)
-	made := map[origin]string{}
-	for v := range state.Volumes(0) { // the newest first
-		if v.CreatedAt < cl.SwitchedAt {
-			break
-		}
-		i := slices.IndexFunc(v.Metadata, func(pair fsm.KeyValue) bool { return pair.Key == fsm.SourceBackupKey })
-		if i >= 0 && !strings.HasPrefix(string(v.Status), string(fsm.StatusError)) && v.Status != fsm.StatusDeleting {
-			made[origin{v.ProjectID, v.Metadata[i].Value, v.Description}] = v.ID
+// findRescueOfFallback returns the volume that was created from the backup of a fallback, or a zero volume.
+func findRescueOfFallback(rescues rescueIndex, f *preflight.Fallback) fsm.Volume {
+	backupTag := fsm.KeyValue{Key: fsm.SourceBackupKey, Value: f.Backup.ID}
+	for _, v := range rescues.volumesFrom(sourceOfFallback(f)) {
+		isSameBackup := v.RescuedFrom != "" || slices.Contains(v.Metadata, backupTag) // a description omits the backup
+		if isSameBackup && v.ProjectID == f.Volume.ProjectID {
+			return v
 		}
 	}
-	return made
+	return fsm.Volume{}
+}
+
+// isViable reports whether a volume is neither in an error status nor being deleted.
+func isViable(v *fsm.Volume) bool {
+	return !strings.HasPrefix(string(v.Status), string(fsm.StatusError)) && v.Status != fsm.StatusDeleting
 }
 
 // rescueFallback answers POST /v1/clusters/{name}/fallbacks.
@@ -95,7 +98,9 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 		}
 		f.Volume.VolumeType = typeToRestore(x.State, &f.Volume, &f.Backup)
 		v := likeOriginal(x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
-		v.ID, v.Description, v.Metadata = id, originOf(&f).description, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
+		sourceOfFallback(&f).recordIn(x.State, &v)
+		v.ID = id
+		v.Metadata = []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
 		v.KeyID = f.Backup.KeyID // an operator could not copy it
 		if err := x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID}); err != nil {
 			return err

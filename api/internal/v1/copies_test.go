@@ -123,6 +123,15 @@ func TestOnlyAFinishedRescueOfTheSameCopyIsListed(t *testing.T) {
 	want("while it copies", "")
 	n.Locate(t)
 	want("at its end", id)
+	rescued, _ := n.Known().Volume(id)
+	n.Do(t, fsm.EditVolume{ID: id, Edit: fsm.Edit{Description: new("the ledger of Monday")}})
+	want("with another description", id)
+
+	// Before log format 5, a rescue left only its description.
+	earlier := fsm.Volume{ID: "earlier", Size: 3, ProjectID: rescued.ProjectID, Cluster: apitest.ClusterAA, Description: rescued.Description}
+	n.Do(t, fsm.DeleteVolume{ID: id}, fsm.RescueVolume{Volume: earlier, From: fsm.LostCopy{Site: "site-b", Reference: "lost"}})
+	n.Locate(t)
+	want("with a record of an earlier release", earlier.ID)
 	written.Store(1)
 	want("after a later write", "")
 	written.Store(0)

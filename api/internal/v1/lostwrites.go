@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -42,42 +41,49 @@ func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) 
 func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 	found, err := h.lostAfter(x, x.Request.URL.Query().Get("marker"))
 	page := client.LostWrites{Copies: []client.LostCopy{}}
-	rescues := finishedRescues(x.State, x.Param("name"))
+	rescues := indexRescues(x.State, x.Param("name"), mayBeFinishedRescue)
 	for _, c := range found {
 		view, _ := describeLost(x.State, c)
 		view.BackendID = x.Param("site")
-		if v, ok := rescues[rescueDescription(x, view)]; ok && !c.WrittenAt.IsZero() && cmp.Or(view.ProjectID, v.ProjectID) == v.ProjectID {
-			view.RescuedID, view.RescuedName = v.ID, v.Name
-		}
-		page.Copies, page.Next = append(page.Copies, view), c.Reference
+		rescued := findRescueOfCopy(x, rescues, view)
+		view.RescuedID = rescued.ID
+		view.RescuedName = rescued.Name
+		page.Copies = append(page.Copies, view)
+		page.Next = c.Reference
 	}
 	return page, err
 }
 
-const rescueWords = " had it, copy "
-
-// rescueDescription describes the volume that is made of a copy. A later disaster may use the same
-// reference, so the text ends with a mark that changes with each switch and with the last write.
-func rescueDescription(x *web.Exchange, c client.LostCopy) string {
+// sourceOfCopy identifies a copy. A later disaster may use the same reference, so the result changes
+// with each switch and with the last write.
+func sourceOfCopy(x *web.Exchange, c client.LostCopy) rescueSource {
 	cl, _ := x.State.Cluster(x.Param("name"))
-	mark := sha256.Sum256(fmt.Appendln(nil, cl.Name, cl.Epoch, cl.Claim, x.Param("site"), c.Reference, c.Size, c.WrittenAt.UTC()))
-	return fmt.Sprintf("%.100s as site %.100s%s%x", c.ID, x.Param("site"), rescueWords, mark[:8])
+	site := x.Param("site")
+	digest := sha256.Sum256(fmt.Appendln(nil, cl.Name, cl.Epoch, cl.Claim, site, c.Reference, c.Size, c.WrittenAt.UTC()))
+	return rescueSource{
+		id:          fmt.Sprintf("copy/%x", digest[:16]),
+		description: fmt.Sprintf("%.100s as site %.100s had it, copy %x", c.ID, site, digest[:8]),
+	}
 }
 
-// finishedRescues returns the usable volumes that were rescued since a cluster's last switch, by description.
-func finishedRescues(state *fsm.State, cluster string) map[string]fsm.Volume {
-	cl, _ := state.Cluster(cluster)
-	found := map[string]fsm.Volume{}
-	for v := range state.Volumes(0) { // the newest first
-		if v.CreatedAt < cl.SwitchedAt {
-			break
-		}
-		usable := (v.Status == fsm.StatusAvailable || v.Status == fsm.StatusInUse) && !v.Uncreated && !v.Nominal && !v.Partial
-		if usable && v.SourceVolumeID == "" && v.SnapshotID == "" && strings.Contains(v.Description, rescueWords) {
-			found[v.Description] = v
+// findRescueOfCopy returns the volume into which a copy was rescued, or a zero volume.
+func findRescueOfCopy(x *web.Exchange, rescues rescueIndex, c client.LostCopy) fsm.Volume {
+	if c.WrittenAt.IsZero() { // the copy may have changed since any rescue
+		return fsm.Volume{}
+	}
+	for _, v := range rescues.volumesFrom(sourceOfCopy(x, c)) {
+		if c.ProjectID == "" || c.ProjectID == v.ProjectID {
+			return v
 		}
 	}
-	return found
+	return fsm.Volume{}
+}
+
+// mayBeFinishedRescue reports whether a volume has all its data, and is no clone.
+func mayBeFinishedRescue(v *fsm.Volume) bool {
+	isUsable := v.Status == fsm.StatusAvailable || v.Status == fsm.StatusInUse
+	isComplete := !v.Uncreated && !v.Nominal && !v.Partial
+	return isUsable && isComplete && v.SourceVolumeID == "" && v.SnapshotID == ""
 }
 
 // describeLost returns what the log knows of a copy, and the record of its volume, which may be zero.
@@ -157,7 +163,10 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 		}
 	}
 	v := likeOriginal(x, &original, cmp.Or(lost.Name, lost.ID))
-	v.ProjectID, v.Size, v.Name, v.Description = project, lost.Size, cmp.Or(asked.Name, v.Name), rescueDescription(x, lost)
+	v.ProjectID = project
+	v.Size = lost.Size
+	v.Name = cmp.Or(asked.Name, v.Name)
+	sourceOfCopy(x, lost).recordIn(x.State, &v)
 	return v, nil
 }
 
