@@ -6,6 +6,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -79,7 +80,8 @@ func (s *Server) methodNotAllowed(x *web.Exchange) error {
 // notFound answers a request for an unknown path.
 func (s *Server) notFound(x *web.Exchange) error {
 	if path := x.Request.URL.Path; strings.HasPrefix(path, "/v1/") || strings.HasPrefix(path, "/internal/") || ui.Owns(path) {
-		return web.NewFault(http.StatusNotFound, "There is no route %s.", path)
+		fault := web.NewFault(http.StatusNotFound, "There is no route %s.", path)
+		return web.WithCause(fault, web.Cause{Code: client.CodeUnknownRoute})
 	}
 	return s.cinder.NotFound(x)
 }

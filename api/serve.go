@@ -112,6 +112,7 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 	if f.Status == http.StatusServiceUnavailable || f.Status == http.StatusTooManyRequests {
 		x.Header().Set("Retry-After", "1") // in seconds
 	}
+	f.SetCauseHeaders(x.Header())
 	if inCinder {
 		cinder.Refuse(x, &f)
 		return

@@ -41,6 +41,14 @@ type Error struct {
 	Message    string        // reason for people
 	RetryAfter time.Duration // when to retry; 0 if the node did not say
 	ExpiresIn  time.Duration // how long the failover or run may still begin; 0 if the node named no limit
+
+	// Cause is like Code, but more exact. For example, Cinder's API refuses a change to a frozen cluster
+	// as [CodeInvalid], with the cause [CodeFrozen].
+	Cause string
+
+	// Subject completes Cause, and may be empty. It is the cluster for [CodeFrozen] and [CodeDisabled], the
+	// failover's ID for [CodeFailingOver], and a kind such as [SubjectVolume] for [CodeNotFound].
+	Subject string
 }
 
 // Error implements error.
@@ -116,6 +124,7 @@ func newError(resp *http.Response, body []byte) *Error {
 			e.Value = fmt.Sprint(p.Value)
 		}
 		e.Message = cmp.Or(e.Message, p.Title)
+		e.readCause(resp.Header)
 		return e
 	}
 	var fault map[string]struct {
@@ -140,18 +149,11 @@ func newError(resp *http.Response, body []byte) *Error {
 	case http.StatusBadRequest:
 		e.Code = CodeInvalid
 	case http.StatusServiceUnavailable:
-		e.Code = unavailable(e.Message)
+		e.Code = CodeNoLeader
+	}
+	e.readCause(resp.Header)
+	if e.Cause == CodeIdentity || e.Cause == CodeMoving { // a retry would not help, see [Error.Temporary]
+		e.Code = e.Cause
 	}
 	return e
-}
-
-// unavailable returns the code of a 503 in Cinder's form, which has only a message.
-func unavailable(message string) string {
-	if strings.HasPrefix(message, "Keystone ") || strings.HasPrefix(message, "Too many tokens") {
-		return CodeIdentity
-	}
-	if strings.Contains(message, "is moving") {
-		return CodeMoving
-	}
-	return CodeNoLeader
 }

@@ -171,6 +171,7 @@ func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Fail
 }
 
 // askRun does without [RunOptions.With] if the node is too old for it: a site must fail over during an upgrade too.
+// Such a node names the unknown field only in its message.
 func askRun[T any](ctx context.Context, c *Client, req request, r RunRequest) (T, error) {
 	answer, err := ask[T](ctx, c, req)
 	if refused, ok := errors.AsType[*Error](err); ok && len(r.With) > 0 && refused.Status == http.StatusBadRequest && strings.Contains(refused.Message, "'with'") {

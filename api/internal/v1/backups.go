@@ -21,7 +21,8 @@ func showChain(x *web.Exchange) (any, error) {
 	id := x.Param("id")
 	b, ok := x.State.VolumeBackup(id)
 	if !ok {
-		return nil, notFound("backup_id", id, fmt.Sprintf("Backup %s could not be found.", web.Cut(id)))
+		fault := notFound("backup_id", id, fmt.Sprintf("Backup %s could not be found.", web.Cut(id)))
+		return nil, web.WithCause(fault, web.Cause{Subject: client.SubjectBackup})
 	}
 	store, _ := x.State.StoreOf(&b)
 	chain := client.BackupChain{Store: store.Name, Site: store.Site, Parents: []string{}}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -31,7 +32,8 @@ func noCluster(state *fsm.State, field, name string) error {
 }
 
 func noFailover(id string) error {
-	return notFound("id", id, fmt.Sprintf("failover %q could not be found", id))
+	fault := notFound("id", id, fmt.Sprintf("failover %q could not be found", id))
+	return web.WithCause(fault, web.Cause{Subject: client.SubjectFailover})
 }
 
 func notFound(field, value, message string, allowed ...string) error {

@@ -79,7 +79,8 @@ func (h *Handlers) steerJob(x *web.Exchange) error {
 	id := x.Param("id")
 	number, err := strconv.ParseUint(id, 10, 64)
 	if err != nil {
-		return notFound("job", id, fmt.Sprintf("job %q is not a number", web.Cut(id)))
+		fault := notFound("job", id, fmt.Sprintf("job %q is not a number", web.Cut(id)))
+		return web.WithCause(fault, web.Cause{Subject: client.SubjectJob})
 	}
 	if err := x.Commit(id, fsm.SteerJob{Operation: number, Cancel: asked.Cancel, Bandwidth: asked.Bandwidth}); err != nil {
 		return err

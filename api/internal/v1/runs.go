@@ -99,7 +99,8 @@ func commitRun(x *web.Exchange, id string, cmd fsm.Command) error {
 func answerRun(x *web.Exchange, status int, id string) error {
 	r, ok := x.State.RunOnRecord(id)
 	if !ok {
-		return notFound("id", id, fmt.Sprintf("run %q could not be found", web.Cut(id)))
+		fault := notFound("id", id, fmt.Sprintf("run %q could not be found", web.Cut(id)))
+		return web.WithCause(fault, web.Cause{Subject: client.SubjectRun})
 	}
 	v, err := wholeRun(&r)
 	if err != nil {

@@ -20,7 +20,8 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	id := x.Param("id")
 	v, ok := x.State.Volume(id)
 	if !ok || !x.Sees(v.ProjectID) {
-		return notFound("id", id, fmt.Sprintf("volume %q could not be found", web.Cut(id)))
+		fault := notFound("id", id, fmt.Sprintf("volume %q could not be found", web.Cut(id)))
+		return web.WithCause(fault, web.Cause{Subject: client.SubjectVolume})
 	}
 	if err := x.Also("volume:get", &auth.Target{Project: v.ProjectID, User: v.UserID}); err != nil {
 		return err

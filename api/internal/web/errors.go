@@ -30,8 +30,11 @@ type Fault struct {
 	Field   string
 	Value   string
 	Allowed []string
+	Cause   Cause
 
 	ExpiresIn string // a duration; see [Exchange.Fault]
+
+	outcomeUnknown bool // no leader has answered, so the request may still take effect
 }
 
 // Error implements error.
@@ -107,14 +110,17 @@ func FaultOf(err error) Fault {
 		}
 	}
 	if r, ok := errors.AsType[*fsm.Refusal](err); ok {
-		return Fault{Code: r.Code, Message: explain.Refusal(r), Field: r.Field, Value: r.Value, Allowed: r.Allowed}
+		return Fault{
+			Code: r.Code, Message: explain.Refusal(r), Field: r.Field, Value: r.Value, Allowed: r.Allowed,
+			Cause: Cause{Subject: subjectOfRefusal(r)},
+		}
 	}
 	code, message := fsm.CodeOf(err), err.Error()
 	if code == fsm.ErrInternal && errors.Is(err, context.DeadlineExceeded) {
 		code = fsm.ErrNoLeader
 	}
 	if code == fsm.ErrNoLeader || code == fsm.ErrNotLeader {
-		message = msgNoLeader
+		return Fault{Code: code, Message: msgNoLeader, outcomeUnknown: true}
 	}
 	if code == fsm.ErrInternal {
 		message = MsgInternal

@@ -21,7 +21,7 @@ func (x *Exchange) Expiry() (left time.Duration, expires bool) {
 // leader, the fault says until when.
 func (x *Exchange) Fault(err error) Fault {
 	f := FaultOf(err)
-	if !x.begins || f.Message != msgNoLeader {
+	if !x.begins || !f.outcomeUnknown {
 		return f
 	}
 	when := "whenever a majority returns, because requests expire only from log format 4 on"

@@ -7,12 +7,27 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Cinder's API refuses with a sentence only. The command adds what to type.
+func TestTheHintFollowsTheCauseAndNotTheMessage(t *testing.T) {
+	t.Parallel()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(client.HeaderErrorCause, client.CodeDisabled)
+		w.Header().Set(client.HeaderErrorSubject, "dev%40files")
+		http.Error(w, "other@files is frozen", http.StatusBadRequest)
+	}))
+	defer s.Close()
+	_, _, stderr := run(t, s.URL, "volume", "create", "--size", "1")
+	if !strings.Contains(stderr, "'lockstep cluster enable dev@files'") {
+		t.Errorf("got %s", stderr)
+	}
+}
+
+// Before 0.5.0, Cinder's API refuses with a sentence only. The command adds what to type.
 func TestARefusalNamesTheCommandThatHelps(t *testing.T) {
 	t.Parallel()
 	refused := func(cmd fsm.Command) string {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -14,7 +15,7 @@ const PrefixInvalid = "Invalid input received: "
 
 // NoBackup returns the fault for an unknown backup.
 func NoBackup(id string) error {
-	return web.NewFault(http.StatusNotFound, "Backup %s could not be found.", id)
+	return web.NotFound(client.SubjectBackup, "Backup %s could not be found.", id)
 }
 
 // BackupNotIn returns the fault for a backup that lacks one of the statuses that a request needs.
@@ -24,7 +25,7 @@ func BackupNotIn(statuses ...string) error {
 
 // NoGroup returns the fault for an unknown group.
 func NoGroup(id string) error {
-	return web.NewFault(http.StatusNotFound, "Group %s could not be found.", id)
+	return web.NotFound(client.SubjectGroup, "Group %s could not be found.", id)
 }
 
 // NoGroupType returns the fault for an unknown group type.
@@ -34,17 +35,17 @@ func NoGroupType(id string) error {
 
 // NoSnapshot returns the fault for an unknown snapshot.
 func NoSnapshot(id string) error {
-	return web.NewFault(http.StatusNotFound, "Snapshot %s could not be found.", id)
+	return web.NotFound(client.SubjectSnapshot, "Snapshot %s could not be found.", id)
 }
 
 // NoType returns the fault for an unknown volume type.
 func NoType(id string) error {
-	return web.NewFault(http.StatusNotFound, "Volume type %s could not be found.", id)
+	return web.NotFound(client.SubjectVolumeType, "Volume type %s could not be found.", id)
 }
 
 // NoVolume returns the fault for an unknown volume.
 func NoVolume(id string) error {
-	return web.NewFault(http.StatusNotFound, "Volume %s could not be found.", id)
+	return web.NotFound(client.SubjectVolume, "Volume %s could not be found.", id)
 }
 
 // GroupRefusal translates the refusal of a group command into Cinder's words.

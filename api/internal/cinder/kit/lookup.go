@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -88,7 +89,7 @@ func (x *Exchange) WantedType(idOrName string) (fsm.VolumeType, error) {
 	case uuid.Validate(idOrName) == nil:
 		return fsm.VolumeType{}, NoType(idOrName)
 	}
-	return fsm.VolumeType{}, web.NewFault(http.StatusNotFound, "Volume type with name %s could not be found.", idOrName)
+	return fsm.VolumeType{}, web.NotFound(client.SubjectVolumeType, "Volume type with name %s could not be found.", idOrName)
 }
 
 // Volume returns a volume if the caller may see it.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -42,9 +43,11 @@ func clusterFor(x *kit.Exchange, body web.Object) (fsm.Cluster, error) {
 	case len(found) > 0:
 		return found[0], nil
 	case host != "":
-		return fsm.Cluster{}, web.BadRequest("No service found with host=%s", host)
+		fault := web.BadRequest("No service found with host=%s", host)
+		return fsm.Cluster{}, web.WithCause(fault, web.Cause{Code: client.CodeNotFound})
 	}
-	return fsm.Cluster{}, web.BadRequest("No service found with cluster=%s", cluster)
+	fault := web.BadRequest("No service found with cluster=%s", cluster)
+	return fsm.Cluster{}, web.WithCause(fault, web.Cause{Code: client.CodeNotFound})
 }
 
 func freeze(x *kit.Exchange, body web.Object) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/placement"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -57,7 +58,8 @@ func retype(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, policy string) er
 	case unfit != nil && mayMigrate:
 		return migrate(x, v, t, here)
 	case unfit != nil:
-		return web.BadRequest("%s Choose another type, or the migration policy on-demand.", web.FaultOf(unfit).Message)
+		fault := web.BadRequest("%s Choose another type, or the migration policy on-demand.", web.FaultOf(unfit).Message)
+		return web.WithCause(fault, web.Cause{Code: client.CodeNeedsMigration})
 	}
 	cmd := fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: x.LocalFor(v)}
 	if mayMigrate && x.State.CheckMigrates(here.Cluster) == nil {

@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -23,7 +24,7 @@ func volumeRetypeCommand(a *term.App) *cobra.Command {
 				return term.Usage("the volume has that type already")
 			}
 			err := w.RetypeVolume(ctx, v.ID, client.Retype{Type: args[1], Migrate: migrate})
-			if err != nil && strings.Contains(err.Error(), "policy on-demand") {
+			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Cause == client.CodeNeedsMigration {
 				return fmt.Errorf("%w For that, add --migrate", err)
 			}
 			return err

@@ -10,7 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
+	"net/http"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -99,18 +99,15 @@ func adviceOnReaching(err *client.UnreachableError) string {
 		return "name the CA certificate of the nodes, ca.pem, with " + trust
 	case misnamed:
 		return "use a name or address that the certificate lists, or create one that lists this: 'lockstep tls cert create NODE --host NAMES'"
-	case plain || strings.Contains(err.Error(), "HTTP response to HTTPS client"):
+	case plain || errors.Is(err, http.ErrSchemeMismatch):
 		return "the nodes do not use TLS: write http:// before the addresses, and omit " + trust
 	}
 	return fmt.Sprintf("name the nodes with --addr or %s; 'lockstep dev' starts a test cluster on this machine", AddressVariable)
 }
 
 func (a *App) adviceOn(refused *client.Error, command string) string {
-	code, cluster := refused.Code, cmp.Or(refused.Value, "NAME")
-	if state, name := stateIn(refused.Message); code == client.CodeInvalid && state != "" {
-		code, cluster = state, name
-	}
-	switch code {
+	cluster := cmp.Or(refused.Subject, refused.Value, "NAME")
+	switch cmp.Or(refused.Cause, refused.Code) {
 	case client.CodeUnauthorized:
 		if a.Token != "" {
 			return "the token is unknown, revoked or expired; 'lockstep token create' creates a new one"
@@ -119,51 +116,42 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 	case client.CodeForbidden:
 		return "'lockstep policy list' shows which roles may do that"
 	case client.CodeFailingOver:
-		if id := regexp.MustCompile(`failover ([\w-]+) (of|is) `).FindStringSubmatch(refused.Message); id != nil {
-			return fmt.Sprintf("'lockstep failovers watch %s' waits for its end", id[1])
+		if refused.Subject != "" {
+			return fmt.Sprintf("'lockstep failovers watch %s' waits for its end", refused.Subject)
 		}
 		return "'lockstep status' shows the failover, and how to wait for its end"
 	case client.CodeMoving:
 		return "'lockstep status' shows the move, and how to end it"
-	case "frozen":
+	case client.CodeFrozen:
 		return fmt.Sprintf("'lockstep thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
-	case "held":
+	case client.CodeHeld:
 		return "'lockstep failover' or 'lockstep failback' to the site that has the data lets the cluster serve again"
-	case "disabled":
+	case client.CodeDisabled:
 		return fmt.Sprintf("'lockstep cluster enable %s' allows new volumes, snapshots and extensions", cluster)
-	}
-	if Missing(refused) {
-		return adviceOnMissing(refused.Message, command)
+	case client.CodeUnknownRoute:
+		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
+	case client.CodeNotFound:
+		return adviceOnMissing(refused.Subject, command)
 	}
 	return ""
 }
 
-// stateIn returns the state of a cluster that a refusal of Cinder's API gives as the reason,
-// and the cluster. Such a refusal is only a sentence.
-func stateIn(message string) (code, cluster string) {
-	if strings.Contains(message, "on frozen storage backends") {
-		return "frozen", "NAME"
-	}
-	found := regexp.MustCompile(`"?([^\s"]+@[^\s"]+)"? is (disabled|frozen)`).FindStringSubmatch(message)
-	if found == nil {
-		return "", ""
-	}
-	return found[2], found[1]
-}
-
 // adviceOnMissing names the command that lists the kind of object that was not found.
-func adviceOnMissing(message, command string) string {
-	if strings.HasPrefix(message, "There is no route /v1/") {
-		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
+func adviceOnMissing(kind, command string) string {
+	listCommands := map[string]string{
+		client.SubjectAutoPolicy: "lockstep auto show",
+		client.SubjectBackup:     "lockstep volume backup list",
+		client.SubjectFailover:   "lockstep failovers list",
+		client.SubjectGroup:      "openstack volume group list",
+		client.SubjectJob:        "lockstep volume job list",
+		client.SubjectNode:       "lockstep node list",
+		client.SubjectRun:        "lockstep run list",
+		client.SubjectSnapshot:   "lockstep volume snapshot list",
+		client.SubjectVolume:     "lockstep volume list",
+		client.SubjectVolumeType: "lockstep type list",
 	}
-	for noun, list := range map[string]string{
-		"run ": "lockstep run list", "failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
-		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep node list", "Group ": "openstack volume group list",
-		"Backup ": "lockstep volume backup list", "job ": "lockstep volume job list", "policy ": "lockstep auto show",
-	} {
-		if strings.HasPrefix(message, noun) && (noun != "Volume " || !strings.HasPrefix(message, "Volume type ")) {
-			return fmt.Sprintf("'%s' shows the valid ids", list)
-		}
+	if list, ok := listCommands[kind]; ok {
+		return fmt.Sprintf("'%s' shows the valid ids", list)
 	}
 	if strings.HasPrefix(command, "lockstep site ") {
 		return "'lockstep site list' shows the valid names"
@@ -198,5 +186,5 @@ func linesOf(err error) (lines []string) {
 // an unknown cluster, Cinder's API returns 400 instead of 404.
 func Missing(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
-	return ok && (refused.Code == client.CodeNotFound || strings.Contains(refused.Message, "No service found"))
+	return ok && (refused.Code == client.CodeNotFound || refused.Cause == client.CodeNotFound)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
@@ -68,6 +69,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 	}
 	var open []*Pool
 	var reasons []string
+	var cause web.Cause
 	hosts, filtered, fits := map[string]string{}, false, false
 	for cl := range x.State.Clusters() {
 		p := OfCluster(x.State, cl.Name)
@@ -78,10 +80,12 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 		}
 		passed, why := d.filter(x, pools)
 		reasons, filtered, fits = append(reasons, why...), true, fits || passed != nil
-		switch closed := Closed(x.State, &cl); {
+		closed, closedCause := whyClosed(x.State, &cl)
+		switch {
 		case passed == nil:
 		case closed != "":
 			reasons = append(reasons, cl.Name+" "+closed)
+			cause = cmp.Or(cause, closedCause)
 		case len(ServingIn(x.State, &cl, up)) == 0:
 			reasons = append(reasons, cl.Name+" has no service that is up and enabled")
 		default:
@@ -95,7 +99,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 	case filtered && !fits:
 		return nil, &UnmetError{strings.Join(reasons, "; ")}
 	}
-	return nil, noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services"))
+	return nil, web.WithCause(noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services")), cause)
 }
 
 // weightUnit turns weights into the whole numbers of the log.
@@ -127,17 +131,25 @@ func ranked(c fsm.Choice) bool { return c.Weight != 0 || c.Cost != 0 }
 
 // Closed returns why a cluster takes no new volumes now, or "".
 func Closed(state *fsm.State, cl *fsm.Cluster) string {
-	switch f, unfinished := state.Unfinished(cl.Name); {
+	reason, _ := whyClosed(state, cl)
+	return reason
+}
+
+// whyClosed is like [Closed], and also returns the reason in the form for programs.
+func whyClosed(state *fsm.State, cl *fsm.Cluster) (string, web.Cause) {
+	f, unfinished := state.Unfinished(cl.Name)
+	switch {
 	case unfinished && f.Phase != fsm.Switching:
-		return "is failing over: failover " + f.ID
+		return "is failing over: failover " + f.ID, web.Cause{Code: client.CodeFailingOver, Subject: f.ID}
 	case cl.Held:
-		return "is held: its last failover failed with its outcome unknown"
+		return "is held: its last failover failed with its outcome unknown", web.Cause{Code: client.CodeHeld}
 	case cl.Frozen:
-		return "is frozen"
+		return "is frozen", web.Cause{Code: client.CodeFrozen, Subject: cl.Name}
 	case cl.Disabled:
-		return strings.TrimSuffix("is disabled: "+cl.DisabledReason, ": ")
+		reason := strings.TrimSuffix("is disabled: "+cl.DisabledReason, ": ")
+		return reason, web.Cause{Code: client.CodeDisabled, Subject: cl.Name}
 	}
-	return ""
+	return "", web.Cause{}
 }
 
 // chooseIn chooses the member of a cluster that creates a volume, preferably this node's
