@@ -55,12 +55,13 @@ type Node struct {
 	stragglers   stragglers
 	reconfigured atomic.Int64 // when the voters may last have changed, on cfg.Clock
 
-	mu         sync.Mutex
-	leadership *leadership // nil unless this node leads
-	leases     []*Lease    // those of this node's services
-	seen       map[string]Presence
-	lags       error  // why the state that this node shows may be stale
-	notStarted string // why the deployment has not started; empty once this node has a log
+	mu           sync.Mutex
+	leadership   *leadership // nil unless this node leads
+	leases       []*Lease    // those of this node's services
+	seen         map[string]Presence
+	lags         error  // why the state that this node shows may be stale
+	notStarted   string // why the deployment has not started; empty once this node has a log
+	awaitedNodes int    // see [Status].AwaitedNodes
 }
 
 // New opens the log and starts Raft. The caller must then call [Node.Run], which stops
@@ -262,7 +263,7 @@ func (n *Node) bootstrap(ctx context.Context) {
 			ID: raft.ServerID(n.cfg.ID), Address: n.cfg.Transport.LocalAddr(), Expect: n.cfg.Expect, Peers: n.founders(),
 		})
 		obstacle := n.obstacle()
-		n.setNotStarted(decision.Wait, obstacle, err)
+		n.setNotStarted(decision, obstacle, err)
 		switch {
 		case err != nil && logged != err.Error():
 			logged = err.Error()
@@ -289,13 +290,15 @@ func (n *Node) bootstrap(ctx context.Context) {
 }
 
 // setNotStarted sets why this node does not take part yet.
-func (n *Node) setNotStarted(waits, obstacle string, err error) {
+func (n *Node) setNotStarted(decision membership.Decision, obstacle string, err error) {
+	waits := decision.Wait
 	if err != nil {
 		waits = err.Error()
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.notStarted = strings.Trim(waits+"; "+obstacle, "; ")
+	n.awaitedNodes = decision.Missing
 }
 
 // obstacle returns why this node cannot join the others: it finds none, or a member does

@@ -30,6 +30,7 @@ type Status struct {
 	Disk         DiskStatus
 	Tolerance    int                    // how many more voters may be lost; -1: too many are lost already
 	NotStarted   string                 // why the deployment has not started; empty if this node has a log or joins a deployment
+	AwaitedNodes int                    // how many more nodes with bootstrap_expect must start before the deployment does
 	Refused      []raftshim.RefusedPeer // nodes whose Raft messages this node has rejected since it started
 }
 
@@ -44,6 +45,7 @@ func (n *Node) Status() Status {
 	if n.raft.LastIndex() == 0 {
 		n.mu.Lock()
 		is.NotStarted = n.notStarted
+		is.AwaitedNodes = n.awaitedNodes
 		n.mu.Unlock()
 	}
 	if n.cfg.wire != nil {

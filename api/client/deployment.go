@@ -32,6 +32,10 @@ type Status struct {
 	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
 	Move                string   `json:"move,omitempty"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
 
+	// AwaitedNodes is how many more nodes with bootstrap_expect must start before the deployment does.
+	// It is nil without NotStarted, and from nodes before 0.5.0.
+	AwaitedNodes *int `json:"awaited_nodes,omitempty"`
+
 	// RequestsExpireIn is how long a failover or run may still begin after its caller has given up.
 	// It is empty if requests do not expire.
 	RequestsExpireIn string `json:"requests_expire_in,omitempty"`

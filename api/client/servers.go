@@ -89,6 +89,9 @@ type PlannedServer struct {
 type ServerNote struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
+
+	// Remedy repeats the end of Message, after its colon, for a warning of a [ServerPlan].
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // FollowRequest asks that the servers of a cluster follow their volumes.

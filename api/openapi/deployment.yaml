@@ -281,6 +281,7 @@ components:
             lost_at?: {type: string, format: date-time}
             audited_until?: {type: string, format: date-time, description: End of the last period that the usage audit has reported.}
         not_started: {is: text, description: "Why the deployment has not started, and what to do. Empty once this node has joined it."}
+        awaited_nodes?: {type: integer, description: "With not_started: how many more nodes with bootstrap_expect must start."}
         expelled: {is: boolean, description: The other nodes reject this one. It will stop soon.}
         refused_peers:
           description: Nodes whose Raft messages this node has rejected since it started.

@@ -143,4 +143,8 @@ components:
         new_host?: {is: text, description: Absent if the scheduler of Nova would choose.}
         doubts?: {is: [server_note], description: Why its outlook is unknown.}
         losses?: [server_note]
-    server_note: {record: {code: text, message: text}}
+    server_note:
+      record:
+        code: text
+        message: text
+        remedy?: {is: text, description: "The part of a warning's message that says what to do."}

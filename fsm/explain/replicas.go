@@ -60,7 +60,7 @@ func listOf(names []string, count int, noun string) string {
 
 // SetupProblem says what is wrong at a site, and what follows from it.
 func SetupProblem(f preflight.SetupFault, activeSite string) string {
-	stopsReceiving := f.Code != "schedule" // a slow schedule only delays what the site sends
+	stopsReceiving := f.Code != preflight.SetupSchedule // a slow schedule only delays what the site sends
 	if f.BackendID == activeSite && stopsReceiving {
 		return fmt.Sprintf("replication is misconfigured at the active site %s, so nothing may replicate back after a failover: %s", f.BackendID, f.Message)
 	}

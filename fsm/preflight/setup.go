@@ -2,6 +2,10 @@ package preflight
 
 import "slices"
 
+// SetupSchedule is the code of a [SetupFault] for mirror snapshots that are missing, or too rare for the
+// RPO target. The driver protocol defines the codes.
+const SetupSchedule = "schedule"
+
 // SetupFault is a mistake in the storage's configuration that prevents replication to a site.
 type SetupFault struct {
 	Code      string

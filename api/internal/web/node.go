@@ -63,6 +63,7 @@ type Status struct {
 	Tolerance    int    // how many more voters the deployment may lose; -1 if it has no majority
 	Expelled     bool   // the other nodes reject this one, which will stop soon
 	NotStarted   string // why the deployment has not started; empty once it has
+	AwaitedNodes int    // how many more nodes with bootstrap_expect must start before the deployment does
 }
 
 // RefusedPeer is a node whose Raft messages this node rejected. It posed as another

@@ -63,6 +63,7 @@ func (n *apiNode) Status() api.Status {
 		AppliedIndex: s.AppliedIndex, CommitIndex: s.CommitIndex, Ready: n.ready() == nil, LastContact: s.LastContact,
 		Disk:    api.Disk{Dir: s.Disk.Dir, StalledSince: s.Disk.StalledSince, FreeBytes: s.Disk.Free, ReserveBytes: s.Disk.Reserve},
 		Refused: refused, Expelled: n.Expelled() != nil, Tolerance: s.Tolerance, NotStarted: s.NotStarted,
+		AwaitedNodes: s.AwaitedNodes,
 	}
 }
 

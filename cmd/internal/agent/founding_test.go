@@ -41,6 +41,6 @@ gossip: {listen: %q, join: [%q]}
 	c := must[*client.Client](t)(client.New([]string{"http://" + at("7000")}, client.Options{Patience: time.Minute}))
 	until(t, "the node counts the others", func() bool {
 		s, err := c.Status(ctx)
-		return err == nil && s.NotStarted == "1 of 3 expected nodes are here, start 2 more agents"
+		return err == nil && s.NotStarted == "1 of 3 expected nodes are here, start 2 more agents" && *s.AwaitedNodes == 2
 	})
 }

@@ -23,6 +23,7 @@ type Founding struct {
 type Decision struct {
 	Servers []raft.Server // the first voters; nil: do not start a deployment now
 	Wait    string        // why the node waits; empty if that is not worth a log line
+	Missing int           // how many of the expected nodes it waits for
 }
 
 // Bootstrap decides whether this node starts the deployment. A node that expects only
@@ -60,7 +61,8 @@ func Bootstrap(in Founding) (Decision, error) {
 		if missing == 1 {
 			noun = "agent"
 		}
-		return Decision{Wait: fmt.Sprintf("%d of %d expected nodes are here, start %d more %s", len(servers), in.Expect, missing, noun)}, nil
+		wait := fmt.Sprintf("%d of %d expected nodes are here, start %d more %s", len(servers), in.Expect, missing, noun)
+		return Decision{Wait: wait, Missing: missing}, nil
 	case servers[0].ID != in.ID:
 		return Decision{Wait: fmt.Sprintf("node %s starts the deployment", servers[0].ID)}, nil
 	}
