@@ -1,6 +1,6 @@
 // Package explain turns the refusals of the state machine, and the findings of a preflight,
 // into sentences for people. The state machine replicates only facts, so a sentence can change
-// from one release to the next. So can the functions that take types of package preflight.
+// from one release to the next.
 package explain
 
 import (

@@ -1,16 +1,17 @@
-// Package advice turns the answers of package client into what is wrong and what to type. The
-// terminal and the web page only lay its results out, so they cannot disagree.
+// Package advice turns the responses of package client into problems and their remedies. The CLI and
+// the web UI only lay out the results, so they cannot disagree.
 //
-// The package does no I/O and reads no clock. Its results quote names and errors as they are:
-// the caller escapes them for its screen.
+// A [Sentence] describes one object, such as a cluster or a run. A [Step] is something that an operator
+// should do, and [Quorum.Next] returns all steps of a deployment in order of urgency.
 //
-// It is public only because both screens import it. Its API and its words may change in any
-// release.
+// The package does no I/O. Its results quote names and errors verbatim, so the caller must escape them.
+// The texts are for people: programs should use the typed fields.
 package advice
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,17 +49,23 @@ type Step struct {
 	Failover *client.FailoverRequest
 
 	Task Task // what any other Command does
+
+	// Continuation marks an alternative or a follow-up to the previous step, which states the problem.
+	Continuation bool
 }
 
 // String returns the remedy in one line, or "" for a problem without a remedy.
 func (s Step) String() string { return join(", ", join(": ", s.Action, s.Command), s.Note) }
 
 // Continues reports whether the step is an alternative to the one before, or follows from it.
-func (s Step) Continues() bool {
-	word, _, _ := strings.Cut(s.Action, " ")
-	word = strings.TrimSuffix(word, ",")
-	return s.Problem == "" && (word == "or" || word == "then")
+func (s Step) Continues() bool { return s.Continuation }
+
+// followUp returns a step that continues the previous one.
+func followUp(action, command string) Step {
+	return Step{Level: Warn, Action: action, Command: command, Continuation: true}
 }
+
+func (s Step) hasRemedy() bool { return s.Action != "" || s.Command != "" || s.Note != "" }
 
 // Text returns the remedy for a screen that shows the command on its own, below the text.
 func (s Step) Text() string {
@@ -75,7 +82,8 @@ func (s Step) Text() string {
 
 // Duration formats a duration, with milliseconds if it is short.
 func Duration(d time.Duration) string {
-	switch d = max(d, 0); {
+	d = max(d, 0)
+	switch {
 	case d < time.Second:
 		return fmt.Sprintf("%dms", d.Milliseconds())
 	case d < time.Minute:
@@ -99,4 +107,27 @@ func join(separator, a, b string) string {
 		return a + b
 	}
 	return a + separator + b
+}
+
+// joinFirstFew joins the first few texts, and counts the others.
+func joinFirstFew(texts []string, separator string) string {
+	const limit = 4
+	if len(texts) <= limit {
+		return strings.Join(texts, separator)
+	}
+	return fmt.Sprintf("%s%sand %d more", strings.Join(texts[:limit], separator), separator, len(texts)-limit)
+}
+
+// find returns the first item that matches.
+func find[T any](items []T, matches func(T) bool) (item T, ok bool) {
+	i := slices.IndexFunc(items, matches)
+	if i < 0 {
+		return item, false
+	}
+	return items[i], true
+}
+
+// filter returns a new slice with the items that match.
+func filter[T any](items []T, matches func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !matches(item) })
 }

@@ -58,10 +58,10 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	switch state := fsm.AutoState(p.State); {
 	case p.Fence == client.FenceFailed:
 		step.Action, step.Command = "fix the fence, then try again", "lockstep run retry "+p.Run+" --wait"
-		return []Step{step, {Level: Warn, Action: "or power off the hosts of the site yourself, and continue", Command: "lockstep run skip " + p.Run + " --wait"}}
+		return []Step{step, followUp("or power off the hosts of the site yourself, and continue", "lockstep run skip "+p.Run+" --wait")}
 	case p.Fence == client.FenceInDoubt:
 		step.Action, step.Command = "if the site works, give up the failover", "lockstep run cancel "+p.Run+" --wait"
-		return []Step{step, {Level: Warn, Action: "then power on what the fence has reached, and arm the policy", Command: "lockstep auto arm " + p.Name}}
+		return []Step{step, followUp("then power on what the fence has reached, and arm the policy", "lockstep auto arm "+p.Name)}
 	case state == fsm.AutoDue:
 		step.Action, step.Command = "make sure that the site is lost, then fail over", p.Command
 	case state == fsm.AutoActing:

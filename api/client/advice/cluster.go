@@ -10,40 +10,43 @@ import (
 
 // Cluster says whether a cluster works. It presumes a leader, and no running failover.
 func Cluster(cl client.Cluster) Sentence {
-	serving, all := 0, len(cl.Members)
-	for _, m := range cl.Members {
-		if m.State == client.StateCurrent {
-			serving++
-		}
-	}
+	serving := len(servingMembers(cl))
+	all := len(cl.Members)
 	switch {
 	case cl.Move != "":
-		return say(Busy, "%s.", moving(cl).Problem)
+		return say(Busy, "%s.", cinderMigrationStep(cl).Problem)
 	case cl.Error != "":
 		return say(Bad, "%s does not work until you decide which storage is right.", cl.Name)
 	case cl.Held:
 		return say(Bad, "%s is blocked to prevent split brain: its last failover ended without a clear result.", cl.Name)
 	case all == 0:
 		return say(Warn, "%s has no members.", cl.Name)
-	case serving == 0 || lost(cl):
+	case serving == 0 || isActiveSiteLost(cl):
 		return say(Bad, "%s.", whyDown(cl))
 	case cl.Strays != nil:
-		return say(Bad, "%s was switched at the storage: %s cannot be attached.", cl.Name, explain.Count(cl.Strays.Count, "volume"))
+		return say(Bad, "%s was switched at the storage: %s cannot be attached.",
+			cl.Name, explain.Count(cl.Strays.Count, "volume"))
 	case len(cl.Stranded()) > 0:
-		return say(Bad, "%s.", stranded(cl)[0].Problem)
+		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Problem)
 	case serving < all:
-		return say(Warn, "%s works on %s, with %d of %s.", cl.Name, cl.ActiveBackendID, serving, explain.Count(all, "member"))
+		return say(Warn, "%s works on %s, with %d of %s.",
+			cl.Name, cl.ActiveBackendID, serving, explain.Count(all, "member"))
 	case all == 1:
 		return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
 	}
 	return say(Good, "%s works on %s, with all %d members.", cl.Name, cl.ActiveBackendID, all)
 }
 
+func servingMembers(cl client.Cluster) []client.ClusterMember {
+	return filter(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateCurrent })
+}
+
 func whyDown(cl client.Cluster) string {
-	if lost(cl) {
+	if isActiveSiteLost(cl) {
 		return fmt.Sprintf("%s is down: site %s is lost", cl.Name, cl.ActiveBackendID)
 	}
-	return fmt.Sprintf("%s is down: none of its %s works at %s", cl.Name, explain.Count(len(cl.Members), "member"), cl.ActiveBackendID)
+	return fmt.Sprintf("%s is down: none of its %s works at %s",
+		cl.Name, explain.Count(len(cl.Members), "member"), cl.ActiveBackendID)
 }
 
 // Member says the state of a member in words.
@@ -72,7 +75,9 @@ type Fault struct {
 func Faults(cl client.Cluster) (faults []Fault) {
 	hosts := map[string][]string{} // by error
 	for _, m := range cl.Members {
-		if m.Error == "" || m.Error == cl.Error && m.Up != nil { // with a leader, a step quotes the cluster's error
+		hasLeader := m.Up != nil
+		isQuotedByStep := hasLeader && m.Error == cl.Error
+		if m.Error == "" || isQuotedByStep {
 			continue
 		}
 		if hosts[m.Error] == nil {
@@ -80,8 +85,9 @@ func Faults(cl client.Cluster) (faults []Fault) {
 		}
 		hosts[m.Error] = append(hosts[m.Error], m.Host)
 	}
+
 	verb := "work at"
-	if lost(cl) {
+	if isActiveSiteLost(cl) {
 		verb = "reach"
 	}
 	for i, f := range faults {

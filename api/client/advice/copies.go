@@ -17,12 +17,15 @@ func Strays(cl client.Cluster) []Step {
 	}
 	first := cl.Strays.Volumes[0]
 	return []Step{{
-		Level: Bad, Command: "lockstep cluster settle " + cl.Name + " --wait", Note: "to undo that; no data are discarded",
-		Problem: fmt.Sprintf("someone has switched %s of %s at the storage: %s %s", explain.Count(cl.Strays.Count, "volume"), cl.Name, cmp.Or(first.Name, first.ID), first.Message),
+		Level:   Bad,
+		Command: "lockstep cluster settle " + cl.Name + " --wait",
+		Note:    "to undo that; no data are discarded",
+		Problem: fmt.Sprintf("someone has switched %s of %s at the storage: %s %s",
+			explain.Count(cl.Strays.Count, "volume"), cl.Name, cmp.Or(first.Name, first.ID), first.Message),
 	}}
 }
 
-// Group says how a site follows a group that works at another site than its cluster.
+// Group describes the replication of a group that is active at another site than its cluster.
 func Group(r client.GroupReplication) Sentence {
 	group := fmt.Sprintf("group %s at %s", cmp.Or(r.Group.Name, r.Group.ID), r.Group.Site)
 	switch {
@@ -34,11 +37,18 @@ func Group(r client.GroupReplication) Sentence {
 	return say(Good, "%s replicates from %s", r.BackendID, group).with("lag " + cmp.Or(r.Lag, "unknown"))
 }
 
-func groupsBehind(cl client.Cluster) (steps []Step) {
+// groupReplicationSteps omits a group whose site is unreachable, which has a more urgent step.
+func groupReplicationSteps(cl client.Cluster) (steps []Step) {
 	for _, r := range cl.GroupReplication {
-		if said := Group(r); said.Level == Warn && !slices.Contains(cl.Stranded(), r.Group) {
-			steps = append(steps, Step{Level: Warn, Problem: said.Text, Action: "find out why", Command: "lockstep cluster show " + cl.Name})
+		if r.Health != string(preflight.Broken) || slices.Contains(cl.Stranded(), r.Group) {
+			continue
 		}
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: Group(r).Text,
+			Action:  "find out why",
+			Command: "lockstep cluster show " + cl.Name,
+		})
 	}
 	return steps
 }

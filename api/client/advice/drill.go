@@ -2,7 +2,6 @@ package advice
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -10,24 +9,26 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// drill is [Run] for a drill.
-func drill(r client.Run) Sentence {
-	d, name := r.Drill, fmt.Sprintf("The drill of %s at %s", r.Cluster, r.Target)
+// describeDrill is [Run] for a drill.
+func describeDrill(r client.Run) Sentence {
+	d := r.Drill
+	tested := explain.Count(d.Tested, "volume")
+	name := fmt.Sprintf("The drill of %s at %s", r.Cluster, r.Target)
 	switch {
 	case DrillFailed(r):
-		return say(Bad, "%s has failed at step %s.", name, failedTest(r)).with(r.Error)
+		return say(Bad, "%s has failed at step %s.", name, failedTestName(r)).with(r.Error)
 	case d.Passed && Caveat(d) != "":
-		return say(Warn, "%s has passed with %s, but %s.", name, explain.Count(d.Tested, "volume"), Caveat(d)).with(keptLess(r))
+		return say(Warn, "%s has passed with %s, but %s.", name, tested, Caveat(d)).with(earlyCleanupNote(r))
 	case d.Passed:
-		return say(Good, "%s has passed with %s.", name, explain.Count(d.Tested, "volume")).with(keptLess(r))
-	case r.Finished() || r.Error != "" || r.CancelledBy != "":
+		return say(Good, "%s has passed with %s.", name, tested).with(earlyCleanupNote(r))
+	case isEnding(r):
 		return say(Warn, "%s was cancelled, and proves nothing.", name).with(r.Error)
 	}
-	return say(Busy, "%s is %s.", name, underWay(r)).with(DrillProgress(d))
+	return say(Busy, "%s is %s.", name, currentActivity(r)).with(DrillProgress(d))
 }
 
-// keptLess explains why the copies of a passed drill are missing before their time, if they are.
-func keptLess(r client.Run) string {
+// earlyCleanupNote explains why the copies of a passed drill are missing before their time, if they are.
+func earlyCleanupNote(r client.Run) string {
 	for _, s := range StepsIn(r, client.StepCancelled) {
 		if s.Stage == client.StageKeep {
 			return "a failover, a restore or an operator has ended its --keep early"
@@ -37,9 +38,9 @@ func keptLess(r client.Run) string {
 }
 
 // DrillFailed reports whether a test of a drill has failed.
-func DrillFailed(r client.Run) bool { return failedTest(r) != "" }
+func DrillFailed(r client.Run) bool { return failedTestName(r) != "" }
 
-func failedTest(r client.Run) string {
+func failedTestName(r client.Run) string {
 	for _, s := range StepsIn(r, client.StepFailed) {
 		if s.Stage != client.StageForecast {
 			return s.Name
@@ -50,22 +51,34 @@ func failedTest(r client.Run) string {
 
 // DrillResult says in one word what a drill has shown.
 func DrillResult(r client.Run) string {
-	return map[Level]string{Bad: "failed", Good: "passed", Busy: "running", Warn: map[bool]string{true: "passed", false: "cancelled"}[r.Drill.Passed]}[drill(r).Level]
+	switch {
+	case DrillFailed(r):
+		return "failed"
+	case r.Drill.Passed:
+		return "passed"
+	case isEnding(r):
+		return "cancelled"
+	}
+	return "running"
 }
+
+// isEnding reports whether a drill has finished, or has only its clean-up left after an interruption.
+func isEnding(r client.Run) bool { return r.Finished() || r.Error != "" || r.CancelledBy != "" }
 
 // DrillVerdict is [DrillResult] for a row of a list. More has the cause of a failure or a warning.
 func DrillVerdict(r client.Run) Sentence {
-	said := Sentence{Level: drill(r).Level, Text: DrillResult(r), More: r.Error}
+	sentence := Sentence{Level: describeDrill(r).Level, Text: DrillResult(r), More: r.Error}
 	if r.Drill.Passed && Caveat(r.Drill) != "" {
-		said.Text, said.More = said.Text+" with warnings", Caveat(r.Drill)
+		sentence.Text += " with warnings"
+		sentence.More = Caveat(r.Drill)
 	}
-	if !r.Finished() && said.Level != Busy {
-		said.Text += " (not cleaned up)"
+	if !r.Finished() && sentence.Level != Busy {
+		sentence.Text += " (not cleaned up)"
 	}
 	if r.Drill.Alike > 0 {
-		said.Text += fmt.Sprintf(" (and %d more that day)", r.Drill.Alike)
+		sentence.Text += fmt.Sprintf(" (and %d more that day)", r.Drill.Alike)
 	}
-	return said
+	return sentence
 }
 
 // DrillProgress counts the volumes of a drill. It is empty until they are chosen.
@@ -101,6 +114,7 @@ func Caveat(d *client.Drill) (text string) {
 		text = join(", and ", text, "the readiness of "+explain.Count(n, "instance")+" is unknown")
 	}
 	if len(d.Warnings) > 0 {
+		// The record keeps a warning as one text, which is too long for a summary. Only the display depends on this cut.
 		cause, _, _ := strings.Cut(d.Warnings[0], ": ")
 		text = join(", and ", text, cause)
 	}
@@ -131,53 +145,64 @@ func Leftovers(r client.Run) Sentence {
 	if r.Drill.Boot != nil {
 		things = "test instances and copies"
 	}
-	switch clean := r.Steps[len(r.Steps)-1]; {
+	clean := r.Steps[len(r.Steps)-1] // the clean-up is always last
+	switch {
 	case clean.State == client.StepDone && r.Drill.Boot != nil:
 		return say(Good, "No test instance, no copy and no snapshot of it is left.")
 	case clean.State == client.StepDone:
 		return say(Good, "No copy and no snapshot of it is left.")
 	case clean.State == client.StepSkipped:
-		return say(Warn, "Its clean-up was abandoned by %s: %s and snapshots may be left until the next drill.", clean.SkippedBy, things)
+		return say(Warn, "Its clean-up was abandoned by %s: %s and snapshots may be left until the next drill.",
+			clean.SkippedBy, things)
 	case r.Drill.CleanUpError != "":
 		return say(Warn, "Its clean-up has failed so far, and is repeated.").with(r.Drill.CleanUpError)
 	case !r.Drill.KeptUntil.IsZero():
-		return say(Busy, "Its %s stay until %s.", things, minute(r.Drill.KeptUntil))
+		return say(Busy, "Its %s stay until %s.", things, formatMinute(r.Drill.KeptUntil))
 	}
 	return say(Busy, "It has not cleaned up yet.")
 }
 
-func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // drillSteps is [RunSteps] for a drill.
 func drillSteps(r client.Run) []Step {
-	switch name := "a drill of " + r.Cluster; {
+	name := "a drill of " + r.Cluster
+	switch {
 	case r.Finished():
 		return nil
 	case r.Drill.CleanUpError != "":
 		return []Step{
-			{Level: Warn, Problem: name + " cannot clean up: " + r.Drill.CleanUpError, Action: "fix the cause; the clean-up repeats by itself"},
-			{Level: Warn, Action: "or, if a site is lost for good", Command: "lockstep drills abandon " + r.ID},
+			{
+				Level:   Warn,
+				Problem: name + " cannot clean up: " + r.Drill.CleanUpError,
+				Action:  "fix the cause; the clean-up repeats by itself",
+			},
+			followUp("or, if a site is lost for good", "lockstep drills abandon "+r.ID),
 		}
 	case !r.Drill.KeptUntil.IsZero():
 		return []Step{{
-			Level: Busy, Problem: name + " keeps its copies until " + minute(r.Drill.KeptUntil),
-			Command: "lockstep drills cancel " + r.ID, Note: "to remove them earlier",
+			Level:   Busy,
+			Problem: name + " keeps its copies until " + formatMinute(r.Drill.KeptUntil),
+			Command: "lockstep drills cancel " + r.ID,
+			Note:    "to remove them earlier",
 		}}
 	}
-	return []Step{{Level: Busy, Problem: "a drill of " + r.Cluster + " is " + underWay(r), Command: "lockstep drills watch " + r.ID}}
+	return []Step{{Level: Busy, Problem: name + " is " + currentActivity(r), Command: "lockstep drills watch " + r.ID}}
 }
 
-// DrillStakes returns what a prompt names before the user confirms a drill.
+// DrillStakes returns the side effects of a drill, for the confirmation prompt.
 func DrillStakes(r client.DrillRequest) []string {
 	lines := []string{
-		fmt.Sprintf("This copies %s of %s at %s, and runs your drill steps on the copies.", DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
+		fmt.Sprintf("This copies %s of %s at %s, and runs your drill steps on the copies.",
+			DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
 		"Instances keep working. The storage gets more load, and may take a snapshot of each volume.",
 	}
 	if r.Boot != nil {
-		lines = append(lines, bootStakes(r.Boot))
+		lines = append(lines, bootWarning(r.Boot))
 	}
 	if r.Keep != "" {
-		lines = append(lines, "The copies stay for "+r.Keep+", and hold the data of their volumes. No other drill starts before they are gone.")
+		lines = append(lines, "The copies stay for "+r.Keep+", and hold the data of their volumes. "+
+			"No other drill starts before they are gone.")
 	}
 	return lines
 }
@@ -187,46 +212,11 @@ func NotProved() []string {
 	return notProved("That the former primary can be fenced, and that instances start at the target.")
 }
 
-func notProved(ofServers string) []string {
+func notProved(aboutInstances string) []string {
 	return []string{
 		"That the promotion works: a drill copies replicas, and promotes none.",
-		ofServers,
+		aboutInstances,
 		"That the copies show one instant across volumes, or that an application can use them, unless your own steps test that.",
 		"That the replicas have writes newer than their age, or that bytes outside a sample are equal.",
 	}
-}
-
-// Terms says what is promised.
-func Terms(t client.Terms) string {
-	var parts []string
-	if t.MaxLoss != "" {
-		parts = append(parts, "lose at most "+t.MaxLoss)
-	}
-	if t.DrillEvery != "" {
-		parts = append(parts, fmt.Sprintf("drill %s every %s", DrillScope(client.DrillOptions{Sample: t.Sample}), t.DrillEvery))
-	}
-	if len(parts) == 0 {
-		return "nothing"
-	}
-	return strings.Join(parts, "; ")
-}
-
-// Drilled says in a few words what the drills of a site have shown.
-func Drilled(s client.Standing) Sentence {
-	said := say(Unknown, "not drilled")
-	if s.Passed != "" {
-		said = say(Good, "drill passed on %s", minute(s.PassedAt))
-	}
-	if s.Caveat != "" {
-		said = say(Warn, "%s, but %s", said.Text, s.Caveat)
-	}
-	if s.Failed != "" {
-		said = say(Bad, "drill failed")
-	}
-	if slices.ContainsFunc(s.Breaches, func(b client.Breach) bool { return b.Kind == client.BreachOverdue }) {
-		said.More = "the next is overdue"
-	} else if !s.NextAt.IsZero() {
-		said.More = "next from " + minute(s.NextAt)
-	}
-	return said
 }

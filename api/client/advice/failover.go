@@ -12,13 +12,14 @@ func Failover(f client.Failover) Sentence {
 	took := Duration(f.FinishedAt.Sub(f.RequestedAt))
 	switch {
 	case f.Phase == client.PhasePreparing, f.Phase == client.PhaseDraining:
-		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.From, Phase(f, f.Phase)).with(awaited(f))
+		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.From, Phase(f, f.Phase)).with(awaitedMembers(f))
 	case !f.Finished():
-		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaited(f))
+		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaitedMembers(f))
 	case f.Phase == client.PhaseAborted:
 		return say(Warn, "The failover was aborted: %s stayed on %s.", f.Subject(), f.From).with(f.Error)
 	case f.Phase == client.PhaseFailed && f.Unknown:
-		return say(Bad, "The failover failed: %s may have been promoted, so %s serves no site.", f.Target, f.Subject()).with(f.Error)
+		return say(Bad, "The failover failed: %s may have been promoted, so %s serves no site.", f.Target, f.Subject()).
+			with(f.Error)
 	case f.Phase == client.PhaseFailed:
 		return say(Bad, "The failover failed: %s stayed on %s.", f.Subject(), f.From).with(f.Error)
 	case Unneeded(f):
@@ -29,14 +30,14 @@ func Failover(f client.Failover) Sentence {
 	return say(Good, "%s switched to %s in %s.", f.Subject(), f.Target, took)
 }
 
-// Unneeded reports whether a failover ended at once because its target was in use. With
-// closed gates such a failover has an attempt, and opens them.
+// Unneeded reports whether a failover ended at once because its target was already the active site. For a held
+// cluster, such a failover is needed: it makes an attempt, and lets the members serve again.
 func Unneeded(f client.Failover) bool {
 	return f.Phase == client.PhaseDone && f.From == f.Target && f.Attempt == 0
 }
 
-// awaited says for how long a failover still waits for members.
-func awaited(f client.Failover) (text string) {
+// awaitedMembers says for how long a failover still waits for members.
+func awaitedMembers(f client.Failover) (text string) {
 	for _, m := range f.Now.WaitsFor {
 		text = join(", ", text, fmt.Sprintf("%s (at most %s)", m.Host, Duration(m.Left())))
 	}
@@ -85,7 +86,7 @@ func Trouble(f client.Failover) string {
 	return ""
 }
 
-// Standing says in one word how a member follows a failover. More has the details.
+// Standing describes a member's progress in a failover in one word. More has the details.
 func Standing(f client.Failover, m client.FailoverMember) Sentence {
 	down := m.Up != nil && !*m.Up
 	switch {

@@ -8,7 +8,9 @@ func Jobs(stalled int) []Step {
 		return nil
 	}
 	return []Step{{
-		Level: Warn, Problem: "a store or a service is unavailable to " + explain.Count(stalled, "job"),
-		Action: "see which one, and why", Command: "lockstep volume job list",
+		Level:   Warn,
+		Problem: "a store or a service is unavailable to " + explain.Count(stalled, "job"),
+		Action:  "see which one, and why",
+		Command: "lockstep volume job list",
 	}}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	noticesLate = 5 * time.Minute // a broker restarts sooner
-	lossShown   = 7 * 24 * time.Hour
+	maxNotificationDelay   = 5 * time.Minute // a broker restarts sooner
+	lostNotificationWindow = 7 * 24 * time.Hour
 )
 
 // Notifications returns what the outbox needs from an operator. n is nil while notifications are off.
@@ -17,22 +17,28 @@ func Notifications(n *client.Notifications, now time.Time) (steps []Step) {
 	if n == nil {
 		return nil
 	}
-	if n.Lost > 0 && now.Sub(n.LostAt) < lossShown {
+	if n.Lost > 0 && now.Sub(n.LostAt) < lostNotificationWindow {
 		steps = append(steps, Step{
-			Level: Bad, Problem: fmt.Sprintf("the outbox was full, and %d notifications are lost, the last %s ago", n.Lost, Duration(now.Sub(n.LostAt))),
+			Level: Bad,
+			Problem: fmt.Sprintf("the outbox was full, and %d notifications are lost, the last %s ago",
+				n.Lost, Duration(now.Sub(n.LostAt))),
 			Action: "check the bills of that time: see docs/runbooks.md#notifications-are-not-sent",
 		})
 	}
-	switch age := now.Sub(n.Oldest); {
-	case n.Waiting > 0 && age > noticesLate:
+	age := now.Sub(n.Oldest)
+	switch {
+	case n.Waiting > 0 && age > maxNotificationDelay:
 		steps = append(steps, Step{
-			Level: Warn, Problem: fmt.Sprintf("%d notifications wait for up to %s, and the outbox is %d%% full", n.Waiting, Duration(age), n.Percent),
+			Level: Warn,
+			Problem: fmt.Sprintf("%d notifications wait for up to %s, and the outbox is %d%% full",
+				n.Waiting, Duration(age), n.Percent),
 			Action: "repair RabbitMQ; the leader's log has the cause after 'notifications not sent'",
 		})
 	case n.Percent >= 50:
 		steps = append(steps, Step{
-			Level: Warn, Problem: fmt.Sprintf("the outbox of notifications is %d%% full", n.Percent),
-			Action: "shorten notifications.audit_period, so that fewer deleted records wait for the audit",
+			Level:   Warn,
+			Problem: fmt.Sprintf("the outbox of notifications is %d%% full", n.Percent),
+			Action:  "shorten notifications.audit_period, so that fewer deleted records wait for the audit",
 		})
 	}
 	return steps

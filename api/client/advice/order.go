@@ -2,31 +2,29 @@ package advice
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// rank orders all steps of a deployment: first service, then protection, then the way home.
+// rank orders all steps of a deployment: first service, then protection, then failback.
 type rank int
 
 const (
-	rankQuorum    rank = iota // every command is refused
-	rankTwoSites              // two sites accept writes
-	rankStuck                 // every failover is refused
-	rankOutage                // volumes do not work
-	rankServers               // servers do not work
-	rankEnable                // users get no new volumes
-	rankHelpless              // volumes do not work, and no command changes that
-	rankNodes                 // the next loss may stop everything
-	rankSiteAway              // from here on, a site does not protect its cluster
-	rankReprotect             // it waits for an operator
-	rankCopy                  // it copies
-	rankFault                 // a failover would go badly
+	rankQuorum      rank = iota // every command is refused
+	rankSplitBrain              // two sites accept writes
+	rankStuck                   // every failover is refused
+	rankOutage                  // volumes do not work
+	rankServers                 // instances do not work
+	rankEnable                  // users get no new volumes
+	rankNoRemedy                // volumes do not work, and no command changes that
+	rankNodes                   // the next loss may stop everything
+	rankUnreachable             // from here on, a site does not protect its cluster
+	rankReprotect               // the site waits for an operator
+	rankSyncing                 // the site is catching up
+	rankFault                   // a failover would go badly
 	rankFailback
 	rankDrill
 	rankUpkeep
@@ -38,10 +36,23 @@ type need struct {
 	rank  rank
 	steps []Step
 
-	// An effect gets no remedy of its own while a more urgent need has the same cause.
-	cause  string
-	effect bool
+	cause cause // may be empty
+
+	// isEffect lets a more urgent need with the same cause absorb this one: the problem is added to
+	// that need's, and the steps are dropped.
+	isEffect bool
 }
+
+// cause is a key that needs share if one remedy fixes them all. It is never shown.
+type cause = string
+
+func unreachableCause(site string) cause        { return "unreachable/" + site }
+func writableCause(site string) cause           { return "writable/" + site }
+func syncingCause(site string) cause            { return "syncing/" + site }
+func reprotectCause(cluster, site string) cause { return "reprotect/" + cluster + "/" + site }
+func failbackCause(cluster string) cause        { return "failback/" + cluster }
+func siteFailbackCause(site string) cause       { return "site-failback/" + site }
+func drillCause(id string) cause                { return "drill/" + id }
 
 // together returns the steps as one need, if there are any.
 func (r rank) together(steps ...Step) []need {
@@ -59,12 +70,10 @@ func (r rank) each(steps ...Step) (needs []need) {
 	return needs
 }
 
-func (r rank) effectOf(cause string, steps ...Step) need {
-	return need{rank: r, steps: steps, cause: cause, effect: cause != ""}
+// effectOf returns a need that a more urgent one with the same cause absorbs. Without a cause, it stands alone.
+func (r rank) effectOf(c cause, steps ...Step) need {
+	return need{rank: r, steps: steps, cause: c, isEffect: c != ""}
 }
-
-// gone is the cause of all that waits for a site that does not answer.
-func gone(site string) string { return "gone " + site }
 
 // Next returns what the nodes and the clusters need from an operator: the most urgent first, and one
 // remedy for one cause. For more than one cluster, it must get all that the deployment has.
@@ -75,75 +84,90 @@ func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
 	}
-	return ordered(q.withNodes(bySite(needs, clusters)))
+	needs = combineBySite(needs, clusters)
+	needs = q.addNodeNeeds(needs)
+	return mergeNeeds(needs)
 }
 
 // Steps is like [Quorum.Next] for one cluster, without [Quorum.Steps]. peers is nil if the nodes are unknown.
-func Steps(cl client.Cluster, peers []client.Peer) []Step { return ordered(clusterNeeds(cl, peers)) }
+func Steps(cl client.Cluster, peers []client.Peer) []Step { return mergeNeeds(clusterNeeds(cl, peers)) }
 
-// withNodes adds the needs of the nodes. Voters at a site that is gone share its step.
-func (q Quorum) withNodes(needs []need) []need {
-	own, steps := slices.Concat(q.upkeep(), rankFault.each(q.Slow()...), rankFault.each(q.thirdVoter()...)), q.voterSteps()
+// addNodeNeeds adds the needs of the nodes. Within a rank, the order of the result is the order of the advice.
+func (q Quorum) addNodeNeeds(needs []need) []need {
+	maintenance := slices.Concat(q.maintenanceNeeds(), rankFault.each(q.Slow()...), rankFault.each(q.thirdVoterSteps()...))
+	voterSteps := q.voterSteps()
 	if !q.Holds() {
-		return slices.Concat(own, rankQuorum.together(steps...), needs)
+		return slices.Concat(maintenance, rankQuorum.together(voterSteps...), needs)
 	}
+
+	// If the missing voters were lost with a site, their restart follows that site's most urgent step.
 	slices.SortStableFunc(needs, byRank)
-	silent := q.nodes(preflight.Silent)
-	i := slices.IndexFunc(needs, func(n need) bool {
-		return !slices.ContainsFunc(q.peers, func(p client.Peer) bool { return slices.Contains(silent, p.ID) && gone(p.Site) != n.cause })
-	})
-	if i >= 0 && len(steps) == 1 && steps[0].Level == Warn {
-		steps[0].Action = "then " + steps[0].Action + ", as soon as you can"
-		needs[i].steps, steps = append(needs[i].steps, steps[0]), nil
+	i := slices.IndexFunc(needs, q.explainsMissingVoters)
+	onlyNeedsRestart := len(voterSteps) == 1 && voterSteps[0].Level == Warn
+	if i >= 0 && onlyNeedsRestart {
+		restart := followUp("then "+voterSteps[0].Action+", as soon as you can", voterSteps[0].Command)
+		needs[i].steps = append(needs[i].steps, restart)
+		return slices.Concat(maintenance, needs)
 	}
-	if certificateEnded(q.peers) { // an agent does not start with it
-		return slices.Concat(own, rankNodes.together(steps...), needs)
+
+	// An agent does not start with an expired certificate, so the renewal must come first.
+	if hasExpiredCertificate(q.peers) {
+		return slices.Concat(maintenance, rankNodes.together(voterSteps...), needs)
 	}
-	return slices.Concat(rankNodes.together(steps...), own, needs)
+	return slices.Concat(rankNodes.together(voterSteps...), maintenance, needs)
+}
+
+// explainsMissingVoters reports whether a need is about an unreachable site that has all unreachable voters.
+func (q Quorum) explainsMissingVoters(n need) bool {
+	for _, p := range q.peers {
+		if q.votes.Of(p.ID) == preflight.Silent && n.cause != unreachableCause(p.Site) {
+			return false
+		}
+	}
+	return true
 }
 
 func byRank(a, b need) int { return cmp.Compare(a.rank, b.rank) }
 
-func (q Quorum) upkeep() (needs []need) {
-	for _, s := range Upkeep(q.peers) {
-		r := rankUpkeep
-		if !q.Holds() && certificateEnded(q.peers) { // it may be the cause
-			r = rankQuorum
-		} else if s.Level == Bad {
-			r = rankNodes
+// maintenanceNeeds ranks the steps of [Upkeep].
+func (q Quorum) maintenanceNeeds() (needs []need) {
+	mayHaveCostQuorum := !q.Holds() && hasExpiredCertificate(q.peers)
+	for _, step := range Upkeep(q.peers) {
+		urgency := rankUpkeep
+		if mayHaveCostQuorum {
+			urgency = rankQuorum
+		} else if step.Level == Bad {
+			urgency = rankNodes
 		}
-		needs = append(needs, r.together(s)...)
+		needs = append(needs, urgency.together(step)...)
 	}
 	return needs
 }
 
-// ordered sorts needs, and adds the problem of each effect to that of its cause.
-func ordered(needs []need) (steps []Step) {
+// mergeNeeds returns the steps of the needs, the most urgent first. An effect contributes only its
+// problem, to the first need with the same cause.
+func mergeNeeds(needs []need) (steps []Step) {
 	slices.SortStableFunc(needs, byRank)
-	first, problems := map[string]int{}, map[int][]string{} // index of a step by cause, and problems by index
+	stepByCause := map[cause]int{}
+	problemsByStep := map[int][]string{}
 	for _, n := range needs {
-		at, known := first[n.cause]
-		if !known {
-			first[n.cause] = len(steps)
+		// Find the step that states this need's problem.
+		index, isKnownCause := stepByCause[n.cause]
+		if !isKnownCause || !n.isEffect {
+			index = len(steps)
+			steps = append(steps, n.steps...)
 		}
-		if !known || !n.effect {
-			at, steps = len(steps), append(steps, n.steps...)
+		if !isKnownCause {
+			stepByCause[n.cause] = index
 		}
-		if p := n.steps[0].Problem; p != "" && !slices.Contains(problems[at], p) {
-			problems[at] = append(problems[at], p)
+
+		problem := n.steps[0].Problem
+		if problem != "" && !slices.Contains(problemsByStep[index], problem) {
+			problemsByStep[index] = append(problemsByStep[index], problem)
 		}
 	}
-	for at, all := range problems {
-		steps[at].Problem = some(all, "; ")
+	for index, problems := range problemsByStep {
+		steps[index].Problem = joinFirstFew(problems, "; ")
 	}
 	return steps
-}
-
-// some joins the first few texts, and counts the others.
-func some(texts []string, separator string) string {
-	const most = 4
-	if len(texts) <= most {
-		return strings.Join(texts, separator)
-	}
-	return fmt.Sprintf("%s%sand %d more", strings.Join(texts[:most], separator), separator, len(texts)-most)
 }

@@ -126,3 +126,15 @@ func TestNodesGetTheStepThatCanWork(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCountOfAwaitedNodesDecidesAndNotTheMessage(t *testing.T) {
+	t.Parallel()
+	for want, status := range map[string]client.Status{
+		"status --addr HOST:PORT | backup restore --help": {NotStarted: "in other words", AwaitedNodes: new(1)},
+		"status --addr HOST:PORT":                         {NotStarted: "all expected nodes are here", AwaitedNodes: new(0)},
+	} {
+		if got := remedies(advice.QuorumOf(status, nil).Next()); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

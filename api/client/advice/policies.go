@@ -19,8 +19,9 @@ func Policies(peers []client.Peer) (steps []Step) {
 		}
 		if why := p.Upkeep.Policies.Error; why != "" {
 			steps = append(steps, Step{
-				Level: Warn, Problem: fmt.Sprintf("%s keeps its previous policies: %s", p.ID, why),
-				Action: "fix the file, or the agent will not start again",
+				Level:   Warn,
+				Problem: fmt.Sprintf("%s keeps its previous policies: %s", p.ID, why),
+				Action:  "fix the file, or the agent will not start again",
 			})
 		}
 		digest := cmp.Or(p.Upkeep.Policies.Digest, "the defaults")
@@ -36,7 +37,8 @@ func Policies(peers []client.Peer) (steps []Step) {
 		digests[i] = digest + " at " + strings.Join(nodes[digest], ", ")
 	}
 	return append(steps, Step{
-		Level: Warn, Problem: "the nodes have different policies: " + strings.Join(digests, "; "),
-		Action: "give all nodes the same policy files, and the same auth.enforce_new_defaults",
+		Level:   Warn,
+		Problem: "the nodes have different policies: " + strings.Join(digests, "; "),
+		Action:  "give all nodes the same policy files, and the same auth.enforce_new_defaults",
 	})
 }

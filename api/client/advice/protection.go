@@ -1,7 +1,7 @@
 package advice
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,39 +10,49 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// Verdict says in a word or two how a volume or a server is protected.
+// Verdict says in a word or two how a volume or an instance is protected.
 func Verdict(verdict string) Sentence {
-	if verdict == client.Unprotected {
+	switch verdict {
+	case client.Unprotected:
 		return Sentence{Level: Bad, Text: "not protected"}
+	case client.ProtectionUnknown:
+		return Sentence{Level: Warn, Text: verdict}
+	case client.Protected:
+		return Sentence{Level: Good, Text: verdict}
 	}
-	return Sentence{Level: map[string]Level{client.Protected: Good, client.ProtectionUnknown: Warn}[verdict], Text: verdict}
+	return Sentence{Text: verdict}
 }
 
-// Protection counts the volumes and servers that are not protected. More counts the others.
+// Protection counts the volumes and instances that are not protected. More counts the others.
 func Protection(p client.Protection) Sentence {
-	v, s := p.VolumeCounts, p.ServerCounts
+	volumes := p.VolumeCounts
+	instances := p.ServerCounts
+
+	// The worst news comes first, and becomes the headline.
 	var all []string
-	if v.Unprotected+s.Unprotected > 0 {
-		all = append(all, theyAre(v.Unprotected, s.Unprotected)+" not protected.")
+	if volumes.Unprotected+instances.Unprotected > 0 {
+		all = append(all, countWithVerb(volumes.Unprotected, instances.Unprotected)+" not protected.")
 	}
 	switch {
-	case v.Unknown+s.Unknown > 0:
-		all = append(all, "It is unknown whether "+theyAre(v.Unknown, s.Unknown)+" protected.")
-	case p.Verdict == client.ProtectionUnknown && v.Protected == 0:
+	case volumes.Unknown+instances.Unknown > 0:
+		all = append(all, "It is unknown whether "+countWithVerb(volumes.Unknown, instances.Unknown)+" protected.")
+	case p.Verdict == client.ProtectionUnknown && volumes.Protected == 0:
 		all = append(all, "It is unknown whether anything is protected.")
 	case p.Verdict == client.ProtectionUnknown:
 		all = append(all, "It is unknown whether the servers are protected.")
 	}
 	switch {
-	case v.Protected+s.Protected > 0 && len(all) == 0:
-		all = append(all, theyAre(v.Protected, s.Protected)+" protected, and none is at risk.")
-	case v.Protected+s.Protected > 0:
-		all = append(all, theyAre(v.Protected, s.Protected)+" protected.")
+	case volumes.Protected+instances.Protected > 0 && len(all) == 0:
+		all = append(all, countWithVerb(volumes.Protected, instances.Protected)+" protected, and none is at risk.")
+	case volumes.Protected+instances.Protected > 0:
+		all = append(all, countWithVerb(volumes.Protected, instances.Protected)+" protected.")
 	case len(all) == 0:
 		all = append(all, "There are no volumes to protect.")
 	}
-	if v.Empty > 0 {
-		all = append(all, theyAre(v.Empty, 0)+" without data.")
+
+	// End with what the counts leave out.
+	if volumes.Empty > 0 {
+		all = append(all, countWithVerb(volumes.Empty, 0)+" without data.")
 	}
 	if !p.NovaAnswered {
 		all = append(all, "No server was checked with Nova.")
@@ -60,7 +70,7 @@ func volumesAndServers(volumes, servers int) (text string) {
 	return text
 }
 
-func theyAre(volumes, servers int) string {
+func countWithVerb(volumes, servers int) string {
 	if volumes+servers == 1 {
 		return volumesAndServers(volumes, servers) + " is"
 	}
@@ -70,50 +80,67 @@ func theyAre(volumes, servers int) string {
 // OwnOnly explains [client.VolumeProtections.OwnOnly].
 const OwnOnly = "Your role may list only the volumes of its own project."
 
-// Protect returns a cause with its remedy. The forecast's own words for a server include the remedy.
+// Protect returns a cause with its remedy. The blocker of an instance has its remedy in its message.
 func Protect(c client.SharedCause) Step {
-	s, who := serverRemedy(c.Cause), join(" of ", volumesAndServers(c.Volumes, c.Servers), c.Cluster)
-	if s.String() == "" {
-		s = volumeRemedy(c.Cause)
+	step := remedyFor(c.Cause)
+	affected := join(" of ", volumesAndServers(c.Volumes, c.Servers), c.Cluster)
+	if !step.hasRemedy() && c.Servers > 1 {
+		affected += ", such as " + c.Example
 	}
-	if s.String() == "" && c.Servers > 1 {
-		who = fmt.Sprintf("%s, such as %s", who, c.Example)
-	}
-	s.Level, s.Problem = Verdict(c.Verdict).Level, join(": ", who, c.Message)
-	return s
+	step.Level = Verdict(c.Verdict).Level
+	step.Problem = join(": ", affected, c.Message)
+	return step
 }
+
+func remedyFor(c client.Cause) Step { return cmp.Or(serverRemedy(c), volumeRemedy(c)) }
 
 // KnownCause reports whether a code names a cause in this release, or in the answer of another.
 func KnownCause(p client.Protection, code string) bool {
-	const withoutRemedy = "affinity anti_affinity capacity devices evacuated groups host_alive host_down host_silent key local_disk locked " +
-		"no_data no_host no_match no_room other_cluster pin specs state unknown volume_lost vtpm zone"
-	return Protect(client.SharedCause{Cause: client.Cause{Code: code}}).String() != "" || slices.Contains(strings.Fields(withoutRemedy), code) ||
-		slices.ContainsFunc(p.Causes, func(c client.SharedCause) bool { return c.Code == code })
+	withoutRemedy := []string{
+		"affinity", "anti_affinity", "capacity", "devices", "evacuated", "groups", "host_alive", "host_down",
+		"host_silent", "key", "local_disk", "locked", "no_data", "no_host", "no_match", "no_room",
+		"other_cluster", "pin", "specs", "state", "unknown", "volume_lost", "vtpm", "zone",
+	}
+	if remedyFor(client.Cause{Code: code}).hasRemedy() || slices.Contains(withoutRemedy, code) {
+		return true
+	}
+	return slices.ContainsFunc(p.Causes, func(c client.SharedCause) bool { return c.Code == code })
 }
 
 func volumeRemedy(c client.Cause) Step {
-	show, drill := "lockstep cluster show "+c.Cluster, "lockstep drill "+c.Cluster+" "+c.Site+" --wait"
-	mend := Step{Action: "mend what the driver reports, and check", Command: show}
+	show := "lockstep cluster show " + c.Cluster
+	drill := "lockstep drill " + c.Cluster + " " + c.Site + " --wait"
+	fixDriverError := Step{Action: "mend what the driver reports, and check", Command: show}
 	status := Step{Action: "take the next step of", Command: "lockstep status"}
-	escape := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
+	failOver := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
 	return map[preflight.Cause]Step{
-		preflight.NoTarget:         {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; or move each with `lockstep volume retype --migrate`"},
-		preflight.Unreplicated:     {Action: "give each volume a replicated type", Command: "openstack volume set --type TYPE --retype-policy on-demand VOLUME"},
-		preflight.LeftBehind:       {Action: "fail over to " + c.Site + " when it works; if it will not return", Command: "lockstep volume forget VOLUME " + c.Site},
-		preflight.Switched:         {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
-		preflight.NotReprotected:   {Action: "reprotect " + c.Site + " by the steps of", Command: status.Command},
-		preflight.TargetLost:       {Action: "make " + c.Site + " reachable again"},
-		preflight.NoFailover:       status,
-		preflight.ReplicaFaulty:    {Action: "have the storage copy it anew, and test it again", Command: drill},
-		preflight.ReplicaError:     mend,
-		preflight.Misconfigured:    {Action: "fix the storage's configuration as the warning says, and check", Command: show},
-		preflight.Syncing:          {Action: "wait for the copy, and check again"},
-		preflight.NeverCopied:      {Action: "bring the site in use back if you can, because a forced failover may find no replica"},
-		preflight.GroupElsewhere:   mend,
-		preflight.NotFollowing:     mend,
-		preflight.Lagging:          {Action: "check the link to " + c.Site + " and the load of both sites, and watch the lag", Command: show},
-		preflight.SourceLost:       escape,
-		preflight.SourceLostUnsure: escape,
+		preflight.NoTarget: {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; " +
+			"or move each with `lockstep volume retype --migrate`"},
+		preflight.Unreplicated: {
+			Action:  "give each volume a replicated type",
+			Command: "openstack volume set --type TYPE --retype-policy on-demand VOLUME",
+		},
+		preflight.LeftBehind: {
+			Action:  "fail over to " + c.Site + " when it works; if it will not return",
+			Command: "lockstep volume forget VOLUME " + c.Site,
+		},
+		preflight.Switched:       {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
+		preflight.NotReprotected: {Action: "reprotect " + c.Site + " by the steps of", Command: status.Command},
+		preflight.TargetLost:     {Action: "make " + c.Site + " reachable again"},
+		preflight.NoFailover:     status,
+		preflight.ReplicaFaulty:  {Action: "have the storage copy it anew, and test it again", Command: drill},
+		preflight.ReplicaError:   fixDriverError,
+		preflight.Misconfigured:  {Action: "fix the storage's configuration as the warning says, and check", Command: show},
+		preflight.Syncing:        {Action: "wait for the copy, and check again"},
+		preflight.NeverCopied:    {Action: "bring the site in use back if you can, because a forced failover may find no replica"},
+		preflight.GroupElsewhere: fixDriverError,
+		preflight.NotFollowing:   fixDriverError,
+		preflight.Lagging: {
+			Action:  "check the link to " + c.Site + " and the load of both sites, and watch the lag",
+			Command: show,
+		},
+		preflight.SourceLost:       failOver,
+		preflight.SourceLostUnsure: failOver,
 		preflight.ReplicasMissing:  {Action: "find them", Command: drill},
 		preflight.NoLeader:         status,
 		preflight.NotMeasured:      {Action: "if this lasts, check the members", Command: show},
@@ -125,12 +152,18 @@ func volumeRemedy(c client.Cause) Step {
 
 func serverRemedy(c client.Cause) Step {
 	return map[string]Step{
-		client.CauseEmptyProject:  {Action: "give the id of the project, not its name", Command: "openstack project list"},
-		client.CauseNoNova:        {Action: "set openstack.nova in its configuration, or ask another node"},
-		client.CauseNovaSilent:    {Action: "check Nova, or give a large cloud more time", Command: "lockstep protection --nova-wait " + explain.Span(client.ServerListTime)},
-		client.CauseNotInNova:     {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},
-		client.CauseNoVolumes:     {Action: "create those that matter anew, with all their disks on replicated volumes"},
-		client.CauseOldConnection: {Action: "let the servers follow", Command: "lockstep servers follow " + c.Cluster + " --wait"},
-		client.CauseNoForecast:    {Action: "bring the group and its cluster to the same site"},
+		client.CauseEmptyProject: {Action: "give the id of the project, not its name", Command: "openstack project list"},
+		client.CauseNoNova:       {Action: "set openstack.nova in its configuration, or ask another node"},
+		client.CauseNovaSilent: {
+			Action:  "check Nova, or give a large cloud more time",
+			Command: "lockstep protection --nova-wait " + explain.Span(client.ServerListTime),
+		},
+		client.CauseNotInNova: {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},
+		client.CauseNoVolumes: {Action: "create those that matter anew, with all their disks on replicated volumes"},
+		client.CauseOldConnection: {
+			Action:  "let the servers follow",
+			Command: "lockstep servers follow " + c.Cluster + " --wait",
+		},
+		client.CauseNoForecast: {Action: "bring the group and its cluster to the same site"},
 	}[c.Code]
 }

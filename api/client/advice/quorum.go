@@ -35,7 +35,7 @@ func QuorumOf(status client.Status, peers []client.Peer) Quorum {
 	votes := votesOf(peers)
 	q := Quorum{Voters: len(votes), Up: votes.Able(), Needed: votes.Needed(), status: status, peers: peers, votes: votes}
 	for _, p := range peers {
-		if why := q.absence(p); why != "" {
+		if why := q.whyCannotVote(p); why != "" {
 			q.Missing = append(q.Missing, Absence{Node: p.ID, Why: p.ID + " " + why})
 		}
 	}
@@ -45,21 +45,28 @@ func QuorumOf(status client.Status, peers []client.Peer) Quorum {
 func votesOf(peers []client.Peer) preflight.Votes {
 	var nodes []preflight.Node
 	for _, p := range peers {
-		nodes = append(nodes, preflight.Node{ID: p.ID, Site: SiteOf(p), Voter: p.Suffrage == "voter", Alive: p.Alive, LastIndex: p.LastIndex, Failure: p.Error})
+		nodes = append(nodes, preflight.Node{
+			ID:        p.ID,
+			Site:      SiteOf(p),
+			Voter:     p.Suffrage == "voter",
+			Alive:     p.Alive,
+			LastIndex: p.LastIndex,
+			Failure:   p.Error,
+		})
 	}
 	return preflight.CountVotes(nodes)
 }
 
-// absence says why a voter cannot vote. It returns "" for every other node.
-func (q Quorum) absence(p client.Peer) string {
+// whyCannotVote says why a voter cannot vote. It returns "" for every other node.
+func (q Quorum) whyCannotVote(p client.Peer) string {
 	switch q.votes.Of(p.ID) {
 	case preflight.Incompatible:
 		return "runs the release " + preflight.FirstVersion + ", and all nodes must stop for this upgrade"
 	case preflight.Emptied:
 		return "answers, but its data directory was emptied, so it has lost its vote"
 	case preflight.Silent:
-		if silent, err := time.ParseDuration(p.LastContact); err == nil {
-			return fmt.Sprintf("has not answered %s for %v", q.status.Node, silent.Round(time.Second))
+		if elapsed, err := time.ParseDuration(p.LastContact); err == nil {
+			return fmt.Sprintf("has not answered %s for %v", q.status.Node, elapsed.Round(time.Second))
 		}
 		return fmt.Sprintf("has not answered %s since %[1]s started", q.status.Node) // a restart forgets the last contact
 	case preflight.CanVote:
@@ -73,7 +80,8 @@ func (q Quorum) Holds() bool { return q.votes.Quorum() }
 // margin returns how many more voters may be lost. It is negative without a quorum.
 func (q Quorum) margin() int {
 	margin := q.votes.Margin()
-	if q.status.Node != "" && !q.FirstRelease() { // only the node knows whether a returned voter's data directory counts yet
+	// Only the node knows whether a returned voter's data directory counts yet.
+	if q.status.Node != "" && !q.FirstRelease() {
 		margin = min(margin, max(q.status.FailureTolerance, 0))
 	}
 	return margin
@@ -86,12 +94,13 @@ func (q Quorum) Count() Sentence {
 	}
 	s := say(Good, "%d of %s can vote", q.Up, explain.Count(q.Voters, "voter"))
 	margin := q.margin()
-	if len(q.Missing) > 0 || margin == 0 && q.Voters > 1 {
+	if len(q.Missing) > 0 || (margin == 0 && q.Voters > 1) {
 		s.Level = Warn
 	}
 	switch {
 	case margin < 0:
-		s.Level, s.More = Bad, fmt.Sprintf("a leader needs %d", q.Needed)
+		s.Level = Bad
+		s.More = fmt.Sprintf("a leader needs %d", q.Needed)
 	case margin == 0:
 		s.More = "none may be lost: the next loss stops all changes"
 	default:
@@ -102,14 +111,15 @@ func (q Quorum) Count() Sentence {
 
 // Node says in a few words which part a node has in the quorum.
 func (q Quorum) Node(p client.Peer) Sentence {
-	switch vote := q.votes.Of(p.ID); {
+	vote := q.votes.Of(p.ID)
+	switch {
 	case vote == preflight.Incompatible:
 		return say(Bad, "runs %s", preflight.FirstVersion)
 	case !p.Alive:
 		return say(Bad, "does not answer")
 	case vote == preflight.Emptied:
 		return say(Bad, "lost its data")
-	case slowSync(p) >= troublingSync:
+	case slowSync(p) >= slowSyncThreshold:
 		return say(Warn, "has a slow disk").with("A sync takes " + p.SlowSync + ".")
 	case p.Leader:
 		return say(Good, "leads")
@@ -121,13 +131,15 @@ func (q Quorum) Node(p client.Peer) Sentence {
 
 // NoLeader says why the answering node hears from no leader. Missing has the details.
 func (q Quorum) NoLeader() Sentence {
-	node, votes := q.status.Node, q.Count()
-	leader := slices.IndexFunc(q.peers, q.followed)
+	node := q.status.Node
+	votes := q.Count()
+	leader := slices.IndexFunc(q.peers, q.isRemoteLeader)
 	switch {
 	case q.status.Expelled:
 		return say(Bad, "The other nodes refuse %s.", node).with("They may have a leader: ask another node.")
 	case leader >= 0:
-		return say(Busy, "%s follows %s, and has yet to catch up.", node, q.peers[leader].ID).with("To see the deployment at once, ask another node.")
+		return say(Busy, "%s follows %s, and has yet to catch up.", node, q.peers[leader].ID).
+			with("To see the deployment at once, ask another node.")
 	case q.Voters == 0 && q.status.NotStarted != "":
 		return say(Bad, "%s has not joined a deployment yet.", node).with(q.status.NotStarted)
 	case q.Voters == 0:
@@ -142,8 +154,8 @@ func (q Quorum) NoLeader() Sentence {
 	return say(Bad, "There is no leader: %s, and %s.", votes.Text, votes.More)
 }
 
-// troublingSync is the length of a sync from which operators notice a slow disk in every change.
-const troublingSync = 500 * time.Millisecond
+// slowSyncThreshold is the length of a sync from which operators notice a slow disk in every change.
+const slowSyncThreshold = 500 * time.Millisecond
 
 // slowSync returns how long a sync of a node's disk takes, or zero unless that is slow.
 func slowSync(p client.Peer) time.Duration {
@@ -168,73 +180,106 @@ func (q Quorum) Steps() []Step { return append(q.voterSteps(), q.Slow()...) }
 
 // Slow returns the step for slow disks, or nil without any.
 func (q Quorum) Slow() []Step {
-	slow := q.slowDisks(troublingSync)
+	slow := q.slowDisks(slowSyncThreshold)
 	if slow == "" {
 		return nil
 	}
-	return []Step{{Level: Warn, Problem: slow + ", which can delay changes and elections", Action: "take other load off the disk under data_dir, and leave the agent running"}}
+	return []Step{{
+		Level:   Warn,
+		Problem: slow + ", which can delay changes and elections",
+		Action:  "take other load off the disk under data_dir, and leave the agent running",
+	}}
 }
 
+// voterSteps returns how to bring the missing voters back, or else how to do without them.
 func (q Quorum) voterSteps() (steps []Step) {
-	silent, lacking := q.nodes(preflight.Silent), -q.votes.Margin()
+	isOutsider := q.status.Expelled || (q.Voters == 0 && q.status.NotStarted == "")
+	mayMixReleases := len(q.votersWith(preflight.Incompatible)) > 0 || (!q.Holds() && q.FirstRelease())
+	unreachable := q.votersWith(preflight.Silent)
 	switch {
-	case q.status.Expelled || q.Voters == 0 && q.status.NotStarted == "": // NoLeader says to ask another node
+	case isOutsider: // NoLeader says to ask another node
 		return nil
 	case q.Voters == 0:
-		return q.unfounded()
-	case len(q.nodes(preflight.Incompatible)) > 0 || !q.Holds() && q.FirstRelease(): // it is unknown which node has the newest data
+		return q.bootstrapSteps()
+	case mayMixReleases: // it is unknown which node has the newest data
 		return []Step{{Level: Bad, Action: "start every agent with the same release: see docs/upgrade.md"}}
-	case q.Holds() && len(silent) == 0: // the leader re-adds an emptied node
+	case q.Holds() && len(unreachable) == 0: // the leader re-adds an emptied node
 		return nil
 	case q.Holds():
-		return []Step{{Level: Warn, Action: start(silent, len(silent))}}
-	case lacking <= len(silent):
-		steps = []Step{{Level: Bad, Action: start(silent, lacking)}}
+		return []Step{{Level: Warn, Action: startAgentsAction(unreachable, len(unreachable))}}
 	}
+
+	// The quorum is lost. Restarting voters loses nothing, so it comes first if it can be enough.
+	missingVotes := -q.votes.Margin()
+	if missingVotes <= len(unreachable) {
+		steps = append(steps, Step{Level: Bad, Action: startAgentsAction(unreachable, missingVotes)})
+	}
+
+	// A recovery needs a node with data, and would split a deployment that still has a leader.
 	newest := q.Newest()
-	if len(newest) == 0 || slices.ContainsFunc(q.peers, q.followed) {
+	if len(newest) == 0 || slices.ContainsFunc(q.peers, q.isRemoteLeader) {
 		return steps
 	}
-	return append(steps, recovery(newest[0].ID, silent))
+	return append(steps, quorumRecoveryStep(newest[0].ID, unreachable))
 }
 
-// unfounded returns the steps for a node without data that waits for others.
-func (q Quorum) unfounded() []Step {
-	steps := []Step{{Level: Warn, Action: "if the deployment has run before, ask a node that has kept its data", Command: "lockstep status --addr HOST:PORT"}}
-	if !strings.Contains(q.status.NotStarted, "expected nodes") { // a deployment exists, or is about to
+// bootstrapSteps returns the steps for a node without data that waits for others.
+func (q Quorum) bootstrapSteps() []Step {
+	steps := []Step{{
+		Level:   Warn,
+		Action:  "if the deployment has run before, ask a node that has kept its data",
+		Command: "lockstep status --addr HOST:PORT",
+	}}
+	if !q.awaitsExpectedNodes() { // a deployment exists, or is about to
 		return steps
 	}
 	steps[0].Problem = "only nodes with bootstrap_expect count as expected, and those from 'lockstep init --add' lack that key"
-	return append(steps, Step{Level: Warn, Action: "or, if all data directories are lost, restore the newest backup of any node", Command: "lockstep backup restore --help"})
+	const restore = "or, if all data directories are lost, restore the newest backup of any node"
+	return append(steps, followUp(restore, "lockstep backup restore --help"))
 }
 
-// thirdVoter returns the step for two voters without a further node that could get a vote.
-func (q Quorum) thirdVoter() []Step {
+// awaitsExpectedNodes reports whether the answering node has found fewer nodes than bootstrap_expect.
+func (q Quorum) awaitsExpectedNodes() bool {
+	if q.status.AwaitedNodes == nil { // fallback for nodes before 0.5.0
+		return strings.Contains(q.status.NotStarted, "expected nodes")
+	}
+	return *q.status.AwaitedNodes > 0
+}
+
+// thirdVoterSteps returns the step for two voters without a further node that could get a vote.
+func (q Quorum) thirdVoterSteps() []Step {
 	if q.Voters != 2 || len(q.peers) != 2 || !q.Holds() {
 		return nil
 	}
 	return []Step{{
-		Level: Warn, Problem: "there are only 2 voters, and the loss of either stops all changes",
-		Action: "add a third node", Command: "lockstep init DIR --add NAME=HOST",
+		Level:   Warn,
+		Problem: "there are only 2 voters, and the loss of either stops all changes",
+		Action:  "add a third node",
+		Command: "lockstep init DIR --add NAME=HOST",
 	}}
 }
 
-// followed reports whether a peer leads the answering node. Such a deployment has a quorum, even
+// isRemoteLeader reports whether a peer leads the answering node. Such a deployment has a quorum, even
 // if this node does not reach it.
-func (q Quorum) followed(p client.Peer) bool { return p.Leader && p.Alive && p.ID != q.status.Node }
+func (q Quorum) isRemoteLeader(p client.Peer) bool {
+	return p.Leader && p.Alive && p.ID != q.status.Node
+}
 
-func recovery(node string, silent []string) Step {
-	s, among := Step{Level: Warn, Command: "lockstep recover CONFIG"}, ""
-	if len(silent) > 0 {
+func quorumRecoveryStep(node string, unreachable []string) Step {
+	s := Step{Level: Warn, Command: "lockstep recover CONFIG"}
+	among := ""
+	if len(unreachable) > 0 {
 		among = " of the nodes that answer"
-		s.Problem = fmt.Sprintf("a recovery loses the changes that only %s has, so start the others first if you can", strings.Join(silent, " or "))
+		s.Problem = fmt.Sprintf("a recovery loses the changes that only %s has, so start the others first if you can",
+			strings.Join(unreachable, " or "))
 	}
-	s.Action = fmt.Sprintf("if too many data directories are lost for good, stop the agent of %s, which has the newest data%s, and type there", node, among)
+	s.Action = fmt.Sprintf("if too many data directories are lost for good, stop the agent of %s, "+
+		"which has the newest data%s, and type there", node, among)
 	return s
 }
 
-// start asks for as many agents of the nodes as are needed.
-func start(nodes []string, needed int) string {
+// startAgentsAction asks for as many agents of the nodes as are needed.
+func startAgentsAction(nodes []string, needed int) string {
 	list := strings.Join(nodes, ", ")
 	switch len(nodes) {
 	case 1:
@@ -245,7 +290,7 @@ func start(nodes []string, needed int) string {
 	return fmt.Sprintf("start at least %d of these agents: %s", needed, list)
 }
 
-func (q Quorum) nodes(vote preflight.Vote) (ids []string) {
+func (q Quorum) votersWith(vote preflight.Vote) (ids []string) {
 	for _, v := range q.votes {
 		if v.Vote == vote {
 			ids = append(ids, v.ID)
@@ -256,7 +301,7 @@ func (q Quorum) nodes(vote preflight.Vote) (ids []string) {
 
 // Newest returns the voters that can vote, the one with the newest log first.
 func (q Quorum) Newest() []client.Peer {
-	able := slices.DeleteFunc(slices.Clone(q.peers), func(p client.Peer) bool { return q.votes.Of(p.ID) != preflight.CanVote })
+	able := filter(q.peers, func(p client.Peer) bool { return q.votes.Of(p.ID) == preflight.CanVote })
 	slices.SortStableFunc(able, func(a, b client.Peer) int {
 		return cmp.Or(cmp.Compare(b.LastTerm, a.LastTerm), cmp.Compare(b.LastIndex, a.LastIndex))
 	})

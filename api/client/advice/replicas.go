@@ -20,23 +20,23 @@ func ReplicationFaults(cl client.Cluster) []Step {
 	// A link that fails as a whole has a step of its own.
 	for _, r := range cl.Replication {
 		if r.Healthy {
-			steps = append(steps, brokenReplicas(cl, r.BackendID, r.Replicas)...)
+			steps = append(steps, brokenReplicaSteps(cl, r.BackendID, r.Replicas)...)
 		}
 	}
 	for _, r := range cl.GroupReplication {
 		if r.Health == string(preflight.Follows) {
-			steps = append(steps, brokenReplicas(cl, r.BackendID, r.Replicas)...)
+			steps = append(steps, brokenReplicaSteps(cl, r.BackendID, r.Replicas)...)
 		}
 	}
 	return steps
 }
 
-func misconfigured(cl client.Cluster, site string) bool {
+func isMisconfigured(cl client.Cluster, site string) bool {
 	return slices.ContainsFunc(cl.SetupFaults, func(f client.SetupFault) bool { return f.BackendID == site })
 }
 
-func brokenReplicas(cl client.Cluster, site string, counts client.ReplicaCounts) []Step {
-	if _, awaitsReprotect := oldSite(cl, site); counts.Broken == 0 || awaitsReprotect {
+func brokenReplicaSteps(cl client.Cluster, site string, counts client.ReplicaCounts) []Step {
+	if counts.Broken == 0 || isFormerPrimary(cl, site) { // a reprotect replaces the replicas anyway
 		return nil
 	}
 	problem := fmt.Sprintf("%s: site %s has %s", cl.Name, site, explain.Count(counts.Broken, "broken replica"))
@@ -44,7 +44,9 @@ func brokenReplicas(cl client.Cluster, site string, counts client.ReplicaCounts)
 		problem += fmt.Sprintf(" (volume %s)", join(": ", counts.FirstBroken, counts.Error))
 	}
 	return []Step{{
-		Level: Warn, Problem: problem, Action: "list the volumes, and fix what the driver reports",
+		Level:   Warn,
+		Problem: problem,
+		Action:  "list the volumes, and fix what the driver reports",
 		Command: fmt.Sprintf("lockstep protection %s --cause %s", cl.Name, preflight.ReplicaError),
 	}}
 }
@@ -58,7 +60,8 @@ func (s Site) Replicas() string {
 	if n.Syncing+n.Broken == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s replicating, %d syncing, %d broken; the lag covers only the replicating ones", explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
+	return fmt.Sprintf("%s replicating, %d syncing, %d broken; the lag covers only the replicating ones",
+		explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
 }
 
 // RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: the volumes that may
@@ -87,12 +90,13 @@ func RecoveryNotes(f client.Failover) []string {
 		owners = join(" and of ", owners, explain.Count(r.InconsistentGroups, "group")+" whose type demands consistent replication")
 	}
 	if owners != "" {
-		notes = append(notes, fmt.Sprintf("the volumes of %s were replicated separately, and can be %s", owners, skew(r)))
+		notes = append(notes, fmt.Sprintf("the volumes of %s were replicated separately, and can be %s",
+			owners, describeSkew(r)))
 	}
 	return notes
 }
 
-func skew(r *client.FailoverRecovery) string {
+func describeSkew(r *client.FailoverRecovery) string {
 	if r.Lag == "" {
 		return "an unknown time apart"
 	}

@@ -8,7 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// DueSites returns the sites that have data of their own: old ones, and those with data set aside.
+// DueSites returns the sites with data that no other site has: former primaries, and sites with quarantined
+// copies. The active site can be among the latter.
 func DueSites(cl client.Cluster) (sites []string) {
 	for _, old := range cl.OldSites {
 		sites = append(sites, old.BackendID)
@@ -21,39 +22,37 @@ func DueSites(cl client.Cluster) (sites []string) {
 	return sites
 }
 
-// AsideAt returns what a site has set aside.
+// AsideAt returns the quarantined copies of a site.
 func AsideAt(cl client.Cluster, site string) client.Aside {
-	if i := slices.IndexFunc(cl.Sites, func(s client.StorageSite) bool { return s.BackendID == site }); i >= 0 {
-		return cl.Sites[i].Aside
-	}
-	return client.Aside{}
+	storage, _ := find(cl.Sites, func(s client.StorageSite) bool { return s.BackendID == site })
+	return storage.Aside
 }
 
-// Unclosed says why an old site cannot be resynchronised yet, or nothing.
+// Unclosed says why a former primary is not demoted yet, and so cannot resync. It is empty for any other site.
 func Unclosed(cl client.Cluster, site string) string {
-	for _, old := range cl.OldSites {
-		if old.BackendID == site && (old.State == client.OldSiteOpen || old.State == client.OldSiteUnreachable) {
-			return old.Message
-		}
+	former, _ := findFormerPrimary(cl, site)
+	if former.State == client.OldSiteOpen || former.State == client.OldSiteUnreachable {
+		return former.Message
 	}
 	return ""
 }
 
-// MayDiscard reports whether a cluster is known to serve. Otherwise an old site's data may be the
+// MayDiscard reports whether a cluster is known to serve. Otherwise a former primary's data may be the
 // best that is left, and no screen advises to discard them.
 func MayDiscard(cl client.Cluster) bool {
-	return cl.ActiveBackendID != "" && cl.Failover == "" && len(outage(cl)) == 0
+	return cl.ActiveBackendID != "" && isServing(cl)
 }
 
 // Rescued counts the copies of a site that are rescued.
 func Rescued(copies []client.LostCopy) string {
-	saved := slices.DeleteFunc(slices.Clone(copies), func(c client.LostCopy) bool { return c.RescuedID == "" })
+	saved := filter(copies, func(c client.LostCopy) bool { return c.RescuedID != "" })
 	return fmt.Sprintf("Rescued copies: %d of %d. Rescued volumes stay.", len(saved), len(copies))
 }
 
 // Discard is what the reprotection of a site destroys.
 type Discard struct {
-	// Aside is set if the site follows already, and only these copies are deleted. Otherwise the site is resynchronised.
+	// Aside is set if the site is replicating already, and only these quarantined copies are deleted.
+	// Otherwise the site is resynchronised.
 	Aside *client.Aside
 
 	Stakes []string // what an operator must know before confirming
@@ -61,23 +60,28 @@ type Discard struct {
 
 // DiscardAt returns what the reprotection of a site would destroy now.
 func DiscardAt(cl client.Cluster, site string) Discard {
-	if aside := AsideAt(cl, site); aside.Copies > 0 && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }) {
+	aside := AsideAt(cl, site)
+	if aside.Copies > 0 && !isFormerPrimary(cl, site) {
 		return Discard{Aside: &aside, Stakes: []string{
-			fmt.Sprintf("This deletes what site %s of %s has quarantined (copies: %d, %s).", site, cl.Name, aside.Copies, aside.Where),
+			fmt.Sprintf("This deletes what site %s of %s has quarantined (copies: %d, %s).",
+				site, cl.Name, aside.Copies, aside.Where),
 			"No other site has these data, unless you have rescued them. If a damaged replica was promoted, they are the sound copy.",
 		}}
 	}
-	stakes := []string{fmt.Sprintf("This makes site %s of %s replicate from the active site again, and discards what only %s has.", site, cl.Name, site)}
+	stakes := []string{fmt.Sprintf("This makes site %s of %s replicate from the active site again, and discards what only %s has.",
+		site, cl.Name, site)}
 	if cl.OutOfReach > 0 {
 		stakes = append(stakes, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
 	}
 	return Discard{Stakes: stakes}
 }
 
-// StayedWhole explains why a list of lost writes lacks the volumes that stayed behind. It is empty if none did.
+// StayedWhole explains why a list of unreplicated writes omits the volumes that did not fail over. It is empty
+// if all did.
 func StayedWhole(cl client.Cluster) string {
 	if cl.OutOfReach == 0 {
 		return ""
 	}
-	return explain.Count(cl.OutOfReach, "volume") + " stayed at another site as a whole: reprotect keeps such volumes, and they return with a failover to that site"
+	return explain.Count(cl.OutOfReach, "volume") + " stayed at another site as a whole: " +
+		"reprotect keeps such volumes, and they return with a failover to that site"
 }

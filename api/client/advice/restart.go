@@ -2,7 +2,6 @@ package advice
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -34,6 +33,6 @@ func (q Quorum) AgainstRestart(node string, clusters []client.Cluster) (reasons 
 // servesAlone reports whether a cluster works only on this node. A cluster of one member does
 // not count: there is no better time for its restart.
 func servesAlone(node string, cl client.Cluster) bool {
-	working := slices.DeleteFunc(slices.Clone(cl.Members), func(m client.ClusterMember) bool { return m.State != client.StateCurrent })
+	working := servingMembers(cl)
 	return len(cl.Members) > 1 && len(working) == 1 && working[0].Node == node
 }

@@ -13,12 +13,12 @@ import (
 // Run says how far a run is, or how it has ended.
 func Run(r client.Run) Sentence {
 	if r.Drill != nil {
-		return drill(r)
+		return describeDrill(r)
 	}
 	name := "The run of " + r.Cluster
 	switch r.State {
 	case client.RunRunning:
-		return say(Busy, "%s is %s.", name, underWay(r))
+		return say(Busy, "%s is %s.", name, currentActivity(r))
 	case client.RunStopped:
 		return say(Bad, "%s has stopped%s.", name, stoppedAt(r)).with(r.Error)
 	case client.RunFailed:
@@ -32,13 +32,14 @@ func Run(r client.Run) Sentence {
 	if n := Unfollowed(r); n > 0 {
 		return say(Warn, "%s ended after %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
 	}
-	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), func(s client.RunStep) bool { return s.Stage == client.StageMove }) {
+	recoversInstances := func(s client.RunStep) bool { return s.Stage == client.StageMove }
+	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), recoversInstances) {
 		return say(Warn, "%s ended after %s, but instance recovery was skipped.", name, took)
 	}
 	return say(Good, "%s is done, after %s.", name, took)
 }
 
-func underWay(r client.Run) string {
+func currentActivity(r client.Run) string {
 	names := ""
 	for _, s := range StepsIn(r, client.StepRunning) {
 		names = join(" and ", names, "step "+s.Name)
@@ -64,12 +65,14 @@ func stoppedAt(r client.Run) (text string) {
 
 // StepsIn returns the steps of a run that are in a state.
 func StepsIn(r client.Run, state string) []client.RunStep {
-	return slices.DeleteFunc(slices.Clone(r.Steps), func(s client.RunStep) bool { return s.State != state })
+	return filter(r.Steps, func(s client.RunStep) bool { return s.State == state })
 }
 
 // Switched reports whether the volumes have reached the target of a run.
 func Switched(r client.Run) bool {
-	return !slices.ContainsFunc(r.Steps, func(s client.RunStep) bool { return s.Stage == client.StageFailover && s.State != client.StepDone })
+	return !slices.ContainsFunc(r.Steps, func(s client.RunStep) bool {
+		return s.Stage == client.StageFailover && s.State != client.StepDone
+	})
 }
 
 // RunStep says in one word how far a step is. More has the details.
@@ -84,108 +87,154 @@ func RunStep(s client.RunStep) Sentence {
 	if s.SkippedBy != "" {
 		where = "by " + s.SkippedBy
 	}
-	levels := map[string]Level{client.StepRunning: Busy, client.StepDone: Good, client.StepFailed: Bad, client.StepSkipped: Warn}
+	levels := map[string]Level{
+		client.StepRunning: Busy,
+		client.StepDone:    Good,
+		client.StepFailed:  Bad,
+		client.StepSkipped: Warn,
+	}
 	return Sentence{Level: levels[s.State], Text: s.State, More: join(": ", where, s.Message)}
 }
 
 // RunSteps returns what a run needs from an operator, if it is the newest of its cluster.
 func RunSteps(r client.Run) []Step {
-	switch n := Unfollowed(r); {
+	n := Unfollowed(r)
+	switch {
 	case r.Drill != nil:
 		return drillSteps(r)
 	case r.State == client.RunRunning:
-		return []Step{{Level: Busy, Problem: "a run of " + r.Cluster + " is " + underWay(r), Command: "lockstep run watch " + r.ID}}
+		return []Step{{
+			Level:   Busy,
+			Problem: "a run of " + r.Cluster + " is " + currentActivity(r),
+			Command: "lockstep run watch " + r.ID,
+		}}
 	case r.State == client.RunStopped:
-		return stoppedRun(r)
+		return stoppedRunSteps(r)
 	case n > 0 && r.State != client.RunSuperseded:
 		return []Step{{
-			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, explain.Count(n, "instance")),
-			Command: followAgain(r) + " --wait", Note: "to check and repair the instances", Task: Task{Kind: TaskServers, Cluster: r.Cluster},
+			Level: Warn,
+			Problem: fmt.Sprintf("the last run of %s ended with %s that may not work",
+				r.Cluster, explain.Count(n, "instance")),
+			Command: recoverInstancesCommand(r) + " --wait",
+			Note:    "to check and repair the instances",
+			Task:    Task{Kind: TaskServers, Cluster: r.Cluster},
 		}}
 	}
 	return nil
 }
 
-func stoppedRun(r client.Run) []Step {
-	steps := []Step{{
-		Level: Bad, Problem: join(": ", "a run of "+r.Cluster+" has stopped"+stoppedAt(r), r.Error),
-		Action: "fix the cause, then try again", Command: "lockstep run retry " + r.ID + " --wait",
-	}}
+// stoppedRunSteps lists the options for a stopped run, the safest first: retry, replace, skip, cancel.
+func stoppedRunSteps(r client.Run) []Step {
 	failed, _ := Culprit(r)
-	if r.Policy != "" && failed.Stage == client.StageFence {
-		steps = append(steps, Step{Level: Warn, Action: "then, if it is, " + steps[0].Action, Command: steps[0].Command})
-		steps[0].Action, steps[0].Command = "see whether the site is still unreachable", "lockstep auto show "+r.Policy
-	}
-	if replaceable(r) && !r.Asked.HostsOff && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
-		steps = append(steps, Step{
-			Level: Warn, Action: "or, if a compute host is lost and you know that it is powered off",
-			Command: followAgain(r) + " --lost-host HOST --wait",
-		})
-	}
-	if replaceable(r) && r.Counts[client.ServerBlocked] > 0 && len(LostHosts(r.Asked)) > 0 {
-		steps = append(steps, Step{Level: Warn, Action: "or, if no host with a blocked instance is lost after all", Command: followAgain(r) + " --wait"})
-	}
-	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
+	steps := slices.Concat(retrySteps(r, failed), replacementSteps(r, failed))
+
+	// A planned failover cannot do without its list of instances.
+	if Switched(r) || failed.Stage != client.StageList {
 		action := "or continue without step " + failed.Name
 		if failed.Stage == client.StageFence {
 			action = "or power off its hosts yourself, and continue without step " + failed.Name
 		}
-		steps = append(steps, Step{Level: Warn, Action: action, Command: "lockstep run skip " + r.ID + " --wait"})
+		steps = append(steps, followUp(action, "lockstep run skip "+r.ID+" --wait"))
 	}
+
+	// A run that is restarting its instances has given up the failover already.
 	if !Switched(r) && failed.Stage != client.StageStart {
-		steps = append(steps, Step{Level: Warn, Action: "or give up the failover", Command: "lockstep run cancel " + r.ID + " --wait"})
+		steps = append(steps, followUp("or give up the failover", "lockstep run cancel "+r.ID+" --wait"))
 	}
 	return steps
 }
 
-// replaceable reports whether a stopped run makes way for one in which servers follow.
-func replaceable(r client.Run) bool {
+func retrySteps(r client.Run, failed client.RunStep) []Step {
+	retry := Step{
+		Level:   Bad,
+		Problem: join(": ", "a run of "+r.Cluster+" has stopped"+stoppedAt(r), r.Error),
+		Action:  "fix the cause, then try again",
+		Command: "lockstep run retry " + r.ID + " --wait",
+	}
+	if r.Policy == "" || failed.Stage != client.StageFence {
+		return []Step{retry}
+	}
+
+	// The site may have returned since the auto-failover policy decided to fence it.
+	check := Step{
+		Level:   Bad,
+		Problem: retry.Problem,
+		Action:  "see whether the site is still unreachable",
+		Command: "lockstep auto show " + r.Policy,
+	}
+	return []Step{check, followUp("then, if it is, "+retry.Action, retry.Command)}
+}
+
+// replacementSteps advises a new run with other lost hosts, because a retry cannot change a run's options.
+func replacementSteps(r client.Run, failed client.RunStep) (steps []Step) {
+	if !isReplaceable(r) {
+		return nil
+	}
+	command := recoverInstancesCommand(r)
+	hasBlockedInstances := r.Counts[client.ServerBlocked] > 0
+	if !r.Asked.HostsOff && (hasBlockedInstances || failed.Stage == client.StageList) {
+		const action = "or, if a compute host is lost and you know that it is powered off"
+		steps = append(steps, followUp(action, command+" --lost-host HOST --wait"))
+	}
+	if hasBlockedInstances && len(LostHosts(r.Asked)) > 0 {
+		steps = append(steps, followUp("or, if no host with a blocked instance is lost after all", command+" --wait"))
+	}
+	return steps
+}
+
+// isReplaceable reports whether an instance recovery may supersede a stopped run: the volumes have failed
+// over, and no hook is outstanding.
+func isReplaceable(r client.Run) bool {
 	return Switched(r) && !slices.ContainsFunc(r.Steps, func(s client.RunStep) bool {
 		return s.Stage == client.StageAfter && s.State != client.StepDone && s.State != client.StepSkipped
 	})
 }
 
-// Following returns what the newest run of a cluster needs, or else what its servers do.
+// Following returns what the newest run of a cluster needs, or else what its instances need.
 func Following(cl client.Cluster) []Step {
 	r := *cmp.Or(cl.Run, &client.Run{Cluster: cl.Name})
-	steps := following(cl, r)
+	steps := runOrAttachmentSteps(cl, r)
 	if len(steps) == 0 || !cl.SiteHosts || !ServersWait(cl) || r.Asked.HostsOff || cl.PreviousSite == "" {
 		return steps
 	}
-	old := cl.PreviousSite
-	return slices.Insert(steps, 1, Step{
-		Level: Warn, Action: "or, if you know that all compute hosts of " + old + " are powered off",
-		Command: "lockstep failover --site " + old + " --servers --hosts-off" + LeaveFlags(r.Asked) + " --enable --wait",
-	})
+	return slices.Insert(steps, 1, followUp(
+		"or, if you know that all compute hosts of "+cl.PreviousSite+" are powered off",
+		"lockstep failover --site "+cl.PreviousSite+" --servers --hosts-off"+LeaveFlags(r.Asked)+" --enable --wait",
+	))
 }
 
-func following(cl client.Cluster, r client.Run) []Step {
-	if steps := RunSteps(r); len(steps) > 0 || cl.StaleAttachments == 0 || cl.Failover != "" || cl.Held {
+func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
+	steps := RunSteps(r)
+	if len(steps) > 0 || cl.StaleAttachments == 0 || cl.Failover != "" || cl.Held {
 		return steps
 	}
 	return []Step{{
-		Level: Warn, Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that", cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
-		Command: "lockstep servers follow " + cl.Name + " --wait", Note: "to connect Nova instances to " + cl.ActiveBackendID,
-		Task: Task{Kind: TaskServers, Cluster: cl.Name},
+		Level: Warn,
+		Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that",
+			cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
+		Command: "lockstep servers follow " + cl.Name + " --wait",
+		Note:    "to connect Nova instances to " + cl.ActiveBackendID,
+		Task:    Task{Kind: TaskServers, Cluster: cl.Name},
 	}}
 }
 
-// ServersWait reports whether a cluster has servers that a new run could make follow its last switch.
+// ServersWait reports whether a new run could recover instances that the last failover has left unrecovered.
 func ServersWait(cl client.Cluster) bool {
 	r := *cmp.Or(cl.Run, &client.Run{State: client.RunDone})
 	if r.Finished() {
 		return cl.StaleAttachments+Unfollowed(r) > 0 && cl.Failover == "" && !cl.Held
 	}
-	return r.State == client.RunStopped && replaceable(r)
+	return r.State == client.RunStopped && isReplaceable(r)
 }
 
-// followAgain returns the command for a new run that leaves the same servers alone. It names no
-// lost host, because that may be on again. It quotes the names, which tenants choose.
-func followAgain(r client.Run) string {
+// recoverInstancesCommand returns the command for a new run that leaves the same instances alone. It names no
+// lost host, because that host may be running again.
+func recoverInstancesCommand(r client.Run) string {
 	return "lockstep servers follow " + r.Cluster + LeaveFlags(r.Asked)
 }
 
-// LeaveFlags spells for a shell the servers that a run leaves. Each flag begins with a space.
+// LeaveFlags returns a run's --leave flags, each with a leading space. Tenants choose the names, so they are
+// quoted for a shell.
 func LeaveFlags(o client.RunOptions) string {
 	var flags strings.Builder
 	for _, name := range o.Leave {
@@ -201,21 +250,24 @@ func Skipping(r client.Run) string {
 		return "The run continues without a step that has failed."
 	}
 	if r.Policy != "" && failed.Stage == client.StageFence {
-		return "All clusters of policy " + r.Policy + " fail over without a fence, even if their site answers again: see 'lockstep auto show'. " +
+		return "All clusters of policy " + r.Policy + " fail over without a fence, " +
+			"even if their site answers again: see 'lockstep auto show'. " +
 			"Instances that still run at the former primary lose their writes."
 	}
-	return cmp.Or(map[string]string{
+	warnings := map[string]string{
 		client.StageFence: "The hosts of step " + failed.Name + " do not count as powered off, and may still write.",
 		client.StageList:  "No instance is recovered.",
 		client.StageStop:  "The failover begins although instances still run, and these may lose writes.",
 		client.StageMove:  "Instances that are not yet recovered stay as they are, and may not work.",
 		client.StageStart: "Instances that the run has stopped stay stopped.",
-	}[failed.Stage], "The run continues as if step "+failed.Name+" had succeeded.")
+	}
+	return cmp.Or(warnings[failed.Stage], "The run continues as if step "+failed.Name+" had succeeded.")
 }
 
 // Cancelling warns of what happens if a run is cancelled now.
 func Cancelling(r client.Run) string {
-	switch failed, _ := Culprit(r); {
+	failed, _ := Culprit(r)
+	switch {
 	case r.Drill != nil && r.Drill.Boot != nil:
 		return "Its test instances and copies are removed, with all that they have written."
 	case r.Drill != nil:
@@ -223,7 +275,8 @@ func Cancelling(r client.Run) string {
 	case failed.Stage == client.StageStart:
 		return Skipping(r)
 	case r.Policy != "" && !Switched(r):
-		return "The failover does not happen. Hosts that the fence has powered off stay off. The policy stays disarmed until 'lockstep auto arm " + r.Policy + "'."
+		return "The failover does not happen. Hosts that the fence has powered off stay off. " +
+			"The policy stays disarmed until 'lockstep auto arm " + r.Policy + "'."
 	case Switched(r):
 		return "The volumes stay at " + r.Target + ". Instances that are not yet recovered stay as they are, and may not work."
 	}
@@ -243,8 +296,8 @@ func Took(s client.RunStep) string {
 	return Duration(s.FinishedAt.Sub(s.StartedAt))
 }
 
-// Culprit returns the failed step that a skip would pass. A run that starts servers again has
-// given up all earlier steps.
+// Culprit returns the failed step to which a skip applies. That is the first one, unless the run has given up
+// and failed to restart its instances.
 func Culprit(r client.Run) (client.RunStep, bool) {
 	failed := StepsIn(r, client.StepFailed)
 	if len(failed) == 0 {

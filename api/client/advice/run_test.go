@@ -101,3 +101,12 @@ func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
 		t.Errorf("a skip warns only of this: %s", warning)
 	}
 }
+
+func TestAWarningIsSplitAtItsRemedyWhateverItsColons(t *testing.T) {
+	t.Parallel()
+	warning := client.ServerNote{Message: "db: 1 would stay: type: help", Remedy: "type: help"}
+	got := advice.ServerPlanSteps(client.ServerPlan{Warnings: []client.ServerNote{warning}})[0]
+	if got.Problem != "db: 1 would stay" || got.Action != warning.Remedy {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Servers counts the servers of a run by their state, as in "18 followed, 2 failed".
+// Servers counts the instances of a run by their state, as in "18 followed, 2 failed".
 func Servers(r client.Run) (text string) {
 	for _, state := range []string{
 		client.ServerFollowed, client.ServerRestarted, client.ServerCurrent, client.ServerLeft, client.ServerMoving,
@@ -22,32 +22,38 @@ func Servers(r client.Run) (text string) {
 	return text
 }
 
-// Unfollowed counts the servers that a run has not made work, except those that the operator has left.
+// Unfollowed counts the instances that a run has not recovered, except those that the operator has excluded.
 func Unfollowed(r client.Run) int {
-	n := r.Counts[client.ServerStopping] + r.Counts[client.ServerStopped] + r.Counts[client.ServerMoving] + r.Counts[client.ServerFailed]
+	n := r.Counts[client.ServerStopping] + r.Counts[client.ServerStopped] +
+		r.Counts[client.ServerMoving] + r.Counts[client.ServerFailed]
 	if Switched(r) { // otherwise these work as before
 		n += r.Counts[client.ServerWaiting] + r.Counts[client.ServerBlocked]
 	}
 	return n
 }
 
-// Server says in one word how far a server of a run is. More has the details.
+// Server describes an instance's progress in a run in one word. More has the details.
 func Server(s client.RunServer) Sentence {
-	level, more := Busy, ""
+	level := Busy
+	more := ""
 	switch s.State {
 	case client.ServerWaiting:
 		level = Unknown
 	case client.ServerFollowed:
-		level, more = Good, join(" on ", "runs", s.NewHost)
+		level = Good
+		more = join(" on ", "runs", s.NewHost)
 		if !s.Running {
 			more = "stays stopped"
 		}
 	case client.ServerCurrent:
-		level, more = Good, "needs no new connection"
+		level = Good
+		more = "needs no new connection"
 	case client.ServerRestarted:
-		level, more = Good, "is back where it was"
+		level = Good
+		more = "is back where it was"
 	case client.ServerLeft:
-		level, more = Warn, "keeps its old connection"
+		level = Warn
+		more = "keeps its old connection"
 	case client.ServerBlocked, client.ServerFailed:
 		level = Bad
 	}
@@ -57,26 +63,35 @@ func Server(s client.RunServer) Sentence {
 	return Sentence{Level: level, Text: s.State, More: more}
 }
 
-// PlannedServer says in one word what would become of a server. More has its obstacles or doubts, or else its losses.
+// PlannedServer says in one word what would become of an instance. More has its blockers or doubts, or else
+// its losses.
 func PlannedServer(s client.PlannedServer) Sentence {
-	notes, more := slices.Concat(s.Obstacles, s.Doubts), ""
+	notes := slices.Concat(s.Obstacles, s.Doubts)
+	more := ""
 	if len(notes) == 0 {
 		notes = s.Losses
 	}
 	for _, n := range notes {
 		more = join("; ", more, n.Message)
 	}
-	levels := map[string]Level{client.ServerFollows: Good, client.ServerCurrent: Good, client.ServerUnknown: Warn, client.ServerLeft: Warn, client.ServerBlocked: Bad}
+	levels := map[string]Level{
+		client.ServerFollows: Good,
+		client.ServerCurrent: Good,
+		client.ServerUnknown: Warn,
+		client.ServerLeft:    Warn,
+		client.ServerBlocked: Bad,
+	}
 	return Sentence{Level: levels[s.Outlook], Text: s.Outlook, More: more}
 }
 
-// ServerPlan sums up what would become of the servers.
+// ServerPlan summarizes the dry run of an instance recovery.
 func ServerPlan(p client.ServerPlan) Sentence {
 	if len(p.Servers) == 0 {
 		return say(Good, "No Nova instance uses %s.", p.Cluster)
 	}
-	n := outlooks(p)
-	level, text := Good, fmt.Sprintf("%d of %s would be recovered", n[client.ServerFollows], explain.Count(len(p.Servers), "instance"))
+	n := countByReadiness(p)
+	level := Good
+	text := fmt.Sprintf("%d of %s would be recovered", n[client.ServerFollows], explain.Count(len(p.Servers), "instance"))
 	for _, other := range []string{client.ServerCurrent, client.ServerUnknown, client.ServerLeft, client.ServerBlocked} {
 		if n[other] > 0 {
 			text += fmt.Sprintf(", %d %s", n[other], other)
@@ -85,20 +100,23 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	if n[client.ServerUnknown]+n[client.ServerLeft]+n[client.ServerBlocked]+len(p.Warnings) > 0 {
 		level = Warn
 	}
-	return Sentence{Level: level, Text: text + ".", More: assumptions(p)}
+	return Sentence{Level: level, Text: text + ".", More: describeAssumptions(p)}
 }
 
-// assumptions says what a plan takes for granted, and which command does just that.
-func assumptions(p client.ServerPlan) string {
+// describeAssumptions says what a plan takes for granted, and which command does just that.
+func describeAssumptions(p client.ServerPlan) string {
 	if p.Target == "" || len(p.With)+len(p.AssumedLost) == 0 {
 		return ""
 	}
-	text, command := "", "lockstep failover "+p.Cluster+" "+p.Target+" --servers"
+	text := ""
+	command := "lockstep failover " + p.Cluster + " " + p.Target + " --servers"
 	if len(p.With) > 0 {
-		text, command = "a failover together with "+strings.Join(p.With, ", "), "lockstep failover --site "+p.From+" --servers"
+		text = "a failover together with " + strings.Join(p.With, ", ")
+		command = "lockstep failover --site " + p.From + " --servers"
 	}
 	if n := len(p.AssumedLost); n > 0 {
-		text, command = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.From)), command+" --hosts-off"
+		text = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.From))
+		command += " --hosts-off"
 	}
 	if p.Mode == client.Planned {
 		command += " --mode planned"
@@ -106,7 +124,7 @@ func assumptions(p client.ServerPlan) string {
 	return fmt.Sprintf("That assumes %s, as in: %s", text, command)
 }
 
-func outlooks(p client.ServerPlan) map[string]int {
+func countByReadiness(p client.ServerPlan) map[string]int {
 	n := map[string]int{}
 	for _, s := range p.Servers {
 		n[s.Outlook]++
@@ -114,41 +132,67 @@ func outlooks(p client.ServerPlan) map[string]int {
 	return n
 }
 
-// ServerPlanSteps returns what to change so that all servers follow.
+// ServerPlanSteps returns what to change so that all instances can be recovered.
 func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
+	// Mistakes in the request.
 	for _, host := range p.UnknownHosts {
 		steps = append(steps, Step{
-			Level: Bad, Problem: fmt.Sprintf("--lost-host %q is not a compute host", host), Command: "openstack compute service list", Note: "to see the names",
+			Level:   Bad,
+			Problem: fmt.Sprintf("--lost-host %q is not a compute host", host),
+			Command: "openstack compute service list",
+			Note:    "to see the names",
 		})
 	}
 	for _, name := range p.UnknownLeave {
-		steps = append(steps, Step{Level: Bad, Problem: fmt.Sprintf("--leave %q matches no instance, or several", name), Action: "give the id of the instance"})
+		steps = append(steps, Step{
+			Level:   Bad,
+			Problem: fmt.Sprintf("--leave %q matches no instance, or several", name),
+			Action:  "give the id of the instance",
+		})
 	}
+
+	// Blockers.
 	if len(p.DownHosts) > 0 {
 		steps = append(steps, Step{
-			Level: Bad, Problem: "Nova counts " + strings.Join(p.DownHosts, ", ") + " as down, but the guests there may still run",
-			Action: "bring it back up in Nova, or make sure that the power is off and add --lost-host " + strings.Join(p.DownHosts, ","),
+			Level:   Bad,
+			Problem: "Nova counts " + strings.Join(p.DownHosts, ", ") + " as down, but the guests there may still run",
+			Action: "bring it back up in Nova, or make sure that the power is off and add --lost-host " +
+				strings.Join(p.DownHosts, ","),
 		})
 	}
-	if p.Target != "" && p.Mode == client.Planned && outlooks(p)[client.ServerBlocked] > 0 {
+	if p.Target != "" && p.Mode == client.Planned && countByReadiness(p)[client.ServerBlocked] > 0 {
 		steps = append(steps, Step{
-			Level: Bad, Problem: "a blocked instance prevents a planned failover", Action: "remove its blockers, or add --leave SERVER, which may then lose writes",
+			Level:   Bad,
+			Problem: "a blocked instance prevents a planned failover",
+			Action:  "remove its blockers, or add --leave SERVER, which may then lose writes",
 		})
 	}
+
+	// Problems that do not stop the run.
 	for _, w := range p.Warnings {
-		at := max(strings.LastIndex(w.Message, ": "), 0) // a name before it may have a colon
-		steps = append(steps, Step{Level: Warn, Problem: w.Message[:at], Action: strings.TrimPrefix(w.Message[at:], ": ")})
+		steps = append(steps, warningStep(w))
 	}
 	if n := len(p.Others); n > 0 {
 		steps = append(steps, Step{
-			Level: Warn, Problem: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
-			Command: "lockstep attachment list --stale -o json", Note: "to get the new connections after a failover",
+			Level:   Warn,
+			Problem: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
+			Command: "lockstep attachment list --stale -o json",
+			Note:    "to get the new connections after a failover",
 		})
 	}
 	return steps
 }
 
-// ServerStakes returns the risks of a run, which a prompt names before the user confirms.
+// warningStep splits a warning into its problem and its remedy.
+func warningStep(w client.ServerNote) Step {
+	remedy := w.Remedy
+	if i := strings.LastIndex(w.Message, ": "); remedy == "" && i >= 0 { // fallback for nodes before 0.5.0
+		remedy = w.Message[i+len(": "):]
+	}
+	return Step{Level: Warn, Problem: strings.TrimSuffix(w.Message, ": "+remedy), Action: remedy}
+}
+
+// ServerStakes returns the risks of a run, for the confirmation prompt.
 func ServerStakes(o client.RunOptions) (lines []string) {
 	if o.Servers {
 		lines = append(lines, "Each running instance is stopped, and boots again when it is recovered.")

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Site is the condition of one site of a cluster.
 type Site struct {
 	Name  string
 	InUse bool
-	Lost  bool // it is in use, and no member reaches it
+	Lost  bool // it is the active site, and no member reaches it
 	Level Level
 	State string // "in use", "closed", or the state of its [client.Outlook] or [client.OldSite]
 
@@ -18,8 +19,8 @@ type Site struct {
 	// if neither can.
 	Mode string
 
-	// Ready says Mode in words, and More what a forced failover loses. Ready is zero for the site
-	// in use.
+	// Ready says Mode in words, and More what a forced failover loses. Ready is zero for the
+	// active site.
 	Ready  Sentence
 	WhyNot string // why no failover to the site can work; empty if one can, or if the node does not say
 
@@ -35,17 +36,18 @@ func Sites(cl client.Cluster) (sites []Site) {
 	for _, name := range SiteNames(cl) {
 		s := Site{Name: name, InUse: name == cl.ActiveBackendID}
 		if cl.Move != "" {
-			sites = append(sites, s.duringMove())
+			sites = append(sites, s.duringCinderMigration())
 			continue
 		}
-		if i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == name }); i >= 0 {
+		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == name })
+		if i >= 0 {
 			s.Measured = &cl.Replication[i]
 		}
 		o := s.outlook(cl)
 		s.Lost = o.State == client.SiteLost
 		s.Level, s.State = s.condition(cl, o.State)
 		if !s.InUse {
-			s = s.asTarget(o).beside(cl.Run)
+			s = s.asTarget(o).withOpenRunNote(cl.Run)
 		}
 		sites = append(sites, s)
 	}
@@ -54,7 +56,7 @@ func Sites(cl client.Cluster) (sites []Site) {
 
 // SiteNames returns the names of the sites of a cluster, the primary first.
 func SiteNames(cl client.Cluster) []string {
-	names := []string{"default"}
+	names := []string{fsm.DefaultBackendID}
 	for _, name := range append(slices.Clone(cl.Targets), cl.ActiveBackendID) {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
@@ -63,32 +65,36 @@ func SiteNames(cl client.Cluster) []string {
 	return names
 }
 
-// outlook returns the node's judgement of the site. A node of an earlier release makes none, so
-// its measurement must do.
+// outlook returns the node's assessment of the site's readiness.
 func (s Site) outlook(cl client.Cluster) client.Outlook {
-	if i := slices.IndexFunc(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == s.Name }); i >= 0 {
-		return cl.Outlook[i]
+	if o, ok := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == s.Name }); ok {
+		return o
 	}
+	return s.legacyOutlook(cl)
+}
+
+// legacyOutlook is the fallback for a node of an earlier release, which sends only its measurement.
+func (s Site) legacyOutlook(cl client.Cluster) client.Outlook {
 	o := client.Outlook{State: client.SiteUnknown}
-	switch r := s.Measured; {
+	switch {
 	case s.InUse && !cl.Down():
 		o.State = client.SiteWorking
-	case s.InUse || r == nil:
-	case !r.Reachable:
+	case s.InUse || s.Measured == nil: // the state stays unknown
+	case !s.Measured.Reachable:
 		return client.Outlook{State: client.SiteAway}
-	case r.Healthy:
+	case s.Measured.Healthy:
 		o.State = client.SiteFollowing
-	case !r.Untold:
+	case !s.Measured.Untold:
 		o.State = client.SiteBehind
 	}
 	o.Planned.Possible = !cl.Down() && o.State != client.SiteBehind && !slices.Contains(cl.NotReady, s.Name)
-	o.Forced.Possible = o.Planned.Possible || cl.Down() && cl.Way() == s.Name
+	o.Forced.Possible = o.Planned.Possible || (cl.Down() && cl.Way() == s.Name)
 	return o
 }
 
 // condition returns the level and the word for the state of an outlook.
 func (s Site) condition(cl client.Cluster, state string) (Level, string) {
-	old := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == s.Name })
+	former, wasPrimary := findFormerPrimary(cl, s.Name)
 	switch {
 	case state == client.SiteLost || state == client.SiteFailing || state == client.SiteAway:
 		return Bad, state
@@ -96,8 +102,8 @@ func (s Site) condition(cl client.Cluster, state string) (Level, string) {
 		return Bad, "closed"
 	case state == client.SiteWorking:
 		return Good, "in use"
-	case old >= 0:
-		return levelOf(cl.OldSites[old]), cl.OldSites[old].State
+	case wasPrimary:
+		return formerPrimaryLevel(former), former.State
 	case state == client.SiteFollowing || state == client.SiteStandby:
 		return Good, state
 	case state == client.SiteBehind:
@@ -108,6 +114,7 @@ func (s Site) condition(cl client.Cluster, state string) (Level, string) {
 
 func (s Site) hasBrokenReplicas() bool { return s.Measured != nil && s.Measured.Replicas.Broken > 0 }
 
+// asTarget adds whether a failover to the site can work, and what it would lose.
 func (s Site) asTarget(o client.Outlook) Site {
 	level := Warn // a failover can start, but the copy may be old
 	if s.Level == Good && !s.hasBrokenReplicas() {
@@ -115,29 +122,38 @@ func (s Site) asTarget(o client.Outlook) Site {
 	}
 	switch {
 	case o.Planned.Possible:
-		s.Mode, s.Ready = client.Planned, say(level, "ready")
+		s.Mode = client.Planned
+		s.Ready = say(level, "ready")
 	case o.Forced.Possible:
-		s.Mode, s.Ready = client.Forced, say(level, "forced only")
+		s.Mode = client.Forced
+		s.Ready = say(level, "forced only")
 	default:
-		s.Ready, s.WhyNot = say(Warn, "not ready"), o.Forced.WhyNot
+		s.Ready = say(Warn, "not ready")
+		s.WhyNot = o.Forced.WhyNot
 	}
-	if o.State == client.SiteStandby { // its measurement repeats the error of the lost site, and its lag grows without writes
+
+	// Once the active site is lost, a measurement repeats that site's error, and its lag grows without writes.
+	if o.State == client.SiteStandby {
 		s.Lag = o.Loss.Lag
 	} else if s.Measured != nil {
-		s.Lag, s.Error = s.Measured.Lag, s.Measured.Error
+		s.Lag = s.Measured.Lag
+		s.Error = s.Measured.Error
 	}
-	if s.Newer = o.Loss.Newer; o.Loss.Message != "" {
+
+	s.Newer = o.Loss.Newer
+	if o.Loss.Message != "" {
 		s.Ready.More = "a forced failover loses " + o.Loss.Message
-		if o.State == client.SiteBehind && o.Planned.Possible { // as for a moment after each planned failover, which has lost no write
+		if o.State == client.SiteBehind && o.Planned.Possible {
+			// This is normal just after a planned failover, and must not read as if that had lost writes.
 			s.Ready.More = "until this site has synced, " + s.Ready.More + "; a planned one syncs first"
 		}
 	}
 	return s
 }
 
-// beside explains why a healthy target is "forced only" during a run, so that no operator gives up
+// withOpenRunNote explains why a healthy target is "forced only" during a run, so that no operator gives up
 // writes for that reason.
-func (s Site) beside(r *client.Run) Site {
+func (s Site) withOpenRunNote(r *client.Run) Site {
 	if r != nil && !r.Finished() && s.Mode == client.Forced && s.State == client.SiteFollowing {
 		s.Ready.More = join("; ", "for a planned failover, first let the open run end", s.Ready.More)
 	}
@@ -147,24 +163,29 @@ func (s Site) beside(r *client.Run) Site {
 // During returns the site with its part in a running failover. No other failover can start, so
 // Ready is zero.
 func (s Site) During(f client.Failover) Site {
-	s.Mode, s.Ready, s.WhyNot = "", Sentence{}, ""
+	s.Mode = ""
+	s.Ready = Sentence{}
+	s.WhyNot = ""
 	switch {
 	case f.Phase == client.PhaseSwitching || s.Lost:
 	case s.Name == f.From:
-		s.Level, s.State = Warn, "closed for the switch"
+		s.Level = Warn
+		s.State = "closed for the switch"
 	case s.Name == f.Target && f.Phase == client.PhaseDraining:
-		s.Level, s.State = Busy, "next"
+		s.Level = Busy
+		s.State = "next"
 	case s.Name == f.Target:
-		s.Level, s.State = Busy, "becoming writable"
+		s.Level = Busy
+		s.State = "becoming writable"
 	}
 	return s
 }
 
-// OldSites says what is due at the sites that failovers have left. A site that is still writable
-// is Bad, because a server may write to it now.
+// OldSites describes the former primaries and the quarantined copies of a cluster. A former primary that is
+// still writable is Bad, because of the risk of split brain.
 func OldSites(cl client.Cluster) (all []Sentence) {
 	for _, old := range cl.OldSites {
-		all = append(all, say(levelOf(old), "%s: %s", cl.Name, old.Message))
+		all = append(all, say(formerPrimaryLevel(old), "%s: %s", cl.Name, old.Message))
 	}
 	for _, s := range cl.Sites {
 		if s.Aside.Copies > 0 {
@@ -174,14 +195,14 @@ func OldSites(cl client.Cluster) (all []Sentence) {
 	return all
 }
 
-func levelOf(old client.OldSite) Level {
+func formerPrimaryLevel(old client.OldSite) Level {
 	if old.State == client.OldSiteOpen {
 		return Bad
 	}
 	return Warn
 }
 
-// lost reports whether a cluster has lost its site in use.
-func lost(cl client.Cluster) bool {
+// isActiveSiteLost reports whether no member reaches the cluster's active site.
+func isActiveSiteLost(cl client.Cluster) bool {
 	return slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.State == client.SiteLost })
 }

@@ -16,7 +16,7 @@ func CompareUrgency(a, b Level) int {
 // Summary describes all clusters of a deployment in one sentence. states has a sentence for each
 // cluster, in any order: that of [Cluster], or one about the cluster's running failover.
 func Summary(clusters []client.Cluster, states []Sentence) Sentence {
-	troubled := slices.DeleteFunc(slices.Clone(states), func(s Sentence) bool { return s.Level == Good })
+	troubled := filter(states, func(s Sentence) bool { return s.Level != Good })
 	switch {
 	case len(states) == 0:
 		return say(Warn, "There are no clusters yet.").

@@ -14,10 +14,10 @@ type TaskKind string
 // The kinds of a [Task].
 const (
 	TaskSiteFailover TaskKind = "site-failover" // all clusters and groups leave Site
-	TaskServers      TaskKind = "servers"       // Nova's servers follow
+	TaskServers      TaskKind = "servers"       // recover Nova's instances
 	TaskEnable       TaskKind = "enable"
 	TaskLostWrites   TaskKind = "lost-writes" // list and rescue what only Site has
-	TaskReprotect    TaskKind = "reprotect"   // discard what only Site has, so that it follows
+	TaskReprotect    TaskKind = "reprotect"   // discard what only Site has, so that it replicates again
 	TaskFailback     TaskKind = "failback"    // planned, to Site; without a Cluster, all clusters leave Site
 	TaskDrill        TaskKind = "drill"       // at Site
 	TaskPromise      TaskKind = "promise"

@@ -14,12 +14,12 @@ const (
 	// CertificateNotice is how many days before its end a certificate is worth a warning.
 	CertificateNotice = 30
 
-	certificateAlarm = 3 // days, as for the critical alert
-	tellsUpkeep      = 4 // the log format of the first release that reports its upkeep
+	certificateAlarm      = 3 // days, as for the critical alert
+	firstFormatWithUpkeep = 4 // the log format of the first release that reports its upkeep
 )
 
-// Upkeep returns the steps for certificates that end, for backups of the state that are missing,
-// and for policies that differ. Without a quorum, it returns only what may be the cause.
+// Upkeep returns the steps for expiring certificates, missing state backups, and access policies that differ
+// between nodes. Without a quorum, it returns only what may be the cause.
 func Upkeep(peers []client.Peer) []Step {
 	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers))
 	if !votesOf(peers).Quorum() {
@@ -28,23 +28,29 @@ func Upkeep(peers []client.Peer) []Step {
 	return steps
 }
 
-// Certificates returns a step for each kind of certificate that ends soon at some nodes.
+// Certificates returns a step for each kind of certificate that expires soon at some nodes.
 func Certificates(peers []client.Peer) (steps []Step) {
-	const renew, folder = "lockstep tls renew DIR", "where DIR is the folder that 'lockstep init' wrote"
-	for _, kind := range []struct {
+	const renew = "lockstep tls renew DIR"
+	const folder = "where DIR is the folder that 'lockstep init' wrote"
+	kinds := []struct {
 		use, name string
 		remedy    Step
 	}{
-		{"ca", "the CA certificate", Step{Action: "renew it in the folder of 'lockstep init', then install its tls/ca.pem at all nodes and users", Command: renew}},
+		{"ca", "the CA certificate", Step{
+			Action:  "renew it in the folder of 'lockstep init', then install its tls/ca.pem at all nodes and users",
+			Command: renew,
+		}},
 		{"node", "the certificate", Step{Command: renew, Note: folder}},
 		{"api", "the API's certificate", Step{Action: "replace the file that api.cert names, which needs no restart"}},
-	} {
-		nodes, first := endingSoon(peers, kind.use)
+	}
+	for _, kind := range kinds {
+		nodes, first := firstToExpire(peers, kind.use)
 		if nodes == nil {
 			continue
 		}
 		s := kind.remedy
-		s.Level, s.Problem = Warn, fmt.Sprintf("%s %s, at %s", kind.name, certificateEnd(first), strings.Join(nodes, ", "))
+		s.Level = Warn
+		s.Problem = fmt.Sprintf("%s %s, at %s", kind.name, describeExpiry(first), strings.Join(nodes, ", "))
 		if first.DaysLeft < certificateAlarm {
 			s.Level = Bad
 		}
@@ -53,9 +59,9 @@ func Certificates(peers []client.Peer) (steps []Step) {
 	return steps
 }
 
-// endingSoon returns the first certificate of a kind to end within the notice, and the nodes
-// at which one ends on that day.
-func endingSoon(peers []client.Peer, use string) (nodes []string, first client.Certificate) {
+// firstToExpire returns the first certificate of a kind to expire within [CertificateNotice], and the nodes at
+// which one expires on that day.
+func firstToExpire(peers []client.Peer, use string) (nodes []string, first client.Certificate) {
 	for _, p := range peers {
 		if p.Upkeep == nil {
 			continue
@@ -64,7 +70,8 @@ func endingSoon(peers []client.Peer, use string) (nodes []string, first client.C
 			switch {
 			case c.Use != use || c.DaysLeft >= CertificateNotice:
 			case nodes == nil || c.DaysLeft < first.DaysLeft:
-				nodes, first = []string{p.ID}, c
+				nodes = []string{p.ID}
+				first = c
 			case c.DaysLeft == first.DaysLeft:
 				nodes = append(nodes, p.ID)
 			}
@@ -73,14 +80,16 @@ func endingSoon(peers []client.Peer, use string) (nodes []string, first client.C
 	return nodes, first
 }
 
-func certificateEnded(peers []client.Peer) bool {
+func hasExpiredCertificate(peers []client.Peer) bool {
+	isExpired := func(c client.Certificate) bool { return c.DaysLeft < 0 }
 	return slices.ContainsFunc(peers, func(p client.Peer) bool {
-		return p.Upkeep != nil && slices.ContainsFunc(p.Upkeep.Certificates, func(c client.Certificate) bool { return c.DaysLeft < 0 })
+		return p.Upkeep != nil && slices.ContainsFunc(p.Upkeep.Certificates, isExpired)
 	})
 }
 
-func certificateEnd(c client.Certificate) string {
-	switch at := c.Until.UTC(); {
+func describeExpiry(c client.Certificate) string {
+	at := c.Until.UTC()
+	switch {
 	case c.DaysLeft < 0:
 		return "expired on " + at.Format(time.DateTime+"Z")
 	case c.DaysLeft == 0:
@@ -90,32 +99,40 @@ func certificateEnd(c client.Certificate) string {
 	}
 }
 
-// Backups returns the steps for backups of the state that fail, are stale, or are not set up.
+// Backups returns the steps for state backups that fail, are stale, or are not set up.
 // One live node that saves them is enough.
 func Backups(peers []client.Peer) (steps []Step) {
-	var untold []string
-	var older, without, with bool
+	var unreported []string
+	var anyOldRelease, anyDisabled, anyEnabled bool
 	for _, p := range peers {
 		switch {
 		case !p.Alive:
 		case p.Upkeep == nil:
-			untold, older = append(untold, p.ID), older || p.Format > 0 && p.Format < tellsUpkeep
+			unreported = append(unreported, p.ID)
+			if p.Format > 0 && p.Format < firstFormatWithUpkeep {
+				anyOldRelease = true
+			}
 		case p.Upkeep.Backups.Directory == "":
-			without = true
+			anyDisabled = true
 		default:
-			with = true
+			anyEnabled = true
 			if why := p.Upkeep.Backups.Error; why != "" {
 				steps = append(steps, Step{Level: Warn, Problem: p.ID + " saves no state backups: " + why})
 			}
 		}
 	}
 	switch {
-	case older:
-		steps = append(steps, Step{Level: Unknown, Problem: "backups and certificates of " + strings.Join(untold, ", ") + " are unknown until all nodes run 0.4.0 or later"})
-	case without && !with && untold == nil:
+	case anyOldRelease:
 		steps = append(steps, Step{
-			Level: Warn, Problem: "no running node saves state backups",
-			Action: "add 'snapshots: {directory: /var/lib/lockstep-backups}' to each node's configuration, and restart the agents one by one",
+			Level:   Unknown,
+			Problem: "backups and certificates of " + strings.Join(unreported, ", ") + " are unknown until all nodes run 0.4.0 or later",
+		})
+	case anyDisabled && !anyEnabled && unreported == nil:
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: "no running node saves state backups",
+			Action: "add 'snapshots: {directory: /var/lib/lockstep-backups}' to each node's configuration, " +
+				"and restart the agents one by one",
 		})
 	}
 	return steps

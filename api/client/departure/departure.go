@@ -3,8 +3,6 @@
 //
 // A caller takes [Order.Moves], runs [Moves.Check], shows [Moves.Findings], and obeys [Moves.Veto].
 // After a confirmation it calls [Moves.Request] and [Moves.RequestRest]. It may repeat all that at any time.
-//
-// The package is public only because the terminal and the web page import it. Its API may change in any release.
 package departure
 
 import (

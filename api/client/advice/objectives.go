@@ -1,0 +1,184 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Drilling returns what the RPO target, the drill schedule and the open drills of a cluster need from an
+// operator.
+func Drilling(cl client.Cluster) []Step { return mergeNeeds(objectiveNeeds(cl, nil)) }
+
+// objectiveNeeds is like [Drilling], and attributes problems to the known causes of their sites.
+func objectiveNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
+	for _, site := range objectivesOf(cl).Sites {
+		for _, breach := range site.Breaches {
+			needs = append(needs, breachNeeds(cl, site, breach, causes[site.BackendID])...)
+		}
+	}
+	needs = append(needs, openDrillNeeds(cl, causes)...)
+	if len(needs) > 0 || !isStable(cl) {
+		return needs
+	}
+
+	// Suggest more only while nothing is wrong.
+	for _, site := range Sites(cl) {
+		if causes[site.Name] == "" && site.outlook(cl).Drillable {
+			needs = append(needs, drillSuggestions(cl, site)...)
+		}
+	}
+	return needs
+}
+
+// objectivesOf never returns nil.
+func objectivesOf(cl client.Cluster) *client.Promise { return cmp.Or(cl.Promise, &client.Promise{}) }
+
+func breachNeeds(cl client.Cluster, site client.Standing, breach client.Breach, siteCause cause) []need {
+	step := Step{Level: Warn, Problem: cl.Name + ": " + breach.Message}
+	switch {
+	case breach.Kind == client.BreachFailed:
+		return []need{failedDrillNeed(cl, site, step.Problem, siteCause)}
+	case !isServing(cl): // no site can replicate, and no drill can run
+		return nil
+	case breach.Kind != client.BreachOverdue:
+		step.Action = "find out why replication is behind"
+		step.Command = "lockstep cluster show " + cl.Name
+		return []need{rankFault.effectOf(siteCause, step)}
+	case isBlockedByOpenDrill(cl, site.BackendID):
+		step.Action = "let the open drill end, because no other starts beside it"
+		return []need{rankUpkeep.effectOf(cmp.Or(siteCause, drillCause(cl.Drill.ID)), step)}
+	}
+	return []need{rankDrill.effectOf(siteCause, step.withDrillCommand(cl, site.BackendID))}
+}
+
+func failedDrillNeed(cl client.Cluster, site client.Standing, problem string, siteCause cause) need {
+	name := site.BackendID
+	steps := []Step{{Level: Warn, Problem: problem, Action: "see why", Command: "lockstep drills show " + site.Failed}}
+	if isStable(cl) && !isBlockedByOpenDrill(cl, name) {
+		steps = append(steps, followUp("then fix that, and drill again", "").withDrillCommand(cl, name))
+	}
+	if isFormerPrimary(cl, name) || siteCause == unreachableCause(name) {
+		return rankFault.effectOf(siteCause, steps...)
+	}
+	// The drill's report may tell why the site is behind, so the steps must not be merged away.
+	return need{rank: rankFault, steps: steps}
+}
+
+// isBlockedByOpenDrill reports whether a new drill of a site must wait. A drill whose clean-up fails
+// blocks only its own site.
+func isBlockedByOpenDrill(cl client.Cluster, site string) bool {
+	if cl.Drill == nil || cl.Drill.Finished() {
+		return false
+	}
+	return cl.Drill.Drill.CleanUpError == "" || cl.Drill.Target == site
+}
+
+func openDrillNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
+	drills := slices.Clone(cl.Cleaning)
+	if cl.Drill != nil && !cl.Drill.Finished() {
+		drills = append(drills, *cl.Drill)
+	}
+	for _, r := range drills {
+		// Blame a failing clean-up on the drill's target. The source may take the blame only after a failover
+		// to that target: before, the clean-up blocks the drills of a healthy site, and needs its own step.
+		blamed := causes[r.Target]
+		if r.Target == cl.ActiveBackendID {
+			blamed = causes[r.Drill.From]
+		}
+		if r.Drill.CleanUpError == "" || blamed == "" {
+			blamed = drillCause(r.ID)
+		}
+		needs = append(needs, rankDrill.effectOf(blamed, drillSteps(r)...))
+	}
+	return needs
+}
+
+// drillSuggestions advises a drill after a failover, and a drill schedule after a drill.
+func drillSuggestions(cl client.Cluster, site Site) []need {
+	objectives := objectivesOf(cl)
+	hasPassed := slices.ContainsFunc(objectives.Sites, func(s client.Standing) bool {
+		return s.BackendID == site.Name && s.Passed != ""
+	})
+	if hasPassed && objectives.Terms == (client.Terms{}) {
+		return rankChoice.each(Step{
+			Problem: cl.Name + " has no RPO target or drill schedule",
+			Command: "lockstep promise set " + cl.Name + " --drill-every 24h --sample 50",
+			Task:    Task{Kind: TaskPromise, Cluster: cl.Name},
+		})
+	}
+	hasFailedOver := cl.LastFailover != "" && cl.Epoch > 1
+	if hasPassed || !hasFailedOver {
+		return nil
+	}
+
+	step := Step{Problem: fmt.Sprintf("%s: no drill of %s has passed since the last switch", cl.Name, site.Name)}
+	switch {
+	case objectives.DrillEvery != "":
+		step.Action = "wait for the scheduled drill"
+	case site.Measured == nil:
+		step.Action = "wait until the site is replicating, then run a drill"
+	default:
+		step = step.withDrillCommand(cl, site.Name)
+	}
+	return rankDrill.each(step)
+}
+
+// withDrillCommand adds the command for the smallest drill of a site that satisfies the drill schedule.
+func (s Step) withDrillCommand(cl client.Cluster, site string) Step {
+	s.Task = Task{Kind: TaskDrill, Cluster: cl.Name, Site: site}
+	s.Command = fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, site)
+	if sample := Sample(cl); sample > 0 {
+		s.Command += fmt.Sprint(" --sample ", sample)
+	}
+	return s
+}
+
+// Sample returns the number of volumes in the smallest drill that satisfies the drill schedule, or 0 for all.
+func Sample(cl client.Cluster) int {
+	scheduled := objectivesOf(cl).Sample
+	if scheduled == 0 && cl.Volumes > fsm.MaxDrilled {
+		return fsm.MaxDrilled
+	}
+	return scheduled
+}
+
+// Terms describes an RPO target and a drill schedule.
+func Terms(t client.Terms) string {
+	var parts []string
+	if t.MaxLoss != "" {
+		parts = append(parts, "lose at most "+t.MaxLoss)
+	}
+	if t.DrillEvery != "" {
+		parts = append(parts, fmt.Sprintf("drill %s every %s",
+			DrillScope(client.DrillOptions{Sample: t.Sample}), t.DrillEvery))
+	}
+	if len(parts) == 0 {
+		return "nothing"
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Drilled says in a few words what the drills of a site have shown.
+func Drilled(s client.Standing) Sentence {
+	sentence := say(Unknown, "not drilled")
+	if s.Passed != "" {
+		sentence = say(Good, "drill passed on %s", formatMinute(s.PassedAt))
+	}
+	if s.Caveat != "" {
+		sentence = say(Warn, "%s, but %s", sentence.Text, s.Caveat)
+	}
+	if s.Failed != "" {
+		sentence = say(Bad, "drill failed")
+	}
+	if slices.ContainsFunc(s.Breaches, func(b client.Breach) bool { return b.Kind == client.BreachOverdue }) {
+		sentence.More = "the next is overdue"
+	} else if !s.NextAt.IsZero() {
+		sentence.More = "next from " + formatMinute(s.NextAt)
+	}
+	return sentence
+}

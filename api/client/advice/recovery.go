@@ -1,0 +1,204 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// siteCauses says, by site name, why a site does not protect its cluster. A healthy site has no entry.
+type siteCauses map[string]cause
+
+// recoveryNeeds returns what a cluster needs until it is active at its primary site, and all other sites replicate.
+func recoveryNeeds(cl client.Cluster) (needs []need) {
+	// Start with replication, because its failure explains many other problems of a site.
+	causes := siteCauses{}
+	for _, site := range Sites(cl) {
+		if n, ok := replicationNeed(cl, site); ok {
+			needs = append(needs, n)
+			causes[site.Name] = n.cause
+		}
+	}
+	needs = slices.Concat(needs, quarantineNeeds(cl, causes), objectiveNeeds(cl, causes))
+
+	// Volumes that were left behind wait for the failback, or for whatever prevents it.
+	leftBehindCause := causes[fsm.DefaultBackendID]
+	if isFailbackDue(cl) {
+		leftBehindCause = failbackCause(cl.Name)
+		needs = append(needs, need{rank: rankFailback, steps: []Step{failbackStep(cl)}, cause: leftBehindCause})
+	}
+	if cl.OutOfReach > 0 {
+		needs = append(needs, rankUpkeep.effectOf(leftBehindCause, leftBehindStep(cl)))
+	}
+	return needs
+}
+
+// isStable reports whether a cluster serves, and no failover or run is about to change that.
+func isStable(cl client.Cluster) bool {
+	hasOpenRun := cl.Run != nil && !cl.Run.Finished()
+	return cl.Move == "" && isServing(cl) && !hasOpenRun
+}
+
+// isServing reports whether a cluster is neither down nor failing over.
+func isServing(cl client.Cluster) bool { return cl.Failover == "" && len(outageSteps(cl)) == 0 }
+
+// findFormerPrimary returns a site that a failover has left, and that is not yet reprotected.
+func findFormerPrimary(cl client.Cluster, site string) (client.OldSite, bool) {
+	return find(cl.OldSites, func(old client.OldSite) bool { return old.BackendID == site })
+}
+
+func isFormerPrimary(cl client.Cluster, site string) bool {
+	_, ok := findFormerPrimary(cl, site)
+	return ok
+}
+
+// replicationNeed returns what a site needs next in order to replicate, if anything.
+func replicationNeed(cl client.Cluster, site Site) (need, bool) {
+	former, wasPrimary := findFormerPrimary(cl, site.Name)
+	step := Step{Level: Warn, Problem: cl.Name + ": " + former.Message}
+	switch {
+	case former.State == client.OldSiteOpen:
+		step.Level = Bad
+		step.Problem = "ALARM: " + step.Problem
+		step.Action = "stop the instances that write at " + site.Name
+		return rankSplitBrain.effectOf(writableCause(site.Name), step), true
+
+	case former.State == string(fsm.OldSiteForgotten):
+		return rankUnreachable.effectOf(reprotectCause(cl.Name, site.Name), step), true
+
+	case site.State == client.SiteAway:
+		if former.State != client.OldSiteUnreachable {
+			step.Problem = fmt.Sprintf("%s does not answer, so %s cannot fail over to it", site.Name, cl.Name)
+		}
+		step.Action = fmt.Sprintf("make %s reachable again", site.Name)
+		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
+
+	case former.State == client.OldSiteUnreachable:
+		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has closed it", site.Name)
+		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
+
+	case former.State == client.OldSiteClosed:
+		const problem = "is demoted and not replicating; it may have writes that no other site has"
+		return rankReprotect.effectOf(reprotectCause(cl.Name, site.Name), reprotectSteps(cl, site.Name, problem)...), true
+
+	case wasPrimary: // it is resyncing
+		step.Level = Busy
+		step.Action = "wait for the copy"
+		return rankSyncing.effectOf(syncingCause(site.Name), step), true
+
+	case isMisconfigured(cl, site.Name):
+		return need{}, false // waiting does not help, and ReplicationFaults has the remedy
+
+	case site.State == client.SiteBehind && isStable(cl):
+		step.Problem = join(": ", fmt.Sprintf("%s: site %s is not replicating yet", cl.Name, site.Name), site.Error)
+		step.Action = "wait for the copy; if it makes no progress, fix what the driver reports"
+		return rankSyncing.effectOf(syncingCause(site.Name), step), true
+	}
+	return need{}, false
+}
+
+// reprotectSteps returns the steps for a site with unreplicated writes: rescue them, then discard them.
+func reprotectSteps(cl client.Cluster, site, problem string) []Step {
+	rescue := Step{Level: Warn, Problem: fmt.Sprintf("%s: site %s %s", cl.Name, site, problem)}
+	if !MayDiscard(cl) {
+		return []Step{rescue}
+	}
+	rescue.Action = "see what is rescued, and rescue what else you need"
+	rescue.Command = fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, site)
+	rescue.Task = Task{Kind: TaskLostWrites, Cluster: cl.Name, Site: site}
+
+	discard := followUp("then discard what only "+site+" has", fmt.Sprintf("lockstep reprotect %s %s --wait",
+		cl.Name, site))
+	discard.Task = Task{Kind: TaskReprotect, Cluster: cl.Name, Site: site}
+	return []Step{rescue, discard}
+}
+
+// quarantineNeeds returns a need for each site with quarantined copies.
+func quarantineNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
+	for _, site := range cl.Sites {
+		if site.Aside.Copies == 0 {
+			continue
+		}
+		name := site.BackendID
+		problem := fmt.Sprintf("has quarantined data that no other site has (copies: %d, %s)",
+			site.Aside.Copies, site.Aside.Where)
+		steps := reprotectSteps(cl, name, problem)
+		switch {
+		case site.Aside.Discarding:
+			wait := Step{Level: Busy, Problem: cl.Name + ": " + site.Aside.Message, Action: "wait until they are gone"}
+			needs = append(needs, rankSyncing.each(wait)...)
+		case isFormerPrimary(cl, name) || causes[name] == unreachableCause(name):
+			needs = append(needs, rankFault.effectOf(causes[name], steps...))
+		default: // also during a sync, which may need the capacity
+			needs = append(needs, rankReprotect.together(steps...)...)
+		}
+	}
+	return needs
+}
+
+func primarySite(cl client.Cluster) Site { return Sites(cl)[0] }
+
+// isFailbackDue reports whether a cluster has failed over, and its primary site needs no repair first.
+func isFailbackDue(cl client.Cluster) bool {
+	primary := primarySite(cl)
+	if primary.InUse || len(cl.Targets) == 0 || !isStable(cl) {
+		return false
+	}
+	_, needsRepair := replicationNeed(cl, primary)
+	return !needsRepair && !primary.hasBrokenReplicas() && !isMisconfigured(cl, primary.Name)
+}
+
+func (s Site) isReadyForSwitchover() bool {
+	return s.State == client.SiteFollowing && s.Mode == client.Planned
+}
+
+// failbackStep advises a failback, or its dry run if the primary site may not be ready.
+func failbackStep(cl client.Cluster) Step {
+	primary := primarySite(cl)
+	step := Step{
+		Problem: fmt.Sprintf("%s works at %s", cl.Name, cl.ActiveBackendID),
+		Command: "lockstep failback " + cl.Name,
+		Task:    Task{Kind: TaskFailback, Cluster: cl.Name, Site: primary.Name},
+	}
+	if cl.OutOfReach > 0 { // otherwise it does no harm to stay
+		step.Level = Warn
+	}
+	if cl.Nova {
+		step.Command += " --servers"
+	}
+
+	if !primary.isReadyForSwitchover() {
+		unknown := "no member can tell whether " + primary.Name + " is replicating"
+		step.Problem += ": " + cmp.Or(primary.outlook(cl).Planned.WhyNot, unknown)
+		step.Action = "see whether it can fail back"
+		step.Command += " --plan"
+		return step
+	}
+
+	step.Problem += ", and " + primary.Name + " is replicating again"
+	step.Command += " --wait"
+	step.Action = "fail back, without loss"
+	if cl.Nova {
+		step.Action = "fail back when its instances may restart"
+	}
+	return step
+}
+
+func leftBehindStep(cl client.Cluster) Step {
+	volumes := explain.Count(cl.OutOfReach, "volume")
+	step := Step{
+		Level:   Warn,
+		Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),
+		Command: "lockstep failovers show " + cl.LastFailover,
+		Note:    "to see what the last failover left behind",
+	}
+	if cl.LastFailover == "" || cl.Failover != "" {
+		step.Command = "lockstep failovers list --cluster " + cl.Name
+		step.Note = "to find the failover whose record says why"
+	}
+	return step
+}

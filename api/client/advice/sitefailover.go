@@ -1,0 +1,174 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// WorksAt reports whether a cluster, or one of its groups, uses a site.
+func WorksAt(cl client.Cluster, site string) bool {
+	return cl.ActiveBackendID == site || hasGroupAt(cl.Groups, site)
+}
+
+func hasGroupAt(groups []client.GroupSite, site string) bool {
+	return slices.ContainsFunc(groups, func(g client.GroupSite) bool { return g.Site == site })
+}
+
+// The values of disabled_reason that Cinder's API defines. Any other one is an operator's.
+const (
+	disabledByFailover      = "failed-over"
+	disabledByFailoverError = "failover-error"
+	disabledByFreeze        = "frozen"
+)
+
+// DisabledOnPurpose reports whether an operator has disabled a cluster, and not a failover.
+func DisabledOnPurpose(cl client.Cluster) bool {
+	return cl.Disabled && cl.DisabledReason != disabledByFailover && cl.DisabledReason != disabledByFailoverError
+}
+
+// CommonTarget returns the site that is the [Target] of all those clusters that have one. It is empty if they differ.
+func CommonTarget(clusters []client.Cluster) (site string) {
+	for _, cl := range clusters {
+		to, ok := Target(cl)
+		if ok && site != "" && site != to.Name {
+			return ""
+		}
+		site = cmp.Or(site, to.Name)
+	}
+	return site
+}
+
+// LeavingMode returns the mode to propose for the failover of a whole site. It is forced only if
+// something that needs the site cannot work, or if only instances are left there.
+func LeavingMode(clusters []client.Cluster, site string) string {
+	used := slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return WorksAt(cl, site) })
+	for _, cl := range clusters {
+		to, _ := Target(cl)
+		needsForce := isActiveSiteLost(cl) || (cl.Down() && to.Mode == client.Forced)
+		isDownThere := cl.ActiveBackendID == site && needsForce
+		onlyInstancesRemain := !used && cl.PreviousSite == site && ServersWait(cl)
+		if isDownThere || onlyInstancesRemain || hasGroupAt(cl.Stranded(), site) {
+			return client.Forced
+		}
+	}
+	return client.Planned
+}
+
+// LostSite says that several clusters have lost the same site. It is zero otherwise, and leaves out
+// those that are failing over.
+func LostSite(clusters []client.Cluster) Sentence {
+	down := filter(clusters, func(cl client.Cluster) bool { return isActiveSiteLost(cl) && cl.Failover == "" })
+	if len(down) < 2 {
+		return Sentence{}
+	}
+	site := down[0].ActiveBackendID
+	allReady := true
+	for _, cl := range down {
+		if cl.ActiveBackendID != site {
+			return Sentence{}
+		}
+		target, _ := Target(cl)
+		allReady = allReady && target.Level == Good
+	}
+
+	sentence := say(Bad, "Site %s is lost: %d clusters are down.", site, len(down))
+	if target := CommonTarget(down); target != "" && allReady {
+		sentence.More = target + " has their replicas, and can take over."
+	}
+	return sentence
+}
+
+// combineBySite replaces the failovers or failbacks of several clusters by one command for their site.
+// Only that command recovers an instance with volumes in more than one cluster.
+func combineBySite(needs []need, clusters []client.Cluster) []need {
+	seen := map[string]bool{}
+	for _, cl := range clusters {
+		site := cl.ActiveBackendID
+		if seen[site] {
+			continue
+		}
+		seen[site] = true
+		atSite := filter(clusters, func(c client.Cluster) bool { return c.ActiveBackendID == site && len(c.Targets) > 0 })
+		if len(atSite) > 1 {
+			needs = combineFailovers(needs, site, atSite)
+			needs = combineFailbacks(needs, site, atSite)
+		}
+	}
+	return needs
+}
+
+// combineFailovers changes nothing unless all clusters of the site need a forced failover to the same target.
+func combineFailovers(needs []need, site string, clusters []client.Cluster) []need {
+	target, _ := Target(clusters[0])
+	siteLost := unreachableCause(site)
+	others := slices.DeleteFunc(slices.Clone(needs), func(n need) bool {
+		f := n.steps[0].Failover
+		return n.cause == siteLost && f != nil && f.BackendID == target.Name && f.Mode == client.Forced
+	})
+	if len(needs)-len(others) != len(clusters) {
+		return needs
+	}
+	combined := need{rank: rankOutage, steps: siteFailoverSteps(site, target.Name, clusters), cause: siteLost}
+	return slices.Insert(others, 0, combined)
+}
+
+func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
+	var names []string
+	for _, cl := range clusters {
+		names = append(names, cl.Name)
+	}
+	command := siteFailoverCommand(site, target, clusters...)
+	flags := " --enable --wait"
+	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.Nova }) {
+		flags = " --servers" + flags
+	}
+
+	steps := []Step{{
+		Level:   Bad,
+		Problem: fmt.Sprintf("%s are down: site %s is lost", joinFirstFew(names, ", "), site),
+		Action:  fmt.Sprintf("bring %s back, or fail over", site),
+		Command: command + flags,
+		Task:    Task{Kind: TaskSiteFailover, Site: site},
+	}}
+	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.SiteHosts }) {
+		steps = append(steps, hostsOffStep(command, site))
+	}
+	return steps
+}
+
+// siteFailoverCommand names the target only if some cluster has a choice.
+func siteFailoverCommand(site, target string, clusters ...client.Cluster) string {
+	command := "lockstep failover --site " + site
+	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return len(SiteNames(cl)) > 2 }) {
+		command += " --to " + target
+	}
+	return command
+}
+
+// combineFailbacks changes nothing unless all clusters of the site use Nova, and can fail back now.
+// Clusters without Nova can fail back one by one.
+func combineFailbacks(needs []need, site string, clusters []client.Cluster) []need {
+	var causes []cause
+	for _, cl := range clusters {
+		if !cl.Nova || !isFailbackDue(cl) || !primarySite(cl).isReadyForSwitchover() {
+			return needs
+		}
+		causes = append(causes, failbackCause(cl.Name))
+	}
+
+	// With a common cause, the failbacks and all that waits for them merge into one step.
+	for i, n := range needs {
+		if !slices.Contains(causes, n.cause) {
+			continue
+		}
+		if n.rank == rankFailback {
+			n.steps[0].Command = "lockstep failback --site " + site + " --servers --wait"
+			n.steps[0].Task = Task{Kind: TaskFailback, Site: site}
+		}
+		needs[i] = n.rank.effectOf(siteFailbackCause(site), n.steps...)
+	}
+	return needs
+}
