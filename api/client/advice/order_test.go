@@ -138,3 +138,14 @@ func TestTheCountOfAwaitedNodesDecidesAndNotTheMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestQuarantinedCopiesAreNotAllThatAFormerPrimaryMayHave(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]bool{client.OldSiteClosed: true, client.OldSiteResyncing: false, "": false} {
+		cl := failedOver("a", client.SiteFollowing, state)
+		cl.Sites = []client.StorageSite{{BackendID: "default", Aside: client.Aside{Copies: 1, Where: "volume-of-a-group"}}}
+		if got := advice.Steps(cl, nil)[0].Problem; strings.Contains(got, "its other volumes") != want {
+			t.Errorf("in state %q: got %s", state, got)
+		}
+	}
+}

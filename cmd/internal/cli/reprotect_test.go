@@ -96,8 +96,8 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 func TestReprotectDoesNotChooseASite(t *testing.T) {
 	t.Parallel()
 	for says, sites := range map[string][]client.OldSite{
-		"name one of default, site-c":       {{BackendID: "default"}, {BackendID: "site-c"}},
-		"waits for one that is unreachable": nil,
+		"or quarantined copies: name one of default, site-c": {{BackendID: "default"}, {BackendID: "site-c"}},
+		"waits for one that is unreachable":                  nil,
 	} {
 		addr, asked := resyncing(t, "site-b", sites)
 		if code, _, stderr := run(t, addr, "reprotect", "dev@files", "-y"); code == term.ExitDone || *asked != "" || !strings.Contains(stderr, says) {

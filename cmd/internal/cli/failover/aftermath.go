@@ -87,11 +87,24 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 	w.Printf("%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --plan\n", f.Subject(), site, f.Target, cl.Name, only)
 }
 
-// showStayed names the first volumes that did not follow a failover.
+// describeLeftBehind counts the volumes that did not fail over, as the heading of their list.
+func describeLeftBehind(r client.FailoverResults) string {
+	const stayed = "without replication stayed on another site, and cannot be used until a failover back to it"
+	total := explain.Count(r.NotFollowed(), "volume")
+	switch {
+	case r.Failed == 0:
+		return total + " " + stayed
+	case r.Unreplicated == 0:
+		return total + " could not be promoted"
+	}
+	return fmt.Sprintf("%s did not fail over: %d could not be promoted; %d %s", total, r.Failed, r.Unreplicated, stayed)
+}
+
+// showStayed names the first volumes that did not fail over.
 func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
 	const most = 5
-	if n := f.Results.Unreplicated; n > 0 {
-		a.Err.Printf("%s without replication stayed on another site, and cannot be used until a failover back to it\n", explain.Count(n, "volume"))
+	if f.Results.NotFollowed() > 0 {
+		a.Err.Say(describeLeftBehind(f.Results))
 	}
 	first := slices.Clone(f.Results.Volumes[:min(len(f.Results.Volumes), most)])
 	c.NameVolumes(ctx, first)

@@ -3,6 +3,9 @@ package failover
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func promiseCommand(a *term.App) *cobra.Command {
@@ -58,11 +62,29 @@ func changePromise(a *term.App, change func(client.Terms) client.Terms) func(*co
 		if err != nil {
 			return err
 		}
+		previousTarget := promiseOf(cl).MaxLoss
 		if cl, err = c.SetPromise(ctx, args[0], change(promiseOf(cl).Terms)); err != nil {
 			return err
 		}
+		if promiseOf(cl).MaxLoss != previousTarget {
+			noteShortRPOTarget(a.Err, cl)
+		}
 		return showPromise(a, cl)
 	})
+}
+
+// shortestSnapshotRPO is the shortest RPO target that Ceph's mirror snapshots, at most one a minute, can meet.
+const shortestSnapshotRPO = 2 * time.Minute
+
+// noteShortRPOTarget warns of a target that some storage cannot meet. Only the driver knows its mirroring
+// mode, and it reports its setup fault after this command has ended.
+func noteShortRPOTarget(w *term.Screen, cl client.Cluster) {
+	target, err := time.ParseDuration(promiseOf(cl).MaxLoss)
+	if err != nil || target >= shortestSnapshotRPO {
+		return
+	}
+	w.Say(fmt.Sprintf("note: Ceph snapshot mirroring cannot meet an RPO target below %s; if %s uses it, raise --max-loss",
+		explain.Span(shortestSnapshotRPO), cl.Name))
 }
 
 func promiseOf(cl client.Cluster) client.Promise {
@@ -73,6 +95,6 @@ func showPromise(a *term.App, cl client.Cluster) error {
 	p := promiseOf(cl)
 	return a.Show(p, func(w *term.Screen) {
 		health.PrintPromise(w, &p)
-		health.PrintSteps(w, advice.Drilling(cl))
+		health.PrintSteps(w, slices.Concat(advice.ReplicationFaults(cl), advice.Drilling(cl)))
 	})
 }

@@ -99,7 +99,8 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	case len(sites) == 1:
 		return cl, sites[0], nil
 	}
-	return cl, "", term.Usage("%s has left %d sites: name one of %s", args[0], len(sites), strings.Join(sites, ", "))
+	return cl, "", term.Usage("%d sites of %s have unreplicated writes or quarantined copies: name one of %s",
+		len(sites), args[0], strings.Join(sites, ", "))
 }
 
 // discardAside has a site delete what it has set aside.
