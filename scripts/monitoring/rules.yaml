@@ -152,6 +152,13 @@ groups:
         annotations:
           summary: "Volumes of cluster {{ $labels.cluster }} were promoted or demoted manually, and cannot be attached. Run lockstep cluster settle."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
+      - alert: LockstepReplicationMisconfigured
+        expr: max by (job, cluster) (lockstep_cluster_setup_faults) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replication of cluster {{ $labels.cluster }} is misconfigured at the storage. lockstep status shows the fault and its fix."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepGroupUnprotected
         expr: max by (job, cluster) (lockstep_group_replications_broken) > 0
         for: 5m

@@ -528,6 +528,19 @@ tests:
             exp_annotations:
               summary: "A group of cluster prod@files is active at another site, and is not replicated from there."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+  - name: LockstepReplicationMisconfigured
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_cluster_setup_faults{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepReplicationMisconfigured}
+      - eval_time: 17m
+        alertname: LockstepReplicationMisconfigured
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "Replication of cluster prod@files is misconfigured at the storage. lockstep status shows the fault and its fix."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepGroupLagHigh
     interval: 1m
     input_series:
