@@ -149,12 +149,12 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 		gauge(out, "lockstep_cluster_frozen", "1 if the cluster is frozen.", oneIf(cl.Frozen), "cluster", cl.Name)
 		gauge(out, "lockstep_cluster_disabled", "1 if the cluster takes no new volumes, as after a failover.", oneIf(cl.Disabled), "cluster", cl.Name)
 		_, ahead := state.Ahead(cl.Name)
-		gauge(out, "lockstep_cluster_ahead", "1 if the cluster's storage is ahead of the log.", oneIf(ahead), "cluster", cl.Name)
+		gauge(out, "lockstep_cluster_ahead", "1 if the cluster's storage is ahead of the Raft log.", oneIf(ahead), "cluster", cl.Name)
 		gauge(out, "lockstep_cluster_held", "1 if a failed failover keeps the gates closed.", oneIf(cl.Held), "cluster", cl.Name)
 		gauge(out, "lockstep_cluster_replication_status", "Always 1; the status is a label.", 1,
 			"cluster", cl.Name, "status", string(cl.ReplicationStatus), "active_backend_id", cl.ActiveBackendID)
 		for old := range state.OldSites(cl.Name) {
-			gauge(out, "lockstep_cluster_old_site", "Always 1, for each site that a failover has left and that does not follow yet; the state is a label.", 1,
+			gauge(out, "lockstep_cluster_old_site", "Always 1, for each former primary that is not replicating yet; the state is a label.", 1,
 				"cluster", cl.Name, "backend_id", old.BackendID, "state", string(old.State))
 		}
 		c.targets(out, state, &cl)
@@ -190,8 +190,8 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.Sta
 		}
 		ready := r.Prevents(state, cl.Name, c.live) == ""
 		send("target_ready", "1 if the cluster could fail over to the target: it follows, the storage is not ahead of the log, the cluster is not held, and a live member could do it.", oneIf(ready))
-		send("healthy", "1 while the target follows the site in use.", oneIf(r.Healthy))
-		send("measured_timestamp_seconds", "Unix time at which the storage last reported how the target follows.", float64(r.ObservedAt.UnixMilli())/1000)
+		send("healthy", "1 while replication from the active site to the target is healthy.", oneIf(r.Healthy))
+		send("measured_timestamp_seconds", "Unix time at which the storage last reported the target's replication status.", float64(r.ObservedAt.UnixMilli())/1000)
 		if r.Lag >= 0 {
 			send("lag_seconds", "Age of the oldest write that the target may lack; absent if unknown.", r.Lag.Seconds())
 		}
@@ -212,7 +212,7 @@ func (c *snapshotCollector) protection(out chan<- prometheus.Metric, state *fsm.
 	for _, r := range preflight.GroupReplications(state, cl, e) {
 		broken, lag = broken+oneIf(r.Faulty()), max(lag, r.Lag.Seconds())
 	}
-	gauge(out, "lockstep_group_replications_broken", "Pairs of a group that works at another site than its cluster, and a site that does not follow it.", broken, "cluster", cl.Name)
+	gauge(out, "lockstep_group_replications_broken", "Broken replication links of groups that are active at another site than their cluster.", broken, "cluster", cl.Name)
 	gauge(out, "lockstep_group_lag_seconds", "Longest known lag of a group that works at another site than its cluster; 0 without one.", lag, "cluster", cl.Name)
 }
 
@@ -249,12 +249,12 @@ func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.Sta
 		shown = v1.AutoView(&p).AutoVerdict
 	}
 	gauge(out, "lockstep_auto_state", "1 for the state of the cluster's policy for automatic failovers, as lockstep auto show names it.", 1, "cluster", cl.Name, "state", shown.State)
-	gauge(out, "lockstep_promise_max_loss_seconds", "The longest span of writes that a forced failover may lose; 0 if nothing is promised.", cl.Promise.MaxLoss.Seconds(), "cluster", cl.Name)
+	gauge(out, "lockstep_promise_max_loss_seconds", "The RPO target: the longest span of writes that a forced failover may lose; 0 if none is set.", cl.Promise.MaxLoss.Seconds(), "cluster", cl.Name)
 	for _, p := range preflight.Pledges(state, cl, c.exchange.Evidence(cl.Name, c.live)) {
-		gauge(out, "lockstep_drill_passed_timestamp_seconds", "Unix time of the last drill of the site that has passed with as many volumes as promised; 0 if none has.",
+		gauge(out, "lockstep_drill_passed_timestamp_seconds", "Unix time of the last drill of the site that has passed with as many volumes as the drill schedule requires; 0 if none has.",
 			float64(p.PassedAt)/1e6, "cluster", cl.Name, "backend_id", p.Target)
 		for _, b := range fsm.Breaches() {
-			gauge(out, "lockstep_promise_broken", "1 while the site fails its cluster in that way: loss, drill_failed or drill_overdue.",
+			gauge(out, "lockstep_promise_broken", "1 while the site misses the RPO target or the drill schedule; the breach is loss, drill_failed or drill_overdue.",
 				oneIf(slices.Contains(p.Breaches, b)), "cluster", cl.Name, "backend_id", p.Target, "breach", string(b))
 		}
 	}

@@ -50,7 +50,7 @@ type Volume struct {
 	// may lack it already, which must not stop a planned failover.
 	Deleting bool
 	// Suspect says that a drill has found its replica at the target of this failover faulty. With the
-	// capability Ancestry, a planned failover compares all of it, and mends it or refuses.
+	// capability Ancestry, a planned failover compares all of it, and repairs it or refuses.
 	Suspect bool
 	// NameID is the UUID in the storage's name for it, if that is not its ID. Only a volume that
 	// has migrated has one. Results still name the ID.

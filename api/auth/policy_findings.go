@@ -118,6 +118,6 @@ func (c *compiler) reviewFailover(p *Policies) {
 	const ours, theirs = "lockstep:failovers:create", "volume:failover_host"
 	operator := []string{RoleOperator}
 	if e := c.set[theirs]; e != nil && c.set[ours] == nil && !p.Allows(theirs, operator) {
-		c.note(Warning, e, "the role operator can still fail over with lockstep and the page: set %s to change that", ours)
+		c.note(Warning, e, "the role operator can still fail over with the CLI and the web UI: set %s to change that", ours)
 	}
 }

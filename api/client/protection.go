@@ -163,7 +163,7 @@ func (c *Client) WholeProtection(ctx context.Context, q ProtectionQuery, wait ti
 		q.Marker = marker
 		page, err := c.Protection(ctx, q, wait)
 		if err == nil && page.NovaAnswered != p.NovaAnswered {
-			err = errors.New("only some pages of the servers have Nova's answer: check Nova, and try again")
+			err = errors.New("only some pages of the instances have Nova's answer: check Nova, and try again")
 		}
 		return page.Servers, page.NextServers, err
 	})

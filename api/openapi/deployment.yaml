@@ -229,7 +229,7 @@ components:
     autopilot_rules:
       record:
         voters: {is: number, description: How many nodes vote at most.}
-        replace_voter_after: {is: duration, description: A spare takes the vote of a voter that is silent for this long.}
+        replace_voter_after: {is: duration, description: A spare takes the vote of a voter that is unreachable for this long.}
         remove_node_after: {is: duration, description: A node without a vote is removed after so much silence. 0s if never.}
     autopilot:
       extends: autopilot_rules

@@ -2,7 +2,7 @@ tag: deployment
 paths:
   /v1/protection:
     get:
-      summary: Show which volumes and servers are not protected, and why
+      summary: Show which volumes and instances are not protected, and why
       description: >-
         The counts and causes cover all volumes and servers of `cluster` and `project_id`. The other parameters narrow only the lists.
         The volumes are a first page. `marker` continues the servers, and asks Nova again.

@@ -120,7 +120,7 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 		err = o.examine(ctx, f, sums)
 	}
 	if errors.Is(err, errDamaged) {
-		err = errors.Join(fmt.Errorf("%w: replication now copies it anew, so drill again", err), holder.doubt(o.name()))
+		err = errors.Join(fmt.Errorf("%w: replication now copies it again, so drill again", err), holder.doubt(o.name()))
 	}
 	return sums.Source, errors.Join(err, f.Close())
 }
@@ -190,7 +190,7 @@ func (o *drilling) judgeAge(holder *site, read reading) error {
 		o.Age = 0 // nothing was written since
 	}
 	if o.Age > o.d.overdue() {
-		return fmt.Errorf("its replica has not followed for %s: see lockstep status for why replication fails", o.Age.Round(time.Second))
+		return fmt.Errorf("its replica has not been updated for %s: see lockstep status for why replication fails", o.Age.Round(time.Second))
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (d *Driver) lostPath(req driverhost.RescueRequest) (string, error) {
 		return "", err
 	}
 	if !slices.Contains(references, req.Reference) { //mutant:any-file-rescued
-		return "", fmt.Errorf("%w at site %s: list its lost writes again", fs.ErrNotExist, req.BackendID)
+		return "", fmt.Errorf("%w at site %s: list its unreplicated writes again", fs.ErrNotExist, req.BackendID)
 	}
 	_, err = s.lostCopy(req.Reference)
 	return s.file(req.Reference), err

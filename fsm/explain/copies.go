@@ -37,7 +37,7 @@ func suspects(c preflight.Copies, mode fsm.Mode) string {
 	case mode == fsm.Forced:
 		return found + ": a forced failover may promote it as it is"
 	case c.Ancestry:
-		return found + ": the driver reads all of it, and mends it or refuses"
+		return found + ": the driver reads all of it, and repairs it or refuses"
 	}
 	return found
 }

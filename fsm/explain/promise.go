@@ -16,18 +16,18 @@ func Breach(p preflight.Pledge, b fsm.Breach) string {
 	case b == fsm.BreachFailed:
 		return fmt.Sprintf("drill %s of %s has failed", p.Failed, p.Target)
 	case b == fsm.BreachOverdue && p.Passed == "":
-		return fmt.Sprintf("no drill of %s has passed, although one is promised every %s", p.Target, Span(p.Every))
+		return fmt.Sprintf("no drill of %s has passed, although one is scheduled every %s", p.Target, Span(p.Every))
 	case b == fsm.BreachOverdue:
-		return fmt.Sprintf("no drill of %s has passed since %s, although one is promised every %s", p.Target, day(p.PassedAt), Span(p.Every))
+		return fmt.Sprintf("no drill of %s has passed since %s, although one is scheduled every %s", p.Target, day(p.PassedAt), Span(p.Every))
 	case p.Lag < 0:
-		return fmt.Sprintf("%s does not follow, so a failover may lose more than the promised %s", p.Target, Span(p.MaxLoss))
+		return fmt.Sprintf("%s is not replicating, so a failover may lose more than the RPO target of %s", p.Target, Span(p.MaxLoss))
 	}
-	return fmt.Sprintf("%s is %s behind, more than the promised %s", p.Target, Lag(p.Lag), Span(p.MaxLoss))
+	return fmt.Sprintf("%s is %s behind, more than the RPO target of %s", p.Target, Lag(p.Lag), Span(p.MaxLoss))
 }
 
 // MissingStep says where a program cannot start.
 func MissingStep(st fsm.MissingStep) string {
-	return fmt.Sprintf("the %s step %s cannot start on %s", st.Kind, st.Name, strings.Join(st.Nodes, ", "))
+	return fmt.Sprintf("the %s hook %s cannot start on %s", st.Kind, st.Name, strings.Join(st.Nodes, ", "))
 }
 
 // Span returns a duration as people type it, such as 24h. It is empty for zero.
@@ -55,7 +55,7 @@ func promise(p preflight.Pledge) Words {
 	case p.Passed != "":
 		parts = []string{"the volumes passed a drill on " + day(p.PassedAt)}
 	default:
-		parts = []string{"no promise is broken, but no drill of all volumes has passed yet"}
+		parts = []string{"neither the RPO target nor the drill schedule is missed, but no drill of all volumes has passed yet"}
 	}
 	return Words{Value: strconv.Itoa(len(p.Breaches)), Threshold: "0 broken", Message: strings.Join(parts, "; ")}
 }

@@ -33,8 +33,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ServiceNotFound:           `service "{value}" could not be found`,
 	fsm.HostInvalid:               `host "{value}" must be of the form node@backend, with the node "{1}" that hosts it`,
 	fsm.TargetIsPrimary:           `"{value}" is the primary and cannot be a replication target`,
-	fsm.ServiceMisplaced:          `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the log, and a cluster cannot be renamed: correct backends.cluster in the configuration of {3} and restart it, or, to move the service to the storage of another cluster, when no failover is under way, type: lockstep member remove {1}`,
-	fsm.ServiceMisplacedAndNeeded: `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the log: correct backends.cluster in the configuration of {3} and restart it; the service cannot be moved yet`,
+	fsm.ServiceMisplaced:          `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log, and a cluster cannot be renamed: correct backends.cluster in the configuration of {3} and restart it, or, to move the service to the storage of another cluster, when no failover is under way, type: lockstep member remove {1}`,
+	fsm.ServiceMisplacedAndNeeded: `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log: correct backends.cluster in the configuration of {3} and restart it; the service cannot be moved yet`,
 	fsm.ServiceOwesOperations:     `service "{value}" still owes volume operations: wait for them to end`,
 	fsm.ServiceRegisteredAgain:    `service "{value}" has been registered again since its removal was requested`,
 	fsm.ServiceIsLast:             `service "{value}" is the last one of its cluster`,
@@ -56,9 +56,9 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.NoServiceLeft:         `"{1}" has no service left`,
 
 	// Storage and its sites.
-	fsm.StorageAhead:         `the storage of "{value}" is ahead of the log: site "{1}" has seen epoch {2} claim {3}, the log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
-	fsm.StorageOfAnotherLog:  `the storage of "{value}" was used by another deployment, by a node that was recovered elsewhere, or before this deployment lost its log: site "{1}" has seen epoch {2} claim {3}, the log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
-	fsm.StorageNotAhead:      `the storage of "{value}" is not ahead of the log: there is nothing to adopt`,
+	fsm.StorageAhead:         `the storage of "{value}" is ahead of the Raft log: site "{1}" has seen epoch {2} claim {3}, the Raft log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
+	fsm.StorageOfAnotherLog:  `the storage of "{value}" was used by another deployment, by a node that was recovered elsewhere, or before this deployment lost its log: site "{1}" has seen epoch {2} claim {3}, the Raft log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
+	fsm.StorageNotAhead:      `the storage of "{value}" is not ahead of the Raft log: there is nothing to adopt`,
 	fsm.StorageReportedAnew:  `the storage of "{1}" has sent a newer report: epoch {2} claim {3}, active site "{4}"; look again`,
 	fsm.StorageOfAnotherSite: `{value} found storage {1} at site "{2}", but that is site "{3}" of cluster "{4}": correct the cluster or the sites of this backend in the configuration of {5} and restart it`,
 	fsm.StorageMisplaced:     `{value} found storage {1} at site "{2}", where cluster "{3}" has storage {4}; it is that of site "{5}" of cluster "{6}": correct the cluster or the sites of this backend in the configuration of {7} and restart it`,
@@ -67,7 +67,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SiteInUse:            `site "{value}" of "{1}" is in use by {2}: fail over to another site first, or give every member the new storage and restart it; then forget the site`,
 	fsm.AsideDiffers:         `site "{1}" of "{2}" has set other data aside than you were shown, or none; to look again, type: lockstep cluster show {2}`,
 	fsm.SiteIdentityInvalid:  `the identity of site "{1}" must have 1 to {2} bytes of printable characters`,
-	fsm.SiteEpochInvalid:     `site "{1}" of "{2}" reports epoch {value}, and the log has committed epoch {3}: a storage can be at most {4} epochs ahead`,
+	fsm.SiteEpochInvalid:     `site "{1}" of "{2}" reports epoch {value}, and the Raft log has committed epoch {3}: a storage can be at most {4} epochs ahead`,
 	fsm.SitesNotSorted:       "sites must be sorted by backend_id and named once",
 
 	// Old sites.
@@ -79,7 +79,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SiteActive:      `site "{value}" of "{1}" is the active one: other sites replicate from it`,
 	fsm.SiteProtected:   `no failover has left site "{value}" of "{1}": there is nothing to resynchronise`,
 	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: --wait waits for one that is unreachable; to see them, type: lockstep cluster show {value}`,
-	fsm.OldSiteNotNamed: `"{1}" has {2} old sites: name one of {allowed}`,
+	fsm.OldSiteNotNamed: `"{1}" has {2} former primaries: name one of {allowed}`,
 
 	// Failovers.
 	fsm.FailoverNotFound:        `failover "{value}" could not be found`,
@@ -307,6 +307,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the backup that was restored: since then the cluster has switched sites, and site "{1}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
 
 	// Moving in and out.
+	// Clients before 0.5.0 recognise the next two refusals by the words "is moving".
 	fsm.MovingIn:            "the deployment is moving in from Cinder, and takes no changes until an operator types: lockstep import finish FILE",
 	fsm.MovingOut:           "the deployment is moving back to Cinder, and takes no changes unless an operator types: lockstep export cancel",
 	fsm.ImportNotAwaited:    "the deployment does not wait for an import, which would replace its records: start a new one with await_import: true on every node",

@@ -12,14 +12,14 @@ import (
 func TestPlanWarnsOfABrokenPromise(t *testing.T) {
 	t.Parallel()
 	for want, spoil := range map[string]func(*scene){
-		"promise ok: no promise is broken":                               func(*scene) {},
-		"promise warning: site-b is 2m0s behind, more than the promised": func(s *scene) { s.target.Lag = 2 * time.Minute },
-		"promise warning: site-b does not follow":                        func(s *scene) { s.target.Lag, s.target.Healthy = -1, false },
+		"promise ok: neither the RPO target":                               func(*scene) {},
+		"promise warning: site-b is 2m0s behind, more than the RPO target": func(s *scene) { s.target.Lag = 2 * time.Minute },
+		"promise warning: site-b is not replicating":                       func(s *scene) { s.target.Lag, s.target.Healthy = -1, false },
 		"promise warning: no drill of site-b has passed, although": func(s *scene) {
 			s.create(fsm.Volume{ID: "v", Replicated: true})
 			s.aMinuteLater()
 		},
-		"promise ok: no promise is": (*scene).aMinuteLater, // there is nothing to drill
+		"promise ok: neither the RPO": (*scene).aMinuteLater, // there is nothing to drill
 	} {
 		s := newScene(t)
 		s.do(fsm.FinalizeFormat{Format: fsm.Format})

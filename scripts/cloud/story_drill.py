@@ -79,7 +79,7 @@ class DrillStory:
             expect(self.tenant.user.ask(service, "GET", path).status_code == 404, f"a tenant sees {path}")
         for server, volume in (twin, self.spare), (self.server, copy):
             got = self.admin.ask("cinder", "POST", "/attachments", {"attachment": {"volume_uuid": volume, "instance_uuid": server}})
-            expect(not got.ok and "twin" in got.text, f"{server} may attach {volume}: {got.text}")
+            expect(not got.ok and "test instance" in got.text, f"{server} may attach {volume}: {got.text}")
         plan = json.dumps(self.console.get(f"/v1/servers/plan?cluster={self.console.name}&backend_id={TARGET}"))
         expect(self.server in plan and twin not in plan, f"the plan is {plan}")
 

@@ -91,13 +91,13 @@ async function protection(page, text) {
 
 async function protectedAtHome(page) {
   await visit(page, "db");
-  await page.getByRole("figure").filter({ hasText: "within the promised 15m" }).getByRole("img", { name: "The lag of site-b" }).waitFor();
+  await page.getByRole("figure").filter({ hasText: "within the RPO target of 15m" }).getByRole("img", { name: "The lag of site-b" }).waitFor();
   await protection(page, "2 volumes are protected");
   await follow(page, "List all volumes");
   await page.getByLabel("Name or id").fill("web");
   await press(page, "Search");
   await page.getByText("db-data").waitFor({ state: "hidden" });
-  await page.getByRole("listitem").filter({ hasText: "web-data" }).getByText("its replica at site-b follows").waitFor();
+  await page.getByRole("listitem").filter({ hasText: "web-data" }).getByText("replicates to site-b").waitFor();
   await shoot(page, "volumes");
   say("Both volumes are protected, and the lag is within the promise.");
 }
@@ -189,9 +189,9 @@ async function rescue(page) {
   renameSync(away, sites.default);
   await visit(page, "db");
   await page.locator('[data-fact="site default"]').filter({ hasText: "following" }).waitFor();
-  await page.getByRole("link", { name: "Get lost writes back" }).waitFor();
+  await page.getByRole("link", { name: "Rescue unreplicated writes" }).waitFor();
   await shoot(page, "returned");
-  await follow(page, "Get lost writes back");
+  await follow(page, "Rescue unreplicated writes");
   await page.getByRole("radio", { name: "db-data" }).check();
   await shoot(page, "lost-writes");
   await press(page, "Rescue");

@@ -193,7 +193,7 @@ func drillSteps(r client.Run) []Step {
 // DrillStakes returns the side effects of a drill, for the confirmation prompt.
 func DrillStakes(r client.DrillRequest) []string {
 	lines := []string{
-		fmt.Sprintf("This copies %s of %s at %s, and runs your drill steps on the copies.",
+		fmt.Sprintf("This copies %s of %s at %s, and runs your drill hooks on the copies.",
 			DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
 		"Instances keep working. The storage gets more load, and may take a snapshot of each volume.",
 	}
@@ -216,7 +216,7 @@ func notProved(aboutInstances string) []string {
 	return []string{
 		"That the promotion works: a drill copies replicas, and promotes none.",
 		aboutInstances,
-		"That the copies show one instant across volumes, or that an application can use them, unless your own steps test that.",
+		"That the copies show one instant across volumes, or that an application can use them, unless your hooks test that.",
 		"That the replicas have writes newer than their age, or that bytes outside a sample are equal.",
 	}
 }

@@ -47,12 +47,12 @@ func Booted(r client.Run) string {
 	}
 	for _, s := range r.Steps {
 		if s.Stage == client.StageDrill && (s.State == client.StepDone || s.State == client.StepFailed) {
-			checks = join(", and ", checks, "your step "+s.Name+" is "+s.State)
+			checks = join(", and ", checks, "hook "+s.Name+" is "+s.State)
 		}
 	}
 	return fmt.Sprintf("Nova has started %d of %s %s; %s.",
 		started, explain.Count(len(d.Twins), "test instance"), networkOf(d.Boot),
-		cmp.Or(checks, "no pattern and no step has checked that a guest boots"))
+		cmp.Or(checks, "no pattern and no hook has checked that a guest boots"))
 }
 
 func networkOf(b *client.DrillBoot) string {

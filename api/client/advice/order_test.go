@@ -55,7 +55,7 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	twiceLost.Members, twiceLost.Outlook, twiceLost.Drill = members(client.StateError), outlook(client.SiteStandby, client.SiteLost), nil
 	ready := failedOver("a", client.SiteFollowing, "")
 	fenceless := ready
-	fenceless.MissingSteps = []string{"the fence step ipmi cannot start on n1"}
+	fenceless.MissingSteps = []string{"the fence hook ipmi cannot start on n1"}
 	home := ready
 	home.ActiveBackendID, home.OutOfReach, home.Outlook = "default", 0, outlook(client.SiteWorking, client.SiteFollowing)
 	home.Outlook[1].Drillable, home.Replication = true, []client.Replication{{BackendID: "site-b"}}

@@ -39,7 +39,7 @@ func Protection(p client.Protection) Sentence {
 	case p.Verdict == client.ProtectionUnknown && volumes.Protected == 0:
 		all = append(all, "It is unknown whether anything is protected.")
 	case p.Verdict == client.ProtectionUnknown:
-		all = append(all, "It is unknown whether the servers are protected.")
+		all = append(all, "It is unknown whether the instances are protected.")
 	}
 	switch {
 	case volumes.Protected+instances.Protected > 0 && len(all) == 0:
@@ -55,7 +55,7 @@ func Protection(p client.Protection) Sentence {
 		all = append(all, countWithVerb(volumes.Empty, 0)+" without data.")
 	}
 	if !p.NovaAnswered {
-		all = append(all, "No server was checked with Nova.")
+		all = append(all, "No instance was checked with Nova.")
 	}
 	return Sentence{Level: Verdict(p.Verdict).Level, Text: all[0], More: strings.Join(all[1:], " ")}
 }
@@ -65,7 +65,7 @@ func volumesAndServers(volumes, servers int) (text string) {
 		text = explain.Count(volumes, "volume")
 	}
 	if servers > 0 {
-		text = join(" and ", text, explain.Count(servers, "server"))
+		text = join(" and ", text, explain.Count(servers, "instance"))
 	}
 	return text
 }
@@ -110,7 +110,7 @@ func KnownCause(p client.Protection, code string) bool {
 func volumeRemedy(c client.Cause) Step {
 	show := "lockstep cluster show " + c.Cluster
 	drill := "lockstep drill " + c.Cluster + " " + c.Site + " --wait"
-	fixDriverError := Step{Action: "mend what the driver reports, and check", Command: show}
+	fixDriverError := Step{Action: "fix what the driver reports, and check", Command: show}
 	status := Step{Action: "take the next step of", Command: "lockstep status"}
 	failOver := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
 	return map[preflight.Cause]Step{
@@ -128,11 +128,11 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.NotReprotected: {Action: "reprotect " + c.Site + " by the steps of", Command: status.Command},
 		preflight.TargetLost:     {Action: "make " + c.Site + " reachable again"},
 		preflight.NoFailover:     status,
-		preflight.ReplicaFaulty:  {Action: "have the storage copy it anew, and test it again", Command: drill},
+		preflight.ReplicaFaulty:  {Action: "have the storage resync it, and test it again", Command: drill},
 		preflight.ReplicaError:   fixDriverError,
 		preflight.Misconfigured:  {Action: "fix the storage's configuration as the warning says, and check", Command: show},
 		preflight.Syncing:        {Action: "wait for the copy, and check again"},
-		preflight.NeverCopied:    {Action: "bring the site in use back if you can, because a forced failover may find no replica"},
+		preflight.NeverCopied:    {Action: "bring the active site back if you can, because a forced failover may find no replica"},
 		preflight.GroupElsewhere: fixDriverError,
 		preflight.NotFollowing:   fixDriverError,
 		preflight.Lagging: {
@@ -145,7 +145,7 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.NoLeader:         status,
 		preflight.NotMeasured:      {Action: "if this lasts, check the members", Command: show},
 		preflight.DriverSilent:     {Action: "check the replication with the storage's own tools"},
-		preflight.SomeReplicas:     {Action: "mend what the driver reports, or test each replica", Command: drill},
+		preflight.SomeReplicas:     {Action: "fix what the driver reports, or test each replica", Command: drill},
 		preflight.Unsynced:         {Action: "look again after the next sync"},
 	}[preflight.Cause(c.Code)]
 }
@@ -159,9 +159,9 @@ func serverRemedy(c client.Cause) Step {
 			Command: "lockstep protection --nova-wait " + explain.Span(client.ServerListTime),
 		},
 		client.CauseNotInNova: {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},
-		client.CauseNoVolumes: {Action: "create those that matter anew, with all their disks on replicated volumes"},
+		client.CauseNoVolumes: {Action: "recreate those that matter, with all their disks on replicated volumes"},
 		client.CauseOldConnection: {
-			Action:  "let the servers follow",
+			Action:  "recover the instances",
 			Command: "lockstep servers follow " + c.Cluster + " --wait",
 		},
 		client.CauseNoForecast: {Action: "bring the group and its cluster to the same site"},

@@ -78,7 +78,7 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case former.State == client.OldSiteUnreachable:
-		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has closed it", site.Name)
+		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has demoted it", site.Name)
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case former.State == client.OldSiteClosed:

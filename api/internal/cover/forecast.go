@@ -27,7 +27,7 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 	}
 	f, err := c.ask(ctx, nova)
 	if err != nil {
-		f = forecast{missing: doubt(client.CauseNovaSilent, "Nova did not tell about the servers")}
+		f = forecast{missing: doubt(client.CauseNovaSilent, "Nova did not list the instances")}
 		if f.missing.Detail = fmt.Sprintf("%.400v", err); ctx.Err() != nil {
 			f.missing.Detail = "its answer did not arrive in time"
 		}

@@ -125,7 +125,7 @@ func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
 			})
 		}
 		if v.Follows() && v.Site != cl.ActiveBackendID {
-			all = append(all, doubt(client.CauseNoForecast, "no forecast covers a group that works at another site than its cluster"))
+			all = append(all, doubt(client.CauseNoForecast, "no dry run covers a group that is active at another site than its cluster"))
 		}
 	}
 	return all

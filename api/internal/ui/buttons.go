@@ -64,7 +64,7 @@ func (l *look) taskButton(t advice.Task) *button {
 	case advice.TaskEnable:
 		return l.button("Enable "+t.Cluster, mayEnable, at+"/enable")
 	case advice.TaskLostWrites:
-		return l.button("Get lost writes back", mayListLost, at+"/lost-writes"+query)
+		return l.button("Rescue unreplicated writes", mayListLost, at+"/lost-writes"+query)
 	case advice.TaskReprotect:
 		return l.button("Reprotect "+cmp.Or(t.Site, t.Cluster), mayReprotect, at+"/reprotect"+query)
 	case advice.TaskDrill:

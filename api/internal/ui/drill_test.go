@@ -31,7 +31,7 @@ func TestADrillIsReadAndEndedOnThePage(t *testing.T) {
 
 func TestAReportClaimsOnlyWhatItsTwinsHaveShown(t *testing.T) {
 	t.Parallel()
-	for expect, want := range map[string]string{"": "no pattern and no step has checked", "login": "1 console matched"} {
+	for expect, want := range map[string]string{"": "no pattern and no hook has checked", "login": "1 console matched"} {
 		synctest.Test(t, func(t *testing.T) {
 			n, b := cloud(t)
 			n.Drillable(t)

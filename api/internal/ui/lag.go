@@ -135,9 +135,9 @@ func (s lagSeries) words() string {
 	}
 	text := fmt.Sprintf("was up to %s behind in the last %s, at %s UTC", advice.Duration(peak), span, s.timeOf(slices.Index(s.lags, peak)).Format("15:04"))
 	if over > 0 {
-		text += fmt.Sprintf(". It exceeded the promised %s during %s", explain.Span(s.promise), explain.Count(over, "minute"))
+		text += fmt.Sprintf(". It exceeded the RPO target of %s during %s", explain.Span(s.promise), explain.Count(over, "minute"))
 	} else if s.promise > 0 {
-		text += ". That is within the promised " + explain.Span(s.promise)
+		text += ". That is within the RPO target of " + explain.Span(s.promise)
 	}
 	if gaps > 0 {
 		text += ". " + explain.Count(gaps, "minute") + " had no measurement"

@@ -57,7 +57,7 @@ func askRescue(ctx context.Context, l *look, e *entry) sheet {
 	if site := e.Text("site"); site != "" {
 		sites = []string{site}
 	}
-	s := question("Lost writes of "+e.Cluster.Name, "Which lost writes of %s do you need?", e.Cluster.Name)
+	s := question("Unreplicated writes of "+e.Cluster.Name, "Which unreplicated writes of %s do you need?", e.Cluster.Name)
 	s.Say.More = "A rescue copies a volume, as a returned site has it, into a new volume of the same project. The volume in use stays as it is."
 	s.Body = l.lostAt(ctx, e.Cluster.Name, sites, e.Text("find"))
 	return s

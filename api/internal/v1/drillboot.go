@@ -102,7 +102,7 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	}
 	for i, d := range twin.Disks {
 		if !slices.Contains(c.replicated, d.Volume) {
-			return web.BadRequest("--boot %q has the volume %s, which %s does not replicate to that site: name a server whose volumes are all replicated, and in this cluster",
+			return web.BadRequest("--boot %q has the volume %s, which %s does not replicate to that site: name an instance whose volumes are all replicated, and in this cluster",
 				web.Cut(name), d.Volume, c.cmd.Cluster)
 		}
 		twin.Disks[i].ID = uuid.NewString()
@@ -128,7 +128,7 @@ func (c twinChoice) find(ctx context.Context, name string) (string, error) {
 	}
 	named := slices.DeleteFunc(slices.Clone(all), func(s servers.Server) bool { return s.Name != name })
 	if len(named) != 1 {
-		return "", web.BadRequest("--boot %q matches %d servers: take the id from: lockstep servers list %s", web.Cut(name), len(named), c.cmd.Cluster)
+		return "", web.BadRequest("--boot %q matches %d instances: take the id from: lockstep servers list %s", web.Cut(name), len(named), c.cmd.Cluster)
 	}
 	return named[0].ID, nil
 }
@@ -151,6 +151,6 @@ func (c twinChoice) checkNetwork(ctx context.Context, name, id string) error {
 func undescribed(name string, err error) error {
 	return &web.Fault{
 		Status: http.StatusServiceUnavailable, Code: client.CodeNova,
-		Message: fmt.Sprintf("Nova did not describe server %q (%s): check Nova and openstack.nova; in a large cloud, give its id", web.Cut(name), web.Cut(err.Error())),
+		Message: fmt.Sprintf("Nova did not describe instance %q (%s): check Nova and openstack.nova; in a large cloud, give its id", web.Cut(name), web.Cut(err.Error())),
 	}
 }

@@ -47,8 +47,8 @@ func TestOnlySoundTwinsOpenADrill(t *testing.T) {
 	db := []string{"db", dbID}
 	for want, b := range map[string]client.DrillBoot{
 		"servers":                  {Servers: []string{}},
-		"matches 0 servers":        {Servers: []string{"bd"}},
-		"matches 2 servers":        {Servers: []string{"web"}},
+		"matches 0 instances":      {Servers: []string{"bd"}},
+		"matches 2 instances":      {Servers: []string{"web"}},
 		"local root disk":          {Servers: []string{"local"}},
 		"the volume plain":         {Servers: []string{"mixed"}},
 		"is a network of instance": {Servers: db, Network: strings.ToUpper(production)},
@@ -76,7 +76,7 @@ func TestADrillWithDoubtsIsNotGreen(t *testing.T) {
 		"but the readiness of 1 instance is unknown": {found: fsm.ReportDrill{UnknownServers: fsm.Stragglers{Count: 1}}},
 		"but no fence, with 1 more warning":          {found: fsm.ReportDrill{Warnings: []string{"no fence: mend it", "no Nova"}}},
 		"but no Nova":                                {end: fsm.EndStep{Message: "no Nova"}},
-		"but it has no forecast":                     {end: fsm.EndStep{Failed: true}},
+		"but it has no dry run":                      {end: fsm.EndStep{Failed: true}},
 	} {
 		n := apitest.NewNode(t)
 		n.Drillable(t)

@@ -77,7 +77,7 @@ func TestAClusterNamesAMissingFenceWithoutADrill(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.Offer(t, fsm.StepOffer{Name: "ipmi", Kind: fsm.StepFence, Missing: true}, fsm.StepOffer{Name: "dns", Kind: fsm.StepAfter})
 	got := must(goClient(t, apitest.NewServer(t, n)).Cluster(t.Context(), apitest.ClusterAA)).MissingSteps
-	if len(got) != 1 || !strings.HasPrefix(got[0], "the fence step ipmi cannot start on ") {
+	if len(got) != 1 || !strings.HasPrefix(got[0], "the fence hook ipmi cannot start on ") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -40,7 +40,7 @@ func drillWarnings(r *fsm.Run) []string {
 		case st.Message != "":
 			all = append(all, st.Message)
 		case st.State != fsm.StepDone && r.Passed():
-			all = append(all, "it has no forecast")
+			all = append(all, "it has no dry run")
 		}
 	}
 	return all

@@ -56,7 +56,7 @@ func remainsView(state *fsm.State, v *fsm.Volume) client.Job {
 	case v.Status == fsm.StatusErrorDeleting:
 		view.Waits = explain.Refusal(state.VolumeProblem(v.ID))
 	case len(state.Attachments(v.ID)) > 0:
-		view.Waits = "a server is still connected to it: delete attachment " + state.Attachments(v.ID)[0].ID
+		view.Waits = "an instance is still connected to it: delete attachment " + state.Attachments(v.ID)[0].ID
 	default:
 		view.State = "running"
 	}

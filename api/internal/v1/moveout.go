@@ -76,7 +76,7 @@ func (h *Handlers) exportRecords(x *web.Exchange) error {
 	}
 	p, err := fillPage(records, func(p *page[fsm.Record], r fsm.Record) error {
 		if r.Backup != nil && x.Request.URL.Query().Get("backups") != "true" {
-			return web.FieldFault("backups", "", "the deployment has backups of volumes, and this client would leave them out: use the lockstep of the nodes' release", "true")
+			return web.FieldFault("backups", "", "the deployment has volume backups, and this client would leave them out: use the lockstep of the nodes' release", "true")
 		}
 		plain, err := h.unseal(x.Context(), r)
 		p.Items, p.bytes = append(p.Items, plain), p.bytes+plain.Size()

@@ -36,9 +36,9 @@ func oldSitesOf(state *fsm.State, cluster string) []oldSiteView {
 func meaningOf(old fsm.OldSite) string {
 	switch old.State {
 	case fsm.OldSiteOpen:
-		return fmt.Sprintf("site %s is back and still writable: the cluster closes it if its driver can", old.BackendID)
+		return fmt.Sprintf("site %s is back and still writable: the cluster demotes it if its driver can", old.BackendID)
 	case fsm.OldSiteClosed:
-		return fmt.Sprintf("site %[1]s is closed and does not follow; see what only it has with lockstep lost-writes list %[2]s; to discard that, type: lockstep reprotect %[2]s %[1]s", old.BackendID, old.Cluster)
+		return fmt.Sprintf("site %[1]s is demoted and not replicating; see its unreplicated writes with lockstep lost-writes list %[2]s; to discard them, type: lockstep reprotect %[2]s %[1]s", old.BackendID, old.Cluster)
 	case fsm.OldSiteResyncing:
 		text := fmt.Sprintf("site %s is resyncing", old.BackendID)
 		if old.Remaining > 0 {
@@ -49,7 +49,7 @@ func meaningOf(old fsm.OldSite) string {
 		return fmt.Sprintf("site %s was forgotten: to use it again, connect its new storage and restart the members", old.BackendID)
 	case fsm.OldSiteUnreachable, fsm.OldSiteProtected:
 	}
-	return fmt.Sprintf("site %s cannot be closed yet: it may be writable when it returns", old.BackendID) + noteOf(old)
+	return fmt.Sprintf("site %s cannot be demoted yet: it may be writable when it returns", old.BackendID) + noteOf(old)
 }
 
 func noteOf(old fsm.OldSite) string {

@@ -36,13 +36,13 @@ func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration
 	defer cancel()
 	p, err := servers.Look(ctx, h.Compute, x.State, q)
 	if errors.Is(err, servers.ErrSlow) && limit < client.ServerListTime {
-		return servers.Plan{}, fmt.Errorf("the run will check the servers; Nova did not tell in %s, because %w: to see them first, run `lockstep servers list %s %s`",
+		return servers.Plan{}, fmt.Errorf("the run will check the instances; Nova did not answer in %s, because %w: to see them first, run `lockstep servers list %s %s`",
 			limit, servers.ErrSlow, q.Cluster, q.Target)
 	}
 	if err != nil {
 		return servers.Plan{}, &web.Fault{
 			Status: http.StatusServiceUnavailable, Code: client.CodeNova,
-			Message: fmt.Sprintf("Nova did not tell about the servers (%s): check Nova and openstack.nova", web.Cut(err.Error())),
+			Message: fmt.Sprintf("Nova did not list the instances (%s): check Nova and openstack.nova", web.Cut(err.Error())),
 		}
 	}
 	return p, nil
@@ -138,7 +138,7 @@ func (h *Handlers) vetoServers(x *web.Exchange, r preflight.Request) error {
 
 // checkServers returns the check of a request's servers, and their plan if Nova has answered.
 func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView, *client.ServerPlan) {
-	c := checkView{Name: "servers", Result: preflight.Warning, Value: "unknown", Threshold: "all can follow", MeasuredAt: new(time.Now())}
+	c := checkView{Name: "servers", Result: preflight.Warning, Value: "unknown", Threshold: "all can be recovered", MeasuredAt: new(time.Now())}
 	q, limit := questionOf(r, *r.Run), novaGlance
 	if h.novaDecides(r) {
 		c.Result, limit = preflight.Failed, min(novaPatience, h.Timeout*2/3) // the commit needs the rest
@@ -151,7 +151,7 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 		c.Message = err.Error()
 		return c, nil
 	}
-	c.Value = fmt.Sprintf("%d of %d follow", p.Count(servers.Follows), len(p.Servers)-p.Count(servers.Current))
+	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(servers.Follows), len(p.Servers)-p.Count(servers.Current))
 	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover)); {
 	case err != nil:
 		c.Message = err.Error()
@@ -166,7 +166,7 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 // caveatsOf names what keeps a plan from passing, although no server is blocked.
 func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
 	if p.Count(servers.Left) > 0 {
-		all = append(all, "a server that is left behind may lose writes")
+		all = append(all, "an instance that is left behind may lose writes")
 	}
 	if n := p.Count(servers.Unknown); n > 0 {
 		all = append(all, fmt.Sprintf("%d unknown", n))

@@ -44,7 +44,7 @@ func TestPlanAndRequestAgreeAboutServers(t *testing.T) {
 		n, s := withNova(t)
 		c, r := goClient(t, s), toSiteB(tt.mode, client.RunOptions{Servers: true, Leave: strings.Fields(tt.leave)})
 		p := must(c.PlanRun(t.Context(), r))
-		if got := p.Checks[len(p.Checks)-1]; got.Result != tt.result || got.Value != "1 of 2 follow" || !strings.Contains(got.Message, tt.says) || len(p.Servers.Servers) != 2 {
+		if got := p.Checks[len(p.Checks)-1]; got.Result != tt.result || got.Value != "1 of 2 recoverable" || !strings.Contains(got.Message, tt.says) || len(p.Servers.Servers) != 2 {
 			t.Errorf("%v: got the check %+v", tt, got)
 		}
 		r.PlanVersion = p.Version

@@ -36,8 +36,8 @@ func (c *driverCollector) Collect(ch chan<- prometheus.Metric) {
 		gauge(describe("driver_stuck", "1 while processes of the driver cannot be ended: power the node off."), stuck, host)
 	}
 	for host, stats := range c.hosts.Stats() {
-		gauge(describe("backend_capacity_gib", "Size of the site in use."), stats.TotalCapacityGiB, host)
-		gauge(describe("backend_free_gib", "Free space of the site in use."), stats.FreeCapacityGiB, host)
+		gauge(describe("backend_capacity_gib", "Capacity of the active site."), stats.TotalCapacityGiB, host)
+		gauge(describe("backend_free_gib", "Free capacity of the active site."), stats.FreeCapacityGiB, host)
 		at := float64(stats.At.UnixMilli()) / 1000
 		gauge(describe("backend_measured_timestamp_seconds", "Unix time of the last measurement of the backend."), at, host)
 		gauge(describe("backend_measured_seconds", "Earlier name of lockstep_backend_measured_timestamp_seconds."), at, host)

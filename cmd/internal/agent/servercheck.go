@@ -94,7 +94,7 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, er
 	return []prometheus.Metric{
 		gauge("check_failed", failed, 0),
 		gauge("checked", "Servers of Nova that use volumes of the cluster.", len(plan.Servers)),
-		gauge("blocked", "Servers that could not follow a forced failover to the site.", plan.Count(servers.Blocked)),
-		gauge("unknown", "Servers for which it is unknown whether they would follow.", plan.Count(servers.Unknown)),
+		gauge("blocked", "Instances that could not be recovered after a forced failover to the site.", plan.Count(servers.Blocked)),
+		gauge("unknown", "Instances for which it is unknown whether they could be recovered.", plan.Count(servers.Unknown)),
 	}
 }

@@ -53,7 +53,7 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) { //nolint:para
 	says("db-rescued\nEach of these copies is rescued", "lost-writes list prod@files")
 	says("lockstep reprotect prod@files site-b --wait", "lost-writes list prod@files")
 	says("has discarded", "reprotect prod@files --yes --wait")
-	says("no copy has lost writes", "lost-writes list prod@files")
+	says("no copy has unreplicated writes", "lost-writes list prod@files")
 }
 
 // untilItSays repeats a command until it succeeds and prints a text.

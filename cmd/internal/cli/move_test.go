@@ -127,7 +127,7 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.want("import finish --yes "+c.dump("ours", 1, "v1:a"), term.ExitRefused, "over an hour old")
 	c.want("import "+last, term.ExitDone, "volume 1 1 1 0")
 	c.want("import "+early, term.ExitRefused, "is older")
-	c.want("type create gold", term.ExitRefused, "shows the move")
+	c.want("type create gold", term.ExitRefused, "shows the migration")
 	c.want("export --plan "+last, term.ExitRefused, "has not served")
 
 	c.want("import finish "+last, term.ExitUsage, "needs --yes")
@@ -153,7 +153,7 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	if info, err := os.Stat(sql); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the SQL is %v, %v", info, err)
 	}
-	c.want("type create silver", term.ExitRefused, "shows the move")
+	c.want("type create silver", term.ExitRefused, "shows the migration")
 	c.want("export cancel", term.ExitUsage, "needs --yes")
 	c.once("release", func() { c.want("export cancel --yes", term.ExitDone, "serves again") })
 	c.want(export+" --yes --sql "+sql, term.ExitError, "no SQL was written")

@@ -35,7 +35,7 @@ func TestProtectionExplainsAnEmptySelection(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _ = json.NewEncoder(w).Encode(answers[r.URL.Path]) }))
 	defer s.Close()
 	for flag, want := range map[string]string{
-		"--search=db": "add --all", "--cause=unreplicate": "must be a cause", "--cause=lag": "server matches", "--cause=vtpm": "server matches",
+		"--search=db": "add --all", "--cause=unreplicate": "must be a cause", "--cause=lag": "instance matches", "--cause=vtpm": "instance matches",
 	} {
 		if _, stdout, stderr := run(t, s.URL, "protection", flag); !strings.Contains(stdout+stderr, want) {
 			t.Errorf("%s: want %q\n%s%s", flag, want, stdout, stderr)

@@ -13,7 +13,7 @@ log_format: text            # text or json; both have one line for each event
 # one, as 3 do. 0 joins an existing deployment. A node with data ignores the key.
 bootstrap_expect: 3
 voters: 7                   # maximum number of voters, 1 to 7; further nodes serve without a vote
-replace_voter_after: 10s    # a spare node takes the vote of a voter that is silent for this long; 1s to 24h
+replace_voter_after: 10s    # a spare node takes the vote of a voter that is unreachable for this long; 1s to 24h
 remove_node_after: 0s       # a node without a vote is removed after so much silence; 0s: never; or 1h to 8760h
 
 # After an upgrade, the previous release can be started again until the new log format is
@@ -35,7 +35,7 @@ insecure: false
 # Certificates by which nodes authenticate each other; 'lockstep tls' creates them.
 # Without them, nothing is encrypted. Nodes reload changed files.
 tls:
-  ca: ""                    # certificates of the deployment's authority, as in /etc/lockstep/ca.pem
+  ca: ""                    # certificates of the deployment's CA, as in /etc/lockstep/ca.pem
   cert: ""                  # certificate of this node, as in /etc/lockstep/node1.pem
   key: ""                   # private key of cert, as in /etc/lockstep/node1-key.pem; chmod 600
 
@@ -142,7 +142,7 @@ gossip:
 lease:
   duration: 20s             # lifetime of a lease; the service stops when it expires; 100ms to 1m
   kill: 2s                  # maximum time to end the service's running calls; 10ms to 1m
-  grace: 25s                # when the leader considers a silent service down; at least duration and kill, plus the clock error; the default grows with them
+  grace: 25s                # when the leader considers an unreachable service down; at least duration and kill, plus the clock error; the default grows with them
   clock_error: 0.001        # largest rate error of a clock; 0.001 is 1 ms per second; 0 to 0.1
 
 # Time limits of a failover.
@@ -249,7 +249,7 @@ backends:
         site-b: /srv/lockstep/site-b
       replication_interval: 1s # pause between two rounds of replication
       block_size: 65536     # unit of copying in bytes; a power of two, 4096 to 16777216
-      last_sync_timeout: 5s # how long a forced failover tries to copy the latest changes from the old site; 0s: it does not
+      last_sync_timeout: 5s # how long a forced failover tries to copy the latest changes from the former primary; 0s: it does not
       promote_delay: 0s     # pause before each promotion, to rehearse failures
   # A backend with a driver program:
   #

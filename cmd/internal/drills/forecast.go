@@ -42,13 +42,13 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	if users := usersOf(state, slices.Concat(replicated, staying)); len(users) > 0 {
 		plan, err := a.askNova(ctx, state)
 		if err != nil {
-			o.warnings = append(o.warnings, short("Nova could not be asked about "+explain.Count(len(users), "server")+": "+err.Error()))
+			o.warnings = append(o.warnings, short("Nova could not be asked about "+explain.Count(len(users), "instance")+": "+err.Error()))
 		}
 		o.add(plan, users)
 	}
 	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
 		if len(o.unknown) > 0 {
-			o.warnings = append(o.warnings, "the outlook of "+explain.Count(len(o.unknown), "server")+" is unknown: see lockstep servers list")
+			o.warnings = append(o.warnings, "the readiness of "+explain.Count(len(o.unknown), "instance")+" is unknown: see lockstep servers list")
 		}
 		message, o.warnings, o.unknown = strings.Join(o.warnings, "; "), nil, nil
 	}

@@ -25,7 +25,7 @@ func TestForecastWarnsOfAnUnaskedNovaAndOfStepsThatCannotStart(t *testing.T) {
 			w.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "v0", Instance: "db"}},
 				fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence, Missing: true}, {Name: "dns", Kind: fsm.StepAfter}}}})
 			got := warned()
-			if !strings.Contains(got, "Nova could not be asked about 1 server") || !strings.Contains(got, "fence step power cannot start on n1") || strings.Contains(got, "dns") {
+			if !strings.Contains(got, "Nova could not be asked about 1 instance") || !strings.Contains(got, "fence hook power cannot start on n1") || strings.Contains(got, "dns") {
 				w.Errorf("format %d: got %q", format, got)
 			}
 		})

@@ -138,7 +138,7 @@ func (r *room) release() {
 }
 
 func noRoom(need, have int64) error {
-	return fmt.Errorf("the copy needs %d GiB for staging, and the node has %d: raise openstack.staging.size, or make room on the disk of openstack.staging.directory",
+	return fmt.Errorf("the copy needs %d GiB for staging, and the node has %d: raise openstack.staging.size, or free space on the disk of openstack.staging.directory",
 		gib(need), have>>30)
 }
 

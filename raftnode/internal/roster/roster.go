@@ -350,7 +350,7 @@ func Hear(known fsm.Directory, answers []Answer, errs []error) (m Meeting) {
 		if err := errors.Join(errs...); err != nil {
 			m.absent = !slices.ContainsFunc(errs, func(err error) bool { return !absent(err) })
 			if m.untrusted = slices.ContainsFunc(errs, untrusted); m.untrusted {
-				err = fmt.Errorf("the certificates of the two nodes are not from one authority, or one has expired: %w", err)
+				err = fmt.Errorf("the certificates of the two nodes are not from one CA, or one has expired: %w", err)
 			}
 			if m.first = errors.Is(err, identity.ErrFirstRelease); m.first {
 				err = identity.ErrFirstRelease

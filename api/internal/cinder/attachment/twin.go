@@ -32,7 +32,7 @@ func twinRow(x *kit.Exchange, c *fsm.TwinCopy) map[string]any {
 // reserveTwin answers POST attachments. A server that has a real volume cannot become a twin.
 func reserveTwin(x *kit.Exchange, c *fsm.TwinCopy, instance string) error {
 	if c.Twin.ID == "" && hasVolumes(x.State, instance) { //mutant:real-server-becomes-a-twin
-		return web.BadRequest("Invalid volume: Volume %s is a copy that drill %s keeps for a twin. Attach another volume.", c.ID, c.Run.ID)
+		return web.BadRequest("Invalid volume: Volume %s is a copy that drill %s keeps for a test instance. Attach another volume.", c.ID, c.Run.ID)
 	}
 	c.Twin.ID = strings.ToLower(instance)
 	if err := x.Commit(c.ID, fsm.ReserveTwin{Disk: c.ID, Instance: c.Twin.ID}); err != nil {
@@ -53,7 +53,7 @@ func hasVolumes(state *fsm.State, instance string) bool {
 // refuseTwin keeps real volumes from twins (G19), and so keeps twins out of the plans of failovers.
 func refuseTwin(x *kit.Exchange, a fsm.Attachment) error {
 	if x.State.IsTwin(strings.ToLower(a.Instance)) { //mutant:twin-gets-a-real-volume
-		return web.BadRequest("Invalid volume: Server %s is a twin in a drill, and may use only copies. Attach volume %s to another server.", a.Instance, a.VolumeID)
+		return web.BadRequest("Invalid volume: Server %s is a test instance in a drill, and may use only copies. Attach volume %s to another server.", a.Instance, a.VolumeID)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func connectTwin(x *kit.Exchange, c *fsm.TwinCopy) error {
 		return x.JSON(http.StatusOK, map[string]any{"attachment": row})
 	}
 	if err := c.Closed(); err != nil {
-		return fmt.Errorf("connect a twin: %w", err)
+		return fmt.Errorf("connect a test instance: %w", err)
 	}
 	protocol, info, err := askDriver(x, c.Run.Cluster, kit.Connection{VolumeID: c.ID})
 	if err != nil {

@@ -186,7 +186,7 @@ func unanswered(reasons map[string]error) error {
 	}
 	names := slices.Sorted(maps.Keys(reasons))
 	return errors.Join(&web.Fault{
-		Status: http.StatusServiceUnavailable, Code: codeUnreachable, Message: fmt.Sprintf("No answer from %s: whether the level of the log has changed there is not known. "+
+		Status: http.StatusServiceUnavailable, Code: codeUnreachable, Message: fmt.Sprintf("No answer from %s: whether the log level has changed there is not known. "+
 			"All other nodes that were meant have it. Repeat the request, which does no harm; "+
 			"a node that is started again has the level of its configuration.", strings.Join(names, ", ")),
 	}, errors.Join(slices.Collect(maps.Values(reasons))...))

@@ -46,7 +46,7 @@ func planOf(ctx context.Context, c *client.Client, name string, f failoverFlags)
 func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
 	subject := cmp.Or(f.group, name)
 	warning := []string{
-		fmt.Sprintf("A forced failover of %s to %s presumes the site in use lost:", subject, cmp.Or(f.target, "its replication target")),
+		fmt.Sprintf("A forced failover of %s to %s presumes the active site lost:", subject, cmp.Or(f.target, "its replication target")),
 		"what has not been replicated yet stays behind.",
 	}
 	p := stakes(a, cmd, name, f)

@@ -175,7 +175,7 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*move) {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if err != nil {
-		a.Err.Printf("the state of the old sites is unknown (%s); to see it, type: lockstep status\n", err)
+		a.Err.Printf("the state of the former primaries is unknown (%s); to see it, type: lockstep status\n", err)
 	}
 	for _, cl := range clusters {
 		cl.OldSites = slices.DeleteFunc(cl.OldSites, func(old client.OldSite) bool { return old.State != client.OldSiteOpen })

@@ -152,7 +152,7 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 		return err
 	}
 	if cl.Error == "" {
-		return term.Exit(term.ExitRefused, fmt.Errorf("the storage of %s is not ahead of the log: there is nothing to adopt", name))
+		return term.Exit(term.ExitRefused, fmt.Errorf("the storage of %s is not ahead of the Raft log: there is nothing to adopt", name))
 	}
 	a.Err.Printf("%s\n", cl.Error)
 	for _, s := range cl.Sites {
@@ -162,7 +162,7 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 		}
 		a.Err.Printf("site %s: storage %s, epoch %d claim %d, in use: %s%s\n", s.BackendID, s.Identity, s.Epoch, s.Claim, term.YesNo(s.InUse), found)
 	}
-	a.Err.Printf("volumes known to the log: %d\n", cl.Volumes)
+	a.Err.Printf("volumes known to the Raft log: %d\n", cl.Volumes)
 	if warning := advice.BeforeAdoption(cl); warning != "" {
 		a.Err.Say("warning: " + warning)
 	}

@@ -18,9 +18,9 @@ func protectionCommand(a *term.App) *cobra.Command {
 	var q client.ProtectionQuery
 	var wait time.Duration
 	cmd := &cobra.Command{
-		Use: "protection [CLUSTER]", Short: "Show which volumes and servers are not protected, and why",
-		Long: `Show the volumes and servers that a forced failover would not bring back within
-the promise, with each cause and its remedy. Those that could not be checked are
+		Use: "protection [CLUSTER]", Short: "Show which volumes and instances are not protected, and why",
+		Long: `Show the volumes and instances that a forced failover would not bring back within
+the RPO target, with each cause and its remedy. Those that could not be checked are
 "unknown". The exit code is 10 if any is not protected, else 11 if any is unknown.`,
 		Example: "  lockstep protection\n  lockstep protection prod@ceph --cause unreplicated -o json",
 		Args:    term.Arguments("[CLUSTER]"),
@@ -42,7 +42,7 @@ the promise, with each cause and its remedy. Those that could not be checked are
 	cmd.Flags().StringVar(&q.Search, "search", "", "list only those with this text in their name or id")
 	cmd.Flags().BoolVar(&q.All, "all", false, "list the protected ones, too")
 	cmd.Flags().IntVar(&q.Limit, "limit", 20, "rows of each list, up to 1000; 0 lists all, as JSON and YAML do")
-	cmd.Flags().DurationVar(&wait, "nova-wait", 20*time.Second, "how long to wait for Nova before the servers count as unknown")
+	cmd.Flags().DurationVar(&wait, "nova-wait", 20*time.Second, "how long to wait for Nova before the instances count as unknown")
 	return a.MayBeStale(cmd)
 }
 
@@ -51,7 +51,7 @@ func protection(ctx context.Context, a *term.App, c *client.Client, q client.Pro
 	if q.Limit == 0 {
 		read = c.WholeProtection
 	}
-	done := a.IfSlow("still checking; Nova has up to " + wait.String() + " to list its servers")
+	done := a.IfSlow("still checking; Nova has up to " + wait.String() + " to list its instances")
 	p, err := read(ctx, q, wait)
 	if done(); err != nil {
 		return err
@@ -94,7 +94,7 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	case q.Search != "" && q.Cause == "" && !q.All:
 		w.Line("", "Nothing at risk matches. To search the protected ones too, add --all.")
 	case q.Search != "", q.Cause != "", p.VolumeCounts.Unprotected+p.ServerCounts.Unprotected > 0:
-		w.Line("", "No volume or server matches.")
+		w.Line("", "No volume or instance matches.")
 	}
 	if p.OwnOnly {
 		w.Say(advice.OwnOnly)

@@ -32,7 +32,7 @@ func siteForgetCommand(a *term.App) *cobra.Command {
 			if err := a.Confirm(ok, args[1], "forgetting a site", warning); err != nil {
 				return err
 			}
-			done := "forgot site " + args[1] + " of %s: restart the agent of each member with the new storage; the first one binds the site anew"
+			done := "forgot site " + args[1] + " of %s: restart the agent of each member with the new storage; the first one binds the site again"
 			return a.Changing(done, func(c *client.Client, ctx context.Context, cluster string) error {
 				return c.ForgetSite(ctx, cluster, args[1])
 			})(cmd, args)

@@ -191,7 +191,7 @@ func logProgress(s client.Status) string {
 	case s.Leader == "":
 		return "starting: waiting for a leader"
 	}
-	return "starting: asking the leader for the log"
+	return "starting: asking the leader for the Raft log"
 }
 
 // remarks returns the state of a cluster's replication, and what restricts the cluster.

@@ -47,7 +47,7 @@ Then stop Cinder, and give a new dump to 'lockstep import finish'.`,
 		},
 	}
 	flags.register(cmd)
-	cmd.Flags().BoolVar(&onlyPlan, "plan", false, "only say whether this cloud can move; needs no node, and also takes -o markdown")
+	cmd.Flags().BoolVar(&onlyPlan, "plan", false, "only say whether this cloud can be migrated; needs no node, and also takes -o markdown")
 	term.MayPrintMarkdown(cmd, "plan")
 	cmd.AddCommand(readerCommand(a), finishCommand(a))
 	return a.TakesReason(cmd)

@@ -133,9 +133,9 @@ func planContents(p *plan.Plan) string {
 func planVerdict(p *plan.Plan) string {
 	switch {
 	case p.CanFinish:
-		return "This cloud can move, and this dump can finish the import until it is an hour old."
+		return "This cloud can be migrated, and this dump can finish the import until it is an hour old."
 	case p.CanImport:
-		return "This cloud can move. This dump serves for an early pass, and the finish needs a new one."
+		return "This cloud can be migrated. This dump serves for an early pass, and the finish needs a new one."
 	}
-	return "This cloud cannot move yet."
+	return "This cloud cannot be migrated yet."
 }

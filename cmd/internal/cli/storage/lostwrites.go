@@ -51,7 +51,7 @@ func lostCopies(ctx context.Context, c *client.Client, cluster, site string) ([]
 
 func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 	if len(all) == 0 {
-		w.Say("no copy has lost writes")
+		w.Say("no copy has unreplicated writes")
 		return
 	}
 	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "LAST WRITE", "RESCUED AS"}}
@@ -137,7 +137,7 @@ func findLost(ctx context.Context, c *client.Client, cluster, site, name string)
 	switch len(all) {
 	case 0:
 		return client.LostCopy{}, cmp.Or(err, term.Exit(term.ExitRefused,
-			fmt.Errorf("%q is not among the lost writes of %s; type: lockstep lost-writes list %s", name, cmp.Or(site, "any site"), cluster)))
+			fmt.Errorf("%q is not among the unreplicated writes of %s; type: lockstep lost-writes list %s", name, cmp.Or(site, "any site"), cluster)))
 	case 1:
 		return all[0], nil
 	}

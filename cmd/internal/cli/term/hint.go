@@ -121,7 +121,7 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 		}
 		return "'lockstep status' shows the failover, and how to wait for its end"
 	case client.CodeMoving:
-		return "'lockstep status' shows the move, and how to end it"
+		return "'lockstep status' shows the migration from or to Cinder, and how to end it"
 	case client.CodeFrozen:
 		return fmt.Sprintf("'lockstep thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
 	case client.CodeHeld:

@@ -72,9 +72,9 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	case err != nil:
 		return nil, err
 	case d.Cloud == "":
-		return nil, errors.New("this deployment has not moved in from a Cinder: hand its volumes over with `cinder unmanage`")
+		return nil, errors.New("this deployment was not migrated from Cinder: hand its volumes over with `cinder unmanage`")
 	case cloud.ID != d.Cloud: //mutant:export-empties-another-cloud
-		return nil, errors.New("the dump is of another Cinder than the one that moved in: make it with that one's cinder.conf")
+		return nil, errors.New("the dump is of another Cinder than the one that was migrated: make it with that one's cinder.conf")
 	case fsm.TimeOf(db.At) < fsm.TimeOf(d.ImportedAt):
 		return nil, errors.New("the dump is older than the one that was imported: make a new one")
 	}

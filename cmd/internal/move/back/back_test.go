@@ -48,7 +48,7 @@ func TestEachLossBlocksUnlessItIsDroppedByName(t *testing.T) {
 		work          func(d *deployment)
 	}{
 		{"", "volume used on new@lvm", func(d *deployment) { d.volume("used").Cluster = "new@lvm" }},
-		{"", "cinder-scheduler on c: silent for 0s of 1m0s", func(d *deployment) {
+		{"", "cinder-scheduler on c: last heartbeat 0s ago, timeout 1m0s", func(d *deployment) {
 			d.dump = dumpWith(t, rowOf("services", "id", 3, "host", "c", "binary", "cinder-scheduler", "updated_at", d.ImportedAt))
 		}},
 		{"", "prod@ceph at c", func(d *deployment) { d.backend().Site = "c" }},
@@ -109,10 +109,10 @@ func TestWhatCinderHasMadeSinceIsNotDeleted(t *testing.T) {
 
 func TestTheWrongDumpIsRefused(t *testing.T) {
 	for want, change := range map[string]func(*deployment){
-		"another Cinder": func(d *deployment) { d.Cloud = "other" },
-		"not moved in":   func(d *deployment) { d.Cloud = "" },
-		"older":          func(d *deployment) { d.ImportedAt = d.Now },
-		"cut short":      func(d *deployment) { d.dump = d.dump[:1000] },
+		"another Cinder":    func(d *deployment) { d.Cloud = "other" },
+		"not migrated from": func(d *deployment) { d.Cloud = "" },
+		"older":             func(d *deployment) { d.ImportedAt = d.Now },
+		"cut short":         func(d *deployment) { d.dump = d.dump[:1000] },
 	} {
 		d := moveIn(t, dumpWith(t))
 		change(d)

@@ -57,7 +57,7 @@ func lossTexts() []Loss {
 		lostValue:    {What: "ids, numbers or data of drivers that do not fit into Cinder's columns", Remedy: "Change or delete these records."},
 		lostRow: {
 			What:   "records that Cinder has deleted since the import",
-			Remedy: "Delete or unmanage them in Lockstep too. Or restore Cinder's database as it was at the move, and make a new dump.",
+			Remedy: "Delete or unmanage them in Lockstep too. Or restore Cinder's database as it was at the migration, and make a new dump.",
 		},
 		lostChanges: {
 			Name: "cinder-changes", What: "changes to Cinder's database or configuration since the import",

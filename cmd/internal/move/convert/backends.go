@@ -86,7 +86,7 @@ func (c *converter) noteServicesUp() {
 	down := c.downAfter
 	for _, row := range c.rows["services"] {
 		if silent := c.header.At.Sub(lastHeard(row)); silent <= down {
-			c.notes.Addf(plan.ServicesUp, "%s on %s: silent for %s of %s", row.Text("binary"), row.Text("host"), silent.Truncate(time.Second), down)
+			c.notes.Addf(plan.ServicesUp, "%s on %s: last heartbeat %s ago, timeout %s", row.Text("binary"), row.Text("host"), silent.Truncate(time.Second), down)
 		}
 	}
 }

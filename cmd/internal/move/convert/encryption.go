@@ -40,7 +40,7 @@ func (c *converter) lockedIn(v *volume) string {
 	_, section, _ := strings.Cut(v.at.host, "@")
 	switch t := c.types[v.typeID]; {
 	case c.stays[v.typeID]:
-		return "has a type that cannot move"
+		return "has a type that cannot be migrated"
 	case t != nil && t.Encrypted() != (v.KeyID != ""):
 		return "and its type disagree about encryption"
 	case v.KeyID != "" && strings.Contains(strings.ToLower(c.header.Config[section]["volume_driver"]), "nfs"):

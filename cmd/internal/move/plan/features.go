@@ -36,7 +36,7 @@ func missing() []Finding {
 			Remedy: "Delete them in Cinder. If you drop one that is a default, new volumes get another type, and are not encrypted.",
 		},
 		{
-			Code: Backups, Effect: StopsImport, Drop: "backups", What: "Backups that cannot move",
+			Code: Backups, Effect: StopsImport, Drop: "backups", What: "Backups that cannot be migrated",
 			Remedy: "Each example says why. The other backups move. If you drop these, keep Cinder's database: only Cinder can restore them.",
 		},
 		{
@@ -61,7 +61,7 @@ func missing() []Finding {
 		},
 		{
 			Code: Zones, Effect: StopsImport, Drop: "zones", What: "Volumes and groups in another zone than their backend",
-			Remedy: "Correct the backend's zone in Cinder. If you drop their zones, they move and take that of their backend.",
+			Remedy: "Correct the backend's zone in Cinder. If you drop their zones, they are migrated and take that of their backend.",
 		},
 	}
 }
@@ -70,11 +70,11 @@ func differences() []Finding {
 	return []Finding{
 		{
 			Code: Keys, Effect: Informs, What: "Encrypted volumes whose keys the nodes may not read yet",
-			Remedy: "They move and work. But their servers cannot follow a failover until the keys are shared: see docs/encryption.md.",
+			Remedy: "They are migrated, and work. But their instances cannot be recovered after a failover until the keys are shared: see docs/encryption.md.",
 		},
 		{
 			Code: ImageCache, Effect: Informs, What: "Volumes of the image cache",
-			Remedy: "Lockstep fills a cache of its own. They move as ordinary volumes, which you can delete.",
+			Remedy: "Lockstep fills a cache of its own. They are migrated as ordinary volumes, which you can delete.",
 		},
 		{
 			Code: Messages, Effect: Informs, What: "Messages about failed requests",
@@ -90,7 +90,7 @@ func differences() []Finding {
 		},
 		{
 			Code: DisabledServices, Effect: Informs, What: "Disabled members of an enabled cluster",
-			Remedy: "Lockstep's members start enabled. Disable them after the move if the reason still holds.",
+			Remedy: "Lockstep's members start enabled. Disable them after the migration if the reason still holds.",
 		},
 		{
 			Code: BackendNames, Effect: Informs, What: "Types whose volume_backend_name is not the name of a section",
@@ -113,7 +113,7 @@ func differences() []Finding {
 			Remedy: "Each node needs the section notifications, which `lockstep config import` writes for RabbitMQ.",
 		},
 		{
-			Code: Options, Effect: Informs, What: "Options that Lockstep does not follow",
+			Code: Options, Effect: Informs, What: "Options that Lockstep does not honour",
 			Remedy: "Check that the cloud can do without them.",
 		},
 	}

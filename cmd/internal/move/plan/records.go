@@ -23,7 +23,7 @@ const (
 func obstacles() []Finding {
 	return []Finding{
 		{
-			Code: NoBackend, Effect: StopsImport, What: "No backend to move",
+			Code: NoBackend, Effect: StopsImport, What: "No backend to migrate",
 			Remedy: "Check that cinder.conf names the database of a cloud with a cinder-volume service.",
 		},
 		{
@@ -31,7 +31,7 @@ func obstacles() []Finding {
 			Remedy: "Start its service once, or name the present one with `cinder-manage volume update_host`.",
 		},
 		{
-			Code: DeadBackends, Effect: StopsImport, Drop: "dead-backends", What: "Volumes and groups on a backend that has been silent for over a day",
+			Code: DeadBackends, Effect: StopsImport, Drop: "dead-backends", What: "Volumes and groups on a backend that has been unreachable for over a day",
 			Remedy: "If its storage still exists, start its cinder-volume before the next dump. If you drop them, they stay in Cinder's database, and the nodes need no such backend.",
 		},
 		{
@@ -55,11 +55,11 @@ func obstacles() []Finding {
 			Remedy: "Find out whether a driver or a tool needs them.",
 		},
 		{
-			Code: RetiredBackends, Effect: Informs, What: "Empty backends that have been silent for over a day",
-			Remedy: "They do not move. To keep one, start its service before the next dump.",
+			Code: RetiredBackends, Effect: Informs, What: "Empty backends that have been unreachable for over a day",
+			Remedy: "They are not migrated. To keep one, start its service before the next dump.",
 		},
 		{
-			Code: BackendsDown, Effect: Informs, What: "Backends that fell silent before the other services",
+			Code: BackendsDown, Effect: Informs, What: "Backends that became unreachable before the other services",
 			Remedy: "The finish needs a member for each, and its storage. Fix it now. If it is empty and gone for good, remove it with `cinder-manage service remove`.",
 		},
 		{

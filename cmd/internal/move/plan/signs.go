@@ -38,7 +38,7 @@ func signs() []Finding {
 		},
 		{
 			Code: StillFrozen, Effect: Informs, What: "Services that a thaw left disabled",
-			Remedy: "Enable them with `cinder service-enable`. In Lockstep they follow their cluster.",
+			Remedy: "Enable them with `cinder service-enable`. In Lockstep they fail over with their cluster.",
 		},
 		{
 			Code: LostResults, Effect: Informs, What: "Volumes whose replication status contradicts their site",
@@ -46,15 +46,15 @@ func signs() []Finding {
 		},
 		{
 			Code: NotRestored, Effect: Informs, What: "Volumes that a failback left in error",
-			Remedy: "They move in error. Check that their newest data is at the default site, then use `cinder reset-state` on them and their snapshots.",
+			Remedy: "They are migrated with the status error. Check that their newest data is at the default site, then use `cinder reset-state` on them and their snapshots.",
 		},
 		{
-			Code: OutOfReach, Effect: Informs, What: "Volumes that did not follow a failover",
-			Remedy: "They move, and stay in error until a failback gives them their earlier status.",
+			Code: OutOfReach, Effect: Informs, What: "Volumes that did not fail over",
+			Remedy: "They are migrated, and stay in error until a failback gives them their earlier status.",
 		},
 		{
 			Code: OldConnections, Effect: Informs, What: "Attachments of volumes that have failed over",
-			Remedy: "Those made before the failover still lead to the old site, and the dump does not say which. Shelve and unshelve their servers.",
+			Remedy: "Those made before the failover still point to the former primary, and the dump does not say which. Shelve and unshelve their instances.",
 		},
 	}
 }

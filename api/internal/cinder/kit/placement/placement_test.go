@@ -108,11 +108,11 @@ func TestVolumesSpreadUntilEveryPoolIsFull(t *testing.T) {
 	for _, want := range []string{"x", "y", "x", "y", "bb"} {
 		c.goes(obj{"size": 40}, nil, want)
 	}
-	c.goes(obj{"size": 40}, nil, "mycluster@aa#x has room for 20 of 40 GiB; mycluster@aa#y has room for 20 of 40 GiB; solo@bb has room for 10 of 40 GiB")
+	c.goes(obj{"size": 40}, nil, "mycluster@aa#x has capacity for 20 of 40 GiB; mycluster@aa#y has capacity for 20 of 40 GiB; solo@bb has capacity for 10 of 40 GiB")
 	user := cloud{c.With("X-Auth-Token", "user:"+apitest.Project), c.node}
 	id, _ := user.ask(obj{"size": 40}, nil).At(t, "volume", "id").(string)
 	apitest.WantAnswers(t, []apitest.Answered{
-		{"a user learns no figures", user.Do(http.MethodGet, "/v1/volumes/"+id, nil), 200, "solo@bb has no room for 40 GiB"},
+		{"a user learns no figures", user.Do(http.MethodGet, "/v1/volumes/"+id, nil), 200, "solo@bb has no capacity for 40 GiB"},
 		{"message", user.Do(http.MethodGet, "/v3/messages", nil), 200, "Could not find any available weighted backend"},
 		{"pools", c.Do(http.MethodGet, "/v3/scheduler-stats/get_pools", nil), 200, `[{"name":"mycluster@aa#x"},{"name":"mycluster@aa#y"},{"name":"solo@bb#bb"}]`},
 		{"one pool", c.Do(http.MethodGet, "/v3/scheduler-stats/get_pools?detail=1&name=mycluster@aa%23y", nil), 200, `{"allocated_capacity_gb":80,"backend_state":"up","disks":"hdd"`},
@@ -142,7 +142,7 @@ func TestWhatAddsToAPoolNeedsRoomThere(t *testing.T) {
 	manage := func(host string) apitest.Answer {
 		return c.Do(http.MethodPost, "/v3/manageable_volumes", obj{"volume": obj{"host": host, "ref": "lun", "volume_type": ssd}})
 	}
-	const full = "mycluster@aa#y has room for 20 of 30 GiB"
+	const full = "mycluster@aa#y has capacity for 20 of 30 GiB"
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"clone", c.ask(obj{"source_volid": id}, nil), 400, full},
 		{"snapshot", c.Do(http.MethodPost, "/v3/snapshots", obj{"snapshot": obj{"volume_id": id}}), 400, full},

@@ -94,9 +94,9 @@ func (p *Pool) lacksRoom(x *kit.Exchange, r *scheduler.Request) string {
 	case why != "":
 		return why
 	case room < r.GiB && x.Admin:
-		return fmt.Sprintf("has room for %d of %d GiB", room, r.GiB)
+		return fmt.Sprintf("has capacity for %d of %d GiB", room, r.GiB)
 	case room < r.GiB:
-		return fmt.Sprintf("has no room for %d GiB", r.GiB)
+		return fmt.Sprintf("has no capacity for %d GiB", r.GiB)
 	case room != scheduler.Unlimited:
 		p.limit = p.GiB + room
 	}
