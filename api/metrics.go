@@ -132,14 +132,17 @@ func (c *snapshotCollector) votes(out chan<- prometheus.Metric) {
 func (c *snapshotCollector) sites(out chan<- prometheus.Metric, state *fsm.State) {
 	private := c.exchange.Private()
 	for cl := range state.Clusters() {
+		ready := map[string]bool{}
 		for _, o := range preflight.Survey(state, private, &cl, c.exchange.Evidence(cl.Name, c.live)) {
+			ready[o.ID] = o.NotReady().Err == nil
 			gauge(out, "lockstep_site_state", "Always 1; the state of a site, such as lost or away, is a label.", 1,
 				"cluster", cl.Name, "backend_id", o.ID, "state", string(o.State))
-			for mode, obstacle := range map[fsm.Mode]error{fsm.Planned: o.Planned, fsm.Forced: o.Forced} {
-				gauge(out, "lockstep_site_failover_possible", "1 if a failover to the site can work in that mode.", oneIf(obstacle == nil),
+			for mode, blocker := range map[fsm.Mode]error{fsm.Planned: o.Planned, fsm.Forced: o.Forced} {
+				gauge(out, "lockstep_site_failover_possible", "1 if a failover to the site can work in that mode.", oneIf(blocker == nil),
 					"cluster", cl.Name, "backend_id", o.ID, "mode", string(mode))
 			}
 		}
+		c.targets(out, &cl, ready)
 	}
 }
 
@@ -157,7 +160,6 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 			gauge(out, "lockstep_cluster_old_site", "Always 1, for each former primary that is not replicating yet; the state is a label.", 1,
 				"cluster", cl.Name, "backend_id", old.BackendID, "state", string(old.State))
 		}
-		c.targets(out, state, &cl)
 		c.protection(out, state, &cl)
 		c.lastRun(out, state, cl.Name)
 		c.promise(out, state, &cl)
@@ -180,7 +182,7 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 
 // targets sends what this node's member last measured of each replication target, and
 // whether the cluster could fail over to it.
-func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
+func (c *snapshotCollector) targets(out chan<- prometheus.Metric, cl *fsm.Cluster, ready map[string]bool) {
 	for _, r := range c.server.cfg.Replication(cl.Name) {
 		if !r.By(c.node) {
 			continue // its own node exports it
@@ -188,8 +190,7 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.Sta
 		send := func(name, help string, value float64) {
 			gauge(out, "lockstep_replication_"+name, help, value, "cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID)
 		}
-		ready := r.Prevents(state, cl.Name, c.live) == ""
-		send("target_ready", "1 if the cluster could fail over to the target: it follows, the storage is not ahead of the log, the cluster is not held, and a live member could do it.", oneIf(ready))
+		send("target_ready", "1 if a forced failover to the target can work, the target is replicating without a broken replica, and the cluster is not held.", oneIf(ready[r.BackendID]))
 		send("healthy", "1 while replication from the active site to the target is healthy.", oneIf(r.Healthy))
 		send("measured_timestamp_seconds", "Unix time at which the storage last reported the target's replication status.", float64(r.ObservedAt.UnixMilli())/1000)
 		if r.Lag >= 0 {
@@ -250,7 +251,7 @@ func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.Sta
 	}
 	gauge(out, "lockstep_auto_state", "1 for the state of the cluster's policy for automatic failovers, as lockstep auto show names it.", 1, "cluster", cl.Name, "state", shown.State)
 	gauge(out, "lockstep_promise_max_loss_seconds", "The RPO target: the longest span of writes that a forced failover may lose; 0 if none is set.", cl.Promise.MaxLoss.Seconds(), "cluster", cl.Name)
-	for _, p := range preflight.Pledges(state, cl, c.exchange.Evidence(cl.Name, c.live)) {
+	for _, p := range preflight.CheckCompliance(state, cl, c.exchange.Evidence(cl.Name, c.live)) {
 		gauge(out, "lockstep_drill_passed_timestamp_seconds", "Unix time of the last drill of the site that has passed with as many volumes as the drill schedule requires; 0 if none has.",
 			float64(p.PassedAt)/1e6, "cluster", cl.Name, "backend_id", p.Target)
 		for _, b := range fsm.Breaches() {

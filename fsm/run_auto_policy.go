@@ -17,21 +17,22 @@ const (
 	AutoOn     AutoMode = "on"
 )
 
-// DefaultPatience is [AutoTerms.After] unless an operator sets it.
-const DefaultPatience = time.Minute
+// DefaultDetectionTimeout is [AutoTerms.After] unless an operator sets it.
+const DefaultDetectionTimeout = time.Minute
 
 const (
-	leastPatience = 30 * time.Second // longer than an election and a lease
-	longestPause  = 30 * 24 * time.Hour
-	maxPolicies   = 64
+	maxDetectionTimeout = 24 * time.Hour
+	minDetectionTimeout = 30 * time.Second // longer than an election and a lease
+	maxPause            = 30 * 24 * time.Hour
+	maxPolicies         = 64
 )
 
-// AutoTerms is what an operator asks of a policy. The most that a cluster may lose is in its [Promise].
+// AutoTerms holds the settings of a policy. Each cluster's RPO target is in its [Promise].
 type AutoTerms struct {
 	Clusters []string      `cbor:"1,keyasint,omitempty" items:"256"` // in the order in which they fail over
 	Target   string        `cbor:"2,keyasint,omitempty"`
 	Mode     AutoMode      `cbor:"3,keyasint,omitempty"`
-	After    time.Duration `cbor:"4,keyasint,omitempty"` // how long the site must be silent
+	After    time.Duration `cbor:"4,keyasint,omitempty"` // the detection timeout
 	Servers  bool          `cbor:"5,keyasint,omitempty"` // as in [RunOptions]
 	Enable   bool          `cbor:"6,keyasint,omitempty"`
 }
@@ -40,7 +41,7 @@ type AutoTerms struct {
 type AutoPolicy struct {
 	Name        string    `cbor:"1,keyasint,omitempty"`
 	Terms       AutoTerms `cbor:"2,keyasint,omitzero"`
-	Version     uint64    `cbor:"3,keyasint,omitempty"` // log index of its last change; a verdict is about one version
+	Version     uint64    `cbor:"3,keyasint,omitempty"` // log index of its last change; an evaluation is about one version
 	ChangedBy   string    `cbor:"4,keyasint,omitempty"`
 	PausedUntil Time      `cbor:"5,keyasint,omitempty"`
 	Disarmed    bool      `cbor:"6,keyasint,omitempty"` // it has acted, or a restore may have forgotten that
@@ -49,7 +50,7 @@ type AutoPolicy struct {
 	Pending []string `cbor:"8,keyasint,omitempty"` // the clusters that this run has not released yet
 
 	Verdict AutoVerdict   `cbor:"9,keyasint,omitzero"`
-	History []AutoVerdict `cbor:"10,keyasint,omitempty"` // the last ones about a silent site, the newest first
+	History []AutoVerdict `cbor:"10,keyasint,omitempty"` // the last decisions about an outage, the newest first
 }
 
 // Request returns the failover of one of the policy's clusters.
@@ -58,7 +59,14 @@ func (p *AutoPolicy) Request(cluster string) RequestFailover {
 	if o.Servers {
 		o.With = allBut(p.Terms.Clusters, cluster)
 	}
-	return RequestFailover{Cluster: cluster, Target: p.Terms.Target, Mode: Forced, Reason: "the site is silent", RequestedBy: "policy " + p.Name, Run: &o}
+	return RequestFailover{
+		Cluster:     cluster,
+		Target:      p.Terms.Target,
+		Mode:        Forced,
+		Reason:      "the site is silent", // enters the replicated state, so it must not change
+		RequestedBy: "policy " + p.Name,
+		Run:         &o,
+	}
 }
 
 func allBut(names []string, name string) (rest []string) {
@@ -108,13 +116,14 @@ type SetAuto struct {
 
 func (c SetAuto) apply(s *State, m Meta) error {
 	p, exists := s.AutoPolicy(c.Name)
-	if err := cmp.Or(s.CheckAuto(c), s.interrupt(&p)); err != nil {
+	if err := cmp.Or(s.CheckAuto(c), s.refuseWhileFencing(&p)); err != nil {
 		return err
 	}
 	if !exists && len(c.Terms.Clusters) == 0 {
 		return noPolicy(c.Name)
 	}
-	p.Name, p.Terms = c.Name, c.Terms
+	p.Name = c.Name
+	p.Terms = c.Terms
 	s.changePolicy(&p, c.By, m)
 	return nil
 }
@@ -123,7 +132,8 @@ func noPolicy(name string) error { return refuseField(ErrNotFound, AutoNotFound,
 
 // CheckAuto returns what is wrong with the terms of a command.
 func (s *State) CheckAuto(c SetAuto) error {
-	switch _, exists := s.policies.Get(c.Name); {
+	_, exists := s.policies.Get(c.Name)
+	switch {
 	case len(c.Terms.Clusters) == 0:
 		return nil
 	case !exists && s.policies.Len() >= maxPolicies:
@@ -133,10 +143,12 @@ func (s *State) CheckAuto(c SetAuto) error {
 	}
 	for i, name := range c.Terms.Clusters {
 		_, known := s.clusters.Get(name)
-		switch other, taken := s.AutoPolicyOf(name); {
+		other, taken := s.AutoPolicyOf(name)
+		listedTwice := slices.Index(c.Terms.Clusters, name) < i
+		switch {
 		case !known:
 			return refuseField(ErrNotFound, ClusterOrHostNotFound, "clusters", name)
-		case taken && other.Name != c.Name, slices.Index(c.Terms.Clusters, name) < i:
+		case taken && other.Name != c.Name, listedTwice:
 			return refuseField(ErrConflict, ClusterHasPolicy, "clusters", name, cmp.Or(other.Name, c.Name))
 		case len(s.Targets(name)) == 0:
 			return refuseField(ErrInvalid, AutoWithoutTarget, "target", c.Terms.Target, name)
@@ -144,7 +156,8 @@ func (s *State) CheckAuto(c SetAuto) error {
 			return refuseField(ErrInvalid, AutoWithoutTarget, "target", c.Terms.Target, name).allowing(s.BackendIDs(name)...)
 		}
 	}
-	return cmp.Or(checkName("name", c.Name), checkSpan("after", cmp.Or(c.Terms.After, 1), leastPatience, 24*time.Hour))
+	timeout := cmp.Or(c.Terms.After, 1) // checkSpan accepts zero, but a policy needs a timeout
+	return cmp.Or(checkName("name", c.Name), checkSpan("after", timeout, minDetectionTimeout, maxDetectionTimeout))
 }
 
 // ArmAuto lets a policy act again, or else pauses it.
@@ -159,59 +172,77 @@ func (c ArmAuto) apply(s *State, m Meta) error {
 	if !ok {
 		return noPolicy(c.Name)
 	}
-	if err := cmp.Or(checkSpan("duration", c.Pause, time.Second, longestPause), s.interrupt(&p)); err != nil {
+	if err := cmp.Or(checkSpan("duration", c.Pause, time.Second, maxPause), s.refuseWhileFencing(&p)); err != nil {
 		return err
 	}
-	if p.PausedUntil = m.At.add(c.Pause); c.Pause == 0 {
-		p.PausedUntil, p.Disarmed = 0, false
+	if c.Pause == 0 {
+		p.PausedUntil = 0
+		p.Disarmed = false
+	} else {
+		p.PausedUntil = m.At.add(c.Pause)
 	}
 	s.changePolicy(&p, c.By, m)
 	return nil
 }
 
-// interrupt returns an error if it is too late for an operator to change a policy, because its fence has begun.
-func (s *State) interrupt(p *AutoPolicy) error {
-	if s.fencesFor(p) {
+// refuseWhileFencing returns an error if it is too late to change a policy, because its fence has begun.
+func (s *State) refuseWhileFencing(p *AutoPolicy) error {
+	if s.isFencing(p) {
 		return refuseField(ErrConflict, AutoAtWork, "name", p.Name, p.Run)
 	}
 	return nil
 }
 
-// fencesFor reports whether a policy's run has begun its fence, and waits for its release.
-func (s *State) fencesFor(p *AutoPolicy) bool {
+// isFencing reports whether a policy's run has begun its fence, and waits for its release.
+func (s *State) isFencing(p *AutoPolicy) bool {
 	r, _ := s.Run(p.Run)
 	stage := s.AutoStage(p.Name)
-	return stage == AutoFencing || stage == AutoFenced && r.awaitsRelease()
+	return stage == AutoFencing || (stage == AutoFenced && r.awaitsRelease())
 }
 
+// changePolicy stores a new version of a policy, which voids every evaluation of the old one.
 func (s *State) changePolicy(p *AutoPolicy, by string, m Meta) {
 	if s.AutoStage(p.Name) == AutoOpened { //mutant:pause-does-not-stop-the-fence
-		s.withdraw(p, "an operator has changed it", m)
+		s.cancelFenceRun(p, "an operator has changed it", m)
 	}
-	p.Version, p.ChangedBy, p.Pending = m.Index, by, nil
-	if s.putPolicy(p); len(p.Terms.Clusters) == 0 {
+	p.Version = m.Index
+	p.ChangedBy = by
+	p.Pending = nil
+	s.putOrDeletePolicy(p)
+}
+
+// putOrDeletePolicy stores a policy, or deletes it if it has no clusters.
+func (s *State) putOrDeletePolicy(p *AutoPolicy) {
+	if len(p.Terms.Clusters) == 0 {
 		s.policies.Delete(p.Name)
+		return
 	}
+	s.putPolicy(p)
 }
 
-// disarm follows a restore or an adoption, because the state may not tell that a cluster's policy has acted.
+// disarm disarms a cluster's policy after a restore or an adoption, because the state may have
+// forgotten that the policy has acted.
 func (s *State) disarm(cluster string, m Meta) {
-	if p, ok := s.AutoPolicyOf(cluster); ok && p.Terms.Mode == AutoOn {
-		if r, _ := s.Run(p.Run); s.fencesFor(&p) {
-			s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
-		}
-		s.changePolicy(&p, p.ChangedBy, m)
-		p.Disarmed = true //mutant:restored-policy-acts-again
-		s.putPolicy(&p)
+	p, ok := s.AutoPolicyOf(cluster)
+	if !ok || p.Terms.Mode != AutoOn {
+		return
 	}
+	if s.isFencing(&p) {
+		r, _ := s.Run(p.Run)
+		s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
+	}
+	s.changePolicy(&p, p.ChangedBy, m)
+	p.Disarmed = true //mutant:restored-policy-acts-again
+	s.putPolicy(&p)
 }
 
-// leavePolicy follows the removal of a cluster.
+// leavePolicy takes a removed cluster out of its policy.
 func (s *State) leavePolicy(cluster string) {
-	if p, ok := s.AutoPolicyOf(cluster); ok {
-		p.Terms.Clusters, p.Pending = allBut(p.Terms.Clusters, cluster), allBut(p.Pending, cluster)
-		if s.putPolicy(&p); len(p.Terms.Clusters) == 0 {
-			s.policies.Delete(p.Name)
-		}
+	p, ok := s.AutoPolicyOf(cluster)
+	if !ok {
+		return
 	}
+	p.Terms.Clusters = allBut(p.Terms.Clusters, cluster)
+	p.Pending = allBut(p.Pending, cluster)
+	s.putOrDeletePolicy(&p)
 }

@@ -207,7 +207,7 @@ func (c ClaimStep) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if r.awaitsVerdict(m) {
+	if r.awaitsFenceApproval(m) {
 		return c.Task.stale()
 	}
 	st.enter(StepRunning, nil, m)

@@ -80,6 +80,8 @@ type PeerStatus struct {
 	Release     string
 	Format      int
 	SlowSync    time.Duration // how long a sync of its disk takes; 0 unless that is slow
+
+	Incompatible bool // it runs 0.1.0, which does not work with later releases
 }
 
 // Peers returns the nodes in the Raft configuration, sorted by id.
@@ -109,6 +111,7 @@ func (n *Node) Peers() ([]PeerStatus, error) {
 func (n *Node) describe(p *PeerStatus) {
 	said, _ := n.roster.Said(p.ID)
 	p.Alive, p.LastContact, p.Failure = n.roster.Reached(p.ID)
+	p.Incompatible = n.roster.FirstRelease(p.ID)
 	p.Dialled = p.Raft
 	if n.cfg.wire != nil {
 		var failure string

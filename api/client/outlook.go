@@ -15,7 +15,25 @@ type Outlook struct {
 	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
 
 	Drillable bool `json:"drillable,omitempty"` // a drill of the site would be admitted now, and has volumes to copy
+
+	// Readiness is zero for the active site, and in the answer of a node before 0.5.0.
+	Readiness Readiness `json:"readiness,omitzero"`
 }
+
+// Readiness says whether a target fully protects its cluster: a forced failover can work, the target
+// replicates, and the cluster serves.
+type Readiness struct {
+	State   string `json:"state"`             // TargetReady, TargetNotReady or TargetUnknown
+	Code    string `json:"code,omitempty"`    // of the first condition that stands in the way; later releases add codes
+	Message string `json:"message,omitempty"` // that condition in words
+}
+
+// States of a [Readiness].
+const (
+	TargetReady    = "ready"
+	TargetNotReady = "not_ready"
+	TargetUnknown  = "unknown" // the node has no leader, or no recent measurement
+)
 
 // States of a site in an [Outlook].
 const (

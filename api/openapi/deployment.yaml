@@ -383,6 +383,12 @@ components:
         error: {is: text, description: The driver's own words. Empty if it reports no problem.}
         planned: prospect
         forced: prospect
+        readiness?:
+          description: Whether the target fully protects its cluster. Absent for the active site.
+          record:
+            state: {type: string, enum: [ready, not_ready, unknown]}
+            code?: {is: text, description: "The first condition that stands in the way, such as `stuck_member`. Later releases add codes."}
+            message?: {is: text, description: That condition in words.}
         drillable?: {is: boolean, description: "A drill of the site would be admitted now, and has volumes to copy."}
         loss?:
           description: What a forced failover would lose. Absent unless one can work.

@@ -13,66 +13,73 @@ import (
 //nolint:gochecknoglobals // tables of constants, which Go cannot have
 var (
 	autoPasses = map[string]string{
-		"armed":    "the policy is armed, and no operator is at work",
-		"request":  "the log would accept the failover",
-		"heard":    "a majority of the voters answers",
-		"silent":   "no member has had an answer from the site for {span}",
+		"armed":    "the policy is armed, and no operator is working on its clusters",
+		"request":  "the failover would be accepted",
+		"heard":    "a quorum of voters responds",
+		"silent":   "the active site has been unreachable from every member for {span}",
 		"target":   "{who} reaches {target}",
-		"driver":   "the driver can tell a lost site from a broken line",
-		"received": "{target} has received nothing for {span}",
-		"loss":     "{target} lacked {span} of writes to {cluster} at the last contact, and may lack {limit}",
-		"servers":  "Nova answers, and has a compute host for {target}",
-		"fence":    "a member can run each fence step",
-		"sites":    "a majority outlives the site",
+		"driver":   "the driver can tell a site loss from a network partition",
+		"received": "{target} has received no replication heartbeat for {span}",
+		"loss":     "{target} was {span} behind {cluster} at the last contact, within the RPO target of {limit}",
+		"servers":  "Nova is reachable, and has a compute host for {target}",
+		"fence":    "a member can run each fence hook",
+		"sites":    "a quorum survives the loss of the active site",
 		"drill":    "a drill of {target} has passed",
 	}
 	autoFaults = map[preflight.Fault]string{
-		preflight.Paused:          "the policy is paused: to end that, run `lockstep auto arm {policy}`",
-		preflight.Disarmed:        "the policy has acted or tried to, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
-		preflight.ClusterFrozen:   "{cluster} is frozen: to end that, run `lockstep thaw {cluster}`",
-		preflight.ClusterHeld:     "{cluster} is held after a failed failover: see `lockstep cluster show {cluster}`",
-		preflight.ClusterMoves:    "{cluster} is failing over: see `lockstep cluster show {cluster}`",
-		preflight.RunOpen:         "{cluster} has an open run: see `lockstep run show {who}`",
-		preflight.TargetOld:       "{target} does not follow {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
-		preflight.AtTarget:        "{cluster} works at {target} already: name another target with `lockstep auto set {policy} --to SITE`, or fail back if it has failed over",
-		preflight.Scattered:       "{cluster} and {who} work at different sites: give each a policy of its own",
-		preflight.LogRefuses:      "the log would refuse the failover of {cluster}: {error}",
-		preflight.FewHeard:        "too few voters have answered the leader: see `lockstep quorum show`",
-		preflight.Answers:         "the site of {cluster} has answered {who} within {limit}",
-		preflight.Unasked:         "no member of {cluster} has asked its site in vain for {limit}",
-		preflight.TargetUnreached: "no live member of {cluster} at {target} reaches the storage there: see `lockstep cluster show {cluster}`",
-		preflight.NoTestimony:     "the driver of {cluster} lacks the capability testify: fail over by hand, or ask its vendor",
-		preflight.Impatient:       "the storage of {cluster} reports only every {span}: run `lockstep auto set {policy} --after {limit}`",
-		preflight.NoPulse:         "no member of {cluster} has seen signs of replication at {target} while the site worked: check the replication in both directions",
-		preflight.Receives:        "{target} has had contact with the site of {cluster} within {limit}, or no member has watched it for that long",
-		preflight.NoPromise:       "{cluster} has no limit of loss: run `lockstep promise set {cluster} --max-loss 5m`",
-		preflight.LossUnknown:     "no member knows what {target} lacks of {cluster}: see `lockstep cluster show {cluster}`",
-		preflight.LossTooLarge:    "{target} lacked {span} of writes to {cluster} at the last contact, and may lack only {limit}",
-		preflight.NoNova:          "no member of {cluster} knows Nova: set openstack.nova, or pass --servers=false",
-		preflight.NoHosts:         "Nova does not answer the members at {target}, or has no compute host there: see `lockstep servers list {cluster} {target}`",
-		preflight.NoFence:         "{cluster} has no fence: add a step with `when: fence` to the configuration of its nodes",
-		preflight.FenceMissing:    "no live member of {first} at {target} can run the fence step {who}: install it there",
-		preflight.FenceFailed:     "the fence has failed, so nothing was promoted: see `lockstep run show {who}`",
-		preflight.SiteBack:        "the site of {cluster} answers again, and nothing was promoted: run `lockstep run cancel {who}`, power on what the fence has reached, and run `lockstep auto arm {policy}`",
-		preflight.NoThirdSite:     "the voters stand at fewer than three sites: add a witness at a third one, and set `site` on every node",
-		preflight.NoMajority:      "without {who}, too few voters are left: see `lockstep quorum show`",
-		preflight.NoDrill:         "no drill of {cluster} has passed at {target} since its last switch, or none as large as its promise asks: run `lockstep drill {cluster} {target}`",
-		preflight.FaultyReplica:   "a drill has found a faulty replica of {cluster} at {target}: do what `lockstep drills show {who}` says, and drill again",
+		preflight.Paused:             "the policy is paused: to end that, run `lockstep auto arm {policy}`",
+		preflight.Disarmed:           "the policy has acted or tried to, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
+		preflight.ClusterFrozen:      "{cluster} is frozen: to end that, run `lockstep thaw {cluster}`",
+		preflight.ClusterHeld:        "{cluster} is blocked to prevent split brain after a failed failover: see `lockstep cluster show {cluster}`",
+		preflight.ClusterMoves:       "{cluster} is failing over: see `lockstep cluster show {cluster}`",
+		preflight.RunOpen:            "{cluster} has an open run: see `lockstep run show {who}`",
+		preflight.TargetOld:          "{target} has not replicated {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
+		preflight.AtTarget:           "{target} is already the active site of {cluster}: name another target with `lockstep auto set {policy} --to SITE`, or fail back if it has failed over",
+		preflight.Scattered:          "{cluster} and {who} have different active sites: give each cluster its own policy",
+		preflight.LogRefuses:         "the failover of {cluster} would be refused: {error}",
+		preflight.Blocked:            "{cluster} cannot fail over to {target}: {error}",
+		preflight.NoQuorum:           "the leader cannot reach a quorum of voters: see `lockstep quorum show`",
+		preflight.SiteResponds:       "the active site of {cluster} has answered {who} within {limit}",
+		preflight.ProbedTooBriefly:   "no member of {cluster} has found the active site unreachable for {limit}",
+		preflight.TargetUnreached:    "no live member of {cluster} at {target} reaches the storage there: see `lockstep cluster show {cluster}`",
+		preflight.NoHeartbeatSupport: "the driver of {cluster} reports no replication heartbeats (it lacks the capability testify): fail over manually, or ask the driver's vendor",
+		preflight.TimeoutTooShort:    "the storage of {cluster} sends a replication heartbeat only every {span}: run `lockstep auto set {policy} --after {limit}`",
+		preflight.NoHeartbeat:        "no member of {cluster} has seen replication heartbeats at {target} while the site worked: check the replication in both directions",
+		preflight.HeartbeatRecent:    "{target} has received a replication heartbeat of {cluster} within {limit}, or no member has probed {target} for that long",
+		preflight.NoPromise:          "{cluster} has no RPO target: run `lockstep promise set {cluster} --max-loss 5m`",
+		preflight.LossUnknown:        "the replication lag of {cluster} at {target} is unknown: see `lockstep cluster show {cluster}`",
+		preflight.LossTooLarge:       "{target} was {span} behind {cluster} at the last contact, which exceeds the RPO target of {limit}",
+		preflight.NoNova:             "no member of {cluster} is configured for Nova: set openstack.nova, or pass --servers=false",
+		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep servers list {cluster} {target}`",
+		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `steps` in the configuration of its nodes",
+		preflight.FenceMissing:       "no live member of {first} at {target} can run the fence hook {who}: install it there",
+		preflight.FenceFailed:        "the fence has failed, so nothing was promoted: see `lockstep run show {who}`",
+		preflight.SiteBack:           "the site of {cluster} answers again, and nothing was promoted: run `lockstep run cancel {who}`, power on the fenced hosts, and run `lockstep auto arm {policy}`",
+		preflight.NoThirdSite:        "the voters run at fewer than three sites: add a witness at a third one, and set `site` on every node",
+		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep quorum show`",
+		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target}`",
+		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target}: do what `lockstep drills show {who}` says, and drill again",
 	}
 )
 
-// Ruling words a check of a policy.
-func Ruling(p *fsm.AutoPolicy, r preflight.Ruling) string {
+// PolicyCheck returns the sentence for the result of an auto-failover policy's check.
+func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 	if r.Check == "servers" && !p.Terms.Servers {
-		return "no server is to follow"
+		return "the policy recovers no instances"
 	}
 	cause := ""
 	if r.Err != nil {
 		cause = fmt.Sprintf("%.500s", Error(r.Err))
 	}
 	return strings.NewReplacer(
-		"{policy}", p.Name, "{target}", p.Terms.Target, "{first}", p.Terms.Clusters[0], "{cluster}", r.Cluster, "{who}", r.Who,
-		"{span}", r.Span.Round(time.Second).String(), "{limit}", r.Limit.String(), "{error}", cause,
+		"{policy}", p.Name,
+		"{target}", p.Terms.Target,
+		"{first}", p.Terms.Clusters[0],
+		"{cluster}", r.Cluster,
+		"{who}", r.Who,
+		"{span}", r.Span.Round(time.Second).String(),
+		"{limit}", r.Limit.String(),
+		"{error}", cause,
 	).Replace(cmp.Or(autoFaults[r.Fault], autoPasses[r.Check]))
 }
 

@@ -23,13 +23,13 @@ type Words struct {
 func Finding(found preflight.Finding, mode fsm.Mode) Words {
 	switch f := found.(type) {
 	case preflight.Request:
-		return request(f)
+		return requestWords(f)
 	case preflight.Quorum:
-		return quorum(f)
+		return quorumWords(f)
 	case preflight.Reach:
-		return reach(f)
+		return reachWords(f)
 	case preflight.Replication:
-		w := replication(f, mode)
+		w := replicationWords(f, mode)
 		if n := f.Replicas.Excluded(); n > 0 {
 			w.Message += fmt.Sprintf(" (not counting %s with a broken or syncing replica)", Count(n, "volume"))
 		}
@@ -45,12 +45,14 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return consistency(f, mode)
 	case preflight.Copies:
 		return copies(f, mode)
+	case preflight.Problems:
+		return readinessWords(f)
 	case preflight.Members:
-		return members(f)
+		return membersWords(f)
 	case preflight.Volumes:
-		return volumes(f)
+		return volumesWords(f)
 	case preflight.Attachments:
-		return attachments(f)
+		return attachmentsWords(f)
 	case preflight.Backups:
 		return backups(f)
 	case preflight.Migrations:
@@ -58,26 +60,37 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 	case preflight.KeyReport:
 		return keys(f)
 	case preflight.Steps:
-		return steps(f)
-	case preflight.Pledge:
+		return stepsWords(f)
+	case preflight.Compliance:
 		return promise(f)
 	}
 	return Words{}
 }
 
-func request(r preflight.Request) Words {
-	w := Words{Value: "accepted", Threshold: "accepted", Message: "the deployment accepts it"}
+func requestWords(r preflight.Request) Words {
+	w := Words{Value: "accepted", Threshold: "accepted", Message: "the request is valid"}
 	switch {
 	case r.Refused != nil:
-		w.Value, w.Message = "refused", Error(r.Refused)
+		w.Value = "refused"
+		w.Message = Error(r.Refused)
 	case r.Idle:
-		w.Message = fmt.Sprintf("it works on %s already: nothing would change", r.To)
+		w.Message = fmt.Sprintf("%s is already the active site: nothing would change", r.To)
 	}
 	return w
 }
 
-func quorum(q preflight.Quorum) Words {
-	able, all, needed := q.Votes.Able(), len(q.Votes), q.Votes.Needed()
+func readinessWords(problems preflight.Problems) Words {
+	var reasons []string
+	for _, p := range problems {
+		reasons = append(reasons, Error(p.Err))
+	}
+	return Words{Value: strconv.Itoa(len(problems)), Threshold: "0 problems", Message: strings.Join(reasons, "; ")}
+}
+
+func quorumWords(q preflight.Quorum) Words {
+	able := q.Votes.Able()
+	all := len(q.Votes)
+	needed := q.Votes.Needed()
 	message := fmt.Sprintf("%d of %d voters are up, %d are needed", able, all, needed)
 	if q.Fragile != "" {
 		message = fmt.Sprintf("if the nodes at site %s are lost, too, %d of %d voters are up, and %d are needed: the failover stops until they return", q.Fragile, able, all, needed)
@@ -85,21 +98,24 @@ func quorum(q preflight.Quorum) Words {
 	return Words{Value: strconv.Itoa(able), Threshold: fmt.Sprint("at least ", needed), Message: message}
 }
 
-func reach(r preflight.Reach) Words {
+func reachWords(r preflight.Reach) Words {
 	w := Words{Value: "reached", Threshold: "reached", Message: "the members reach the target", MeasuredAt: r.At}
 	switch {
 	case r.NoExecutor != nil:
-		w.Value, w.Message = "no executor", Refusal(r.NoExecutor)
+		w.Value = "no executor"
+		w.Message = Refusal(r.NoExecutor)
 	case r.Unreached != nil:
-		w.Value, w.Message = "not reached", Error(r.Unreached)
+		w.Value = "not reached"
+		w.Message = Error(r.Unreached)
 	}
 	return w
 }
 
-func replication(r preflight.Replication, mode fsm.Mode) Words {
+func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	lag := Lag(r.Lag)
-	w := Words{Value: cmp.Or(lag, "unknown"), Threshold: fmt.Sprint("follows, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
-	switch lacks, _ := r.Lacks(); {
+	w := Words{Value: cmp.Or(lag, "unknown"), Threshold: fmt.Sprint("replicating, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
+	lacks, _ := r.Lacks()
+	switch {
 	case (r.Health == preflight.Unmeasured || r.Health == preflight.Stale) && r.Contact.LagKnown:
 		w.MeasuredAt = r.Contact.At.Time()
 		w.Message = fmt.Sprintf("no member has a recent measurement; the target was up to %s behind at the last contact: a forced failover may lose those writes, and any since",
@@ -110,26 +126,26 @@ func replication(r preflight.Replication, mode fsm.Mode) Words {
 		w.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", r.Age.Round(time.Second))
 	case r.SourceLost && r.Reachable && lacks >= 0 && (r.Contact.LagKnown || r.Replicas.Excluded() > 0):
 		w.Value = Lag(lacks)
-		w.Message = fmt.Sprintf("the target was %s behind when the site in use last worked: a forced failover loses those writes, and any that servers have made there since", w.Value)
+		w.Message = fmt.Sprintf("the target was %s behind when the active site last worked: a forced failover loses those writes, and any that instances have made there since", w.Value)
 	case r.Health == preflight.Untold:
-		w.Message = "the driver cannot tell whether the target follows: look at the storage to see what would be lost"
+		w.Message = "the driver cannot tell whether the target is replicating: check the storage to see what would be lost"
 	case r.Health == preflight.Broken && r.Lag < 0:
-		w.Message = "the target does not follow: " + whyBroken(r.Measurement)
+		w.Message = "the target is not replicating: " + whyBroken(r.Measurement)
 	case r.Health == preflight.Broken:
-		w.Message = fmt.Sprintf("the target does not follow, and is %s behind: %s", lag, whyBroken(r.Measurement))
+		w.Message = fmt.Sprintf("the target is not replicating, and is %s behind: %s", lag, whyBroken(r.Measurement))
 	case r.Lag < 0:
-		w.Message = "the target follows, but the driver does not know how far it is behind: a forced failover loses that, and a planned one waits for it"
+		w.Message = "the target is replicating, but the driver does not know how far it is behind: a forced failover loses that, and a planned one waits for it"
 	case r.Lag >= preflight.LongLag:
-		w.Message = fmt.Sprintf("the target follows, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
+		w.Message = fmt.Sprintf("the target is replicating, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
 	case mode == fsm.Forced:
-		w.Message = fmt.Sprintf("the target follows; the writes of the last %s may be lost", lag)
+		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", lag)
 	default:
-		w.Message = fmt.Sprintf("the target follows, %s behind; nothing is lost", lag)
+		w.Message = fmt.Sprintf("the target is replicating, %s behind; nothing is lost", lag)
 	}
 	return w
 }
 
-func whyBroken(m preflight.Measurement) string { return cmp.Or(m.Error, "it does not answer") }
+func whyBroken(m preflight.Measurement) string { return cmp.Or(m.Error, "the site is unreachable") }
 
 // Lag returns a replication lag as people see it, or "" if it is negative and so unknown.
 func Lag(lag time.Duration) string {
@@ -139,11 +155,11 @@ func Lag(lag time.Duration) string {
 	return lag.Round(100 * time.Millisecond).String()
 }
 
-func members(m preflight.Members) Words {
+func membersWords(m preflight.Members) Words {
 	follow := m.All - len(m.Absent)
-	w := Words{Value: strconv.Itoa(follow), Threshold: fmt.Sprint("all ", m.All), Message: fmt.Sprintf("all %d follow", m.All)}
+	w := Words{Value: strconv.Itoa(follow), Threshold: fmt.Sprint("all ", m.All), Message: fmt.Sprintf("all %d switch", m.All)}
 	if len(m.Absent) > 0 {
-		w.Message = fmt.Sprintf("%d of %d follow, without %s", follow, m.All, m.Absent)
+		w.Message = fmt.Sprintf("%d of %d switch, without %s", follow, m.All, m.Absent)
 	}
 	return w
 }
@@ -151,18 +167,21 @@ func members(m preflight.Members) Words {
 // maxGroups bounds how many groups a finding names.
 const maxGroups = 5
 
-func volumes(v preflight.Volumes) Words {
-	fates := fmt.Sprintf("%d follow", v.Follow)
+func volumesWords(v preflight.Volumes) Words {
+	outcomes := fmt.Sprintf("%d fail over", v.Follow)
+	if v.Broken > 0 {
+		outcomes += fmt.Sprintf(", %d with a broken replica may not", v.Broken)
+	}
 	if v.Unreplicated > 0 {
-		fates += fmt.Sprintf(", %d stay because their type is not replicated", v.Unreplicated)
+		outcomes += fmt.Sprintf(", %d stay because their type is not replicated", v.Unreplicated)
 	}
 	if v.Missed > 0 {
-		fates += fmt.Sprintf(", %d stay where an earlier failover has left them", v.Missed)
+		outcomes += fmt.Sprintf(", %d stay where an earlier failover has left them", v.Missed)
 	}
 	if v.Uncopied > 0 {
-		fates += fmt.Sprintf(", %d created since the last sync may have no replica", v.Uncopied)
+		outcomes += fmt.Sprintf(", %d created since the last sync may have no replica", v.Uncopied)
 	}
-	parts := []string{fates}
+	parts := []string{outcomes}
 	for _, g := range v.TakenAlong[:min(len(v.TakenAlong), maxGroups)] {
 		parts = append(parts, fmt.Sprintf("group %s leaves %s, where it has its newest data", cmp.Or(g.Name, g.ID), g.Site))
 	}
@@ -172,30 +191,30 @@ func volumes(v preflight.Volumes) Words {
 	return Words{Value: strconv.Itoa(v.Stay()), Threshold: "0 stay", Message: strings.Join(parts, "; ")}
 }
 
-func attachments(a preflight.Attachments) Words {
-	var fates []string
+func attachmentsWords(a preflight.Attachments) Words {
+	var outcomes []string
 	if a.Cut > 0 {
-		fates = append(fates, fmt.Sprintf("%d lose their volume, because it stays", a.Cut))
+		outcomes = append(outcomes, fmt.Sprintf("%d lose their volume, because it stays", a.Cut))
 	}
 	switch {
 	case a.Reconnect == 0:
 	case a.Follow:
-		fates = append(fates, fmt.Sprintf("%d must connect again, which the run does only for Nova's servers", a.Reconnect))
+		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect, which the run does only for Nova instances", a.Reconnect))
 	case a.Nova:
-		fates = append(fates, fmt.Sprintf("%d must connect again afterwards; for Nova's servers to follow, add --servers", a.Reconnect))
+		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to recover Nova instances, add --servers", a.Reconnect))
 	default:
-		fates = append(fates, fmt.Sprintf("%d must connect again afterwards; to list them, type: lockstep attachment list --stale", a.Reconnect))
+		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to list them, type: lockstep attachment list --stale", a.Reconnect))
 	}
-	return Words{Value: strconv.Itoa(a.Reconnect + a.Cut), Threshold: "0 connected", Message: cmp.Or(strings.Join(fates, "; "), "no server is connected")}
+	return Words{Value: strconv.Itoa(a.Reconnect + a.Cut), Threshold: "0 connected", Message: cmp.Or(strings.Join(outcomes, "; "), "no instance is connected")}
 }
 
-func steps(s preflight.Steps) Words {
+func stepsWords(s preflight.Steps) Words {
 	parts := []string{strings.Join(s.Names, ", ")}
 	if len(s.Unable) > 0 {
-		parts = append(parts, fmt.Sprintf("no member that is up can run %s: start a node that has the program, or openstack.nova for servers", strings.Join(s.Unable, ", ")))
+		parts = append(parts, fmt.Sprintf("no member that is up can run %s: start a node that has the hook, or openstack.nova for instances", strings.Join(s.Unable, ", ")))
 	}
 	if len(s.Missing) > 0 {
-		parts = append(parts, fmt.Sprintf("a program is missing on %s, or cannot start: to see why, read the log there, or type there: lockstep config validate CONFIG", strings.Join(s.Missing, ", ")))
+		parts = append(parts, fmt.Sprintf("a hook is missing on %s, or cannot start: to see why, read the log there, or type there: lockstep config validate CONFIG", strings.Join(s.Missing, ", ")))
 	}
 	return Words{Value: strconv.Itoa(len(s.Names) - len(s.Unable)), Threshold: fmt.Sprint("all ", len(s.Names)), Message: strings.Join(parts, "; ")}
 }

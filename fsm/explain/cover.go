@@ -11,7 +11,7 @@ import (
 // Exposure says why a volume is not protected. The cause fits all volumes of the cluster that have the
 // same one at the same site. The detail is about this volume, and may be empty.
 func Exposure(e preflight.Exposure) (cause, detail string) {
-	limit := "the promised " + Span(e.MaxLoss)
+	limit := "the RPO target of " + Span(e.MaxLoss)
 	if e.MaxLoss == 0 {
 		limit = Span(preflight.LongLag)
 	}
@@ -19,34 +19,34 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.NoTarget:         "the backend has no replication target",
 		preflight.Unreplicated:     "the volume type is not replicated",
 		preflight.LeftBehind:       "a failover has left the data at SITE, out of reach",
-		preflight.Switched:         "someone has switched the sites by hand, at the storage",
+		preflight.Switched:         "the volume was promoted or demoted manually, at the storage",
 		preflight.NotReprotected:   "SITE has not been reprotected since the failover",
-		preflight.TargetLost:       "the target SITE does not answer",
+		preflight.TargetLost:       "the target SITE is unreachable",
 		preflight.NoFailover:       "a failover to SITE cannot work now",
 		preflight.ReplicaFaulty:    "a drill has found the replica at SITE missing or faulty",
 		preflight.ReplicaError:     "the driver reports an error for the replica at SITE",
 		preflight.Misconfigured:    "replication is misconfigured at SITE",
 		preflight.Syncing:          "the replica at SITE is still being copied, or is not measured yet",
-		preflight.NeverCopied:      "no sync to SITE has ended since the creation, and replication has stopped",
-		preflight.GroupElsewhere:   "the group works at another site than its cluster, and SITE does not follow it",
-		preflight.NotFollowing:     "SITE does not follow the site in use",
+		preflight.NeverCopied:      "no sync to SITE has finished since the volume was created, and replication has stopped",
+		preflight.GroupElsewhere:   "the group is active at another site than its cluster, and does not replicate to SITE",
+		preflight.NotFollowing:     "SITE is not replicating from the active site",
 		preflight.Lagging:          "SITE is further behind than " + limit,
-		preflight.SourceLost:       "the site in use is lost, and only the replica at SITE is left",
-		preflight.SourceLostUnsure: "the site in use is lost, and it is unknown whether SITE has a replica",
+		preflight.SourceLost:       "the active site is lost, and only the replica at SITE is left",
+		preflight.SourceLostUnsure: "the active site is lost, and it is unknown whether SITE has a replica",
 		preflight.ReplicasMissing:  "the driver replicates fewer volumes to SITE than it should, and reports no replica of these",
 		preflight.NoLeader:         Error(preflight.ErrNoLeader),
-		preflight.NotMeasured:      "no member has measured SITE lately",
-		preflight.DriverSilent:     "the driver cannot tell how far SITE follows",
-		preflight.SomeReplicas:     "some replicas at SITE do not follow, and the driver does not vouch for the others",
+		preflight.NotMeasured:      "no member has measured SITE recently",
+		preflight.DriverSilent:     "the driver does not report the replication lag of SITE",
+		preflight.SomeReplicas:     "some replicas at SITE are not replicating, and the driver does not say which",
 		preflight.Unsynced:         "created or changed since the last sync to SITE",
-		preflight.NoData:           "the storage has no data of it, as before its creation has succeeded",
+		preflight.NoData:           "the volume has no data on the storage, for example because it is still being created",
 	}[e.Cause]
 	detail = cmp.Or(Error(e.Obstacle), e.Report)
 	if e.Lag >= 0 && (e.Cause == preflight.Lagging || e.Cause == preflight.SourceLost) {
 		detail = "a forced failover loses " + Loss(preflight.Loss{Writes: e.Lag, SourceLost: e.Cause == preflight.SourceLost})
 	}
 	if e.Group.ID != "" {
-		detail = strings.TrimSuffix(fmt.Sprintf("group %s works at %s: %s", cmp.Or(e.Group.Name, e.Group.ID), e.Group.Site, detail), ": ")
+		detail = strings.TrimSuffix(fmt.Sprintf("group %s is active at %s: %s", cmp.Or(e.Group.Name, e.Group.ID), e.Group.Site, detail), ": ")
 	}
 	return strings.ReplaceAll(cause, "SITE", e.Site), detail
 }

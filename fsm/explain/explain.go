@@ -26,8 +26,8 @@ func Error(err error) string {
 	if e, ok := errors.AsType[*preflight.ReachError](err); ok {
 		return unreached(e)
 	}
-	if o, ok := errors.AsType[preflight.Obstacle](err); ok {
-		return obstacle(o)
+	if o, ok := errors.AsType[preflight.Blocker](err); ok {
+		return blockerSentence(o)
 	}
 	return err.Error()
 }

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,33 +13,35 @@ import (
 // Site returns the sentence for the state of a site.
 func Site(s preflight.Site) string {
 	return fmt.Sprintf(map[preflight.SiteState]string{
-		preflight.SiteWorking:   "site %s is in use",
-		preflight.SiteFailing:   "site %s is in use, but no member can work with it",
+		preflight.SiteWorking:   "site %s is active",
+		preflight.SiteFailing:   "site %s is active, but no member can work with it",
 		preflight.SiteLost:      "site %s is lost: no member reaches it",
-		preflight.SiteFollowing: "site %s follows the site in use",
-		preflight.SiteStandby:   "site %s answers, and the site in use is lost",
-		preflight.SiteBehind:    "site %s does not follow the site in use",
-		preflight.SiteAway:      "site %s does not answer",
+		preflight.SiteFollowing: "site %s is replicating from the active site",
+		preflight.SiteStandby:   "site %s is reachable, and the active site is lost",
+		preflight.SiteBehind:    "site %s is not replicating from the active site",
+		preflight.SiteAway:      "site %s is unreachable",
 		preflight.SiteUnknown:   "no member can tell the state of site %s",
 	}[s.State], s.ID)
 }
 
-func obstacle(o preflight.Obstacle) string {
-	return map[preflight.Obstacle]string{
-		preflight.ErrInUse:          "it is the site in use",
+// blockerSentence returns the blocker's own text, unless that text is only a keyword.
+func blockerSentence(b preflight.Blocker) string {
+	sentences := map[preflight.Blocker]string{
+		preflight.ErrInUse:          "the site is already active",
 		preflight.ErrNoLeader:       "this node reaches no leader",
 		preflight.ErrNoLiveMember:   "no live member could execute the failover",
 		preflight.ErrStuckMember:    "a member cannot stop its driver: power off its node, then remove the member",
-		preflight.ErrStale:          "its last measurement is too old",
-		preflight.ErrNotFollowing:   "it does not follow",
+		preflight.ErrStale:          "the site has no recent replication measurement",
+		preflight.ErrNotFollowing:   "the site is not replicating",
 		preflight.ErrBrokenReplicas: "some replicas are broken: lockstep protection lists them",
-		preflight.ErrAhead:          "the storage of the cluster is ahead of the log",
-		preflight.ErrHeld:           "the cluster is held",
-		preflight.ErrSwitched:       "volumes were switched at the storage: first type lockstep cluster settle CLUSTER",
-	}[o]
+		preflight.ErrAhead:          "the cluster's storage is ahead of the Raft log",
+		preflight.ErrHeld:           "the cluster is blocked to prevent split brain",
+		preflight.ErrSwitched:       "volumes were promoted or demoted manually: first type lockstep cluster settle CLUSTER",
+	}
+	return cmp.Or(sentences[b], b.Error())
 }
 
-// Unready returns the sentence for a result of [preflight.Unready], or an empty string for nil.
+// Unready returns the sentence for the reason why a target is not ready, or an empty string for nil.
 func Unready(err error, target preflight.Measurement) string {
 	if errors.Is(err, preflight.ErrNotFollowing) {
 		return Error(err) + ": " + whyBroken(target)

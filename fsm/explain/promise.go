@@ -11,7 +11,7 @@ import (
 )
 
 // Breach says how a site fails its cluster.
-func Breach(p preflight.Pledge, b fsm.Breach) string {
+func Breach(p preflight.Compliance, b fsm.Breach) string {
 	switch {
 	case b == fsm.BreachFailed:
 		return fmt.Sprintf("drill %s of %s has failed", p.Failed, p.Target)
@@ -19,6 +19,9 @@ func Breach(p preflight.Pledge, b fsm.Breach) string {
 		return fmt.Sprintf("no drill of %s has passed, although one is scheduled every %s", p.Target, Span(p.Every))
 	case b == fsm.BreachOverdue:
 		return fmt.Sprintf("no drill of %s has passed since %s, although one is scheduled every %s", p.Target, day(p.PassedAt), Span(p.Every))
+	case p.Lag < 0 && p.BrokenReplicas > 0:
+		return fmt.Sprintf("%s has %s, so a failover may lose more than the RPO target of %s",
+			p.Target, Count(p.BrokenReplicas, "broken replica"), Span(p.MaxLoss))
 	case p.Lag < 0:
 		return fmt.Sprintf("%s is not replicating, so a failover may lose more than the RPO target of %s", p.Target, Span(p.MaxLoss))
 	}
@@ -45,7 +48,7 @@ func Span(d time.Duration) string {
 
 func day(t fsm.Time) string { return t.Time().Format("2006-01-02 15:04 UTC") }
 
-func promise(p preflight.Pledge) Words {
+func promise(p preflight.Compliance) Words {
 	var parts []string
 	for _, b := range p.Breaches {
 		parts = append(parts, Breach(p, b))

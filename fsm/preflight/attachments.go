@@ -13,14 +13,14 @@ type Attachments struct {
 
 func (a Attachments) warns() bool { return a.Reconnect+a.Cut > 0 }
 
-func (a Attachments) stake() string {
+func (a Attachments) fingerprint() string {
 	if !a.warns() {
 		return ""
 	}
 	return strconv.Itoa(a.Cut)
 }
 
-func (s subject) attachments() Finding {
+func (s subject) checkAttachments() Finding {
 	found := Attachments{Nova: s.state.HasNova(s.Cluster) && s.Group == "", Follow: s.Run != nil && s.Run.Servers}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		if !s.missed(&v) {

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Backups tells what the loss of the site in use means for the backups of volumes.
+// Backups tells what the loss of the active site means for the backups of volumes.
 type Backups struct {
 	Cluster, Site string
 	All           int        // usable backups of the deployment
@@ -31,7 +31,7 @@ type Fallback struct {
 
 func (b Backups) warns() bool { return b.Lost+b.Without+b.Doubted > 0 }
 
-func (Backups) stake() string { return "" } // a failover destroys no backup
+func (Backups) fingerprint() string { return "" } // a failover destroys no backup
 
 func hasBackups(s *fsm.State) bool {
 	for range s.VolumeBackups(0) {
@@ -40,18 +40,23 @@ func hasBackups(s *fsm.State) bool {
 	return false
 }
 
-func (s subject) backups() Finding {
-	found, reach := Backups{Cluster: s.Cluster, Site: s.From}, survivors{s.state, s.state.BackupStores()}
+func (s subject) checkBackups() Finding {
+	if !hasBackups(s.state) {
+		return nil
+	}
+	found := Backups{Cluster: s.Cluster, Site: s.From}
+	finder := backupFinder{s.state, s.state.BackupStores()}
 	for b := range s.state.VolumeBackups(0) {
 		if !b.Usable() {
 			continue
 		}
-		if found.All++; !reach.outlives(&b, s.From) {
+		found.All++
+		if !finder.outlives(&b, s.From) {
 			found.Lost++
 		}
 	}
-	for v := range s.staying() {
-		if b := reach.newest(&v, s.From); b.ID != "" {
+	for v := range s.stayingVolumes() {
+		if b := finder.newest(&v, s.From); b.ID != "" {
 			found.Fallbacks = append(found.Fallbacks, Fallback{Volume: v, Backup: b})
 		} else {
 			found.Without++
@@ -62,12 +67,12 @@ func (s subject) backups() Finding {
 			found.Doubted++
 		}
 	}
-	found.Stores = reach.stores
+	found.Stores = finder.stores
 	return found
 }
 
-// staying yields the volumes that the failover certainly leaves behind.
-func (s subject) staying() iter.Seq[fsm.Volume] {
+// stayingVolumes yields the volumes that the failover certainly leaves behind.
+func (s subject) stayingVolumes() iter.Seq[fsm.Volume] {
 	return func(yield func(fsm.Volume) bool) {
 		for left := range s.leftBehind() {
 			if v, _ := s.state.Volume(left.ID); !yield(v) {
@@ -82,29 +87,34 @@ func (s subject) staying() iter.Seq[fsm.Volume] {
 	}
 }
 
-// survivors judges which backups outlive a site.
-type survivors struct {
+// backupFinder finds the backups that survive the loss of a site.
+type backupFinder struct {
 	state  *fsm.State
 	stores []fsm.BackupStore
 }
 
-func (r survivors) outlives(b *fsm.VolumeBackup, site string) bool {
+func (r backupFinder) outlives(b *fsm.VolumeBackup, site string) bool {
 	store, known := b.StoreAmong(r.stores)
 	return known && store.Site != site
 }
 
-// serves ignores the backups of other projects, which may have the data of an earlier owner.
-func (r survivors) serves(b *fsm.VolumeBackup, v *fsm.Volume, lost string) bool {
+// canReplace ignores the backups of other projects, which may have the data of an earlier owner.
+func (r backupFinder) canReplace(b *fsm.VolumeBackup, v *fsm.Volume, lost string) bool {
 	return b.Usable() && b.ProjectID == v.ProjectID && r.outlives(b, lost) //mutant:fallback-of-an-earlier-owner
 }
 
-// newest takes a backup that is in doubt only as the last hope.
-func (r survivors) newest(v *fsm.Volume, lost string) fsm.VolumeBackup {
-	all := slices.DeleteFunc(r.state.BackupsOf(v.ID), func(b fsm.VolumeBackup) bool { return !r.serves(&b, v, lost) })
+// newest takes a backup that is in doubt only if there is no other.
+func (r backupFinder) newest(v *fsm.Volume, lost string) fsm.VolumeBackup {
+	all := slices.DeleteFunc(r.state.BackupsOf(v.ID), func(b fsm.VolumeBackup) bool { return !r.canReplace(&b, v, lost) })
 	if len(all) == 0 {
 		return fsm.VolumeBackup{}
 	}
-	return all[max(0, slices.IndexFunc(all, func(b fsm.VolumeBackup) bool { return !r.state.BackupInDoubt(b.ID) }))]
+	for _, b := range all {
+		if !r.state.BackupInDoubt(b.ID) {
+			return b
+		}
+	}
+	return all[0]
 }
 
 // Fallbacks returns one for each volume of a cluster that is out of reach or torn. It looks at every
@@ -113,10 +123,10 @@ func Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
 	if !hasBackups(state) {
 		return nil
 	}
-	reach := survivors{state, state.BackupStores()}
+	finder := backupFinder{state, state.BackupStores()}
 	for _, volumes := range [...]iter.Seq[fsm.Volume]{state.UnreplicatedVolumes(cluster), state.ReplicatedVolumes(cluster)} {
 		for v := range volumes {
-			if f, needed := reach.fallback(&v); needed && v.Role == "" {
+			if f, needed := finder.fallback(&v); needed && v.Role == "" {
 				all = append(all, f)
 			}
 		}
@@ -127,12 +137,12 @@ func Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
 // FallbackOf returns one of [Fallbacks], or the zero value.
 func FallbackOf(state *fsm.State, cluster, volume string) (f Fallback) {
 	if v, _ := state.Volume(volume); cmp.Or(v.Cluster, v.Host) == cluster {
-		f, _ = survivors{state, state.BackupStores()}.fallback(&v)
+		f, _ = backupFinder{state, state.BackupStores()}.fallback(&v)
 	}
 	return f
 }
 
-func (r survivors) fallback(v *fsm.Volume) (_ Fallback, needed bool) {
+func (r backupFinder) fallback(v *fsm.Volume) (_ Fallback, needed bool) {
 	if site, lost := r.state.LostAt(v.ID); lost {
 		return Fallback{Volume: *v, Backup: r.newest(v, site)}, true
 	}
@@ -141,11 +151,11 @@ func (r survivors) fallback(v *fsm.Volume) (_ Fallback, needed bool) {
 		return Fallback{}, false
 	}
 	last := lastSwitch(r.state, v)
-	if !tears(&last, restore) {
+	if !losesPartOf(&last, restore) {
 		return Fallback{}, false
 	}
 	f := Fallback{Volume: *v, Torn: true}
-	if b, _ := r.state.VolumeBackup(restore.BackupID); r.serves(&b, v, last.From) {
+	if b, _ := r.state.VolumeBackup(restore.BackupID); r.canReplace(&b, v, last.From) {
 		f.Backup = b
 	}
 	return f, true
@@ -154,11 +164,11 @@ func (r survivors) fallback(v *fsm.Volume) (_ Fallback, needed bool) {
 // assumedLag takes the place of a lag that no member had measured.
 const assumedLag = time.Hour
 
-// tears reports whether a restore ended within the writes that a failover has lost.
-func tears(f *fsm.Failover, restore fsm.VolumeRestore) bool {
+// losesPartOf reports whether a restore ended within the writes that a failover has lost.
+func losesPartOf(f *fsm.Failover, restore fsm.VolumeRestore) bool {
 	lag := assumedLag
 	if f.Contact.LagKnown {
-		lag = time.Duration(f.Contact.LagMS) * time.Millisecond
+		lag = lagOf(f.Contact)
 	}
 	return f.Mode == fsm.Forced && restore.Epoch < f.Epoch && cmp.Or(f.Contact.At, f.RequestedAt).Sub(restore.At) <= lag
 }
@@ -173,16 +183,16 @@ func lastSwitch(state *fsm.State, v *fsm.Volume) fsm.Failover {
 	return fsm.Failover{}
 }
 
-// BackupsToDrill returns the newest backups that would outlive the site in use, one for each volume
+// BackupsToDrill returns the newest backups that would outlive the active site, one for each volume
 // of a drill. Those of the volumes that would stay behind come first.
 func BackupsToDrill(state *fsm.State, run *fsm.Run) (chosen []fsm.VolumeBackup) {
-	reach := survivors{state, state.BackupStores()}
+	finder := backupFinder{state, state.BackupStores()}
 	replicated, staying := state.DrillScope(run.Cluster, run.Target, run.Drill.Asked)
 	for _, ids := range [...][]string{staying, replicated} {
 		first := len(chosen)
 		for _, id := range ids {
 			v, _ := state.Volume(id)
-			if b := reach.newest(&v, v.Site); b.ID != "" {
+			if b := finder.newest(&v, v.Site); b.ID != "" {
 				chosen = append(chosen, b)
 			}
 		}

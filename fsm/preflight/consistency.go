@@ -16,16 +16,20 @@ type Consistency struct {
 }
 
 // Only a group warns, because only its owner was led to expect consistency.
-func (c Consistency) warns() bool { return len(c.Groups) > 0 }
-func (Consistency) stake() string { return "" }
+func (c Consistency) warns() bool       { return len(c.Groups) > 0 }
+func (Consistency) fingerprint() string { return "" }
 
-func (s subject) consistency() Consistency {
-	target := s.target()
+func (s subject) checkConsistency() Finding {
+	target := s.targetReplication()
 	skew, _ := target.Lacks() // one replica may be current, and another a whole lag behind
-	return Consistency{
+	found := Consistency{
 		Servers:  s.state.InconsistentServers(s.Cluster, s.Group),
 		Groups:   s.state.InconsistentGroups(s.Cluster, s.Group),
 		Skew:     skew,
 		Excluded: target.Replicas.Excluded(),
 	}
+	if found.Servers == 0 && len(found.Groups) == 0 {
+		return nil
+	}
+	return found
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Stray is a volume that someone has switched at the storage.
+// Stray is a volume that someone has promoted or demoted manually, at the storage.
 type Stray struct {
 	VolumeID string
 	Site     string // where it should be open
@@ -45,58 +45,50 @@ type Copies struct {
 func (c Copies) warns() bool {
 	return c.Newer != "" || len(c.Suspects) > 0 || c.Strays > 0 || !c.Ancestry
 }
-func (c Copies) stake() string { return fmt.Sprint(c.Newer, len(c.Suspects), c.Strays) }
+func (c Copies) fingerprint() string { return fmt.Sprint(c.Newer, len(c.Suspects), c.Strays) }
 
-func (s subject) copies() Finding {
+func (s subject) checkCopies() Finding {
 	can, _ := s.state.Abilities(s.Cluster)
-	c := Copies{Cluster: s.Cluster, Suspects: slices.Collect(s.state.Suspects(s.Cluster, s.Group, s.To)), Ancestry: can.Ancestry}
-	c.Newer, c.NewerBy = s.newer()
+	c := Copies{Cluster: s.Cluster, Ancestry: can.Ancestry}
+	c.Suspects = slices.Collect(s.state.Suspects(s.Cluster, s.Group, s.To))
+	c.Newer, c.NewerBy = s.newerSite()
 	_, c.Strays = s.Strays(s.state)
 	return c
-}
-
-// unsettled vetoes a planned failover of a stray, whose sites may both have writes of their own.
-func (s subject) unsettled() error {
-	strays, _ := s.Strays(s.state)
-	for _, stray := range strays {
-		if v, _ := s.state.Volume(stray.VolumeID); s.Group == "" || v.ReplicaGroup == s.Group {
-			return ErrSwitched
-		}
-	}
-	return nil
 }
 
 // leastLead is how much newer a site must be. Replication reaches no two sites at one instant.
 const leastLead = 2 * time.Second
 
-// newer returns the site that is furthest ahead of the target. While the target keeps catching up,
+// newerSite returns the site that is furthest ahead of the target. While the target keeps catching up,
 // the sites only take turns at being ahead.
-func (s subject) newer() (site string, by time.Duration) {
-	target := s.target()
-	if s.Mode != fsm.Forced || !target.SourceLost && !target.stalled() && target.Lag < LongLag {
+func (s subject) newerSite() (site string, by time.Duration) {
+	target := s.targetReplication()
+	catchingUp := !target.SourceLost && !target.stalled() && target.Lag < LongLag
+	if s.Mode != fsm.Forced || catchingUp {
 		return "", 0
 	}
 	var least time.Duration
 	for _, id := range s.state.BackendIDs(s.Cluster) {
 		other := s
 		other.To = id
-		lag := other.target().age()
-		ahead := lag >= 0 && (target.age() < 0 || target.age()-lag >= leastLead)
+		lag := other.targetReplication().dataAge()
+		ahead := lag >= 0 && (target.dataAge() < 0 || target.dataAge()-lag >= leastLead)
 		if id != s.From && ahead && (site == "" || lag < least) { //mutant:newer-site-not-named
-			site, least = id, lag
+			site = id
+			least = lag
 		}
 	}
 	if site == "" {
 		return "", 0
 	}
-	return site, target.age() - least
+	return site, target.dataAge() - least
 }
 
-// age returns how old the data of a site were when it was measured, or a negative span. For a site
+// dataAge returns how old the data of a site were when it was measured, or a negative span. For a site
 // that does not tell, it counts from the last contact.
-func (r Replication) age() time.Duration {
+func (r Replication) dataAge() time.Duration {
 	if r.Lag < 0 && r.Contact.LagKnown && !r.Recalled {
-		return r.At.Sub(r.Contact.At.Time()) + time.Duration(r.Contact.LagMS)*time.Millisecond
+		return r.At.Sub(r.Contact.At.Time()) + lagOf(r.Contact)
 	}
 	return r.Lag
 }

@@ -29,7 +29,7 @@ func threeSites(t *testing.T) *scene {
 func (s *scene) forcedPlanSays(group, target, want string) {
 	s.t.Helper()
 	r := preflight.Try(s.state, fsm.RequestFailover{Cluster: cluster, Group: group, Target: target, Mode: fsm.Forced})
-	if got := linesOf(s.t, preflight.Judge(s.state, r, s.Evidence)); !strings.Contains(got, want) {
+	if got := linesOf(s.t, preflight.NewPlan(s.state, r, s.Evidence)); !strings.Contains(got, want) {
 		s.t.Errorf("got\n%swant %q", got, want)
 	}
 }
@@ -76,11 +76,11 @@ func TestGroupAtAnotherSiteCountsForPlanAndPromise(t *testing.T) {
 	s.target.Groups = []preflight.GroupMeasurement{
 		{Group: "g", BackendID: "default", Lag: -1, Error: "the daemon is down"}, {Group: "g", BackendID: "site-c", Healthy: true, Lag: time.Hour},
 	}
-	s.forcedPlanSays("g", "default", "replication warning: group g at site-b: the target does not follow: the daemon is down")
-	s.forcedPlanSays("", "site-c", "replication warning: group g at site-b: the target follows, but is 1h0m0s behind")
+	s.forcedPlanSays("g", "default", "replication warning: group g at site-b: the target is not replicating: the daemon is down")
+	s.forcedPlanSays("", "site-c", "replication warning: group g at site-b: the target is replicating, but is 1h0m0s behind")
 	cl, _ := s.state.Cluster(cluster)
 	var broken []string
-	for _, p := range preflight.Pledges(s.state, &cl, s.Evidence) {
+	for _, p := range preflight.CheckCompliance(s.state, &cl, s.Evidence) {
 		if slices.Contains(p.Breaches, fsm.BreachLoss) {
 			broken = append(broken, p.Target)
 		}

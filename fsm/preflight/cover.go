@@ -2,9 +2,7 @@ package preflight
 
 import (
 	"cmp"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -68,7 +66,7 @@ func (c Cause) rank() int {
 }
 
 // Exposure says how one site protects a volume. Without a cause, a forced failover to that site brings
-// the volume back, and loses no more than is promised.
+// the volume back, and loses no more than the RPO target.
 type Exposure struct {
 	Cause        Cause
 	Site         string        // the target; the volume's own site if the cause holds for every target
@@ -81,31 +79,31 @@ type Exposure struct {
 	RecoveryPoint time.Time
 }
 
-// Cover judges the volumes of one cluster by the rules of its plan and its outlook.
+// Cover tells which volumes of one cluster are protected. It combines the readiness conditions of each
+// target with what drills and the driver know about each replica.
 type Cover struct {
 	state   *fsm.State
 	cluster fsm.Cluster
-	sites   []refuge
+	sites   []coverTarget
 	strays  map[string]bool // by volume
 	faults  []SetupFault
 }
 
-// refuge is what holds for all volumes that would fail over to a site.
-type refuge struct {
+// coverTarget is what holds for all volumes that would fail over to a site.
+type coverTarget struct {
 	Site
 
-	old      bool  // a failover has left it
-	short    bool  // the driver replicates fewer volumes than it should
-	obstacle error // of a forced failover
-	follows  link
-	groups   map[string]link // for the groups at other sites, by id
+	problem       Problem // why the site protects no volume; may be zero
+	lacksReplicas bool    // the driver replicates fewer volumes than it should
+	fromActive    link
+	fromGroups    map[string]link // for the groups at other sites, by id
 }
 
 // NewCover takes the arguments of [Survey].
 func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
 	c := &Cover{state: state, cluster: *cl, strays: map[string]bool{}, faults: e.SetupFaults()}
 	for _, o := range Survey(state, private, cl, e) {
-		c.sites = append(c.sites, o.refuge(cl))
+		c.sites = append(c.sites, newCoverTarget(o, cl))
 	}
 	strays, _ := e.Strays(state)
 	for _, s := range strays {
@@ -114,27 +112,34 @@ func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
 	return c
 }
 
-func (o Outlook) refuge(cl *fsm.Cluster) refuge {
+func newCoverTarget(o Outlook, cl *fsm.Cluster) coverTarget {
 	s := o.forced
-	to := refuge{Site: o.Site, follows: linkOf(s.replicationTo(o.ID)), groups: map[string]link{}}
-	to.follows.SourceLost = s.siteInUse(s.state, cl).State == SiteLost
-	to.short = to.follows.fallsShort(s.state, cl)
-	switch {
-	case cl.Held:
-		to.obstacle = ErrHeld
-	case !errors.Is(o.Forced, ErrInUse): // a group can still fail over to that site
-		to.obstacle = o.Forced
+	to := coverTarget{
+		Site:       o.Site,
+		problem:    o.Problems(fsm.Forced).unprotecting(),
+		fromActive: linkOf(s.replicationTo(o.ID)),
+		fromGroups: map[string]link{},
 	}
-	for old := range s.state.OldSites(cl.Name) {
-		to.old = to.old || old.BackendID == o.ID
-	}
+	to.fromActive.SourceLost = s.activeSite(s.state, cl).State == SiteLost
+	to.lacksReplicas = to.fromActive.fallsShort(s.state, cl)
 	for _, r := range GroupReplications(s.state, cl, s.Evidence) {
 		if r.BackendID == o.ID {
-			to.groups[r.Group.ID] = linkOf(r)
+			to.fromGroups[r.Group.ID] = linkOf(r)
 		}
 	}
 	return to
 }
+
+// unprotecting returns why a target protects no volume. It prefers a problem with a definite cause.
+func (all Problems) unprotecting() Problem {
+	definite := all.first(func(p Problem) bool { return p.Protection == Unprotected && p.hasDefiniteCause() })
+	if definite.Code != "" {
+		return definite
+	}
+	return all.first(func(p Problem) bool { return p.Protection == Unprotected })
+}
+
+func (p Problem) hasDefiniteCause() bool { return p.cause != "" && !p.Inconclusive() }
 
 // SetupFaults returns the faults of all sites of the cluster.
 func (c *Cover) SetupFaults() []SetupFault { return c.faults }
@@ -144,13 +149,14 @@ func (c *Cover) Best(v *fsm.Volume) Exposure { return c.At(v, "") }
 
 // At returns the exposure of a volume at one target. For the volume's own site it is like [Cover.Best].
 func (c *Cover) At(v *fsm.Volume, target string) (best Exposure) {
-	if own := c.anywhere(v); own.Cause != "" {
+	if own := c.exposureEverywhere(v); own.Cause != "" {
 		return own
 	}
 	best.Cause = NoTarget
+	anyTarget := target == "" || target == v.Site
 	for i := range c.sites {
 		to := &c.sites[i]
-		if to.ID == v.Site || target != "" && target != v.Site && target != to.ID {
+		if to.ID == v.Site || (!anyTarget && to.ID != target) {
 			continue
 		}
 		if e := c.exposure(v, to); best.Site == "" || e.Cause.rank() < best.Cause.rank() {
@@ -160,15 +166,16 @@ func (c *Cover) At(v *fsm.Volume, target string) (best Exposure) {
 	return best
 }
 
-// anywhere returns the cause that holds for every target, if there is one.
-func (c *Cover) anywhere(v *fsm.Volume) Exposure {
+// exposureEverywhere returns the cause that holds for every target, if there is one.
+func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 	e := Exposure{Site: v.Site, Lag: -1}
 	switch {
 	case v.ReplicationStatus == "":
 		e.Cause = NoData
 	case v.Missed(), !v.Replicated && v.Site != c.cluster.ActiveBackendID:
 		site, _ := c.state.LostAt(v.ID)
-		e.Cause, e.Site = LeftBehind, cmp.Or(site, v.Site)
+		e.Cause = LeftBehind
+		e.Site = cmp.Or(site, v.Site)
 	case len(c.sites) == 1:
 		e.Cause = NoTarget
 	case !v.Replicated:
@@ -179,106 +186,41 @@ func (c *Cover) anywhere(v *fsm.Volume) Exposure {
 	return e
 }
 
-func (c *Cover) exposure(v *fsm.Volume, to *refuge) Exposure {
-	r, elsewhere := to.groups[v.ReplicaGroup]
+func (c *Cover) exposure(v *fsm.Volume, to *coverTarget) Exposure {
+	r, elsewhere := to.fromGroups[v.ReplicaGroup]
 	if !elsewhere {
-		r = to.follows
+		r = to.fromActive
 	}
 	e := r.exposure(v, c.cluster.Promise.MaxLoss)
 	e.Site = to.ID
 
 	// What is known about the site and from drills takes precedence over the driver's measurement.
-	misconfigured := r.Health == Broken && !r.SourceLost && slices.ContainsFunc(c.faults, func(f SetupFault) bool { return f.BackendID == to.ID })
+	hasSetupFault := slices.ContainsFunc(c.faults, func(f SetupFault) bool { return f.BackendID == to.ID })
+	misconfigured := hasSetupFault && r.Health == Broken && !r.SourceLost
 	findings := c.state.SuspectsOf(v.ID)
-	switch faulty := slices.IndexFunc(findings, func(f fsm.Suspect) bool { return f.Site == to.ID }); {
-	case to.old:
-		e.Cause = NotReprotected
-		e.RecoveryPoint = time.Time{}
-	case to.State == SiteAway, to.State == SiteLost:
-		e.Cause = TargetLost
+	faulty := slices.IndexFunc(findings, func(f fsm.Suspect) bool { return f.Site == to.ID })
+	switch {
+	case to.problem.hasDefiniteCause():
+		e.Cause = to.problem.cause
 	case faulty >= 0:
-		e.Cause, e.Report = ReplicaFaulty, findings[faulty].Problem
-		e.RecoveryPoint = time.Time{}
-	case errors.Is(to.obstacle, ErrNoLeader):
-		e.Cause = NoLeader
-	case to.obstacle != nil:
-		e.Cause, e.Obstacle = NoFailover, to.obstacle
+		e.Cause = ReplicaFaulty
+		e.Report = findings[faulty].Problem
+	case to.problem.Inconclusive():
+		e.Cause = to.problem.cause
+	case to.problem.Err != nil:
+		e.Cause = NoFailover
+		e.Obstacle = to.problem.Err
 	case misconfigured:
 		e.Cause = Misconfigured
-	case to.short && !elsewhere:
+	case to.lacksReplicas && !elsewhere:
 		e.Cause = cmp.Or(e.Cause, ReplicasMissing)
+	}
+
+	if e.Cause == NotReprotected || e.Cause == ReplicaFaulty {
+		e.RecoveryPoint = time.Time{} // whatever the driver has measured, the replica cannot be trusted
 	}
 	if r.SourceLost && e.Cause.Doubtful() {
 		e.Cause = SourceLostUnsure
 	}
 	return e
-}
-
-// fault returns why the replica of a volume does not follow it, or may not.
-func (r Replication) fault(v *fsm.Volume) Cause {
-	switch {
-	case r.Health == Unmeasured, r.Health == Stale:
-		return NotMeasured
-	case r.Health == Untold:
-		return DriverSilent
-	case r.Health == Broken && !r.SourceLost:
-		return r.breakage(v)
-	case r.stalled() && r.mayLack(v):
-		return NeverCopied
-	}
-	return ""
-}
-
-// breakage returns what it means for one volume that a target does not follow. A driver that does not
-// measure single volumes names the first faulty ones only in the text of its error.
-func (r Replication) breakage(v *fsm.Volume) Cause {
-	switch {
-	case r.Replicas == nil && strings.Contains(r.Error, cmp.Or(v.NameID, v.ID)):
-		return ReplicaError
-	case r.Replicas == nil && 0 < r.Unhealthy && r.Unhealthy < r.Counted:
-		return SomeReplicas
-	case r.Group.ID != "":
-		return GroupElsewhere
-	}
-	return NotFollowing
-}
-
-// delay returns why a replica that has no fault is too old, or may be.
-func (r Replication) delay(v *fsm.Volume, maxLoss time.Duration) Cause {
-	switch {
-	case r.Lag < 0:
-		return DriverSilent
-	case !r.SourceLost && r.Lag > cmp.Or(maxLoss, LongLag):
-		return Lagging
-	case r.predates(v):
-		return Unsynced
-	case r.SourceLost:
-		return SourceLost
-	}
-	return ""
-}
-
-// predates reports whether a volume's record has changed since the last sync. Any change is a doubt,
-// because the record does not date an adoption or a change of type.
-func (r Replication) predates(v *fsm.Volume) bool {
-	return max(v.CreatedAt, v.UpdatedAt).Time().After(r.At.Add(-r.Lag))
-}
-
-// fallsShort reports whether the driver counts fewer volumes than must follow. It overlooks one whose
-// replication someone has turned off at the storage, so the target still looks healthy.
-func (r Replication) fallsShort(state *fsm.State, cl *fsm.Cluster) bool {
-	if r.Replicas != nil && r.Replicas.complete() {
-		return false // the report tells which volumes are missing
-	}
-	if r.Counted == 0 || r.Counted >= state.VolumesIn(cl.Name) {
-		return false
-	}
-	var due uint64
-	for v := range state.ReplicatedVolumes(cl.Name) {
-		idle := v.Status == fsm.StatusAvailable || v.Status == fsm.StatusInUse
-		if idle && v.Site == cl.ActiveBackendID && !r.predates(&v) {
-			due++
-		}
-	}
-	return r.Counted < due
 }

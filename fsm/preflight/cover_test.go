@@ -46,7 +46,7 @@ func TestCoverNamesWhyAVolumeIsNotProtected(t *testing.T) {
 	}{
 		{"() site-b", func(*scene) {}},
 		{"() site-b", promise(10*time.Minute, 10*time.Minute)},
-		{"(lag) site-b: site-b is further behind than the promised 2s: a forced failover loses the writes of the last 3s", promise(2*time.Second, 3*time.Second)},
+		{"(lag) site-b: site-b is further behind than the RPO target of 2s: a forced failover loses the writes of the last 3s", promise(2*time.Second, 3*time.Second)},
 		{"(lag) site-b: site-b is further behind than 5m", promise(0, 6*time.Minute)},
 		{"(target_lost)", func(s *scene) { s.target.Reachable = false }},
 		{"(not_following)", func(s *scene) { s.target.Healthy = false }},

@@ -13,7 +13,7 @@ type Evidence struct {
 	Nodes     []Node
 	Live      map[string]bool // by host, whether a member has a lease; nil if no leader answered
 	Measured  []Measurement
-	Unreached error // the result of [JudgeReach], or why the members could not be asked
+	Unreached error // the result of [CheckReach], or why the members could not be asked
 	Keys      KeyReport
 }
 
@@ -23,7 +23,7 @@ type Measurement struct {
 	Host      string // the member
 	At        time.Time
 	Reachable bool
-	Healthy   bool          // the target follows the site in use
+	Healthy   bool          // the target follows the active site
 	Untold    bool          // the driver reaches the target, and cannot tell whether it follows
 	Lag       time.Duration // age of the oldest write that the target may lack; negative if unknown
 	Error     string        // why the target is not healthy
@@ -38,14 +38,14 @@ type Measurement struct {
 	// ObservedAt is when the storage reported what was measured, which may be earlier.
 	ObservedAt time.Time
 
-	// Contact is the last measurement in which the site in use worked. Its lag covers all
+	// Contact is the last measurement in which the active site worked. Its lag covers all
 	// replicas except the first copies of new volumes.
 	Contact fsm.Contact
 
 	// Recalled says that the member has restarted, and knows only the Contact from its disk.
 	Recalled bool
 
-	// SourceAnswers tells a site in use that is only unusable, such as a full one, from a lost one.
+	// SourceAnswers tells an active site that is only unusable, such as a full one, from a lost one.
 	SourceAnswers bool
 
 	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
@@ -73,7 +73,7 @@ func (e Evidence) measurement(target string) (Measurement, bool) {
 	return e.Measured[i], true
 }
 
-// contact returns the last measurement of a target in which the site in use worked. A cluster
+// contact returns the last measurement of a target in which the active site worked. A cluster
 // whose members have measured nothing for a while is down, too.
 func (e Evidence) contact(target string) fsm.Contact {
 	m, _ := e.measurement(target)

@@ -27,7 +27,8 @@ func GroupReplications(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Rep
 		for _, site := range state.BackendIDs(cl.Name) {
 			if site != at.From {
 				r := e.replicationOf(at.ID, site)
-				r.BackendID, r.Group = site, Group{ID: g.ID, Name: g.Name, Site: at.From}
+				r.BackendID = site
+				r.Group = Group{ID: g.ID, Name: g.Name, Site: at.From}
 				all = append(all, r)
 			}
 		}
@@ -35,30 +36,38 @@ func GroupReplications(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Rep
 	return all
 }
 
-// replicationOf judges how a site follows a group. A driver that is silent about it cannot tell.
+// replicationOf returns how a group replicates to a site. That is [Untold] if the driver omits it.
 func (e Evidence) replicationOf(group, site string) Replication {
 	r := Replication{Measurement: Measurement{Lag: -1}, Health: Unmeasured}
 	for _, of := range e.Measured {
 		m := Measurement{Host: of.Host, At: of.At, Recalled: of.Recalled, Reachable: true, Untold: true, Lag: -1}
 		for _, g := range of.Groups {
 			if g.Group == group && g.BackendID == site {
-				m.Healthy, m.Untold, m.Lag, m.Error = g.Healthy, g.Untold, g.Lag, g.Error
+				m.Healthy = g.Healthy
+				m.Untold = g.Untold
+				m.Lag = g.Lag
+				m.Error = g.Error
 				m.Replicas = g.Replicas
-				return e.judge(m)
+				return e.classify(m)
 			}
 		}
-		r = e.judge(m)
+		r = e.classify(m)
 	}
 	return r
 }
 
-// protection returns the worst replication to a site among the volumes of a cluster, or of one
+// worstReplication returns the worst replication to a site among the volumes of a cluster, or of one
 // group, wherever they work.
-func (e Evidence) protection(state *fsm.State, cl *fsm.Cluster, group, site string) Replication {
+func (e Evidence) worstReplication(state *fsm.State, cl *fsm.Cluster, group, site string) Replication {
 	worst := e.replicationTo(site)
 	for _, r := range GroupReplications(state, cl, e) {
-		first := site == cl.ActiveBackendID && worst.Group.ID == ""                                       // only groups replicate to that site
-		if r.BackendID == site && (r.Group.ID == group || group == "" && (first || r.worseThan(worst))) { //mutant:group-elsewhere-not-judged
+		if r.BackendID != site {
+			continue
+		}
+		// Only groups replicate to the active site, so its own measurement says nothing.
+		first := site == cl.ActiveBackendID && worst.Group.ID == ""
+		worstOfCluster := group == "" && (first || r.worseThan(worst))
+		if r.Group.ID == group || worstOfCluster { //mutant:group-elsewhere-not-judged
 			worst = r
 		}
 	}
@@ -67,7 +76,7 @@ func (e Evidence) protection(state *fsm.State, cl *fsm.Cluster, group, site stri
 
 func (r Replication) worseThan(o Replication) bool {
 	if r.Health != o.Health {
-		return r.Health == Broken || o.Health == Follows && r.Health != Untold
+		return r.Health == Broken || (o.Health == Follows && r.Health != Untold)
 	}
 	return r.Lag > o.Lag
 }

@@ -19,9 +19,14 @@ type KeyReport struct {
 
 func (k KeyReport) warns() bool { return len(k.Lacking)+len(k.Unchecked) > 0 }
 
-func (KeyReport) stake() string { return "" } // how many it finds depends on Barbican's speed
+func (KeyReport) fingerprint() string { return "" } // how many it finds depends on Barbican's speed
 
-func (s subject) keys() Finding { return s.Keys }
+func (s subject) checkKeys() Finding {
+	if s.Keys.Volumes == 0 {
+		return nil
+	}
+	return s.Keys
+}
 
 // NeedKeys returns the encrypted volumes that a failover of a cluster or a group would promote.
 func NeedKeys(state *fsm.State, cluster, group string) (volumes []fsm.Volume) {

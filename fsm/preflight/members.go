@@ -49,18 +49,18 @@ func ProblemOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service) *fsm.Refusal
 	return cmp.Or(svc.CannotWork(cl), state.Foreign(svc.Host), state.AheadReason(cl.Name))
 }
 
-// sound reports whether a member has a driver, and that works on the cluster's own storage.
-func sound(state *fsm.State, svc *fsm.Service) bool {
+// hasWorkingDriver reports whether a member has a driver, and that works on the cluster's own storage.
+func hasWorkingDriver(state *fsm.State, svc *fsm.Service) bool {
 	return svc.Broken() == nil && state.Foreign(svc.Host) == nil
 }
 
-// Members tells which members follow to the target.
+// Members tells which members switch to the target.
 type Members struct {
 	All    int
 	Absent Absentees
 }
 
-// Absentee is a member that would not follow.
+// Absentee is a member that would not switch to the target.
 type Absentee struct {
 	Host      string
 	Condition Condition
@@ -78,17 +78,17 @@ func (all Absentees) String() string {
 	return strings.Join(list, ", ")
 }
 
-func (m Members) warns() bool   { return len(m.Absent) > 0 }
-func (m Members) stake() string { return m.Absent.String() }
+func (m Members) warns() bool         { return len(m.Absent) > 0 }
+func (m Members) fingerprint() string { return m.Absent.String() }
 
-// members counts on a member whose only problem is the site in use, if the failover leaves it.
-func (s subject) members() Finding {
-	cl, _ := s.state.Cluster(s.Cluster)
+// checkMembers counts on a member whose only problem is the active site, if the failover leaves it.
+func (s subject) checkMembers() Finding {
+	cl := s.cluster()
 	var found Members
 	for svc := range s.state.Members(s.Cluster) {
 		found.All++
 		is := ConditionOf(s.state, &cl, &svc, s.Live)
-		recovers := is == Failing && s.To != cl.ActiveBackendID && sound(s.state, &svc)
+		recovers := is == Failing && s.To != cl.ActiveBackendID && hasWorkingDriver(s.state, &svc)
 		if is != Current && !recovers {
 			found.Absent = append(found.Absent, Absentee{svc.Host, is})
 		}

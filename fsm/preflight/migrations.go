@@ -2,7 +2,7 @@ package preflight
 
 import "github.com/lockstep-storage/lockstep/fsm"
 
-// Migrations counts those that a failover would disturb.
+// Migrations counts the volume migrations that a failover would disturb.
 type Migrations struct {
 	Failing int      // they would end, and leave their volumes as they were
 	Doubted []string // volumes that Nova has copied here, and whose replicas may lack a part of that
@@ -10,19 +10,22 @@ type Migrations struct {
 
 func (m Migrations) warns() bool { return m.Failing+len(m.Doubted) > 0 }
 
-func (Migrations) stake() string { return "" } // every source is kept
+func (Migrations) fingerprint() string { return "" } // every source is kept
 
-func (s subject) migrations() Finding { return migrationsOf(s.state, s.Request) }
-
-func migrationsOf(state *fsm.State, r Request) (found Migrations) {
-	for mg := range state.Migrations() {
-		switch arrives := mg.To.Cluster == r.Cluster; {
-		case r.Group != "":
-		case arrives && mg.Connected && r.Mode == fsm.Forced:
+func (s subject) checkMigrations() Finding {
+	if s.Group != "" {
+		return nil
+	}
+	var found Migrations
+	for mg := range s.state.Migrations() {
+		arrives := mg.To.Cluster == s.Cluster
+		readsSource := mg.From.Cluster == s.Cluster && mg.Phase != fsm.MigrationReplicating
+		switch {
+		case arrives && mg.Connected && s.Mode == fsm.Forced:
 			found.Doubted = append(found.Doubted, mg.VolumeID)
-		case !mg.Switched && (arrives || mg.From.Cluster == r.Cluster && mg.Phase != fsm.MigrationReplicating):
+		case !mg.Switched && (arrives || readsSource):
 			found.Failing++
 		}
 	}
-	return found
+	return onlyIfWarning(found)
 }

@@ -6,88 +6,98 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Obstacle is a reason why a failover would not work now, although the log might accept it.
-type Obstacle string
-
-// Values of Obstacle.
-const (
-	ErrInUse          Obstacle = "in use"
-	ErrNoLeader       Obstacle = "no leader"
-	ErrNoLiveMember   Obstacle = "no live member"
-	ErrStuckMember    Obstacle = "stuck member"
-	ErrStale          Obstacle = "stale measurement"
-	ErrNotFollowing   Obstacle = "not following"
-	ErrBrokenReplicas Obstacle = "broken replicas"
-	ErrAhead          Obstacle = "storage ahead"
-	ErrHeld           Obstacle = "held"
-	ErrSwitched       Obstacle = "switched by hand"
-)
-
-// Error implements the error interface. Package explain has the sentence for people.
-func (o Obstacle) Error() string { return string(o) }
-
-// Outlook says whether a failover of a whole cluster to one of its sites can work.
+// Outlook is the readiness of one site for a failover of its whole cluster.
 type Outlook struct {
 	Site
 
-	Planned, Forced error // why it cannot work in that mode
+	Planned, Forced error // why a failover cannot work in that mode
 
-	forced subject
+	forced   subject
+	problems map[fsm.Mode]Problems
 }
 
-// Survey returns the outlook of each site of a cluster, the primary first. It runs the vetoes
-// that a request meets, with the last measurements in place of the members' answers. Private is
-// a copy of the state for [Try], and matters only while there is a leader.
-func Survey(state, private *fsm.State, cl *fsm.Cluster, e Evidence) (all []Outlook) {
+// Survey returns the outlook of each site of a cluster, the primary first. It asks no member: the
+// last measurements take the place of their answers. Private is a copy of the state for [Try], and
+// matters only while there is a leader.
+func Survey(state, private *fsm.State, cl *fsm.Cluster, e Evidence) []Outlook {
+	// Members measure only targets, so a measurement of the active site predates the last switch.
 	if _, outdated := e.measurement(cl.ActiveBackendID); outdated {
-		e.Measured = nil // measured before the last switch
+		e.Measured = nil
 	}
-	inUse := e.siteInUse(state, cl)
+	active := e.activeSite(state, cl)
+
+	var all []Outlook
 	for _, id := range state.BackendIDs(cl.Name) {
-		site := inUse
-		if id != inUse.ID {
-			site = e.otherSite(state, cl.Name, id, inUse)
+		site := active
+		if id != active.ID {
+			site = e.otherSite(state, cl.Name, id, active)
 		}
-		try := func(mode fsm.Mode) subject {
-			s := subject{state, Try(private, fsm.RequestFailover{Cluster: cl.Name, Target: id, Mode: mode}), e}
-			s.Unreached = presumeReach(s.Request, inUse, site)
+		failoverIn := func(mode fsm.Mode) subject {
+			request := Try(private, fsm.RequestFailover{Cluster: cl.Name, Target: id, Mode: mode})
+			s := subject{state: state, Request: request, Evidence: e}
+			s.Unreached = presumeReach(request, active, site)
 			return s
 		}
-		forced := try(fsm.Forced)
-		all = append(all, Outlook{Site: site, Planned: try(fsm.Planned).obstacle(), Forced: forced.obstacle(), forced: forced})
+		all = append(all, newOutlook(site, failoverIn(fsm.Forced), failoverIn(fsm.Planned)))
 	}
 	return all
 }
 
-// presumeReach returns what the members would answer, if the sites are as they last saw them.
-func presumeReach(r Request, inUse, target Site) error {
-	switch closes, _, _ := r.Question(); {
-	case target.State == SiteAway, target.State == SiteLost:
-		return &ReachError{Gap: CannotOpen, Site: target.ID}
-	case closes != "" && inUse.State == SiteLost:
-		return &ReachError{Gap: CannotClose, Site: closes}
+func newOutlook(site Site, forced, planned subject) Outlook {
+	o := Outlook{
+		Site:     site,
+		forced:   forced,
+		problems: map[fsm.Mode]Problems{fsm.Forced: forced.problems(), fsm.Planned: planned.problems()},
 	}
-	return nil
+	o.Forced = o.whyImpossible(forced)
+	o.Planned = o.whyImpossible(planned)
+	return o
 }
 
-// obstacle returns why the failover would be refused, or would start and then wait.
-func (s subject) obstacle() error {
-	switch vetoes := Vetoes(s.state, s.Request, s.Evidence); {
-	case s.Live == nil:
-		return ErrNoLeader
-	case s.Idle:
+func (o Outlook) whyImpossible(s subject) error {
+	// Without a leader, the state may be too old to tell which site is active.
+	if s.Idle && !s.lacksLeader() {
 		return ErrInUse
-	case len(vetoes) > 0:
-		return vetoes[0]
-	case !s.state.CanExecute(s.Cluster, s.To, s.Live):
-		return ErrNoLiveMember
 	}
-	for svc := range s.state.Members(s.Cluster) {
-		if svc.Stuck {
-			return ErrStuckMember
-		}
+	return o.problems[s.Mode].blocking(s.Mode).Err
+}
+
+// Problems returns every readiness condition that holds for a failover to the site in a mode.
+func (o Outlook) Problems(mode fsm.Mode) Problems { return o.problems[mode] }
+
+// NotReady returns why a target does not fully protect its cluster, or the zero value if it does.
+// That asks for more than a forced failover needs: the target must replicate, and the cluster must serve.
+func (o Outlook) NotReady() Problem { return o.problems[fsm.Forced].notReady() }
+
+// Unready is like [Outlook.NotReady] for a caller that has no private copy of the state. Of the state
+// machine's refusals it knows only the lasting ones, so it overlooks a running failover.
+func Unready(state *fsm.State, cluster, target string, e Evidence) error {
+	request := Request{
+		RequestFailover: fsm.RequestFailover{Cluster: cluster, Target: target, Mode: fsm.Forced},
+		To:              target,
 	}
-	return s.Unreached
+	if _, ahead := state.Ahead(cluster); ahead {
+		request.Refused = ErrAhead
+	}
+	if moving := state.Moving(); moving != nil {
+		request.Refused = moving
+	}
+	if e.Live == nil {
+		e.Live = map[string]bool{} // here, nil means that no member is live
+	}
+	return subject{state: state, Request: request, Evidence: e}.problems().notReady().Err
+}
+
+// presumeReach returns what the members would answer, if the sites are as they last saw them.
+func presumeReach(r Request, active, target Site) error {
+	demoted, _, _ := r.Question()
+	switch {
+	case target.State == SiteAway, target.State == SiteLost:
+		return &ReachError{Gap: CannotOpen, Site: target.ID}
+	case demoted != "" && active.State == SiteLost:
+		return &ReachError{Gap: CannotClose, Site: demoted}
+	}
+	return nil
 }
 
 // Loss is what a forced failover would lose.
@@ -103,43 +113,18 @@ type Loss struct {
 
 // Loss returns what a forced failover to the site would lose. It counts volumes, so it costs
 // more than the rest of the outlook.
-func (o Outlook) Loss() (l Loss) {
-	r := o.forced.target()
-	l.Writes, l.At = r.Lacks()
-	l.SourceLost = r.SourceLost
-	l.Newer, _ = o.forced.newer()
+func (o Outlook) Loss() Loss {
+	replication := o.forced.targetReplication()
 	excluded := o.forced.excludedReplicas()
-	l.Excluded = len(excluded.Named) + excluded.Unnamed
-	if !r.stalled() {
-		l.Unreplicated = o.forced.countLeftBehind()
-		return l
+	loss := Loss{SourceLost: replication.SourceLost, Excluded: len(excluded.Named) + excluded.Unnamed}
+	loss.Writes, loss.At = replication.Lacks()
+	loss.Newer, _ = o.forced.newerSite()
+	if !replication.stalled() {
+		loss.Unreplicated = o.forced.countLeftBehind()
+		return loss
 	}
-	v := o.forced.countVolumes()
-	l.Unreplicated, l.Uncopied = v.Unreplicated, v.Uncopied
-	return l
-}
-
-// Unready returns why a target does not protect its cluster, or nil if it does. That asks for
-// more than a forced failover needs: the target must follow, and the cluster must serve.
-func Unready(state *fsm.State, cluster, target string, e Evidence) error {
-	cl, _ := state.Cluster(cluster)
-	_, ahead := state.Ahead(cluster)
-	r := e.replicationTo(target)
-	switch {
-	case state.Moving() != nil:
-		return state.Moving()
-	case r.Health == Unmeasured, r.Health == Stale:
-		return ErrStale
-	case r.Health == Broken:
-		return ErrNotFollowing
-	case r.Replicas.anyBroken():
-		return ErrBrokenReplicas
-	case ahead:
-		return ErrAhead
-	case cl.Held:
-		return ErrHeld
-	case !state.CanExecute(cluster, target, e.Live):
-		return ErrNoLiveMember
-	}
-	return nil
+	volumes := o.forced.countVolumes()
+	loss.Unreplicated = volumes.Unreplicated
+	loss.Uncopied = volumes.Uncopied
+	return loss
 }

@@ -1,96 +1,32 @@
 package preflight
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// rule declares a check.
-type rule struct {
-	name     string
-	ofTarget bool // it says nothing about a site that the cluster does not have
-	find     func(subject) Finding
-
-	// veto returns why the failover must not start. A check without one only warns. Every
-	// request runs it, so it must be quick, and may use only the evidence that [Vetoes] names.
-	veto func(subject) error
-}
-
-// rules returns the checks of a request, in the order in which people see them.
-func rules(r Request) (due []rule) {
-	all := []rule{
-		{name: "request", find: subject.request, veto: subject.logRefuses},
-		{name: "quorum", find: subject.quorum},
-		{name: "reach", ofTarget: true, find: subject.reach, veto: subject.outOfReach},
-		{name: "replication", ofTarget: true, find: subject.replication},
-		{name: "copies", ofTarget: true, find: subject.copies, veto: subject.unsettled},
-		{name: "members", find: subject.members},
-		{name: "volumes", ofTarget: true, find: subject.volumes},
-		{name: "attachments", ofTarget: true, find: subject.attachments},
-	}
-	if r.backedUp {
-		all = append(all, rule{name: "backups", ofTarget: true, find: subject.backups})
-	}
-	if r.migrates {
-		all = append(all, rule{name: "migrations", find: subject.migrations})
-	}
-	if r.hasKeys {
-		all = append(all, rule{name: "keys", ofTarget: true, find: subject.keys})
-	}
-	if r.opensRun {
-		all = append(all, rule{name: "steps", find: subject.steps})
-	}
-	if r.vouched {
-		all = append(all, rule{name: "promise", ofTarget: true, find: subject.promise})
-	}
-	if r.Idle {
-		return all[:1]
-	}
-	for _, c := range all {
-		if r.known || !c.ofTarget {
-			due = append(due, c)
-		}
-	}
-	return due
-}
-
-// advisories returns the checks that a plan has only if they have something to say. None can fail.
-func (s subject) advisories() []rule {
-	if s.Idle || !s.known {
-		return nil
-	}
-	var due []rule
-	if len(s.measuredSources()) > 0 {
-		due = append(due, rule{name: "replicas", find: subject.replicas})
-	}
-	if s.setup().warns() {
-		due = append(due, rule{name: "setup", find: subject.setup})
-	}
-	if found := s.consistency(); found.Servers > 0 || found.warns() {
-		due = append(due, rule{name: "consistency", find: func(subject) Finding { return found }})
-	}
-	return due
-}
-
-// subject is everything that a check may look at.
-type subject struct {
-	state *fsm.State
+// Plan is the dry run of a failover.
+type Plan struct {
 	Request
-	Evidence
+
+	Checks   []Check
+	Possible bool   // no check has failed
+	Version  string // changes with the request, the cluster's site, any result, and what stays behind
 }
 
-// Finding holds the facts that a check has found. Each check has a type of its own.
-type Finding interface {
-	warns() bool
-
-	// stake identifies the loss to which an operator consents. It must not change by the second.
-	stake() string
+// Check is one line of a plan.
+type Check struct {
+	Name    string
+	Result  Result
+	Finding Finding
 }
 
-// Result is the verdict of a check.
+// Result is the outcome of a check.
 type Result string
 
 // Values of Result.
@@ -100,64 +36,125 @@ const (
 	Failed  Result = "failed"  // the failover would be refused
 )
 
-// Check is one thing that decides how a failover would go.
-type Check struct {
-	Name    string
-	Result  Result
-	Finding Finding
+// Finding holds the facts that a check has found. Each check has a type of its own. A finding can
+// make its check warn, but only a [ReadinessCondition] can make it fail.
+type Finding interface {
+	warns() bool
+
+	// fingerprint identifies the loss to which an operator consents. It is part of [Plan.Version], so
+	// it must not change by the second.
+	fingerprint() string
 }
 
-// Plan is what a failover would do.
-type Plan struct {
-	Request
+// planCheckReadiness reports the readiness conditions that no other check describes.
+const planCheckReadiness = "readiness"
 
-	Checks   []Check
-	Possible bool   // no check has failed
-	Version  string // changes with the request, the cluster's site, any result, and what stays behind
+// planCheck declares a check of a plan.
+type planCheck struct {
+	name        string
+	find        func(subject) Finding // returns nil if the check has nothing to say
+	needsTarget bool                  // the check says nothing about a site that the cluster does not have
 }
 
-// Judge runs all checks of a request. It looks at every volume of the cluster.
-func Judge(state *fsm.State, r Request, e Evidence) Plan {
-	r.hasKeys = e.Keys.Volumes > 0
-	s, p := subject{state, r, e}, Plan{Request: r, Possible: true}
-	cl, _ := state.Cluster(r.Cluster)
-	facts := fmt.Appendln(nil, r.Cluster, r.Group, r.From, r.To, r.Mode, cl.Epoch)
-	for _, due := range append(rules(r), s.advisories()...) {
-		c := Check{Name: due.name, Result: Passed, Finding: due.find(s)}
+// planChecks returns the checks that apply to a request, in the order in which people see them.
+func (s subject) planChecks() []planCheck {
+	all := []planCheck{
+		{name: "request", find: subject.checkRequest},
+		{name: "quorum", find: subject.checkQuorum},
+		{name: "reach", find: subject.checkReach, needsTarget: true},
+		{name: "replication", find: subject.checkReplication, needsTarget: true},
+		{name: "copies", find: subject.checkCopies, needsTarget: true},
+		{name: "members", find: subject.checkMembers},
+		{name: planCheckReadiness, find: subject.checkReadiness, needsTarget: true},
+		{name: "volumes", find: subject.checkVolumes, needsTarget: true},
+		{name: "attachments", find: subject.checkAttachments, needsTarget: true},
+		{name: "backups", find: subject.checkBackups, needsTarget: true},
+		{name: "migrations", find: subject.checkMigrations},
+		{name: "keys", find: subject.checkKeys, needsTarget: true},
+		{name: "steps", find: subject.checkSteps},
+		{name: "promise", find: subject.checkCompliance, needsTarget: true},
+		{name: "replicas", find: subject.checkReplicas, needsTarget: true},
+		{name: "setup", find: subject.checkSetup, needsTarget: true},
+		{name: "consistency", find: subject.checkConsistency, needsTarget: true},
+	}
+	if s.Idle {
+		return all[:1]
+	}
+	return slices.DeleteFunc(all, func(c planCheck) bool { return c.needsTarget && !s.knownTarget })
+}
+
+// NewPlan runs all checks of a request. It looks at every volume of the cluster.
+func NewPlan(state *fsm.State, r Request, e Evidence) Plan {
+	s := subject{state: state, Request: r, Evidence: e}
+	problems := s.problems()
+	requestProblems := s.asRequestSeesIt().problems()
+
+	plan := Plan{Request: r, Possible: true}
+	facts := fmt.Appendln(nil, r.Cluster, r.Group, r.From, r.To, r.Mode, s.cluster().Epoch)
+	for _, declared := range s.planChecks() {
+		c := Check{Name: declared.name, Result: Passed, Finding: declared.find(s)}
 		switch {
-		case due.vetoes(s) != nil:
-			c.Result, p.Possible = Failed, false
-		case c.Finding.warns():
+		case c.Finding == nil:
+			continue
+		case len(requestProblems.ofPlanCheck(c.Name, r.Mode, Refuses)) > 0:
+			c.Result = Failed
+			plan.Possible = false
+		case c.Finding.warns(), len(problems.ofPlanCheck(c.Name, r.Mode, Warns)) > 0:
 			c.Result = Warning
 		}
-		p.Checks = append(p.Checks, c)
-		facts = fmt.Appendln(facts, c.Name, c.Result, c.Finding.stake()) //mutant:plan-outlives-its-results
+		plan.Checks = append(plan.Checks, c)
+		facts = fmt.Appendln(facts, c.Name, c.Result, c.Finding.fingerprint()) //mutant:plan-outlives-its-results
 	}
 	version := sha256.Sum256(facts)
-	p.Version = hex.EncodeToString(version[:6])
-	return p
+	plan.Version = hex.EncodeToString(version[:6])
+	return plan
 }
 
-// Vetoes returns the reason of each check that [Judge] would fail, the log's refusal first.
+// Vetoes returns the reason of each check that [NewPlan] would fail, the state machine's refusal first.
 // Of the evidence it needs only Unreached and Measured, and those only if [Request.NeedsAnswers].
-func Vetoes(state *fsm.State, r Request, e Evidence) (reasons []error) {
-	for _, due := range rules(r) {
-		if err := due.vetoes(subject{state, r, e}); err != nil {
-			reasons = append(reasons, err)
+func Vetoes(state *fsm.State, r Request, e Evidence) []error {
+	s := subject{state: state, Request: r, Evidence: e}
+	problems := s.asRequestSeesIt().problems()
+	var reasons []error
+	for _, check := range s.planChecks() {
+		if refusing := problems.ofPlanCheck(check.name, r.Mode, Refuses); len(refusing) > 0 {
+			reasons = append(reasons, refusing[0].Err)
 		}
 	}
 	return reasons
 }
 
-// vetoes hides the evidence that a request does not gather. A plan has more of it, and could
-// otherwise come to another verdict.
-func (c rule) vetoes(s subject) error {
-	if c.veto == nil {
+// asRequestSeesIt hides the evidence that a request does not gather. A plan has more evidence, and
+// could otherwise fail although the request would be accepted.
+func (s subject) asRequestSeesIt() subject {
+	gathered := Evidence{Now: s.Now}
+	if s.NeedsAnswers() {
+		gathered.Unreached = s.Unreached
+		gathered.Measured = s.Measured
+	}
+	s.Evidence = gathered
+	return s
+}
+
+// ofPlanCheck returns the problems that a check reports, and that have at least some effect in a mode.
+func (all Problems) ofPlanCheck(name string, mode fsm.Mode, least Effect) Problems {
+	var found Problems
+	for _, p := range all {
+		if cmp.Or(p.planCheck, planCheckReadiness) == name && p.EffectOn(mode) >= least {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+func (s subject) checkReadiness() Finding {
+	return onlyIfWarning(s.problems().ofPlanCheck(planCheckReadiness, s.Mode, Warns))
+}
+
+// onlyIfWarning keeps a check out of the plan while all is well.
+func onlyIfWarning(found Finding) Finding {
+	if !found.warns() {
 		return nil
 	}
-	var gathered Evidence
-	if s.NeedsAnswers() {
-		gathered.Unreached, gathered.Measured = s.Unreached, s.Measured
-	}
-	return c.veto(subject{s.state, s.Request, gathered})
+	return found
 }

@@ -31,27 +31,27 @@ func TestPlanAndRequestAgree(t *testing.T) {
 		},
 		"the site in use was lost a minute ago": {
 			(*scene).lose,
-			"members ok", "replication warning: the target was 1s behind when the site in use last worked",
+			"members ok", "replication warning: the target was 1s behind when the active site last worked",
 		},
 		"only the member that measures misses the site in use": {
 			func(s *scene) { s.loseUnreported(); s.report(hosts[0], "no route") },
-			"members ok", "replication warning: the target does not follow, and is 1m1s behind",
+			"members ok", "replication warning: the target is not replicating, and is 1m1s behind",
 		},
 		"a member is down": {
 			func(s *scene) { s.Live[hosts[1]] = false },
-			"members warning", "members warning: 1 of 2 follow, without n2@files (down)",
+			"members warning", "members warning: 1 of 2 switch, without n2@files (down)",
 		},
 		"a volume is newer than the last sync": {
 			func(s *scene) { s.create(fsm.Volume{ID: "v", Replicated: true}) },
-			"volumes ok: 1 follow\n", "volumes ok: 0 follow, 1 created since the last sync may have no replica",
+			"volumes ok: 1 fail over\n", "volumes ok: 0 fail over, 1 created since the last sync may have no replica",
 		},
 		"the site was lost before a volume was copied": {
 			func(s *scene) { s.create(fsm.Volume{ID: "v", Replicated: true}); s.lose() },
-			"volumes ok", "volumes warning: 0 follow, 1 created since",
+			"volumes ok", "volumes warning: 0 fail over, 1 created since",
 		},
 		"the site was lost after a volume was copied": {
 			func(s *scene) { s.create(fsm.Volume{ID: "v", Replicated: true}); s.aMinuteLater(); s.lose() },
-			"volumes ok", "volumes ok: 1 follow\n",
+			"volumes ok", "volumes ok: 1 fail over\n",
 		},
 	} {
 		s := newScene(t)

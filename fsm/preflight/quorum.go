@@ -12,19 +12,28 @@ type Quorum struct {
 	Fragile string // a site that may be lost, and whose nodes the quorum needs; may be empty
 }
 
-func (q Quorum) warns() bool { return q.Fragile != "" }
-func (Quorum) stake() string { return "" }
+func (q Quorum) warns() bool       { return q.Fragile != "" }
+func (Quorum) fingerprint() string { return "" }
 
-// quorum presumes that the site which a forced failover leaves is lost, and the nodes there
-// with it. If no node names that site, it may be any of theirs but the target.
-func (s subject) quorum() Finding {
-	votes, sites := CountVotes(s.Nodes), SitesOf(s.Nodes)
-	if slices.Contains(sites, s.From) {
-		sites = []string{s.From}
+func (s subject) checkQuorum() Finding {
+	if s.Mode != fsm.Forced {
+		return Quorum{Votes: CountVotes(s.Nodes)}
 	}
-	for _, site := range sites {
-		if left := votes.Without(site); s.Mode == fsm.Forced && site != s.To && !left.Quorum() {
-			return Quorum{Votes: left, Fragile: site}
+	return quorumAfterLoss(s.Nodes, s.From, s.To)
+}
+
+// quorumAfterLoss presumes that the site which a forced failover leaves is lost, and the nodes there
+// with it. If no node names that site, it may be any of the nodes' sites but the target.
+func quorumAfterLoss(nodes []Node, lost, target string) Quorum {
+	votes := CountVotes(nodes)
+	candidates := SitesOf(nodes)
+	if slices.Contains(candidates, lost) {
+		candidates = []string{lost}
+	}
+	for _, site := range candidates {
+		remaining := votes.Without(site)
+		if site != target && !remaining.Quorum() {
+			return Quorum{Votes: remaining, Fragile: site}
 		}
 	}
 	return Quorum{Votes: votes}

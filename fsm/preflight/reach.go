@@ -15,20 +15,11 @@ type Reach struct {
 	At         time.Time
 }
 
-func (r Reach) warns() bool { return r.Unreached != nil }
-func (Reach) stake() string { return "" }
+func (r Reach) warns() bool       { return r.Unreached != nil }
+func (Reach) fingerprint() string { return "" }
 
-func (s subject) reach() Finding {
+func (s subject) checkReach() Finding {
 	return Reach{NoExecutor: s.state.NoExecutor(s.Cluster, s.To), Unreached: s.Unreached, At: s.Now}
-}
-
-// outOfReach vetoes a failover that would drain the cluster and then fail, or strand a member.
-// A forced one may start while the target is away, but not if no member belongs there.
-func (s subject) outOfReach() error {
-	if never := s.state.NoExecutor(s.Cluster, s.To); never != nil { //mutant:forced-without-any-member
-		return never
-	}
-	return s.Unreached
 }
 
 // Answer is a node's answer to a [Request.Question].
@@ -59,19 +50,24 @@ type ReachError struct {
 // Error implements the error interface. Package explain has the sentence for people.
 func (e *ReachError) Error() string { return fmt.Sprintf("site %q: %s", e.Site, e.Gap) }
 
-// JudgeReach returns a [*ReachError] if no member could execute a failover, or if it would
+// CheckReach returns a [*ReachError] if no member could execute a failover, or if it would
 // strand one. A member that has no driver, or does not answer, does not stop a failover to a
 // site that another one reaches: it is out of service already.
-func JudgeReach(closes, target string, answers []Answer) error {
-	able, cannotClose := false, false
+func CheckReach(closes, target string, answers []Answer) error {
+	var able, cannotClose bool
 	var stranded, unable []Answer
 	for _, a := range answers {
-		able = able || a.Err == nil
-		if a.Err == nil || errors.Is(a.Err, fsm.ErrNotFound) {
+		if a.Err == nil {
+			able = true
 			continue
 		}
+		if errors.Is(a.Err, fsm.ErrNotFound) {
+			continue // the node has no member of this cluster
+		}
 		unable = append(unable, a)
-		cannotClose = cannotClose || closes != "" && a.Site == closes
+		if closes != "" && a.Site == closes {
+			cannotClose = true
+		}
 		if a.Site == target {
 			stranded = append(stranded, a)
 		}

@@ -40,7 +40,7 @@ func TestMembersThatWouldBeStranded(t *testing.T) {
 			for i, err := range tc.answers {
 				answers = append(answers, preflight.Answer{Node: fmt.Sprint("node", i+1), Err: err, Site: about[err]})
 			}
-			err := preflight.JudgeReach("default", "site-b", answers)
+			err := preflight.CheckReach("default", "site-b", answers)
 			if tc.says == "" && err != nil || tc.says != "" && (err == nil || !strings.Contains(explain.Error(err), tc.says)) {
 				t.Errorf("got %v, want %q", explain.Error(err), tc.says)
 			}

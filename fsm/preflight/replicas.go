@@ -102,7 +102,7 @@ type Replicas struct {
 // a result invalidates the plan that the operator is reading.
 func (r Replicas) warns() bool { return r.Outdated }
 
-func (r Replicas) stake() string {
+func (r Replicas) fingerprint() string {
 	broken := 0
 	for _, replica := range r.Named {
 		if replica.Problem == fsm.RecoveryBroken {
@@ -115,16 +115,37 @@ func (r Replicas) stake() string {
 // measuredSources returns the replications to the target that have a recent report on single
 // replicas: from the active site, and from the sites of groups.
 func (s subject) measuredSources() []Replication {
-	cl, _ := s.state.Cluster(s.Cluster)
+	cl := s.cluster()
 	all := append([]Replication{s.replicationTo(s.To)}, GroupReplications(s.state, &cl, s.Evidence)...)
 	return slices.DeleteFunc(all, func(r Replication) bool {
 		// An old report can still name a problem, but does not prove that all replicas are healthy.
-		old := r.Health == Stale || r.Health == Unmeasured
+		old := !r.isRecent()
 		return r.BackendID != s.To || r.Replicas == nil || (old && r.Replicas.Excluded() == 0)
 	})
 }
 
-func (s subject) replicas() Finding { return s.excludedReplicas() }
+func (s subject) checkReplicas() Finding {
+	if len(s.measuredSources()) == 0 {
+		return nil
+	}
+	return s.excludedReplicas()
+}
+
+// brokenReplicas returns the IDs of the volumes whose replica at the target is broken, and how many
+// more the reports count without naming them.
+func (s subject) brokenReplicas() (named map[string]bool, unnamed int) {
+	named = map[string]bool{}
+	total := 0
+	for _, source := range s.measuredSources() {
+		total += source.Replicas.Broken
+		for _, replica := range source.Replicas.Worst {
+			if replica.Problem == fsm.RecoveryBroken {
+				named[replica.VolumeID] = true
+			}
+		}
+	}
+	return named, max(total-len(named), 0)
+}
 
 func (s subject) excludedReplicas() Replicas {
 	found := Replicas{Cluster: s.Cluster}
@@ -132,10 +153,7 @@ func (s subject) excludedReplicas() Replicas {
 		report := source.Replicas
 		listed := report.Shortened(report.Excluded()).Worst
 		unlisted := report.Excluded() - len(listed)
-		moving := slices.DeleteFunc(slices.Clone(listed), func(r Replica) bool {
-			v, _ := s.state.Volume(r.VolumeID)
-			return s.Group != "" && v.ReplicaGroup != s.Group
-		})
+		moving := slices.DeleteFunc(slices.Clone(listed), func(r Replica) bool { return !s.moves(r.VolumeID) })
 		found.Named = append(found.Named, moving...)
 		found.Unnamed += unlisted
 		if len(moving)+unlisted > 0 && (report.Excluded() > report.New || source.stalled()) {

@@ -144,3 +144,19 @@ func TestThePlanSaysHowFarApartRelatedVolumesCanBe(t *testing.T) {
 	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Capabilities: declared}})
 	s.wantCheck(fsm.Forced, "consistency", preflight.Passed)
 }
+
+func TestAnUnmirroredVolumeNeitherFailsOverNorBreaksTheLink(t *testing.T) {
+	t.Parallel()
+	s := mixedReplicas(t)
+	s.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: 10 * time.Minute}})
+	s.target.Replicas.WorstLag = -1
+	s.target.Replicas.Worst[0].RecoveryPoint = time.Time{}
+	if _, target := s.survey(); target.State != preflight.SiteFollowing {
+		t.Errorf("the target is %s", target.State)
+	}
+	s.wantCheck(fsm.Forced, "promise", preflight.Warning, "site-b has 1 broken replica")
+	s.wantCheck(fsm.Forced, "volumes", preflight.Warning, "5 fail over, 1 with a broken replica")
+
+	s.target.Replicas = s.target.Replicas.Shortened(0)
+	s.wantCheck(fsm.Forced, "volumes", preflight.Warning, "5 fail over, 1 with a broken replica")
+}

@@ -6,16 +6,16 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Health says how a target follows the site in use.
+// Health says how well the active site replicates to a target.
 type Health string
 
 // Values of Health.
 const (
 	Unmeasured Health = "unmeasured"
-	Stale      Health = "stale"  // the measurement is too old to count
-	Untold     Health = "untold" // the driver cannot tell
-	Broken     Health = "broken" // it does not follow
-	Follows    Health = "follows"
+	Stale      Health = "stale"   // the measurement is too old to count
+	Untold     Health = "untold"  // the driver cannot tell
+	Broken     Health = "broken"  // the target is not replicating
+	Follows    Health = "follows" // the target is replicating
 )
 
 // LongLag is the lag from which a plan warns. The alert LockstepLagHigh has the same.
@@ -27,32 +27,33 @@ type Replication struct {
 
 	Health     Health
 	Age        time.Duration // of the measurement
-	SourceLost bool          // no member reaches the site in use
+	SourceLost bool          // no member reaches the active site
 	Group      Group         // zero unless this is about a group at another site
 }
 
-func (r Replication) warns() bool { return r.Health != Follows || r.Lag < 0 || r.Lag >= LongLag }
-func (Replication) stake() string { return "" }
+func (r Replication) warns() bool       { return r.Health != Follows || r.Lag < 0 || r.Lag >= LongLag }
+func (Replication) fingerprint() string { return "" }
 
-func (s subject) replication() Finding { return s.target() }
+func (s subject) checkReplication() Finding { return s.targetReplication() }
 
-func (s subject) target() Replication {
-	cl, _ := s.state.Cluster(s.Cluster)
-	r := s.protection(s.state, &cl, s.Group, s.To)
-	r.SourceLost = r.Group.ID == "" && s.siteInUse(s.state, &cl).State == SiteLost
+// targetReplication returns the worst replication among the volumes that would fail over.
+func (s subject) targetReplication() Replication {
+	cl := s.cluster()
+	r := s.worstReplication(s.state, &cl, s.Group, s.To)
+	r.SourceLost = r.Group.ID == "" && s.activeSite(s.state, &cl).State == SiteLost
 	return r
 }
 
 func (e Evidence) replicationTo(target string) Replication {
 	m, measured := e.measurement(target)
-	r := e.judge(m)
+	r := e.classify(m)
 	if !measured {
 		r.Health = Unmeasured
 	}
 	return r
 }
 
-func (e Evidence) judge(m Measurement) Replication {
+func (e Evidence) classify(m Measurement) Replication {
 	r := Replication{Measurement: m, Health: Follows, Age: e.Now.Sub(m.At)}
 	switch {
 	case m.Recalled:
@@ -77,7 +78,7 @@ func (r Replication) Lacks() (span time.Duration, at time.Time) {
 	case r.SourceLost && r.Replicas.Excluded() > 0 && r.Replicas.Lag >= 0:
 		return r.Replicas.Lag, r.Replicas.At
 	case r.SourceLost && r.Contact.LagKnown:
-		return time.Duration(r.Contact.LagMS) * time.Millisecond, r.Contact.At.Time()
+		return lagOf(r.Contact), r.Contact.At.Time()
 	case r.Replicas != nil && r.Replicas.Lag < 0:
 		return -1, r.At
 	}
@@ -94,6 +95,9 @@ func (r Replication) worstLag() time.Duration {
 	}
 	return max(r.Lag, r.Replicas.WorstLag)
 }
+
+// isRecent reports whether there is a measurement that still counts.
+func (r Replication) isRecent() bool { return r.Health != Unmeasured && r.Health != Stale }
 
 // Faulty reports whether the link or any replica is broken.
 func (r Replication) Faulty() bool { return r.Health == Broken || r.Replicas.anyBroken() }

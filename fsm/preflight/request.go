@@ -15,15 +15,11 @@ type Request struct {
 	Refused  error  // why the log would refuse it
 	Idle     bool   // the log would accept it, and start no failover
 
-	known    bool // To is a site of the cluster
-	opensRun bool
-	vouched  bool
-	backedUp bool
-	migrates bool
-	hasKeys  bool // only a plan knows
+	knownTarget bool // To is a site of the cluster
+	opensRun    bool
 }
 
-// Try applies a command to a copy of the state, so that the log's rules need no second home.
+// Try applies a command to a copy of the state, so that no rule of the state machine is repeated here.
 // It tries a command without an ID as a new one. Copying writes to the state, so no other
 // goroutine may use it.
 func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
@@ -31,18 +27,22 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	cmd.ID = cmp.Or(cmd.ID, "preflight")
 	_, repeated := private.Failover(cmd.ID)
 	_, opened := private.Run(cmd.ID)
-	trial := private.Clone() //nolint:forbidigo // the state is not shared
-	if r.Refused = trial.Screen(cmd); r.Refused == nil {
-		r.Refused = trial.Apply(fsm.Meta{Index: trial.Index() + 1}, cmd) //nolint:forbidigo // nor is its copy
+
+	after := private.Clone() //nolint:forbidigo // the state is not shared
+	r.Refused = after.Screen(cmd)
+	if r.Refused == nil {
+		r.Refused = after.Apply(fsm.Meta{Index: after.Index() + 1}, cmd) //nolint:forbidigo // nor is its copy
 	}
-	f, _ := trial.Failover(cmd.ID)
-	run, _ := trial.Run(cmd.ID) // its failover may begin later
+
+	// Read the outcome from the records that the command has made.
+	f, _ := after.Failover(cmd.ID)
+	run, _ := after.Run(cmd.ID) // its failover may begin later
 	cl, _ := private.Cluster(cmd.Cluster)
-	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
+	r.From = cmp.Or(f.From, cl.ActiveBackendID)
+	r.To = cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
-	r.opensRun, r.vouched, r.backedUp = run.ID != "", Vouched(private, cmd.Cluster), hasBackups(private)
-	r.migrates = migrationsOf(private, r).warns()
-	r.known = slices.Contains(private.BackendIDs(cmd.Cluster), r.To)
+	r.opensRun = run.ID != ""
+	r.knownTarget = slices.Contains(private.BackendIDs(cmd.Cluster), r.To)
 	return r
 }
 
@@ -58,7 +58,7 @@ func (r Request) Question() (closes, target string, ok bool) {
 	if r.Mode == fsm.Planned {
 		closes = r.From
 	}
-	return closes, r.To, r.known && !r.Idle
+	return closes, r.To, r.knownTarget && !r.Idle
 }
 
 // NeedsAnswers reports whether the members' answers decide if the failover may start. A
@@ -67,7 +67,7 @@ func (r Request) NeedsAnswers() bool {
 	return r.Mode == fsm.Planned //mutant:planned-without-preflight
 }
 
-// Command returns the command to propose. It records the last contact with the site in use,
+// Command returns the command to propose. It records the last contact with the active site,
 // unless the log's format cannot hold that. Members do not measure a group's site.
 func (r Request) Command(state *fsm.State, e Evidence) fsm.RequestFailover {
 	cmd := r.RequestFailover
@@ -78,8 +78,7 @@ func (r Request) Command(state *fsm.State, e Evidence) fsm.RequestFailover {
 	return cmd
 }
 
-func (Request) warns() bool   { return false }
-func (Request) stake() string { return "" }
+func (Request) warns() bool         { return false }
+func (Request) fingerprint() string { return "" }
 
-func (s subject) request() Finding  { return s.Request }
-func (s subject) logRefuses() error { return s.Refused }
+func (s subject) checkRequest() Finding { return s.Request }

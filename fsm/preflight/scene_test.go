@@ -83,7 +83,7 @@ func (s *scene) try(mode fsm.Mode) preflight.Request {
 }
 
 func (s *scene) plan(mode fsm.Mode) preflight.Plan {
-	return preflight.Judge(s.state, s.try(mode), s.Evidence)
+	return preflight.NewPlan(s.state, s.try(mode), s.Evidence)
 }
 
 func (s *scene) survey() (primary, target preflight.Outlook) {

@@ -30,10 +30,10 @@ type Setup struct {
 	Faults []SetupFault
 }
 
-func (s Setup) warns() bool { return len(s.Faults) > 0 }
-func (Setup) stake() string { return "" }
+func (s Setup) warns() bool       { return len(s.Faults) > 0 }
+func (Setup) fingerprint() string { return "" }
 
-func (s subject) setup() Finding {
+func (s subject) checkSetup() Finding {
 	elsewhere := func(f SetupFault) bool { return f.BackendID != s.From && f.BackendID != s.To }
-	return Setup{From: s.From, Faults: slices.DeleteFunc(s.SetupFaults(), elsewhere)}
+	return onlyIfWarning(Setup{From: s.From, Faults: slices.DeleteFunc(s.SetupFaults(), elsewhere)})
 }

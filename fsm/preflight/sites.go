@@ -15,9 +15,9 @@ const (
 	SiteWorking   SiteState = "working"   // in use, and a member works with it
 	SiteFailing   SiteState = "failing"   // in use and not known to be lost, but no member can work with it
 	SiteLost      SiteState = "lost"      // in use, and no member reaches it
-	SiteFollowing SiteState = "following" // it follows the site in use
+	SiteFollowing SiteState = "following" // it follows the active site
 	SiteStandby   SiteState = "standby"   // it answers, and the site that it would follow is lost
-	SiteBehind    SiteState = "behind"    // it answers, but does not follow the site in use
+	SiteBehind    SiteState = "behind"    // it answers, but does not follow the active site
 	SiteAway      SiteState = "away"      // not in use, and does not answer
 	SiteUnknown   SiteState = "unknown"   // no member can tell
 )
@@ -29,9 +29,9 @@ type Site struct {
 	Error string // the driver's own words
 }
 
-// siteInUse judges the committed site of a cluster.
-func (e Evidence) siteInUse(state *fsm.State, cl *fsm.Cluster) Site {
-	works, problem := e.reports(state, cl)
+// activeSite describes the committed site of a cluster.
+func (e Evidence) activeSite(state *fsm.State, cl *fsm.Cluster) Site {
+	works, problem := e.memberReports(state, cl)
 	fails := problem != "" && !works
 	if e.Live == nil { // members cannot report, so only the measurement is recent
 		works = e.anyMeasured(func(m Measurement) bool { return !e.stale(m) && m.Contact.At != 0 && !m.Contact.Down })
@@ -55,30 +55,39 @@ func (e Evidence) anyMeasured(is func(Measurement) bool) bool {
 	return slices.ContainsFunc(e.Measured, is)
 }
 
-// reports returns whether a live member works with the site in use, and the first problem
+// memberReports returns whether a live member works with the active site, and the first problem
 // that one has with it. A member without a driver says nothing about the site.
-func (e Evidence) reports(state *fsm.State, cl *fsm.Cluster) (works bool, problem string) {
+func (e Evidence) memberReports(state *fsm.State, cl *fsm.Cluster) (works bool, problem string) {
 	for svc := range state.Members(cl.Name) {
-		if e.mayBeUp(svc.Host) && svc.Reported.Epoch == cl.Epoch && sound(state, &svc) {
-			works, problem = works || svc.Reported.Error == "", cmp.Or(problem, svc.Reported.Error)
+		if e.mayBeUp(svc.Host) && svc.Reported.Epoch == cl.Epoch && hasWorkingDriver(state, &svc) {
+			works = works || svc.Reported.Error == ""
+			problem = cmp.Or(problem, svc.Reported.Error)
 		}
 	}
 	return works, problem
 }
 
-// otherSite judges a site that the cluster does not use. One that a failover has left lacks all
-// writes since, so it is never a standby.
-func (e Evidence) otherSite(state *fsm.State, cluster, id string, inUse Site) Site {
-	r, left := e.replicationTo(id), false
+// isFormerPrimary reports whether a failover has left a site, which has not been reprotected since.
+func isFormerPrimary(state *fsm.State, cluster, site string) bool {
 	for old := range state.OldSites(cluster) {
-		left = left || old.BackendID == id
+		if old.BackendID == site {
+			return true
+		}
 	}
+	return false
+}
+
+// otherSite describes a site that the cluster does not use. One that a failover has left lacks all
+// writes since, so it is never a standby.
+func (e Evidence) otherSite(state *fsm.State, cluster, id string, active Site) Site {
+	r := e.replicationTo(id)
+	left := isFormerPrimary(state, cluster, id)
 	switch {
-	case r.Health == Unmeasured, r.Health == Stale:
+	case !r.isRecent():
 		return Site{ID: id, State: SiteUnknown}
 	case !r.Reachable:
 		return Site{id, SiteAway, r.Error}
-	case inUse.State == SiteLost && !left:
+	case active.State == SiteLost && !left:
 		return Site{id, SiteStandby, r.Error}
 	case r.Health == Broken, left:
 		return Site{id, SiteBehind, r.Error}

@@ -15,15 +15,20 @@ type Steps struct {
 	Missing []string // members that lack the program of a step in their configuration
 }
 
-func (f Steps) warns() bool   { return len(f.Unable)+len(f.Missing) > 0 }
-func (f Steps) stake() string { return fmt.Sprint(f.Names, f.Unable) }
+func (f Steps) warns() bool         { return len(f.Unable)+len(f.Missing) > 0 }
+func (f Steps) fingerprint() string { return fmt.Sprint(f.Names, f.Unable) }
 
-func (s subject) steps() Finding {
+func (s subject) checkSteps() Finding {
+	if !s.opensRun {
+		return nil
+	}
 	var found Steps
 	for _, st := range s.state.PlannedSteps(s.RequestFailover) {
 		able := st.Kind == fsm.StepFailover || st.Kind == fsm.StepEnable
 		for svc := range s.state.Members(s.Cluster) {
-			able = able || s.Live[svc.Host] && svc.Offer.Runs(&st)
+			if s.Live[svc.Host] && svc.Offer.Runs(&st) {
+				able = true
+			}
 			if slices.Contains(svc.Offer.Steps, fsm.StepOffer{Name: st.Name, Kind: st.Kind, Missing: true}) {
 				found.Missing = append(found.Missing, svc.Host)
 			}

@@ -8,15 +8,17 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Volumes tells which volumes follow to the target.
+// Volumes tells which volumes fail over to the target.
 type Volumes struct {
-	Follow       int
+	Follow       int     // they fail over
+	Broken       int     // the driver reports their replica as broken, so it may be old or missing
 	Uncopied     int     // newer than the last sync, so a forced failover may find no replica
 	Unreplicated int     // they stay, because their type is not replicated
 	Missed       int     // they stay where an earlier failover has left them
 	TakenAlong   []Group // they leave the site that has their newest data
 
-	stalled bool
+	stalled bool // the target has stopped catching up
+	forced  bool
 }
 
 // Group is a replication group that works at another site than its cluster.
@@ -31,32 +33,50 @@ func (v Volumes) Stay() int {
 	return v.Unreplicated + v.Missed
 }
 
-func (v Volumes) warns() bool { return v.Stay() > 0 || len(v.TakenAlong) > 0 }
+// A planned failover leaves no broken replica behind: it waits for the replica, or is refused.
+func (v Volumes) warns() bool {
+	return v.Stay() > 0 || len(v.TakenAlong) > 0 || (v.forced && v.Broken > 0)
+}
 
-func (v Volumes) stake() string {
+func (v Volumes) fingerprint() string {
 	if len(v.TakenAlong) == 0 {
 		return fmt.Sprint(v.Stay())
 	}
 	return fmt.Sprint(v.Stay(), v.TakenAlong)
 }
 
-func (s subject) volumes() Finding { return s.countVolumes() }
+func (s subject) checkVolumes() Finding { return s.countVolumes() }
 
 func (s subject) countVolumes() Volumes {
-	cl, _ := s.state.Cluster(s.Cluster)
-	target := s.target()
+	cl := s.cluster()
+	target := s.targetReplication()
 	from := cmp.Or(target.Group.Site, cl.ActiveBackendID)
-	found := Volumes{Unreplicated: s.countLeftBehind(), TakenAlong: s.takenAlong(&cl), stalled: target.stalled()}
+	broken, unnamedBroken := s.brokenReplicas()
+	found := Volumes{
+		Unreplicated: s.countLeftBehind(),
+		TakenAlong:   s.takenAlong(&cl),
+		stalled:      target.stalled(),
+		forced:       s.Mode == fsm.Forced,
+	}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {
-		case v.Role != "":
+		case v.Role != "": // an internal volume
 		case s.missed(&v):
 			found.Missed++
+		case broken[v.ID]:
+			found.Broken++
 		case s.Mode == fsm.Forced && v.Site == from && target.mayLack(&v):
 			found.Uncopied++
 		default:
 			found.Follow++
 		}
+	}
+
+	// A shortened report does not say whether its further broken replicas belong to a group.
+	if s.Group == "" {
+		unnamedBroken = min(unnamedBroken, found.Follow)
+		found.Broken += unnamedBroken
+		found.Follow -= unnamedBroken
 	}
 	return found
 }
@@ -87,7 +107,7 @@ func (s subject) countLeftBehind() (n int) {
 
 // takenAlong returns the groups with a site of their own that a failover of their cluster moves.
 func (s subject) takenAlong(cl *fsm.Cluster) (moved []Group) {
-	if s.Group != "" || s.To == cl.ActiveBackendID && !cl.Held {
+	if s.Group != "" || (s.To == cl.ActiveBackendID && !cl.Held) {
 		return nil
 	}
 	for at := range s.state.Moves(cl.Name, "") {

@@ -13,6 +13,13 @@ type Node struct {
 	Alive     bool
 	LastIndex uint64 // of its log
 	Failure   string // why it does not answer
+
+	Incompatible bool // it runs [FirstRelease]
+}
+
+// runsFirstRelease falls back on the text of the failure, which is all that older nodes and callers give.
+func (n Node) runsFirstRelease() bool {
+	return n.Incompatible || strings.Contains(n.Failure, "release "+FirstRelease)
 }
 
 // Vote says whether a voter can vote, or why it cannot.
@@ -51,7 +58,7 @@ func CountVotes(nodes []Node) Votes {
 		switch {
 		case !n.Voter:
 			continue
-		case strings.Contains(n.Failure, "release "+FirstRelease):
+		case n.runsFirstRelease():
 			vote = Incompatible
 		case !n.Alive:
 			vote = Silent

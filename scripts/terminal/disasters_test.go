@@ -271,7 +271,7 @@ func (d *deployment) loseASite(from, to string) {
 		when: func(now truth) bool { return now.cluster.ActiveBackendID == from },
 		shows: func(truth) []string { // the last measurement of the target may be from before the loss
 			return []string{
-				d.Name + " " + from + " " + to + " forced", "replication: the target ", "members: 2 of 3 follow, without " + victim + "@files (down)", "Type " + from + " to continue:",
+				d.Name + " " + from + " " + to + " forced", "replication: the target ", "members: 2 of 3 switch, without " + victim + "@files (down)", "Type " + from + " to continue:",
 			}
 		},
 	})

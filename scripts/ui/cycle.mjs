@@ -119,12 +119,12 @@ async function changePolicy(page, method, data) {
 async function advise(page) {
   await policy(page, "No auto-failover policy is in use", "auto-none");
   await changePolicy(page, "PUT", { clusters: ["prod@db", "prod@web"], target: "site-b", mode: "advise", after: "30s" });
-  await policy(page, "Policy berlin could not act today.", "auto-unready");
+  await policy(page, "Policy berlin could not fail over now.", "auto-unready");
   await page.getByRole("listitem").filter({ hasText: /^\s*failed\s+loss/ }).getByText("prod@web").waitFor();
 }
 
 async function refused(page) {
-  await policy(page, "Policy berlin has found its site unreachable, and does not fail over.", "auto-refused");
+  await policy(page, "Policy berlin has found the active site unreachable, and does not fail over.", "auto-refused");
   await page.getByRole("heading", { name: "When the site of berlin was unreachable" }).waitFor();
   await changePolicy(page, "DELETE");
   await follow(page, "Clusters");

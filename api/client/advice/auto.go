@@ -8,31 +8,32 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Auto says what a policy for automatic failovers does now.
+// Auto says what an auto-failover policy does now.
 func Auto(p client.AutoPolicy) Sentence {
-	switch name := "Policy " + p.Name; fsm.AutoState(p.State) {
+	name := "Policy " + p.Name
+	switch fsm.AutoState(p.State) {
 	case fsm.AutoReady:
 		if p.Mode == string(fsm.AutoAdvise) {
-			return say(Good, "%s watches its site, and would only advise a failover to %s.", name, p.Target)
+			return say(Good, "%s monitors the active site, and would only advise a failover to %s.", name, p.Target)
 		}
-		return say(Good, "%s would fail over to %s if its site were lost.", name, p.Target)
+		return say(Good, "%s would fail over to %s if the active site were lost.", name, p.Target)
 	case fsm.AutoUnready:
-		return say(Warn, "%s could not act today.", name).with(p.Why)
+		return say(Warn, "%s could not fail over now.", name).with(p.Why)
 	case fsm.AutoPaused:
-		return say(Warn, "%s is paused until %s UTC, and decides at once if its site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
+		return say(Warn, "%s is paused until %s UTC, and decides at once if the active site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
 	case fsm.AutoWaiting:
-		return say(Busy, "%s finds its site unreachable, and waits for %s.", name, p.After)
+		return say(Busy, "%s finds the active site unreachable, and waits for the detection timeout of %s.", name, p.After)
 	case fsm.AutoRefused:
 		if p.Fence == client.FenceInDoubt {
-			return say(Bad, "%s has stopped at its fence, and no longer finds its site unreachable.", name).with(p.Why)
+			return say(Bad, "%s has stopped at its fence, and no longer finds the active site unreachable.", name).with(p.Why)
 		}
-		return say(Bad, "%s has found its site unreachable, and does not fail over.", name).with(p.Why)
+		return say(Bad, "%s has found the active site unreachable, and does not fail over.", name).with(p.Why)
 	case fsm.AutoDue:
 		return say(Bad, "%s advises a failover to %s.", name, p.Target)
 	case fsm.AutoActing:
-		return say(Busy, "%s fences its site, and fails over to %s.", name, p.Target)
+		return say(Busy, "%s is fencing the active site, and failing over to %s.", name, p.Target)
 	case client.AutoUnknown:
 		return say(Busy, "%s has not been evaluated yet. The leader evaluates it within 10 s.", name)
 	default:
@@ -40,7 +41,7 @@ func Auto(p client.AutoPolicy) Sentence {
 	}
 }
 
-// AutoCheck says in a word how a check stands. On a good day, those that look for a lost site are not met.
+// AutoCheck says in a word how a check stands. While the site works, the checks for its loss are not met.
 func AutoCheck(c client.AutoCheck) Sentence {
 	switch {
 	case c.Passed:
@@ -53,19 +54,30 @@ func AutoCheck(c client.AutoCheck) Sentence {
 
 // AutoSteps returns what a policy needs from an operator.
 func AutoSteps(p client.AutoPolicy) []Step {
-	said := Auto(p)
-	step := Step{Level: said.Level, Problem: join(": ", "p"+strings.TrimSuffix(said.Text[1:], "."), p.Why), Action: "see its checks", Command: "lockstep auto show " + p.Name}
-	switch state := fsm.AutoState(p.State); {
+	status := Auto(p)
+	clause := strings.ToLower(status.Text[:1]) + strings.TrimSuffix(status.Text[1:], ".")
+	step := Step{
+		Level:   status.Level,
+		Problem: join(": ", clause, p.Why),
+		Action:  "see its checks",
+		Command: "lockstep auto show " + p.Name,
+	}
+	state := fsm.AutoState(p.State)
+	switch {
 	case p.Fence == client.FenceFailed:
-		step.Action, step.Command = "fix the fence, then try again", "lockstep run retry "+p.Run+" --wait"
+		step.Action = "fix the fence, then try again"
+		step.Command = "lockstep run retry " + p.Run + " --wait"
 		return []Step{step, followUp("or power off the hosts of the site yourself, and continue", "lockstep run skip "+p.Run+" --wait")}
 	case p.Fence == client.FenceInDoubt:
-		step.Action, step.Command = "if the site works, give up the failover", "lockstep run cancel "+p.Run+" --wait"
-		return []Step{step, followUp("then power on what the fence has reached, and arm the policy", "lockstep auto arm "+p.Name)}
+		step.Action = "if the site works, give up the failover"
+		step.Command = "lockstep run cancel " + p.Run + " --wait"
+		return []Step{step, followUp("then power on the fenced hosts, and arm the policy", "lockstep auto arm "+p.Name)}
 	case state == fsm.AutoDue:
-		step.Action, step.Command = "make sure that the site is lost, then fail over", p.Command
+		step.Action = "make sure that the site is lost, then fail over"
+		step.Command = p.Command
 	case state == fsm.AutoActing:
-		step.Action, step.Command = "", "lockstep run watch "+p.Run
+		step.Action = ""
+		step.Command = "lockstep run watch " + p.Run
 	case state == fsm.AutoReady, p.JudgedAt.IsZero():
 		return nil
 	}
@@ -78,7 +90,8 @@ func autoNeeds(policies []client.AutoPolicy) (needs []need) {
 		if Auto(p).Level == Warn {
 			urgency = rankUpkeep
 		}
-		if steps := AutoSteps(p); p.Fence != "" { // unlike its run, the policy knows whether the site is back
+		steps := AutoSteps(p)
+		if p.Fence != "" { // unlike its run, the policy knows whether the site is back
 			needs = append(needs, urgency.effectOf(ofPolicy(p.Run), steps...))
 		} else {
 			needs = append(needs, urgency.each(steps...)...)

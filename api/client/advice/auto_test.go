@@ -26,7 +26,7 @@ func TestAPolicyAdvisesOnItsFenceBeforeAllElseAndOnce(t *testing.T) {
 		if got := remedies(q.Next(cl)); !strings.HasPrefix(got, want) || strings.Count(got, "run ") != strings.Count(want, "run ") {
 			t.Errorf("%s: got %s", fence, got)
 		}
-		if said := advice.Auto(p).Text; strings.Contains(said, "has found its site unreachable") != (fence == client.FenceFailed) {
+		if said := advice.Auto(p).Text; strings.Contains(said, "has found the active site unreachable") != (fence == client.FenceFailed) {
 			t.Errorf("%s: it says: %s", fence, said)
 		}
 	}

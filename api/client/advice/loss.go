@@ -57,11 +57,21 @@ func (q Quorum) Losses(clusters []client.Cluster) []Loss {
 // Lose returns what would remain without the nodes at a site.
 func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 	votes := q.votes.Without(site)
-	l := Loss{Site: site, Voters: q.Voters, Left: votes.Able(), Majority: votes.Quorum(), Clusters: []ClusterLoss{}, needed: q.Needed}
+	l := Loss{
+		Site:     site,
+		Voters:   q.Voters,
+		Left:     votes.Able(),
+		Majority: votes.Quorum(),
+		Clusters: []ClusterLoss{},
+		needed:   q.Needed,
+	}
+
 	named := false // a node without a site is lost alone, and no storage with it
 	for _, p := range q.peers {
 		if SiteOf(p) == site {
-			l.Nodes, l.up, named = append(l.Nodes, p.ID), l.up || p.Alive, named || p.Site == site
+			l.Nodes = append(l.Nodes, p.ID)
+			l.up = l.up || p.Alive
+			named = named || p.Site == site
 		}
 	}
 	for _, cl := range clusters {
@@ -77,7 +87,7 @@ func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 func (l ClusterLoss) problem(cl client.Cluster) string {
 	switch {
 	case cl.Held:
-		return "is held, so no member serves"
+		return "is blocked to prevent split brain, so no member serves"
 	case cl.Error != "":
 		return cl.Error
 	case len(l.Members) == 0:
@@ -102,13 +112,12 @@ func membersWithout(nodes []string, cl client.Cluster) []string {
 	return members
 }
 
-// storageOf returns the sites at which a cluster can work, sorted. A target that does not follow
-// is no protection, even if a forced failover could go there.
+// storageOf returns the sites at which a cluster can work, sorted. A target that is not ready is no
+// protection, even if a forced failover could go there.
 func storageOf(cl client.Cluster) []string {
 	names := []string{}
 	for _, s := range Sites(cl) {
-		follows := !slices.Contains(cl.NotReady, s.Name) && (s.Measured == nil || s.Measured.Reachable)
-		if !s.Lost && (s.InUse || follows || s.State == client.SiteStandby) {
+		if !s.Lost && (s.InUse || s.canTakeOver(cl)) {
 			names = append(names, s.Name)
 		}
 	}
@@ -118,7 +127,7 @@ func storageOf(cl client.Cluster) []string {
 
 // lostWith reports whether a storage counts as lost with a site. That is the storage
 // whose backend id is the name of the site. If no storage has that name, the site
-// may be where the storage in use stands.
+// may be where the active storage is.
 func lostWith(site, place string, cl client.Cluster) bool {
 	if slices.Contains(SiteNames(cl), site) {
 		return place == site
@@ -146,7 +155,7 @@ func (l Loss) Verdict() Sentence {
 	case !l.Survives:
 		return Sentence{Level: Bad, Text: l.Problems()}
 	case !l.up:
-		return say(Warn, "it is down already, and the others continue")
+		return say(Warn, "the site is already down, and the others continue")
 	}
 	return say(Good, "all continues")
 }

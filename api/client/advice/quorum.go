@@ -52,6 +52,8 @@ func votesOf(peers []client.Peer) preflight.Votes {
 			Alive:     p.Alive,
 			LastIndex: p.LastIndex,
 			Failure:   p.Error,
+
+			Incompatible: p.Vote == string(preflight.Incompatible),
 		})
 	}
 	return preflight.CountVotes(nodes)

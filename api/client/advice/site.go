@@ -117,7 +117,12 @@ func (s Site) hasBrokenReplicas() bool { return s.Measured != nil && s.Measured.
 // asTarget adds whether a failover to the site can work, and what it would lose.
 func (s Site) asTarget(o client.Outlook) Site {
 	level := Warn // a failover can start, but the copy may be old
-	if s.Level == Good && !s.hasBrokenReplicas() {
+	// A standby is never ready, because it has no source to replicate. Only its replicas count.
+	impaired := o.Readiness.State == client.TargetNotReady
+	if o.State == client.SiteStandby {
+		impaired = s.hasBrokenReplicas()
+	}
+	if s.Level == Good && !impaired {
 		level = Good
 	}
 	switch {

@@ -51,6 +51,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 		followingNeeds(cl),
 		downMembers,
 		rankFault.each(ReplicationFaults(cl)...),
+		rankFault.each(readinessSteps(cl)...),
 		recoveryNeeds(cl),
 		rankFault.each(groupReplicationSteps(cl)...),
 		missingHookNeeds(cl),

@@ -80,7 +80,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 func verdictView(of *fsm.AutoVerdict) client.AutoVerdict {
 	v := client.AutoVerdict{State: string(of.State), JudgedAt: of.At.Time(), Checks: autoChecks(of.Checks)}
 	if of.State == fsm.AutoUnready || of.State == fsm.AutoDisarmed || of.State == fsm.AutoRefused {
-		v.Why = of.Objection()
+		v.Why = of.FirstFailure()
 	}
 	return v
 }
@@ -108,7 +108,7 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "auto_set", &asked); err != nil {
 		return err
 	}
-	after, err := spanOf("after", cmp.Or(asked.After, fsm.DefaultPatience.String()))
+	after, err := spanOf("after", cmp.Or(asked.After, fsm.DefaultDetectionTimeout.String()))
 	cmd := fsm.SetAuto{Name: x.Param("name"), By: x.User, Terms: fsm.AutoTerms{
 		Clusters: asked.Clusters, Target: asked.Target, Mode: cmp.Or(fsm.AutoMode(asked.Mode), fsm.AutoOff), After: after, Servers: asked.Servers, Enable: asked.Enable,
 	}}
@@ -141,8 +141,8 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 		return err
 	}
 	var causes []string
-	for _, r := range preflight.Unfit(t.State, p, &preflight.Hearing{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
-		causes = append(causes, explain.Ruling(p, r))
+	for _, r := range preflight.ArmingFailures(t.State, p, &preflight.PolicyInputs{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
+		causes = append(causes, explain.PolicyCheck(p, r))
 	}
 	causes = slices.Compact(causes) // some are about the whole site
 	for i, cause := range causes {

@@ -26,7 +26,7 @@ func TestG22_ArmingNamesEveryCause(t *testing.T) {
 		{"sites", on, 409, "three sites"},
 		{"drill", on, 409, "no drill"},
 		{"driver", on, 409, "capability testify"},
-		{"promise", on, 409, "no limit of loss"},
+		{"promise", on, 409, "no RPO target"},
 		{"no patience", set("p", "after", "0"), 400, "30s"},
 		{"no such site", set("p", "target", "typo"), 400, "site-b"},
 		{"advice", set("p", "mode", "advise"), 204, ""},

@@ -94,14 +94,14 @@ func (t viewContext) lastDrill(cluster string) *client.Run {
 
 // promise returns nil for a cluster with neither a promise nor a drill.
 func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
-	if !preflight.Vouched(t.State, cl.Name) {
+	if !preflight.TracksCompliance(t.State, cl.Name) {
 		return nil
 	}
 	v := &client.Promise{
 		Terms: client.Terms{MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample},
 		SetBy: cl.Promise.SetBy, SetAt: cl.Promise.SetAt.Time(), Sites: []client.Standing{},
 	}
-	for _, p := range preflight.Pledges(t.State, cl, t.measured(cl.Name)) {
+	for _, p := range preflight.CheckCompliance(t.State, cl, t.measured(cl.Name)) {
 		site := client.Standing{BackendID: p.Target, Passed: p.Passed, PassedAt: p.PassedAt.Time(), Failed: p.Failed, NextAt: p.DueAt.Time()}
 		if r, ok := t.Run(p.Passed); ok {
 			site.Caveat = advice.Caveat(drillView(&r))

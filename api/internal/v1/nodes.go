@@ -90,13 +90,18 @@ type Peer struct {
 	Format      uint8
 	SlowSync    time.Duration  // how long a sync of its disk takes; 0 unless that is slow
 	Upkeep      *client.Upkeep // nil if the node has not told it
+
+	Incompatible bool // it runs 0.1.0, which does not work with later releases
 }
 
 // Nodes returns the peers as a preflight sees them.
 func Nodes(peers []Peer) []preflight.Node {
 	nodes := make([]preflight.Node, len(peers))
 	for i, p := range peers {
-		nodes[i] = preflight.Node{ID: p.ID, Site: p.Site, Voter: p.Voter, Alive: p.Alive, LastIndex: p.LastIndex, Failure: p.Failure}
+		nodes[i] = preflight.Node{
+			ID: p.ID, Site: p.Site, Voter: p.Voter, Alive: p.Alive, LastIndex: p.LastIndex,
+			Failure: p.Failure, Incompatible: p.Incompatible,
+		}
 	}
 	return nodes
 }

@@ -47,6 +47,9 @@ func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook
 			BackendID: o.ID, InUse: o.ID == cl.ActiveBackendID, State: string(o.State), Message: explain.Site(o.Site), Error: o.Error,
 			Planned: prospectOf(o.Planned), Forced: prospectOf(o.Forced),
 		}
+		if !v.InUse {
+			v.Readiness = readinessOf(o.NotReady())
+		}
 		if v.Forced.Possible {
 			l := o.Loss()
 			v.Loss = client.Loss{
@@ -59,6 +62,17 @@ func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook
 	return all
 }
 
-func prospectOf(obstacle error) client.Prospect {
-	return client.Prospect{Possible: obstacle == nil, WhyNot: explain.Error(obstacle)}
+func readinessOf(problem preflight.Problem) client.Readiness {
+	if problem.Err == nil {
+		return client.Readiness{State: client.TargetReady}
+	}
+	r := client.Readiness{State: client.TargetNotReady, Code: problem.Code, Message: explain.Error(problem.Err)}
+	if problem.Inconclusive() {
+		r.State = client.TargetUnknown
+	}
+	return r
+}
+
+func prospectOf(blocker error) client.Prospect {
+	return client.Prospect{Possible: blocker == nil, WhyNot: explain.Error(blocker)}
 }

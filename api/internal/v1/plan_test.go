@@ -28,7 +28,7 @@ func TestPlanOfAFailover(t *testing.T) {
 	}{
 		"a planned one": {
 			ask: obj{"backend_id": "site-b", "mode": "planned"}, target: follows, possible: true,
-			says: map[string]string{"request": "ok", "reach": "ok", "replication": "ok: nothing is lost", "volumes": "ok: 0 follow", "attachments": "ok"},
+			says: map[string]string{"request": "ok", "reach": "ok", "replication": "ok: nothing is lost", "volumes": "ok: 0 fail over", "attachments": "ok"},
 		},
 		"a forced one": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, target: follows, possible: true,
@@ -37,7 +37,7 @@ func TestPlanOfAFailover(t *testing.T) {
 		"with a driver that cannot tell": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
 			target: api.Replication{BackendID: "site-b", Reachable: true, Untold: true, Lag: -1},
-			says:   map[string]string{"replication": "warning: cannot tell whether the target follows"},
+			says:   map[string]string{"replication": "warning: cannot tell whether the target is replicating"},
 		},
 		"with an unknown lag": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
@@ -52,7 +52,7 @@ func TestPlanOfAFailover(t *testing.T) {
 		"forced, from a site that is lost": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
 			target: api.Replication{BackendID: "site-b", Reachable: true, Lag: 1400 * time.Millisecond, Error: "default: no such file"},
-			says:   map[string]string{"replication": "warning: the target does not follow, and is 1.4s behind: default: no such file"},
+			says:   map[string]string{"replication": "warning: the target is not replicating, and is 1.4s behind: default: no such file"},
 		},
 		"forced, to a site out of reach": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, unreachable: errors.New("far: no route"), target: follows, possible: true,
@@ -128,7 +128,7 @@ func TestMembersOfALostSiteFollow(t *testing.T) {
 	n.Do(t, fsm.ReportServiceError{Host: "vol2@aa", Error: "no such driver"})
 	c := apitest.NewClient(t, apitest.NewServer(t, n))
 	got := c.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
-	if want := "2 of 3 follow, without vol2@aa (error)"; !strings.Contains(string(got.Body), want) {
+	if want := "2 of 3 switch, without vol2@aa (error)"; !strings.Contains(string(got.Body), want) {
 		t.Errorf("got %s, want %q", got.Body, want)
 	}
 }
@@ -249,11 +249,11 @@ func TestPlanCountsVolumesWithoutReplication(t *testing.T) {
 			t.Errorf("to %s: got %s, want %q", site, got.Body, want)
 		}
 	}
-	ask("site-b", "0 follow, 1 stay")
+	ask("site-b", "0 fail over, 1 stay")
 	ask("site-b", "1 lose their volume, because it stays")
 	apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": "forced"}), http.StatusAccepted)
 	n.Finish(t, "")
-	ask("default", `"message":"0 follow"`)
+	ask("default", `"message":"0 fail over"`)
 }
 
 // The members may take seconds to answer.

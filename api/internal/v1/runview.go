@@ -53,7 +53,7 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 		StartedAt: st.StartedAt.Time(), FinishedAt: st.FinishedAt.Time(),
 	}
 	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
-	case begins && st.Kind == fsm.StepFence && r.FenceInDoubt():
+	case begins && st.Kind == fsm.StepFence && r.FencePending():
 		v.State, v.Message = client.StepWaiting, "it begins only while the site is unreachable: see `lockstep auto show "+r.Auto.Policy+"`"
 	case begins: // its attempts tell these apart
 		v.State = client.StepRunning

@@ -93,7 +93,7 @@ func Measurements(of []Replication) (all []preflight.Measurement) {
 func (r Replication) By(node string) bool { return strings.HasPrefix(r.Host, node+"@") }
 
 // Prevents returns why a cluster could not fail over to the target now, or an empty text if
-// it could. Live holds the services that are up.
+// it could. Live holds the services that are up. It has the limits of [preflight.Unready].
 func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]bool) string {
 	m := preflight.Measurement(r)
 	e := preflight.Evidence{Now: time.Now(), Live: live, Measured: []preflight.Measurement{m}}

@@ -60,7 +60,7 @@ func (p *Preflight) Plan(nodes []preflight.Node, live map[string]bool) preflight
 	if r := p.request; p.x.mw.VolumeKeys != nil && preflight.NeedKeys(p.state, r.Cluster, r.Group) != nil {
 		p.evidence.Keys = p.x.mw.VolumeKeys(p.x.Context(), r.Cluster, r.Group, r.To, keysWithin)
 	}
-	return preflight.Judge(p.state, p.request, p.evidence)
+	return preflight.NewPlan(p.state, p.request, p.evidence)
 }
 
 func (p *Preflight) vetoes() []error {

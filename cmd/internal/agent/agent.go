@@ -113,8 +113,8 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 		return nil
 	})
 	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
-	policies := &auto.Node{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
-	policies.Ask = node.members.Testimony(policies.Said)
+	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
+	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()

@@ -76,7 +76,8 @@ func (n *apiNode) Peers(context.Context) ([]api.Peer, error) {
 	peers := make([]api.Peer, len(seen))
 	for i, p := range seen {
 		peers[i] = api.Peer{
-			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Failure: p.Failure, LastContact: p.LastContact, API: p.API, Gossip: p.Gossip, Site: p.Site, Voter: p.Voter, NoVote: p.NoVote, Leader: p.Leader, Alive: p.Alive,
+			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Failure: p.Failure, Incompatible: p.Incompatible,
+			LastContact: p.LastContact, API: p.API, Gossip: p.Gossip, Site: p.Site, Voter: p.Voter, NoVote: p.NoVote, Leader: p.Leader, Alive: p.Alive,
 			Upkeep: n.upkeep.Of(p.ID), SlowSync: p.SlowSync, LastTerm: p.End.Term, LastIndex: p.End.Index, Release: p.Release, Format: uint8(p.Format), //nolint:gosec // formats are small
 		}
 	}

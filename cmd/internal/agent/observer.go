@@ -64,7 +64,8 @@ func (o *observer) look(ctx context.Context) {
 	found := map[string]string{}
 	for _, cmd := range append(o.lookAtTargets(ctx), o.lookAtQuorum()...) {
 		about, what := describeReport(cmd)
-		if found[about] = what; o.before[about] != what {
+		found[about] = what
+		if o.before[about] != what {
 			continue
 		}
 		if _, err := o.process.Propose(ctx, "", cmd); err != nil {
@@ -104,14 +105,11 @@ func (o *observer) lookAtTargets(ctx context.Context) (reports []fsm.Command) {
 		if _, busy := state.Unfinished(cl.Name); busy || svc.Node != o.node {
 			continue
 		}
-		targets := o.targets(cl.Name)
-		for _, r := range targets {
-			reason := r.Prevents(state, cl.Name, live)
-			if cl.Ready(r.BackendID) != (reason == "") {
-				reports = append(reports, fsm.ReportTarget{Host: svc.Host, BackendID: r.BackendID, Ready: reason == "", Reason: shorten(reason)})
-			}
+		evidence := preflight.Evidence{Now: time.Now(), Live: live, Measured: api.Measurements(o.targets(cl.Name))}
+		for _, change := range api.ReadinessChanges(o.process.Clone(), &svc, evidence) {
+			reports = append(reports, change)
 		}
-		reports = append(reports, drills.Due(state, svc.Host, &cl, preflight.Evidence{Now: time.Now(), Measured: api.Measurements(targets)})...)
+		reports = append(reports, drills.Due(state, svc.Host, &cl, evidence)...)
 	}
 	return reports
 }
@@ -135,7 +133,10 @@ func (o *observer) lookAtQuorum() []fsm.Command {
 	}
 	nodes := make([]preflight.Node, len(peers))
 	for i, p := range peers {
-		nodes[i] = preflight.Node{ID: p.ID, Voter: p.Voter, Alive: p.Alive, LastIndex: p.End.Index, Failure: p.Failure}
+		nodes[i] = preflight.Node{
+			ID: p.ID, Voter: p.Voter, Alive: p.Alive, LastIndex: p.End.Index,
+			Failure: p.Failure, Incompatible: p.Incompatible,
+		}
 	}
 	votes := preflight.CountVotes(nodes)
 	is := fsm.Quorum{Leader: o.node, Voters: uint8(len(votes)), Up: uint8(votes.Able())}
@@ -143,11 +144,4 @@ func (o *observer) lookAtQuorum() []fsm.Command {
 		return nil
 	}
 	return []fsm.Command{fsm.ReportQuorum{Quorum: is}}
-}
-
-// shorten makes a reason fit into a log entry. Invalid bytes become the replacement
-// character.
-func shorten(reason string) string {
-	runes := []rune(reason)
-	return string(runes[:min(len(runes), 255)])
 }

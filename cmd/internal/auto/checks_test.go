@@ -22,14 +22,15 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 		{fsm.AutoDue, "", func(w *world) { w.set(func(t *fsm.AutoTerms) { t.Mode = fsm.AutoAdvise }); w.loseSite() }},
 		{fsm.AutoPaused, "is paused", lose(fsm.ArmAuto{Name: policy, Pause: time.Hour})},
 		{fsm.AutoRefused, "lockstep thaw c@second", lose(fsm.SetFrozen{Cluster: second, Frozen: true})},
-		{fsm.AutoRefused, "no limit of loss", lose(fsm.SetPromise{Cluster: first})},
+		{fsm.AutoRefused, "no RPO target", lose(fsm.SetPromise{Cluster: first})},
+		{fsm.AutoRefused, "cannot stop its driver", lose(fsm.ReportStuck{Host: "a@second", Stuck: true})},
 		{fsm.AutoRefused, "has no fence", lose(fsm.AnnounceSteps{Host: "a@second"}, fsm.AnnounceSteps{Host: "b@second"})},
-		{fsm.AutoRefused, "can run the fence step power", lose(fsm.AnnounceSteps{Host: "b@first"})},
+		{fsm.AutoRefused, "can run the fence hook power", lose(fsm.AnnounceSteps{Host: "b@first"})},
 		{fsm.AutoRefused, "lacks the capability", lose(fsm.ReportAbilities{Host: "b@first"})},
 		{fsm.AutoRefused, "already", func(w *world) { w.set(func(t *fsm.AutoTerms) { t.Target = home }); w.loseSite() }},
 		{fsm.AutoRefused, "c@second has answered", func(w *world) { w.lost[0] = true }},
 		{fsm.AutoRefused, "has answered a@first", func(w *world) { w.elect(w.b); w.unlinked, w.b.noHome, w.b.cut[0] = true, true, true }},
-		{fsm.AutoRefused, "has had contact", func(w *world) { w.a.noHome, w.b.noHome = true, true }},
+		{fsm.AutoRefused, "has received a replication heartbeat", func(w *world) { w.a.noHome, w.b.noHome = true, true }},
 		{fsm.AutoRefused, "reaches the storage", func(w *world) { w.b.noTarget = true; w.loseSite() }},
 		{fsm.AutoRefused, "Nova", func(w *world) { w.noNova = true; w.loseSite() }},
 		{fsm.AutoUnready, "no drill", func(w *world) { w.do(fsm.SetPromise{Cluster: first, Promise: fsm.Promise{MaxLoss: time.Hour}}) }},
@@ -37,8 +38,8 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 		{fsm.AutoRefused, "has answered a@first", func(w *world) { w.refuses, w.unlinked, w.b.noHome = true, true, true }},
 		{fsm.AutoUnready, "three sites", func(w *world) { w.witness.site = target }},
 		{fsm.AutoUnready, "too few voters are left", func(w *world) { w.witness.dead = true }},
-		{fsm.AutoUnready, "signs of replication", func(w *world) { w.unlinked = true; w.pass(11 * time.Minute) }},
-		{fsm.AutoRefused, "may lack only 10m", func(w *world) {
+		{fsm.AutoUnready, "has seen replication heartbeats", func(w *world) { w.unlinked = true; w.pass(11 * time.Minute) }},
+		{fsm.AutoRefused, "exceeds the RPO target of 10m", func(w *world) {
 			w.unlinked, w.b.noHome = true, true
 			w.pass(11 * time.Minute)
 			w.loseSite()
@@ -53,7 +54,7 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, first, second)
 			c.story(w)
-			w.pass(3 * patience)
+			w.pass(3 * timeout)
 			if w.is(c.state, c.why); w.fences > 0 {
 				t.Error("it has fenced")
 			}
@@ -70,40 +71,43 @@ func (w *world) reach(stage fsm.AutoStage) {
 	}
 }
 
-func TestG22_APolicyJudgesAgainBeforeEachStep(t *testing.T) {
+func TestG22_APolicyEvaluatesAgainBeforeEachStep(t *testing.T) {
 	t.Parallel()
 	const nothing, fenced, all = "0 []", "1 []", "1 [c@first c@second]"
+	stick := func(w *world) { w.do(fsm.ReportStuck{Host: "a@second", Stuck: true}) }
 	withoutQuorum := func(w *world) { w.witness.dead = true; w.pass(time.Hour); w.heal() }
 	for name, c := range map[string]struct {
 		at    fsm.AutoStage
 		event func(*world)
 		want  string
 	}{
-		"the site stays lost":         {fsm.AutoOpened, func(*world) {}, all},
-		"it returns before the fence": {fsm.AutoOpened, (*world).heal, nothing},
-		"it returns after the fence":  {fsm.AutoFenced, (*world).heal, all},
-		"an operator cancels":         {fsm.AutoOpened, func(w *world) { w.do(fsm.CancelRun{ID: w.policy().Run, By: "operator"}) }, nothing},
-		"the fence fails":             {fsm.AutoOpened, func(w *world) { w.noFence = true }, fenced},
-		"the target is lost":          {fsm.AutoFenced, func(w *world) { w.b.noTarget = true }, fenced},
-		"the fence gets old":          {fsm.AutoFenced, withoutQuorum, fenced},
-		"the verdict gets old":        {fsm.AutoOpened, func(w *world) { w.pass(tick); withoutQuorum(w) }, nothing},
-		"the claim commits late":      {fsm.AutoOpened, func(w *world) { w.pass(tick); w.disk = tick; w.pass(tick); withoutQuorum(w) }, nothing},
-		"an operator pauses":          {fsm.AutoOpened, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, nothing},
+		"the site stays lost":                  {fsm.AutoOpened, func(*world) {}, all},
+		"it returns before the fence":          {fsm.AutoOpened, (*world).heal, nothing},
+		"it returns after the fence":           {fsm.AutoFenced, (*world).heal, all},
+		"an operator cancels":                  {fsm.AutoOpened, func(w *world) { w.do(fsm.CancelRun{ID: w.policy().Run, By: "operator"}) }, nothing},
+		"the fence fails":                      {fsm.AutoOpened, func(w *world) { w.noFence = true }, fenced},
+		"the target is lost":                   {fsm.AutoFenced, func(w *world) { w.b.noTarget = true }, fenced},
+		"a member gets stuck before the fence": {fsm.AutoOpened, stick, nothing},
+		"a member gets stuck after the fence":  {fsm.AutoFenced, stick, "1 [c@first]"},
+		"the fence gets old":                   {fsm.AutoFenced, withoutQuorum, fenced},
+		"the verdict gets old":                 {fsm.AutoOpened, func(w *world) { w.pass(tick); withoutQuorum(w) }, nothing},
+		"the claim commits late":               {fsm.AutoOpened, func(w *world) { w.pass(tick); w.disk = tick; w.pass(tick); withoutQuorum(w) }, nothing},
+		"an operator pauses":                   {fsm.AutoOpened, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, nothing},
 		"a pause overtakes the verdict": {fsm.AutoIdle, func(w *world) {
-			w.pass(patience)
+			w.pass(timeout)
 			w.disk = 2 * tick
 			w.pass(tick)
 			w.disk = 0
 			w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour})
-			if w.pass(patience); w.policy().Run != "" {
+			if w.pass(timeout); w.policy().Run != "" {
 				w.Error("a run was opened")
 			}
 		}, nothing},
 		"a retry comes after its return": {fsm.AutoOpened, func(w *world) {
 			w.noFence = true
-			w.pass(patience)
+			w.pass(timeout)
 			w.heal()
-			w.pass(patience)
+			w.pass(timeout)
 			w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
 		}, fenced},
 		"a pause comes between the clusters": {fsm.AutoFenced, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, "1 [c@first]"},
@@ -115,7 +119,7 @@ func TestG22_APolicyJudgesAgainBeforeEachStep(t *testing.T) {
 			w.loseSite()
 			w.reach(c.at)
 			c.event(w)
-			if w.pass(5 * patience); fmt.Sprint(w.fences, w.failovers) != c.want {
+			if w.pass(5 * timeout); fmt.Sprint(w.fences, w.failovers) != c.want {
 				t.Errorf("got %d fences and %v: %+v", w.fences, w.failovers, w.policy().Verdict)
 			}
 		})
@@ -127,14 +131,14 @@ func TestG22_APolicyActsAgainOnceItIsArmed(t *testing.T) {
 	w := newWorld(t, first, second)
 	for round := 1; round <= 2; round++ {
 		w.loseSite()
-		if w.pass(5 * patience); w.fences != round || len(w.failovers) != 2*round {
+		if w.pass(5 * timeout); w.fences != round || len(w.failovers) != 2*round {
 			t.Fatalf("loss %d: got %d fences and %v: %+v", round, w.fences, w.failovers, w.policy().Verdict)
 		}
 		w.heal()
-		w.pass(patience)
+		w.pass(timeout)
 		w.is(fsm.AutoDisarmed, "has acted")
 		w.do(fsm.ArmAuto{Name: policy})
-		w.pass(patience)
+		w.pass(timeout)
 		w.is(fsm.AutoReady, "")
 	}
 }
@@ -144,17 +148,17 @@ func TestAPolicySaysThatItsSiteIsBackAfterAFailedFence(t *testing.T) {
 	w := newWorld(t, first, second)
 	w.noFence = true
 	w.loseSite()
-	w.pass(3 * patience)
+	w.pass(3 * timeout)
 	w.is(fsm.AutoRefused, "the fence has failed")
 	failed := w.policy().Verdict
 	w.heal()
-	w.pass(patience)
+	w.pass(timeout)
 	w.is(fsm.AutoRefused, "answers again")
 	if back := w.policy().Verdict; !failed.StoppedAtFence() || failed.Fails("silent") || !back.StoppedAtFence() || !back.Fails("silent") {
 		t.Errorf("no screen can tell these apart: %+v and %+v", failed, back)
 	}
 	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
-	w.pass(patience)
+	w.pass(timeout)
 	w.is(fsm.AutoRefused, "lockstep run cancel "+w.policy().Run)
 }
 
@@ -163,13 +167,13 @@ func TestTheFailoverOfAPolicyKnowsTheLastContactBeforeItsFence(t *testing.T) {
 	w := newWorld(t, first)
 	w.noFence = true
 	w.loseSite()
-	w.pass(3 * patience)
+	w.pass(3 * timeout)
 	w.heal()
-	w.pass(patience)
+	w.pass(timeout)
 	lostAgain := w.now
 	w.loseSite()
 	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
-	w.pass(3 * patience)
+	w.pass(3 * timeout)
 	if f, _ := w.state.Failover(w.policy().Run); f.Contact.At.Time().Sub(lostAgain).Abs() > tick {
 		t.Errorf("the site was lost again at %v, but the last contact is %v", lostAgain, f.Contact.At.Time())
 	}
@@ -177,19 +181,19 @@ func TestTheFailoverOfAPolicyKnowsTheLastContactBeforeItsFence(t *testing.T) {
 
 func TestG22_APolicyPromotesNoReplicaThatWasKnownToBeFaulty(t *testing.T) {
 	t.Parallel()
-	for before, fences := range map[time.Duration]int{patience: 0, 0: 1} {
+	for before, fences := range map[time.Duration]int{timeout: 0, 0: 1} {
 		w := newWorld(t, first)
 		w.faultyReplica(first)
 		if w.pass(before); before > 0 {
 			w.is(fsm.AutoUnready, "faulty replica")
-			unheard := w.hearing(w.a)
-			unheard.Said = nil
-			if why := preflight.Unfit(w.state, w.policy(), unheard); len(why) != 1 || why[0].Fault != preflight.FaultyReplica {
+			unheard := w.inputs(w.a)
+			unheard.Reports = nil
+			if why := preflight.ArmingFailures(w.state, w.policy(), unheard); len(why) != 1 || why[0].Fault != preflight.FaultyReplica {
 				t.Errorf("arming is refused for %+v", why)
 			}
 		}
 		w.loseSite()
-		if w.pass(5 * patience); w.fences != fences {
+		if w.pass(5 * timeout); w.fences != fences {
 			t.Errorf("a drill %v before the loss: got %d fences: %+v", before, w.fences, w.policy().Verdict)
 		}
 	}
@@ -210,7 +214,7 @@ func TestArmingNamesTheCausesOfEveryCluster(t *testing.T) {
 	w := newWorld(t, first, second)
 	w.do(fsm.SetPromise{Cluster: first}, fsm.SetPromise{Cluster: second})
 	var unpromised []string
-	for _, r := range preflight.Unfit(w.state, w.policy(), w.hearing(w.a)) {
+	for _, r := range preflight.ArmingFailures(w.state, w.policy(), w.inputs(w.a)) {
 		if r.Fault == preflight.NoPromise {
 			unpromised = append(unpromised, r.Cluster)
 		}
@@ -228,33 +232,33 @@ func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
 	for says, story := range map[string]func(*world){
 		"c@first is failing over":   func(w *world) { w.do(byHand) },
 		"lockstep run show by-hand": func(w *world) { w.do(planned) },
-		"c@first is held": func(w *world) {
+		"c@first is blocked": func(w *world) {
 			w.do(byHand, fsm.Assign{Failover: byHand.ID, Executor: "b@first", Term: w.term}, fsm.Claim{Failover: byHand.ID, Attempt: 1, Host: "b@first"})
 			w.do(fsm.GiveUp{Failover: byHand.ID, Attempt: 1, ClaimIndex: w.state.Index(), Term: w.term})
 		},
 	} {
 		w := newWorld(t, first)
 		story(w)
-		if got := explain.Ruling(w.policy(), preflight.Decide(w.state, w.policy(), w.hearing(w.a)).Rulings[0]); !strings.Contains(got, says) {
+		if got := explain.PolicyCheck(w.policy(), preflight.EvaluatePolicy(w.state, w.policy(), w.inputs(w.a)).Results[0]); !strings.Contains(got, says) {
 			t.Errorf("want %q, got %q", says, got)
 		}
 	}
 }
 
-func TestG22_AStallIsNoSilenceAndAMinorityNoHearing(t *testing.T) {
+func TestG22_AStallOrAMinorityTriggersNoFence(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, first)
 	w.loseSite()
 	w.pass(tick)
 	w.b.stalled = true
-	w.pass(5 * patience)
+	w.pass(5 * timeout)
 	w.b.stalled = false
 	if w.pass(tick); w.policy().Run != "" {
 		t.Fatal("it acts after two questions")
 	}
 	w.witness.dead = true
-	w.pass(patience)
-	if d := preflight.Decide(w.state, w.policy(), w.hearing(w.b)); d.Rulings[2].Fault != preflight.FewHeard {
+	w.pass(timeout)
+	if d := preflight.EvaluatePolicy(w.state, w.policy(), w.inputs(w.b)); d.Results[2].Fault != preflight.NoQuorum {
 		t.Errorf("got %+v", d)
 	}
 }
@@ -264,13 +268,13 @@ func TestG22_APolicyRemembersAnAnswerThatItsMemberForgets(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, first)
 	w.refuses, w.unlinked, w.a.noHome = true, true, true
-	w.pass(2 * patience)
+	w.pass(2 * timeout)
 	w.b.noHome = true
 	w.b.restart()
-	w.pass(patience - tick)
+	w.pass(timeout - tick)
 	w.is(fsm.AutoRefused, "has answered b@first")
-	if w.pass(patience); len(w.failovers) != 1 {
-		t.Errorf("the failovers after the patience are %v", w.failovers)
+	if w.pass(timeout); len(w.failovers) != 1 {
+		t.Errorf("the failovers after the timeout are %v", w.failovers)
 	}
 }
 
@@ -279,10 +283,10 @@ func TestAPolicyReportsNoRefusalDuringItsOwnFailover(t *testing.T) {
 	w := newWorld(t, first)
 	w.slowFailover = true
 	w.loseSite()
-	w.pass(5 * patience)
+	w.pass(5 * timeout)
 	w.is(fsm.AutoActing, "")
 
 	w.do(fsm.AbortFailover{ID: w.policy().Run})
-	w.pass(patience)
+	w.pass(timeout)
 	w.is(fsm.AutoRefused, "has acted")
 }

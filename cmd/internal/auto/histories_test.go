@@ -49,12 +49,12 @@ func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 			early += min(len(w.failovers), 1)
 			w.heal()
 			w.loseSite()
-			w.pass(3 * patience)
+			w.pass(3 * timeout)
 			if run, _ := w.state.Run(w.policy().Run); run.State == fsm.RunStopped {
 				stopped++
 				w.is(fsm.AutoRefused, "")
 				w.do(fsm.RetryRun{ID: run.ID, By: "operator"})
-				w.pass(patience)
+				w.pass(timeout)
 			}
 			if slices.Sort(w.failovers); !slices.Equal(w.failovers, w.clusters) {
 				t.Errorf("the failovers are %v: %+v", w.failovers, w.policy().Verdict)

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	tick, patience, lease = 2 * time.Second, 30 * time.Second, 20 * time.Second
-	policy, home, target  = "berlin", fsm.DefaultBackendID, "site-b"
-	first, second         = "c@first", "c@second"
+	tick, timeout, lease = 2 * time.Second, 30 * time.Second, 20 * time.Second
+	policy, home, target = "berlin", fsm.DefaultBackendID, "site-b"
+	first, second        = "c@first", "c@second"
 )
 
 // process is what a node loses when it restarts.
 type process struct {
-	watches [2]auto.Watch
-	minutes auto.Minutes
-	judge   auto.Judge
-	waits   map[string]bool // the loops that wait for a commit
-	knows   time.Time       // the site's last answer that it could know of; only the oracle reads it
+	trackers  [2]auto.Tracker
+	reports   auto.ReportCache
+	evaluator auto.Evaluator
+	waits     map[string]bool // the loops that wait for a commit
+	knows     time.Time       // the site's last answer that it could know of; only the oracle reads it
 }
 
 type node struct {
@@ -111,7 +111,7 @@ func newWorld(t *testing.T, clusters ...string) *world {
 }
 
 func (w *world) set(change func(*fsm.AutoTerms)) {
-	terms := fsm.AutoTerms{Clusters: w.clusters, Target: target, Mode: fsm.AutoOn, After: patience, Servers: true}
+	terms := fsm.AutoTerms{Clusters: w.clusters, Target: target, Mode: fsm.AutoOn, After: timeout, Servers: true}
 	change(&terms)
 	w.do(fsm.SetAuto{Name: policy, Terms: terms})
 }
@@ -136,7 +136,7 @@ func (w *world) policy() *fsm.AutoPolicy {
 
 func (w *world) is(state fsm.AutoState, why string) {
 	w.Helper()
-	if v := w.policy().Verdict; v.State != state || !strings.Contains(v.Objection(), why) {
+	if v := w.policy().Verdict; v.State != state || !strings.Contains(v.FirstFailure(), why) {
 		w.Fatalf("want %s with %q, got %+v", state, why, v)
 	}
 }
@@ -193,19 +193,19 @@ func (w *world) read(n *node, i int) {
 	if n.noTarget {
 		there = driverhost.SiteReport{BackendID: target, Silent: true}
 	}
-	said := n.watches[i].Note(w.now, w.state, n.host(cluster), cmp.Or(w.policy().Terms.Target, target),
-		auto.Reading{Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, HostsLeft: !w.noNova})
-	n.minutes.Add(w.state, n.name, w.now, []preflight.Testimony{said})
+	report := n.trackers[i].Record(w.now, w.state, n.host(cluster), cmp.Or(w.policy().Terms.Target, target),
+		auto.Probe{Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, HasComputeHost: !w.noNova})
+	n.reports.Add(w.state, n.name, w.now, []preflight.ProbeReport{report})
 }
 
 func (w *world) collect() {
 	for _, to := range w.nodes {
-		answer := to.minutes.Said(w.now)
+		answer := to.reports.All(w.now)
 		for _, from := range w.nodes {
 			if !w.asks(from, to) {
 				continue
 			}
-			if from.minutes.Add(w.state, to.name, w.now, answer); to.knows.After(from.knows) {
+			if from.reports.Add(w.state, to.name, w.now, answer); to.knows.After(from.knows) {
 				from.knows = to.knows
 			}
 		}
@@ -270,7 +270,7 @@ func (w *world) execute(task fsm.StepTask) fsm.EndStep {
 	if task.Kind != fsm.StepFence {
 		return fsm.EndStep{Task: task}
 	}
-	if age := w.now.Sub(w.justified); age > fsm.VerdictLasts+lease {
+	if age := w.now.Sub(w.justified); age > fsm.FenceApprovalTTL+lease {
 		w.Fatalf("a fence begins %v after the last verdict", age)
 	}
 	w.fences++
@@ -278,10 +278,10 @@ func (w *world) execute(task fsm.StepTask) fsm.EndStep {
 	return fsm.EndStep{Task: task, Failed: w.noFence, Fenced: []string{"compute"}}
 }
 
-func (w *world) hearing(leader *node) *preflight.Hearing {
-	h := &preflight.Hearing{Now: w.now, Live: map[string]bool{}, Said: leader.minutes.Said(w.now)}
+func (w *world) inputs(leader *node) *preflight.PolicyInputs {
+	h := &preflight.PolicyInputs{Now: w.now, Live: map[string]bool{}, Reports: leader.reports.All(w.now)}
 	for _, n := range w.nodes {
-		h.Nodes = append(h.Nodes, preflight.Node{ID: n.name, Site: n.site, Voter: true, Alive: leader.minutes.Heard(n.name, w.now)})
+		h.Nodes = append(h.Nodes, preflight.Node{ID: n.name, Site: n.site, Voter: true, Alive: leader.reports.RespondedRecently(n.name, w.now)})
 		for _, cluster := range w.clusters {
 			h.Live[n.host(cluster)] = w.now.Sub(n.leasedAt) < lease
 		}
@@ -290,7 +290,7 @@ func (w *world) hearing(leader *node) *preflight.Hearing {
 }
 
 func (w *world) lead(n *node) {
-	h, p := w.hearing(n), w.policy()
+	h, p := w.inputs(n), w.policy()
 	o := fsm.Observation{Term: w.term, Now: fsm.TimeOf(w.now), Node: n.name, Live: h.Live, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits()}
 	for host, live := range h.Live {
 		o.LeaseExpired[host] = !live
@@ -300,24 +300,24 @@ func (w *world) lead(n *node) {
 			w.propose(n, assign.Task.Run, cmd, nil)
 		}
 	}
-	if p.Name == "" || n.waits["judge"] {
+	if p.Name == "" || n.waits["evaluator"] {
 		return
 	}
-	switch cmd, better := n.judge.Next(w.state, p, h, w.term, strconv.FormatInt(w.now.Unix(), 10)); {
+	switch cmd, better := n.evaluator.Next(w.state, p, h, w.term, strconv.FormatInt(w.now.Unix(), 10)); {
 	case better != "":
 		w.elect(w.nodes[strings.Index("abw", better)])
 	case cmd != nil:
-		acts, silent := cmd.Verdict.State == fsm.AutoActing, w.now.Sub(n.knows) >= patience
+		acts, silent := cmd.Verdict.State == fsm.AutoActing, w.now.Sub(n.knows) >= timeout
 		if acts && !silent && (cmd.Stage == fsm.AutoIdle || cmd.Stage == fsm.AutoOpened) {
 			w.Fatalf("%s acts although a member that it hears reaches the site", n.name)
 		}
-		if cmd.Verdict.State == fsm.AutoRefused && cmd.Verdict.Objection() == "" {
+		if cmd.Verdict.State == fsm.AutoRefused && cmd.Verdict.FirstFailure() == "" {
 			w.Fatalf("a refusal has no reason: %+v", cmd.Verdict)
 		}
 		if acts && silent {
 			w.justified = w.now
 		}
-		w.propose(n, "judge", *cmd, nil)
+		w.propose(n, "evaluator", *cmd, nil)
 	}
 }
 

@@ -16,10 +16,10 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	if state.Supports(fsm.ReportPromise{}) != nil {
 		return nil
 	}
-	var next *preflight.Pledge
-	pledges := preflight.Pledges(state, cl, e)
+	var next *preflight.Compliance
+	pledges := preflight.CheckCompliance(state, cl, e)
 	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) { // a failover to a site ends its breaches
-		pledges = append(pledges, preflight.Pledge{Standing: fsm.Standing{Target: cl.ActiveBackendID}})
+		pledges = append(pledges, preflight.Compliance{Standing: fsm.Standing{Target: cl.ActiveBackendID}})
 	}
 	for _, p := range pledges {
 		cmds = append(cmds, changes(host, cl, p)...)
@@ -33,7 +33,7 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	return cmds
 }
 
-func changes(host string, cl *fsm.Cluster, p preflight.Pledge) (cmds []fsm.Command) {
+func changes(host string, cl *fsm.Cluster, p preflight.Compliance) (cmds []fsm.Command) {
 	for _, b := range fsm.Breaches() {
 		c := fsm.ReportPromise{Host: host, BackendID: p.Target, Breach: b, Broken: slices.Contains(p.Breaches, b)}
 		if c.Broken {

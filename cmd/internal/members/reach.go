@@ -88,7 +88,7 @@ func judgeReach(ctx context.Context, all []reacher, from, to string) error {
 		})
 	}
 	wg.Wait()
-	return preflight.JudgeReach(from, to, answers)
+	return preflight.CheckReach(from, to, answers)
 }
 
 // answerOf finds out which of the sites a node's error is about.

@@ -13,25 +13,25 @@
 - name: verdict-about-another-policy
   guarantee: G22
   rule: a verdict counts only for the policy, stage and term that it saw
-  new: 'if !ok {'
+  new: 'if !exists || (outdated && false) {'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: promoted-before-the-fence
   guarantee: G22
   rule: a cluster is released only after all fences
-  new: 'case r.Steps[0].began() != 0:'
+  new: 'case r.Steps[0].lastBegunAt() != 0:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: fence-lasts-for-ever
   guarantee: G22
   rule: an old fence allows no failover
-  new: 'return r.Index == 0'
+  new: 'return false'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: fence-on-an-old-verdict
   guarantee: G22
   rule: a fence needs a recent verdict of the present leader
-  new: 'return false'
+  new: 'return expired && false'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: policy-acts-twice
@@ -49,19 +49,19 @@
 - name: one-cluster-speaks-for-all
   guarantee: G22
   rule: all clusters of a policy must pass
-  new: 'if one := r.judge(t); i == 0 {'
+  new: 'for _, c := range all[:0] {'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: advice-acts
   guarantee: G22
   rule: the mode advise moves nothing
-  new: 'case due:'
+  new: 'case failoverDue:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: released-without-a-target
   guarantee: G22
   rule: a release needs the target
-  new: 'if stage == fsm.AutoFenced {'
+  new: 'if true {'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: paused-policy-acts
@@ -73,13 +73,13 @@
 - name: policy-moves-a-frozen-cluster
   guarantee: G22
   rule: a policy leaves a frozen cluster alone
-  new: 'case false:'
+  new: 'Auto: 0,'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: policy-overrules-an-operator
   guarantee: G22
   rule: a policy leaves a cluster alone that is held, fails over or has an open run
-  new: 'case false:'
+  new: 'return CheckResult{}'
   tests: [./cmd/internal/auto G22_APolicyLeaves]
 
 - name: faulty-replica-promoted-by-a-policy
@@ -87,6 +87,12 @@
   rule: a policy promotes no replica that a drill has found faulty
   new: 'if false {'
   tests: [./cmd/internal/auto G22_APolicyPromotesNo]
+
+- name: fence-despite-a-stuck-member
+  guarantee: G22
+  rule: a policy does not fence for a promotion that would be refused
+  new: 'Auto: 0,'
+  tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: policy-fences-its-target
   guarantee: G22
@@ -121,7 +127,7 @@
 - name: dead-pulse-counts
   guarantee: G22
   rule: replication must have shown life while the site worked
-  new: 'case said.Every == 0, answered < 0:'
+  new: 'case interval == 0, stoppedLongBeforeSite && false:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: replication-ignored
@@ -145,7 +151,7 @@
 - name: servers-without-a-host
   guarantee: G22
   rule: servers need Nova and a host
-  new: 'if moves(Testimony{}) {'
+  new: 'if hasHost && false {'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: armed-without-a-fence
@@ -175,13 +181,13 @@
 - name: stall-counts-as-silence
   guarantee: G22
   rule: a stalled member has not asked
-  new: 'w.said.Silent += now.Sub(w.readAt)'
+  new: 't.report.UnreachableFor += now.Sub(t.probedAt)'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
-- name: testimony-not-passed-on
+- name: report-not-relayed
   guarantee: G22
   rule: a voter passes on what it hears
-  new: 'trusted := known && t.Via == "" && speaker.Vote != fsm.VoteNever'
+  new: 'if relayed || sender.Vote == fsm.VoteNever {'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: restart-forgets-an-answer
@@ -193,5 +199,5 @@
 - name: leader-keeps-a-target-out
   guarantee: G22
   rule: a leader that does not hear the target hands over
-  new: '} else if false {'
+  new: 'case false:'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]

@@ -7,7 +7,7 @@
 - name: forced-without-any-member
   guarantee: G5
   rule: a forced failover to a site that no member may promote drains nothing
-  new: 'if never := s.state.NoExecutor(s.Cluster, s.To); never != nil && s.Mode == fsm.Planned {'
+  new: 'Forced: Stalls,'
   tests: [./api/internal/v1 MembersOnOtherStorage]
 
 - name: planned-strands-a-member
@@ -25,7 +25,7 @@
 - name: group-elsewhere-not-judged
   guarantee: trust
   rule: a group at another site counts for lag and promise
-  new: 'if first && false {'
+  new: 'if worstOfCluster && false {'
   tests: ['./fsm/preflight GroupAtAnotherSite']
 
 - name: newer-site-not-named

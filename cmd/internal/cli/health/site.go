@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -54,31 +53,16 @@ func siteList(ctx context.Context, a *term.App, c *client.Client) error {
 	return a.Show(sites, func(w *term.Screen) {
 		t := term.Table{Header: []string{"CLUSTER", "SITE", "IN USE", "STORAGE", "BOUND BY", "STATE", "FAILOVER"}}
 		for _, cl := range clusters {
-			judged := map[string]advice.Site{}
+			byName := map[string]advice.Site{}
 			for _, s := range advice.Sites(cl) {
-				judged[s.Name] = s
+				byName[s.Name] = s
 			}
 			for _, s := range cl.Sites {
-				t.Add(cl.Name, s.BackendID, term.YesNo(s.InUse), s.Identity, s.BoundBy, judged[s.BackendID].State, judged[s.BackendID].Ready.Text)
+				t.Add(cl.Name, s.BackendID, term.YesNo(s.InUse), s.Identity, s.BoundBy, byName[s.BackendID].State, byName[s.BackendID].Ready.Text)
 			}
 		}
 		w.Table(t)
 	})
-}
-
-// readiness is the word that follows the name of a site. Scripts wait for "yes" before a forced
-// failover, so it also means that the site replicates.
-func readiness(cl client.Cluster, s advice.Site) string {
-	replicates := s.State == client.SiteFollowing || s.Measured != nil && s.Measured.Untold
-	switch {
-	case s.InUse || s.Mode == client.Forced:
-		return s.Ready.Text
-	case s.Mode == client.Planned && replicates && s.Measured != nil && s.Measured.Replicas.Broken > 0:
-		return "after a repair"
-	case s.Mode == client.Planned && (!replicates || slices.Contains(cl.NotReady, s.Name)):
-		return "after a sync"
-	}
-	return term.YesNo(s.Mode == client.Planned)
 }
 
 // printSites prints the state of each site of a cluster, and whether a failover to it can work.
@@ -90,13 +74,14 @@ func printSites(w *term.Screen, cl client.Cluster) {
 	var notes []note
 	t := term.Table{Header: []string{"SITE", "READY", "STATE", "LAG", "MEASURED"}}
 	for _, s := range advice.Sites(cl) {
-		lag, measured := "", ""
+		var lag, measured string
 		if r := s.Measured; r != nil {
-			lag, measured = s.Lag, r.Age+" ago by "+r.SeenBy
+			lag = s.Lag
+			measured = r.Age + " ago by " + r.SeenBy
 		} else if !s.InUse {
-			measured = "not yet, or no member answers this node"
+			measured = "not yet, or no member is reachable from this node"
 		}
-		t.Add(s.Name, readiness(cl, s), s.State, lag, measured)
+		t.Add(s.Name, advice.ReadyWord(cl, s), s.State, lag, measured)
 		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)}, note{s.Name, s.Replicas()})
 		if s.Mode == client.Forced || s.State == client.SiteBehind {
 			notes = append(notes, note{s.Name, s.Ready.More})
@@ -105,7 +90,7 @@ func printSites(w *term.Screen, cl client.Cluster) {
 	w.Blank()
 	term.PrintWithErrors(w, t, notes, func(n note) (string, string) { return n.site, n.text })
 	for _, r := range cl.GroupReplication {
-		said := advice.Group(r)
-		w.Say(term.WithReason(said.Text, said.More))
+		sentence := advice.Group(r)
+		w.Say(term.WithReason(sentence.Text, sentence.More))
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Pledge tells whether a site keeps the promise of its cluster. It only warns.
-type Pledge struct {
+// Compliance tells whether a site meets its cluster's RPO target and drill schedule. It only warns.
+type Compliance struct {
 	fsm.Promise
 	fsm.Standing
 
@@ -15,23 +15,29 @@ type Pledge struct {
 	Lag      time.Duration // as last measured; negative if unknown
 	Breaches []fsm.Breach
 
+	// BrokenReplicas counts the broken replicas of a site that is otherwise replicating.
+	BrokenReplicas int
+
 	// Awaited says that the site does not answer, or is not known to follow since a switch. A drill
 	// would fail without a fault of the replicas, and might not clean up.
 	Awaited bool
 }
 
-func (p Pledge) warns() bool { return len(p.Breaches) > 0 }
-func (Pledge) stake() string { return "" }
+func (p Compliance) warns() bool       { return len(p.Breaches) > 0 }
+func (Compliance) fingerprint() string { return "" }
 
-// Pledges judges each site of a cluster that has replicas. Of the evidence it needs the time and
+// CheckCompliance checks each site of a cluster that has replicas. Of the evidence it needs the time and
 // the measurements.
-func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
+func CheckCompliance(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Compliance) {
 	for _, st := range state.Standings(cl) {
-		r := e.protection(state, cl, "", st.Target)
-		p := Pledge{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.worstLag()}
-		measured := r.Health != Unmeasured && r.Health != Stale
-		p.Awaited = e.awaits(cl, st, r.Health)
-		if p.MaxLoss > 0 && measured && (p.Lag > p.MaxLoss || (p.Lag < 0 && r.Faulty())) {
+		r := e.worstReplication(state, cl, "", st.Target)
+		p := Compliance{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.worstLag()}
+		if r.Health == Follows && r.Replicas != nil {
+			p.BrokenReplicas = r.Replicas.Broken
+		}
+		p.Awaited = e.drillMustWait(cl, st, r.Health)
+		mayExceedRPO := p.Lag > p.MaxLoss || (p.Lag < 0 && r.Faulty())
+		if p.MaxLoss > 0 && r.isRecent() && mayExceedRPO {
 			p.Breaches = append(p.Breaches, fsm.BreachLoss)
 		}
 		if st.Failed != "" {
@@ -45,8 +51,9 @@ func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 	return all
 }
 
-func (e Evidence) awaits(cl *fsm.Cluster, st fsm.Standing, h Health) bool {
-	switch m, measured := e.measurement(st.Target); {
+func (e Evidence) drillMustWait(cl *fsm.Cluster, st fsm.Standing, h Health) bool {
+	m, measured := e.measurement(st.Target)
+	switch {
 	case measured && !m.Reachable:
 		return true
 	case cl.SwitchedAt == 0 || st.Passed != "" || st.Failed != "":
@@ -77,8 +84,9 @@ func Drillable(state *fsm.State, cluster, site string) bool {
 	return err == nil && state.Supports(request) == nil && ReplicatesTo(state, cluster, site)
 }
 
-// Vouched reports whether a cluster has a promise or a drill. Otherwise its pledges say nothing.
-func Vouched(state *fsm.State, cluster string) bool {
+// TracksCompliance reports whether a cluster has an RPO target, a drill schedule or a drill.
+// Otherwise [CheckCompliance] says nothing about it.
+func TracksCompliance(state *fsm.State, cluster string) bool {
 	for range state.Drills(cluster) {
 		return true
 	}
@@ -86,12 +94,15 @@ func Vouched(state *fsm.State, cluster string) bool {
 	return cl.Promise != fsm.Promise{}
 }
 
-func (s subject) promise() Finding {
-	cl, _ := s.state.Cluster(s.Cluster)
-	for _, p := range Pledges(s.state, &cl, s.Evidence) {
+func (s subject) checkCompliance() Finding {
+	if !TracksCompliance(s.state, s.Cluster) {
+		return nil
+	}
+	cl := s.cluster()
+	for _, p := range CheckCompliance(s.state, &cl, s.Evidence) {
 		if p.Target == s.To {
 			return p
 		}
 	}
-	return Pledge{} // an empty group returns to the site in use
+	return Compliance{} // an empty group returns to the active site
 }

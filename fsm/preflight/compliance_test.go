@@ -52,7 +52,7 @@ func TestAfterASwitchThePromiseAwaitsASiteUntilItFollows(t *testing.T) {
 		cl, _ := s.state.Cluster(cluster)
 		cl.SwitchedAt, cl.Promise.Every = fsm.TimeOf(s.Now), time.Minute
 		c.change(s)
-		if got := preflight.Pledges(s.state, &cl, s.Evidence)[0].Awaited; got != c.awaited {
+		if got := preflight.CheckCompliance(s.state, &cl, s.Evidence)[0].Awaited; got != c.awaited {
 			t.Errorf("%s: awaited: %v", name, got)
 		}
 	}

@@ -1,0 +1,83 @@
+package advice
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// The node decides whether a target is ready. This file only words the node's answer, whose code may
+// be newer than this client.
+
+// ReadyWord returns a site's entry in the READY column. Scripts wait for "yes" before a forced
+// failover, so "yes" also means that the site fully protects the cluster.
+func ReadyWord(cl client.Cluster, s Site) string {
+	if s.InUse || s.Mode == client.Forced {
+		return s.Ready.Text
+	}
+	readiness := s.readiness(cl)
+	needsSync := []string{preflight.CodeNotReplicating, preflight.CodeNotReprotected, preflight.CodeHeld}
+	switch {
+	case s.Mode != client.Planned:
+		return "no"
+	case readiness.State == client.TargetReady:
+		return "yes"
+	case readiness.State == client.TargetUnknown, slices.Contains(needsSync, readiness.Code):
+		return "after a sync"
+	}
+	return "after a repair"
+}
+
+// readiness returns the node's assessment of a target.
+func (s Site) readiness(cl client.Cluster) client.Readiness {
+	if r := s.outlook(cl).Readiness; r.State != "" {
+		return r
+	}
+
+	// Fallback for a node before 0.5.0, which sends only its measurement and the last reported readiness.
+	replicates := s.State == client.SiteFollowing || (s.Measured != nil && s.Measured.Untold)
+	switch {
+	case slices.Contains(cl.NotReady, s.Name), s.Measured != nil && !s.Measured.Reachable:
+		return client.Readiness{State: client.TargetNotReady, Code: preflight.CodeNotReplicating}
+	case !replicates:
+		return client.Readiness{State: client.TargetUnknown}
+	}
+	return client.Readiness{State: client.TargetReady}
+}
+
+// canTakeOver reports whether a cluster could continue at a target if its active site were lost.
+func (s Site) canTakeOver(cl client.Cluster) bool {
+	if s.State == client.SiteStandby {
+		return true // the active site is lost already, so there is nothing to replicate
+	}
+	readiness := s.readiness(cl)
+	if readiness.State == client.TargetUnknown {
+		// The node cannot tell now, so go by what a member has last reported.
+		return s.State != client.SiteAway && !slices.Contains(cl.NotReady, s.Name)
+	}
+	return readiness.State == client.TargetReady
+}
+
+// readinessSteps reports each target that is not ready for a reason that no other step covers. A new
+// readiness condition thus appears among the next steps without a change here.
+func readinessSteps(cl client.Cluster) []Step {
+	covered := []string{
+		"held", "not_reprotected", "request_refused", "wrong_storage", "no_live_member", "stuck_member",
+		"not_replicating", "target_unreachable", "broken_replicas",
+	}
+	var steps []Step
+	for _, o := range cl.Outlook {
+		if o.Readiness.State != client.TargetNotReady || slices.Contains(covered, o.Readiness.Code) {
+			continue
+		}
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: fmt.Sprintf("%s: site %s is not ready: %s", cl.Name, o.BackendID, o.Readiness.Message),
+			Action:  "fix that, and check",
+			Command: fmt.Sprintf("lockstep failover %s %s --plan", cl.Name, o.BackendID),
+		})
+	}
+	return steps
+}

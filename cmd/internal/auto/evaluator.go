@@ -1,0 +1,125 @@
+package auto
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+const (
+	// debounceDelay is how long a result that triggers no action must last before it is committed.
+	// Each committed change is an event for webhooks.
+	debounceDelay = 5 * time.Second
+
+	// transferDelay is how long a leader waits for the member at the target before it transfers its
+	// leadership. That member may just be renewing its lease.
+	transferDelay = 15 * time.Second
+)
+
+// Evaluator turns the leader's evaluations of one policy into commands. Its zero value is ready for use.
+type Evaluator struct {
+	previous     fsm.AutoVerdict // the last result, committed or not
+	changedAt    time.Time       // when the debounce of that result began
+	bestLeaderAt time.Time       // the last time at which no other voter was the better leader
+}
+
+// Next evaluates a policy. It returns the command to propose, if any, and the voter to which this node
+// should transfer its leadership, if any. A new run gets the ID runID.
+func (e *Evaluator) Next(
+	private *fsm.State, p *fsm.AutoPolicy, in *preflight.PolicyInputs, term uint64, runID string,
+) (cmd *fsm.JudgeAuto, newLeader string) {
+	if awaitsOwnFailover(private, p) {
+		return nil, ""
+	}
+	evaluation := preflight.EvaluatePolicy(private, p, in)
+	cmd = newCommand(private, p, evaluation, runID)
+	cmd.Verdict.Term = term
+	cmd.Verdict.At = fsm.TimeOf(in.Now)
+	newTerm := term != e.previous.Term
+
+	// A leader that cannot reach the member at the target could never finish a failover.
+	switch {
+	case evaluation.BetterLeader == "" || p.Terms.Mode != fsm.AutoOn || newTerm:
+		e.bestLeaderAt = in.Now
+	case in.Now.Sub(e.bestLeaderAt) >= transferDelay: //mutant:leader-keeps-a-target-out
+		e.bestLeaderAt = in.Now
+		newLeader = evaluation.BetterLeader
+	}
+
+	// Commit an action at once, and any other new result once it has lasted.
+	changed := newTerm || cmd.Verdict.State != e.previous.State || cmd.Verdict.Version != e.previous.Version
+	alreadyCommitted := cmd.Verdict.Like(&p.Verdict)
+	if changed || alreadyCommitted {
+		e.changedAt = in.Now
+	}
+	e.previous = cmd.Verdict
+	if !takesAction(private, p, cmd) && in.Now.Sub(e.changedAt) < debounceDelay {
+		return nil, newLeader
+	}
+
+	// Most evaluations are never committed, so the messages are made last.
+	for i, result := range evaluation.Results {
+		cmd.Verdict.Checks[i].Message = fmt.Sprintf("%.1024s", explain.PolicyCheck(p, result))
+	}
+	return cmd, newLeader
+}
+
+// newCommand returns the command for an evaluation, without its term, time and messages.
+func newCommand(state *fsm.State, p *fsm.AutoPolicy, e preflight.Evaluation, runID string) *fsm.JudgeAuto {
+	cmd := &fsm.JudgeAuto{
+		Name:    p.Name,
+		Verdict: fsm.AutoVerdict{State: e.State, Contacts: e.Contacts, Version: p.Version},
+		Stage:   state.AutoStage(p.Name),
+		Epochs:  state.AutoEpochs(p.Name),
+		ID:      runID,
+		Release: e.Release,
+	}
+	for _, result := range e.Results {
+		cmd.Verdict.Checks = append(cmd.Verdict.Checks, fsm.AutoCheck{Name: result.Check, Passed: result.Fault == ""})
+	}
+
+	// The first cluster fails over in the run that has fenced.
+	fenceRun, _ := state.Run(p.Run)
+	if e.Release != "" && e.Release == fenceRun.Cluster {
+		cmd.ID = fenceRun.ID
+	}
+	return cmd
+}
+
+// awaitsOwnFailover reports whether a policy has started all its failovers, and one is still running. The
+// result that started them stands: a new one would report that failover as a reason not to fail over.
+func awaitsOwnFailover(state *fsm.State, p *fsm.AutoPolicy) bool {
+	if state.AutoStage(p.Name) != fsm.AutoIdle || p.Verdict.State != fsm.AutoActing || p.Verdict.Version != p.Version {
+		return false
+	}
+	return slices.ContainsFunc(p.Terms.Clusters, func(cluster string) bool {
+		failover, running := state.Unfinished(cluster)
+		run, _ := state.Run(failover.ID)
+		return running && run.Auto != nil && run.Auto.Policy == p.Name
+	})
+}
+
+// takesAction reports whether a command would do more than record its result.
+func takesAction(state *fsm.State, p *fsm.AutoPolicy, cmd *fsm.JudgeAuto) bool {
+	acting := cmd.Verdict.State == fsm.AutoActing
+	switch {
+	case cmd.Stage == fsm.AutoIdle:
+		return acting // opens the run
+	case state.FenceLapsed(p.Name, cmd.Verdict.At):
+		return true // gives up the pending clusters
+	case cmd.Stage == fsm.AutoFenced:
+		return cmd.Release != "" // starts a failover
+	case !acting:
+		return cmd.Stage == fsm.AutoOpened // cancels the run
+	}
+
+	// Renew the approval of a fence that has yet to begin, well before that approval expires.
+	run, _ := state.Run(p.Run)
+	approvalAge := cmd.Verdict.At.Sub(run.Auto.JudgedAt).Abs()
+	needsRenewal := run.Auto.Term != cmd.Verdict.Term || approvalAge > fsm.FenceApprovalTTL/3
+	return needsRenewal && run.FencePending()
+}

@@ -1,0 +1,101 @@
+package auto
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Probe is what a member has found in one look at its storage.
+type Probe struct {
+	Sites          []driverhost.SiteReport
+	Contact        fsm.Contact // as the member last measured it for the target, or has it on its disk
+	HasComputeHost bool        // Nova has one at the target
+}
+
+// maxProbeGap is how much of the time between two failed probes counts toward the detection timeout.
+// For the rest the member has stalled, and the site may have been reachable.
+const maxProbeGap = 15 * time.Second
+
+// Tracker sums up the probes of one member in a report. Its zero value has seen nothing.
+type Tracker struct {
+	report         preflight.ProbeReport
+	wasUnreachable bool // the active site did not respond to the previous probe
+
+	probedAt      time.Time // the end of the previous probe
+	respondedAt   time.Time // the active site's last response
+	recoveryPoint time.Time // the target has every write from before this time
+	heartbeatAt   time.Time // when the member first saw the last replication heartbeat
+}
+
+// Record adds a probe that has ended now, and returns the new report. The state must be from before
+// the probe began.
+func (t *Tracker) Record(now time.Time, state *fsm.State, host, target string, probe Probe) preflight.ProbeReport {
+	svc, _ := state.Service(host)
+	cl, _ := state.Cluster(svc.ClusterName())
+
+	// Earlier probes say nothing about another pair of sites.
+	if t.report.SiteEpoch != cl.SiteEpoch || t.report.Target != target {
+		*t = Tracker{report: preflight.ProbeReport{Host: host, Cluster: cl.Name, SiteEpoch: cl.SiteEpoch, Target: target}}
+	}
+
+	// After a restart during an outage, the stored contact is the only known response.
+	if probe.Contact.LagKnown {
+		contactAt := probe.Contact.At.Time()
+		t.respondedAt = cmp.Or(t.respondedAt, contactAt)
+		t.recoveryPoint = contactAt.Add(-time.Duration(probe.Contact.LagMS) * time.Millisecond)
+	}
+
+	for _, site := range probe.Sites {
+		if site.BackendID == cl.ActiveBackendID {
+			t.recordActiveSite(now, &site)
+		}
+		if site.BackendID == target {
+			bound, _ := state.Site(cl.Name, target)
+			t.recordTarget(now, &site, bound.Identity)
+		}
+	}
+	t.probedAt = now
+	t.report.ResponseAge = ageOf(t.respondedAt, now)
+	t.report.RecoveryPointAge = ageOf(t.recoveryPoint, now)
+	t.report.HasComputeHost = probe.HasComputeHost
+	return t.report
+}
+
+// recordActiveSite counts any response, even an error, as proof that the site is alive.
+func (t *Tracker) recordActiveSite(now time.Time, site *driverhost.SiteReport) {
+	switch {
+	case !site.Silent: //mutant:refusal-counts-as-silence
+		t.respondedAt = now
+		t.report.UnreachableFor = 0
+	case t.wasUnreachable:
+		t.report.UnreachableFor += min(now.Sub(t.probedAt), maxProbeGap) //mutant:stall-counts-as-silence
+	}
+	t.wasUnreachable = site.Silent
+}
+
+// recordTarget tolerates gaps between probes, because a heartbeat never returns to an earlier value.
+func (t *Tracker) recordTarget(now time.Time, site *driverhost.SiteReport, boundIdentity string) {
+	t.report.TargetReachable = site.Identity != "" && site.Identity == boundIdentity && site.Error == ""
+	if !t.report.TargetReachable || site.Pulse == "" {
+		t.report.HeartbeatInterval = 0
+		t.report.HeartbeatAge = 0
+		return
+	}
+	if site.Pulse != t.report.Heartbeat {
+		t.report.Heartbeat = site.Pulse
+		t.heartbeatAt = now
+	}
+	t.report.HeartbeatInterval = site.PulseEvery
+	t.report.HeartbeatAge = now.Sub(t.heartbeatAt)
+}
+
+func ageOf(at, now time.Time) time.Duration {
+	if at.IsZero() {
+		return preflight.Never
+	}
+	return max(now.Sub(at), 0)
+}

@@ -1,0 +1,321 @@
+package preflight
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// An auto-failover policy fences the active site when its mode is "on", and every check of
+// policyChecks passes for every one of its clusters. What is unknown fails its check. The leader
+// evaluates each policy every second, and the stage of the policy's run selects the checks:
+//
+//	stage          checks                             if they pass          if one fails
+//	idle           all                                open a run to fence   do nothing
+//	opened         all                                the fence may begin   cancel the run, and rearm
+//	fencing        untilFenced (only to retry a       the fence may go on   retry no fence
+//	               fence) and untilPromoted
+//	fenced         untilPromoted, for each cluster    fail that one over    that cluster waits
+//
+// This file only evaluates. [fsm.JudgeAuto] commits the result, and takes the action.
+
+// The checks that a [ReadinessCondition] can fail, and the check that reports on a running fence.
+const (
+	policyCheckArmed   = "armed"
+	policyCheckRequest = "request"
+	policyCheckTarget  = "target"
+	policyCheckFence   = "fence"
+)
+
+// policyChecks returns the checks of a policy. Their names and their order are part of the API.
+func policyChecks() []policyCheck {
+	return []policyCheck{
+		{policyCheckArmed, (*policyCluster).checkArmed, beforeFence},
+		{policyCheckRequest, (*policyCluster).checkFailoverPossible, untilPromoted},
+		{"heard", (*policyCluster).checkQuorum, beforeFence},
+		{"silent", (*policyCluster).checkSiteUnreachable, untilFenced},
+		{policyCheckTarget, (*policyCluster).checkTargetReachable, untilPromoted},
+		{"driver", (*policyCluster).checkHeartbeatsWorked, beforeFence},
+		{"received", (*policyCluster).checkHeartbeatsStopped, untilFenced},
+		{"loss", (*policyCluster).checkWithinRPO, untilFenced},
+		{"servers", (*policyCluster).checkComputeHosts, beforeFence},
+		{policyCheckFence, (*policyCluster).checkFenceHooks, prerequisite},
+		{"sites", (*policyCluster).checkThirdSite, prerequisite},
+		{"drill", (*policyCluster).checkDrillPassed, prerequisite},
+	}
+}
+
+type policyCheck struct {
+	name  string
+	run   func(*policyCluster) CheckResult
+	scope checkScope
+}
+
+// checkScope says for how long a check must pass.
+type checkScope uint8
+
+const (
+	beforeFence   checkScope = iota // until the first attempt to fence begins
+	untilFenced                     // also before each retry of the fence
+	untilPromoted                   // also after the fence, when the instances are already off
+	prerequisite                    // like beforeFence, and also to arm the policy; the mode "advise" ignores it
+)
+
+// PolicyInputs is what the leader knows besides the replicated state.
+type PolicyInputs struct {
+	Now     time.Time
+	Nodes   []Node          // Alive means that the node has responded within [HeardWithin]
+	Live    map[string]bool // as in [Evidence]
+	Reports []ProbeReport   // the newest of each member, sorted by host
+}
+
+// CheckResult is the result of one check of a policy. It is about the first cluster that fails the
+// check, or else about the policy's first cluster.
+type CheckResult struct {
+	Check, Cluster string
+	Fault          Fault // empty if the check passes
+
+	Who         string        // the member, run, hook, site or cluster that the result names
+	Span, Limit time.Duration // what was measured, and what it was compared with
+	Err         error         // the reason, if a readiness condition fails the check
+}
+
+func (r CheckResult) failed() bool { return r.Fault != "" }
+
+// Evaluation is what follows from the checks of a policy.
+type Evaluation struct {
+	State    fsm.AutoState // with [fsm.AutoActing], the policy fences
+	Results  []CheckResult
+	Contacts []fsm.Contact // each cluster's last contact with its active site
+	Release  string        // after the fence: the next cluster that may fail over
+
+	// BetterLeader is a voter that reaches the member at the target, while this leader does not.
+	BetterLeader string
+}
+
+// EvaluatePolicy runs the checks of a policy. Like [Try], it needs a private copy of the state.
+func EvaluatePolicy(private *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) Evaluation {
+	var e Evaluation
+	clusters := clustersOf(private, p, in)
+	for _, c := range clusters {
+		c.problems = c.findProblems()
+		e.Contacts = append(e.Contacts, c.lastContact())
+		e.BetterLeader = cmp.Or(e.BetterLeader, c.betterLeader())
+	}
+
+	stage := private.AutoStage(p.Name)
+	if stage == fsm.AutoIdle || stage == fsm.AutoOpened {
+		e.State, e.Results = clusters.evaluateBeforeFence(p)
+		return e
+	}
+
+	run, _ := private.Run(p.Run)
+	e.State, e.Results = clusters.evaluateSinceFence(&run, stage)
+	if stage == fsm.AutoFenced {
+		e.Release = clusters.nextToRelease(run.From)
+	}
+	return e
+}
+
+// evaluateBeforeFence decides whether the policy fences.
+func (all policyClusters) evaluateBeforeFence(p *fsm.AutoPolicy) (fsm.AutoState, []CheckResult) {
+	var results []CheckResult
+	failoverDue := true
+	for _, check := range policyChecks() {
+		result := all.runCheck(check)
+		results = append(results, result)
+		optional := check.scope == prerequisite && p.Terms.Mode == fsm.AutoAdvise
+		if result.failed() && !optional {
+			failoverDue = false
+		}
+		if result.Fault == AtTarget {
+			break // the other checks would be about the wrong site
+		}
+	}
+
+	switch {
+	case failoverDue && p.Terms.Mode == fsm.AutoOn: //mutant:advice-acts
+		return fsm.AutoActing, results
+	case failoverDue:
+		return fsm.AutoDue, results
+	}
+	return all.inactiveState(p, results), results
+}
+
+// inactiveState returns the state of a policy for which no failover is due.
+func (all policyClusters) inactiveState(p *fsm.AutoPolicy, results []CheckResult) fsm.AutoState {
+	var unreachableFor time.Duration
+	for _, c := range all {
+		unreachableFor = max(unreachableFor, c.reports.unreachableFor())
+	}
+
+	// The checks that detect a lost site fail while all is well. Any other failure needs attention.
+	couldNotAct := slices.ContainsFunc(results, func(r CheckResult) bool {
+		return r.failed() && !fsm.AutoCheck{Name: r.Check}.Triggers()
+	})
+	armed := results[0]
+	switch {
+	case armed.Fault == Paused:
+		return fsm.AutoPaused
+	case unreachableFor >= p.Terms.After:
+		return fsm.AutoRefused
+	case armed.Fault == Disarmed:
+		return fsm.AutoDisarmed
+	case couldNotAct:
+		return fsm.AutoUnready
+	case unreachableFor > 0:
+		return fsm.AutoWaiting
+	}
+	return fsm.AutoReady
+}
+
+// evaluateSinceFence decides whether a policy continues once its fence has begun. The first result is
+// about the fence itself, as [fsm.AutoVerdict.StoppedAtFence] expects.
+func (all policyClusters) evaluateSinceFence(run *fsm.Run, stage fsm.AutoStage) (fsm.AutoState, []CheckResult) {
+	fence := CheckResult{Check: policyCheckFence}
+	if run.State == fsm.RunStopped && stage == fsm.AutoFencing {
+		fence.Fault = FenceFailed
+		fence.Who = run.ID
+	}
+	mayRetryFence := run.FencePending() || fence.failed()
+
+	// Check only the clusters that still wait at the fenced site.
+	waiting := slices.DeleteFunc(slices.Clone(all), func(c *policyCluster) bool {
+		return !c.isPending() || c.cluster.ActiveBackendID != run.From
+	})
+	results := []CheckResult{fence}
+	for _, check := range policyChecks() {
+		applies := check.scope == untilPromoted || (check.scope == untilFenced && mayRetryFence)
+		if !applies || len(waiting) == 0 {
+			continue
+		}
+		result := waiting.runCheck(check)
+		results = append(results, result)
+		if result.Fault == SiteResponds {
+			results[0] = CheckResult{Check: policyCheckFence, Cluster: result.Cluster, Fault: SiteBack, Who: run.ID}
+		}
+	}
+
+	if slices.ContainsFunc(results, CheckResult.failed) {
+		return fsm.AutoRefused, results
+	}
+	return fsm.AutoActing, results
+}
+
+// nextToRelease returns the first pending cluster that can leave the fenced site, or that an operator
+// has already moved. No cluster waits for another, because its instances are off.
+func (all policyClusters) nextToRelease(fencedSite string) string {
+	for _, c := range all {
+		if !c.isPending() {
+			continue
+		}
+		if c.cluster.ActiveBackendID != fencedSite || c.canPromote() { //mutant:released-without-a-target
+			return c.cluster.Name
+		}
+	}
+	return ""
+}
+
+// ArmingFailures returns why a policy must not be armed, for each of its clusters. It checks only the
+// setup, so it needs no probe reports.
+func ArmingFailures(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) []CheckResult {
+	clusters := clustersOf(state, p, in)
+	for _, c := range clusters {
+		c.arming = true
+	}
+	sites := clusters.runCheck(policyCheck{name: policyCheckRequest, run: (*policyCluster).checkActiveSite})
+	if sites.failed() {
+		return []CheckResult{sites} // the other checks would be about the wrong site
+	}
+
+	checks := slices.DeleteFunc(policyChecks(), func(c policyCheck) bool { return c.scope != prerequisite })
+	checks = append(checks,
+		policyCheck{name: "servers", run: (*policyCluster).checkNovaConfigured},
+		policyCheck{name: "driver", run: (*policyCluster).checkHeartbeatSupport},
+		policyCheck{name: "loss", run: (*policyCluster).checkRPOConfigured},
+	)
+	var failures []CheckResult
+	for _, check := range checks {
+		for _, c := range clusters {
+			if result := c.runCheck(check); result.failed() {
+				failures = append(failures, result)
+			}
+		}
+	}
+	return failures
+}
+
+// policyCluster is one cluster of a policy, with everything that a check may look at.
+type policyCluster struct {
+	*PolicyInputs
+
+	state    *fsm.State
+	policy   *fsm.AutoPolicy
+	stage    fsm.AutoStage
+	cluster  fsm.Cluster
+	reports  probeReports // only those about this cluster
+	problems Problems     // of a forced failover to the policy's target
+	arming   bool         // there are no reports or problems, and the active site counts as working
+}
+
+type policyClusters []*policyCluster
+
+func clustersOf(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) policyClusters {
+	var all policyClusters
+	for _, name := range p.Terms.Clusters {
+		cl, _ := state.Cluster(name)
+		all = append(all, &policyCluster{
+			PolicyInputs: in,
+			state:        state,
+			policy:       p,
+			stage:        state.AutoStage(p.Name),
+			cluster:      cl,
+			reports:      in.reportsAbout(&cl, p.Terms.Target),
+		})
+	}
+	return all
+}
+
+// runCheck passes only if all clusters do, because the fence would also stop the instances of a
+// cluster that still works.
+func (all policyClusters) runCheck(check policyCheck) CheckResult {
+	first := all[0].runCheck(check)
+	if first.failed() {
+		return first
+	}
+	for _, c := range all[1:] { //mutant:one-cluster-speaks-for-all
+		if result := c.runCheck(check); result.failed() {
+			return result
+		}
+	}
+	return first
+}
+
+func (c *policyCluster) runCheck(check policyCheck) CheckResult {
+	result := check.run(c)
+	result.Check = check.name
+	result.Cluster = c.cluster.Name
+	return result
+}
+
+func (c *policyCluster) isPending() bool { return slices.Contains(c.policy.Pending, c.cluster.Name) }
+
+func (c *policyCluster) canPromote() bool {
+	return !slices.ContainsFunc(policyChecks(), func(check policyCheck) bool {
+		return check.scope == untilPromoted && check.run(c).failed()
+	})
+}
+
+func (c *policyCluster) findProblems() Problems {
+	s := subject{
+		state:    c.state,
+		Request:  Try(c.state, c.policy.Request(c.cluster.Name)),
+		Evidence: Evidence{Now: c.Now, Nodes: c.Nodes, Live: c.Live},
+	}
+	if c.stage != fsm.AutoIdle {
+		s.ownRun = c.policy.Run
+	}
+	return s.problems()
+}

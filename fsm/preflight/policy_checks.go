@@ -1,0 +1,293 @@
+package preflight
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// checkConditions fails for the first readiness condition that blocks the policy, and that the named
+// check reports.
+func (c *policyCluster) checkConditions(check string) CheckResult {
+	fenceBegun := c.stage == fsm.AutoFencing || c.stage == fsm.AutoFenced
+	for _, p := range c.problems {
+		blocks := p.Auto == BlocksPromotion || (p.Auto == BlocksFence && !fenceBegun)
+		reportedBy := cmp.Or(p.policyCheck, policyCheckRequest)
+		if fenceBegun && reportedBy == policyCheckArmed {
+			reportedBy = policyCheckRequest // "armed" no longer runs
+		}
+		if !blocks || reportedBy != check {
+			continue
+		}
+
+		result := CheckResult{Fault: cmp.Or(p.policyFault, Blocked), Err: p.Err}
+		if result.Fault == RunOpen {
+			run, _ := c.state.OpenRun(c.cluster.Name)
+			result.Who = run.ID
+		}
+		return result
+	}
+	return CheckResult{}
+}
+
+// checkArmed passes if the policy may act, and no operator is working on the cluster.
+func (c *policyCluster) checkArmed() CheckResult {
+	switch {
+	case fsm.TimeOf(c.Now) < c.policy.PausedUntil: //mutant:paused-policy-acts
+		return CheckResult{Fault: Paused}
+	case c.policy.Disarmed && c.stage == fsm.AutoIdle: // a policy disarms itself when it opens its run
+		return CheckResult{Fault: Disarmed}
+	}
+	return c.checkConditions(policyCheckArmed) //mutant:policy-overrules-an-operator
+}
+
+// checkFailoverPossible keeps a policy from fencing a site for a failover that would then be refused.
+func (c *policyCluster) checkFailoverPossible() CheckResult {
+	if result := c.checkConditions(policyCheckRequest); result.failed() {
+		return result
+	}
+	return c.checkActiveSite()
+}
+
+// checkActiveSite passes if all clusters share one active site, which is not the target.
+func (c *policyCluster) checkActiveSite() CheckResult {
+	first, _ := c.state.Cluster(c.policy.Terms.Clusters[0])
+	switch {
+	case c.cluster.ActiveBackendID == c.policy.Terms.Target: //mutant:policy-fences-its-target
+		return CheckResult{Fault: AtTarget}
+	case c.cluster.ActiveBackendID != first.ActiveBackendID && c.stage == fsm.AutoIdle:
+		return CheckResult{Fault: Scattered, Who: first.Name}
+	}
+	return CheckResult{}
+}
+
+// checkQuorum passes if a majority of the voters has just sent its probe reports. A leader that is cut
+// off would otherwise miss the reports of members that still reach the site.
+func (c *policyCluster) checkQuorum() CheckResult {
+	if !CountVotes(c.Nodes).Quorum() { //mutant:minority-decides
+		return CheckResult{Fault: NoQuorum}
+	}
+	return CheckResult{}
+}
+
+// checkSiteUnreachable passes if the active site has responded to no member for the detection timeout,
+// and one member has probed it for that whole time.
+func (c *policyCluster) checkSiteUnreachable() CheckResult {
+	result := CheckResult{Span: c.reports.unreachableFor(), Limit: c.policy.Terms.After}
+	age, host := c.reports.lastResponse()
+	switch {
+	case age < result.Limit: //mutant:answer-to-another-member-ignored
+		result.Fault = SiteResponds
+		result.Who = host
+	case result.Span < result.Limit: //mutant:silence-without-a-question
+		result.Fault = ProbedTooBriefly
+	}
+	return result
+}
+
+// checkTargetReachable passes if a live member that survives the fence reaches the target's storage.
+func (c *policyCluster) checkTargetReachable() CheckResult {
+	if result := c.checkConditions(policyCheckTarget); result.failed() {
+		return result
+	}
+	for _, report := range c.reports.fresh() {
+		if report.TargetReachable && c.Live[report.Host] && c.survivesFence(report.Host) { //mutant:target-not-reached
+			return CheckResult{Who: report.Host}
+		}
+	}
+	return CheckResult{Fault: TargetUnreached}
+}
+
+// survivesFence reports whether a member runs at the target. If no member does, every member counts.
+func (c *policyCluster) survivesFence(host string) bool {
+	return c.state.SpeaksFor(host, c.policy.Terms.Target)
+}
+
+// betterLeader returns a voter that relays the reports of a member at the target, if a failover may be
+// needed and this leader cannot give that member a lease.
+func (c *policyCluster) betterLeader() string {
+	responseAge, _ := c.reports.lastResponse()
+	siteWorks := responseAge < c.policy.Terms.After && c.stage == fsm.AutoIdle
+	if siteWorks || !c.checkTargetReachable().failed() {
+		return ""
+	}
+	votes := CountVotes(c.Nodes)
+	for _, report := range c.reports.fresh() {
+		if report.TargetReachable && c.survivesFence(report.Host) && votes.Of(report.Via) == CanVote {
+			return report.Via
+		}
+	}
+	return ""
+}
+
+func (c *policyCluster) checkHeartbeatSupport() CheckResult {
+	if abilities, _ := c.state.Abilities(c.cluster.Name); !abilities.Testify {
+		return CheckResult{Fault: NoHeartbeatSupport}
+	}
+	return CheckResult{}
+}
+
+// checkHeartbeatsWorked passes if replication heartbeats arrived often enough while the site worked.
+// Otherwise their absence proves nothing.
+func (c *policyCluster) checkHeartbeatsWorked() CheckResult {
+	if result := c.checkHeartbeatSupport(); result.failed() {
+		return result
+	}
+	heartbeatAge, interval := c.reports.lastHeartbeat()
+	responseAge, _ := c.reports.lastResponse()
+	timeout := c.policy.Terms.After
+	stoppedLongBeforeSite := heartbeatAge-responseAge > max(timeout, c.cluster.Promise.MaxLoss)
+	switch {
+	case timeout < 2*interval:
+		return CheckResult{Fault: TimeoutTooShort, Span: interval, Limit: 2 * interval}
+	case interval == 0, stoppedLongBeforeSite: //mutant:dead-pulse-counts
+		return CheckResult{Fault: NoHeartbeat}
+	}
+	return CheckResult{}
+}
+
+// checkHeartbeatsStopped passes if the target has received no replication heartbeat for the detection
+// timeout. A site that still replicates is alive, even if no member reaches it.
+func (c *policyCluster) checkHeartbeatsStopped() CheckResult {
+	age, _ := c.reports.lastHeartbeat()
+	result := CheckResult{Span: age, Limit: c.policy.Terms.After}
+	if result.Span < result.Limit { //mutant:replication-ignored
+		result.Fault = HeartbeatRecent
+	}
+	return result
+}
+
+func (c *policyCluster) checkRPOConfigured() CheckResult {
+	if c.cluster.Promise.MaxLoss == 0 {
+		return CheckResult{Fault: NoPromise}
+	}
+	return CheckResult{}
+}
+
+// checkWithinRPO passes if the lag at the site's last response was within the cluster's RPO target.
+func (c *policyCluster) checkWithinRPO() CheckResult {
+	contact := c.lastContact()
+	result := c.checkRPOConfigured()
+	result.Span = lagOf(contact)
+	result.Limit = c.cluster.Promise.MaxLoss
+	switch {
+	case result.failed():
+	case !contact.LagKnown:
+		result.Fault = LossUnknown
+	case result.Span > result.Limit: //mutant:policy-breaks-the-promise
+		result.Fault = LossTooLarge
+	}
+	return result
+}
+
+func lagOf(c fsm.Contact) time.Duration { return time.Duration(c.LagMS) * time.Millisecond }
+
+// lastContact returns the time of the active site's last response, and the target's lag at that time.
+func (c *policyCluster) lastContact() fsm.Contact {
+	responseAge, _ := c.reports.lastResponse()
+
+	// After restarts, only the Raft log may still know that the site worked for long without replicating.
+	recorded := c.policy.Verdict.Contact(slices.Index(c.policy.Terms.Clusters, c.cluster.Name))
+	if lagOf(recorded) > c.cluster.Promise.MaxLoss { //mutant:restart-forgets-a-long-lag
+		recordedAge := max(c.Now.Sub(recorded.At.Time()), 0)
+		responseAge = min(responseAge, recordedAge)
+	}
+
+	recoveryPointAge := c.reports.recoveryPointAge()
+	if responseAge >= Never || recoveryPointAge >= Never {
+		recorded.LagKnown = false
+		return recorded
+	}
+	return fsm.Contact{
+		At:       fsm.TimeOf(c.Now.Add(-responseAge)),
+		LagKnown: true,
+		LagMS:    max(recoveryPointAge-responseAge, 0).Milliseconds(),
+		Down:     true,
+	}
+}
+
+func (c *policyCluster) checkNovaConfigured() CheckResult {
+	if c.policy.Terms.Servers && !c.state.HasNova(c.cluster.Name) {
+		return CheckResult{Fault: NoNova}
+	}
+	return CheckResult{}
+}
+
+// checkComputeHosts passes if instances can be recovered at the target, or the policy recovers none.
+func (c *policyCluster) checkComputeHosts() CheckResult {
+	hasHost := slices.ContainsFunc(c.reports.fresh(), func(report ProbeReport) bool {
+		return report.HasComputeHost && c.survivesFence(report.Host)
+	})
+	if c.policy.Terms.Servers && !hasHost { //mutant:servers-without-a-host
+		return CheckResult{Fault: cmp.Or(c.checkNovaConfigured().Fault, NoHosts)}
+	}
+	return CheckResult{}
+}
+
+// checkFenceHooks passes if the cluster has fence hooks, and a surviving member can run each.
+func (c *policyCluster) checkFenceHooks() CheckResult {
+	hooks := c.state.Fences(c.cluster.Name)
+	if len(hooks) == 0 { //mutant:armed-without-a-fence
+		return CheckResult{Fault: NoFence}
+	}
+
+	// The run of the first cluster fences for all, so only its members count.
+	members := slices.Collect(c.state.Members(c.policy.Terms.Clusters[0]))
+	for _, hook := range hooks {
+		canRun := func(svc fsm.Service) bool {
+			return c.Live[svc.Host] && c.survivesFence(svc.Host) && svc.Offer.Runs(&hook)
+		}
+		if !slices.ContainsFunc(members, canRun) {
+			return CheckResult{Fault: FenceMissing, Who: hook.Name}
+		}
+	}
+	return CheckResult{}
+}
+
+// checkThirdSite passes if the voters run at three sites, and would keep a quorum without the active one.
+func (c *policyCluster) checkThirdSite() CheckResult {
+	responseAge, _ := c.reports.lastResponse()
+	siteLost := c.reports.unreachableFor() > 0 && responseAge > HeardWithin
+
+	// A voter at a lost site may have been replaced already, so then every node counts.
+	voters := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return !n.Voter && !siteLost })
+	quorum := quorumAfterLoss(c.Nodes, c.cluster.ActiveBackendID, c.policy.Terms.Target)
+	switch {
+	case len(SitesOf(voters)) < 3: //mutant:armed-at-two-sites
+		return CheckResult{Fault: NoThirdSite}
+	case quorum.Fragile != "" && !siteLost: // after the loss, checkQuorum has the real outcome
+		return CheckResult{Fault: NoMajority, Who: quorum.Fragile}
+	}
+	return CheckResult{}
+}
+
+// checkDrillPassed passes if a drill of the target has passed, and no replica is known to be faulty.
+func (c *policyCluster) checkDrillPassed() CheckResult {
+	if c.state.Standing(&c.cluster, c.policy.Terms.Target).Passed == "" { //mutant:armed-without-a-drill
+		return CheckResult{Fault: NoDrill}
+	}
+	for faulty := range c.state.Suspects(c.cluster.Name, "", c.policy.Terms.Target) {
+		if c.arming || c.drilledBeforeOutage(faulty.Drill) { //mutant:faulty-replica-promoted-by-a-policy
+			return CheckResult{Fault: FaultyReplica, Who: faulty.Drill}
+		}
+	}
+	return CheckResult{}
+}
+
+// drilledBeforeOutage reports whether a drill had its findings before the site became unreachable. Later
+// findings may only show the loss of the site, and must not prevent its failover.
+func (c *policyCluster) drilledBeforeOutage(drillID string) bool {
+	responseAge, _ := c.reports.lastResponse()
+	drill, _ := c.state.Run(drillID) // a drill that the history has dropped is old, and has no steps
+	for _, step := range drill.Steps {
+		if step.Kind != fsm.StepCopy {
+			continue
+		}
+		if step.FinishedAt == 0 || c.Now.Sub(step.FinishedAt.Time())-HeardWithin < responseAge {
+			return false
+		}
+	}
+	return true
+}
