@@ -163,6 +163,7 @@ func (c *PeerClient) client(node, method string) *http.Client {
 		if use.users {
 			most = maxForwarding
 		}
+		// No proxy: leases and failovers must not depend on one.
 		transport := &http.Transport{
 			DialContext:         c.dial,
 			TLSHandshakeTimeout: peerDial,

@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"fmt"
 	"maps"
 	"os"
@@ -20,7 +19,6 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/keys"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/cmd/internal/staging"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -49,15 +47,13 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 		return cloud{}, nil
 	}
 	o := cfg.OpenStack
-	var roots *x509.CertPool
-	if ca := cmp.Or(o.CA, cfg.Auth.Keystone.CA); ca != "" {
-		if roots, err = tlsfiles.Pool(ca); err != nil {
-			return cloud{}, fmt.Errorf("openstack.ca: %w", err)
-		}
+	transport, err := openstack.NewTransport(cmp.Or(o.CA, cfg.Auth.Keystone.CA), stalledAfter)
+	if err != nil {
+		return cloud{}, fmt.Errorf("openstack.%w", err)
 	}
 	services := openstack.Cloud{
 		Session: keystone.Session, Region: o.Region, Interface: o.Interface, Placement: endpoint(o.Placement),
-		Transport: openstack.NewTransport(roots, stalledAfter),
+		Transport: transport,
 	}
 	c.barbican = openstack.NewBarbican(services, endpoint(o.Barbican))
 	if o.Glance != "" {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,9 +11,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
 // users holds how the API authenticates its users, and what they may do.
@@ -76,13 +75,9 @@ func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
 	if _, err := password(); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
-	transport := &http.Transport{MaxIdleConnsPerHost: 16}
-	if cfg.CA != "" {
-		pool, err := tlsfiles.Pool(cfg.CA)
-		if err != nil {
-			return nil, fmt.Errorf("ca: %w", err)
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
+	transport, err := outbound.NewTransport(outbound.Options{CAFile: cfg.CA})
+	if err != nil {
+		return nil, err
 	}
 	var roles map[string][]string
 	if len(cfg.Roles) > 0 {

@@ -11,6 +11,8 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 )
 
 // LogIn returns the user's token. It is empty if the type of login needs none.
@@ -36,7 +38,10 @@ func (s *Settings) LogIn(ctx context.Context) (token string, err error) {
 	if err != nil {
 		return "", s.explain(err)
 	}
-	provider.HTTPClient.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, DisableKeepAlives: true}
+	provider.HTTPClient.Transport, err = outbound.NewTransport(outbound.Options{TLS: secure, DisableKeepAlives: true})
+	if err != nil {
+		return "", err
+	}
 	if err := openstack.Authenticate(ctx, provider, options); err != nil {
 		return "", s.explain(err)
 	}

@@ -158,7 +158,11 @@ func TestAStalledTransferEnds(t *testing.T) {
 	t.Parallel()
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer silent.Close()
-	_, err := openstack.NewGlance(cloudOf(openstack.NewTransport(nil, 10*time.Millisecond)), silent.URL).Describe(t.Context(), "i")
+	transport, err := openstack.NewTransport("", 10*time.Millisecond)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = openstack.NewGlance(cloudOf(transport), silent.URL).Describe(t.Context(), "i")
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v", err)
 	}

@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
@@ -38,7 +38,10 @@ func exactClient(to *url.URL, secure *tls.Config) (client *http.Client, err erro
 			return nil, err
 		}
 	}
-	next := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute}
+	next, err := outbound.NewTransport(outbound.Options{TLS: secure, ForceAttemptHTTP2: true})
+	if err != nil {
+		return nil, err
+	}
 	return &http.Client{Transport: exact{to, next}, Timeout: exportTimeout}, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -16,8 +15,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
 const (
@@ -50,16 +49,9 @@ type receiver struct {
 // connect returns a client that trusts the receiver's CA and obeys the proxy variables. A
 // missing file concerns only its webhook, and only until it appears.
 func connect(ca string) (*http.Client, error) {
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute,
-		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12},
-	}
-	if ca != "" {
-		pool, err := tlsfiles.Pool(ca)
-		if err != nil {
-			return nil, fmt.Errorf("ca: %w", err)
-		}
-		transport.TLSClientConfig.RootCAs = pool
+	transport, err := outbound.NewTransport(outbound.Options{CAFile: ca, MaxResponseHeaderBytes: maxHeader})
+	if err != nil {
+		return nil, err
 	}
 	return newClient(transport), nil
 }

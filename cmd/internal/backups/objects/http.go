@@ -12,57 +12,19 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 )
 
-// NewTransport returns a transport that trusts the CAs in a file, or else the system's. A request
-// ends when no byte has moved for patience.
-func NewTransport(ca string, patience time.Duration) (*http.Transport, error) {
-	dialer := net.Dialer{Timeout: patience}
-	t := &http.Transport{
-		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12},
-		DisableCompression:  true,
-		MaxIdleConnsPerHost: 16,
-		IdleConnTimeout:     2 * time.Second, // servers close idle connections, and a PUT is not repeated
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := dialer.DialContext(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return watched{conn, patience}, nil
-		},
-	}
-	if ca != "" {
-		roots, err := tlsfiles.Pool(ca)
-		if err != nil {
-			return nil, fmt.Errorf("ca: %w", err)
-		}
-		t.TLSClientConfig.RootCAs = roots
-	}
-	return t, nil
-}
-
-// watched is a connection on which each read or write puts off the deadline of both.
-type watched struct {
-	net.Conn
-
-	patience time.Duration
-}
-
-// Read implements [net.Conn].
-func (c watched) Read(p []byte) (int, error) {
-	if err := c.SetDeadline(time.Now().Add(c.patience)); err != nil {
-		return 0, err
-	}
-	return c.Conn.Read(p)
-}
-
-// Write implements [net.Conn].
-func (c watched) Write(p []byte) (int, error) {
-	if err := c.SetDeadline(time.Now().Add(c.patience)); err != nil {
-		return 0, err
-	}
-	return c.Conn.Write(p)
+// NewTransport returns the transport for an object store. It trusts the CAs in a file, or else the
+// system's. A request fails when no byte has moved for stallTimeout.
+func NewTransport(caFile string, stallTimeout time.Duration) (*http.Transport, error) {
+	return outbound.NewTransport(outbound.Options{
+		CAFile:             caFile,
+		ConnectTimeout:     stallTimeout,
+		StallTimeout:       stallTimeout,
+		IdleTimeout:        2 * time.Second, // servers close idle connections, and a PUT is not repeated
+		DisableCompression: true,
+	})
 }
 
 // Refused returns the error for the status of an answer.
@@ -83,6 +45,9 @@ func Refused(status int) error {
 func Unanswered(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if failure := outbound.ProxyFailure(err); failure != nil {
+		return Away(failure)
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 		return Away(ErrSilent)
