@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // errLocked means that another process or goroutine holds the lock.
@@ -65,7 +67,7 @@ func waitLock(ctx context.Context, path string) (fileLock, error) {
 		if !errors.Is(err, errLocked) {
 			return l, err
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := sleep.For(ctx, pause); err != nil {
 			return fileLock{}, fmt.Errorf("waiting for %s: %w", path, err)
 		}
 	}
@@ -75,16 +77,4 @@ func waitLock(ctx context.Context, path string) (fileLock, error) {
 // process has a copy of it until it executes its program.
 func (l fileLock) unlock() error {
 	return errors.Join(unix.Flock(int(l.f.Fd()), unix.LOCK_UN), l.f.Close())
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // drillsDir is the directory of a site that holds the copies of drills, and nothing else.
@@ -80,7 +81,7 @@ func (o *drilling) run(ctx context.Context, until time.Time) error {
 		if time.Now().After(until) {
 			return fmt.Errorf("it has no complete replica at %s: see lockstep status for why replication fails", holder.id)
 		}
-		if err := sleep(ctx, 100*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
 			return err
 		}
 	}

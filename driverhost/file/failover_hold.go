@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // HoldFile is the name of a file in a site's directory. While it exists, every promotion of
@@ -15,7 +17,7 @@ const HoldFile = "hold-promotions"
 // pause waits for [Config.PromoteDelay], and then for as long as the target has a
 // [HoldFile]. It returns an error if ctx ends first.
 func (d *Driver) pause(ctx context.Context, target, failover string) error {
-	if err := sleep(ctx, d.cfg.PromoteDelay); err != nil {
+	if err := sleep.For(ctx, d.cfg.PromoteDelay); err != nil {
 		return err
 	}
 	path := d.sites[target].file(HoldFile)
@@ -28,7 +30,7 @@ func (d *Driver) pause(ctx context.Context, target, failover string) error {
 	}
 	const lookEvery = 10 * time.Millisecond
 	for held() {
-		if err := sleep(ctx, lookEvery); err != nil {
+		if err := sleep.For(ctx, lookEvery); err != nil {
 			return fmt.Errorf("waiting for the removal of %s: %w", path, err)
 		}
 	}

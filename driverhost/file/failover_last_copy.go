@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // copyRest copies what the target still lacks.
@@ -41,7 +42,7 @@ func (p *promotion) salvage(ctx context.Context) error {
 // awaitOld gives a slow old site the whole of Config.LastSyncTimeout to answer.
 func (p *promotion) awaitOld(ctx context.Context) {
 	for p.from != nil {
-		if _, err := p.from.state(); !errors.Is(err, errNoAnswer) || sleep(ctx, 20*time.Millisecond) != nil {
+		if _, err := p.from.state(); !errors.Is(err, errNoAnswer) || sleep.For(ctx, 20*time.Millisecond) != nil {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // faults holds the last error of this driver at each target, by its directory. The text is empty if all is
@@ -67,7 +68,7 @@ func (d *Driver) replicateTo(ctx context.Context, dst *site) {
 			_ = d.replicateGroups(leased, dst, ofGroups) // it notes the round of each group
 			done()
 		}
-		if sleep(ctx, d.cfg.ReplicationInterval-time.Since(started)) != nil {
+		if sleep.For(ctx, d.cfg.ReplicationInterval-time.Since(started)) != nil {
 			return
 		}
 	}

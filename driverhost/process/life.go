@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
@@ -193,18 +194,21 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 			r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
 		}
 		pause, again := driverhost.Pause(err)
-		if !again || !sleep(ctx, pause) {
+		if !again {
+			return err
+		}
+		if sleep.For(ctx, min(max(pause, minRetryDelay), maxRetryDelay)) != nil {
 			return err
 		}
 		r.logger.Debug("driver asked for the call again", "method", method, "after", pause, "reason", err)
 	}
 }
 
-// sleep waits between two calls, and reports whether ctx still holds then.
-func sleep(ctx context.Context, pause time.Duration) bool {
-	const shortest, longest = 10 * time.Millisecond, time.Minute
-	return !closedWithin(ctx.Done(), min(max(pause, shortest), longest))
-}
+// These bounds apply to the delay after which a driver wants a call again.
+const (
+	minRetryDelay = 10 * time.Millisecond
+	maxRetryDelay = time.Minute
+)
 
 // closedWithin reports whether a channel is closed before d has passed.
 func closedWithin(ch <-chan struct{}, d time.Duration) bool {

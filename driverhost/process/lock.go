@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // tryLock takes the lock on a service, or returns nil if it is taken. Processes that
@@ -39,7 +41,7 @@ func waitLock(ctx context.Context, path string) (*os.File, error) {
 		if f != nil || err != nil {
 			return f, err
 		}
-		if closedWithin(ctx.Done(), pause) {
+		if sleep.For(ctx, pause) != nil {
 			return nil, context.Cause(ctx)
 		}
 	}

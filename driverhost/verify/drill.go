@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 const (
@@ -92,9 +93,7 @@ func (r *run) freshCopy(ctx context.Context, driller driverhost.Driller, req dri
 		if err = r.compare(ctx, info, created); ifReachable(err) == nil || time.Now().After(until) {
 			return info, err
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
+		if sleep.For(ctx, 200*time.Millisecond) != nil {
 			return nil, err
 		}
 	}

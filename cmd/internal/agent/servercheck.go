@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -44,16 +45,12 @@ func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
 
 // Run checks at intervals until ctx ends.
 func (c *serverCheck) Run(ctx context.Context) error {
-	for wait := checkServersFirst; ; wait = checkServersEvery {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(wait):
-		}
+	for wait := checkServersFirst; ticks.Sleep(ctx, wait) == nil; wait = checkServersEvery {
 		if c.nova != nil {
 			c.found.Store(new(c.check(ctx)))
 		}
 	}
+	return nil
 }
 
 // check judges the clusters of this node. It leaves Nova to a run that is at work.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -98,7 +99,7 @@ func (b *booting) watch(ctx context.Context) error {
 // tell reports news, or else pauses.
 func (b *booting) tell(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) error {
 	if news == (fsm.TwinNews{}) || ctx.Err() != nil { // an interruption is no fault of the twin
-		return pause(ctx, lookEvery)
+		return ticks.Sleep(ctx, lookEvery)
 	}
 	news.Server, news.Host, news.Problem = twin.Server, short(news.Host), short(news.Problem)
 	return b.report(ctx, fsm.ReportDrill{Twin: news})

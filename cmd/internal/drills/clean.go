@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 const (
@@ -48,7 +49,7 @@ func (a *attempt) deleteTwins(ctx context.Context) error {
 		if err := a.deleteEach(ctx, found, deleted); err != nil {
 			return err
 		}
-		if err := pause(ctx, lookEvery); err != nil {
+		if err := ticks.Sleep(ctx, lookEvery); err != nil {
 			return err
 		}
 	}

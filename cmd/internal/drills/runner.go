@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/api/visible"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -73,7 +74,7 @@ func (r *Runner) Do(ctx context.Context, task fsm.StepTask) (steps.Result, error
 		return steps.Result{Message: message}, err
 	}
 	if task.Kind == fsm.StepKeep {
-		return steps.Result{}, pause(ctx, left(run.Steps[task.Step].StartedAt, run.Drill.Asked.Keep))
+		return steps.Result{}, ticks.Sleep(ctx, left(run.Steps[task.Step].StartedAt, run.Drill.Asked.Keep))
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, left(run.RequestedAt, fsm.DrillLasts), errExpired)
 	defer cancel()
@@ -118,15 +119,6 @@ func (a *attempt) test(ctx context.Context) (result steps.Result, err error) {
 
 func (a *attempt) call(volumes []string, within time.Duration) driverhost.Drill {
 	return driverhost.Drill{ID: a.run.ID, Cluster: a.run.Cluster, Target: a.run.Target, Volumes: volumes, Within: within}
-}
-
-func pause(ctx context.Context, span time.Duration) error {
-	select {
-	case <-time.After(span):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 func (a *attempt) program(ctx context.Context) (steps.Result, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -46,12 +47,8 @@ func NewSender(nova *Nova, log Log, logger hclog.Logger) *Sender {
 
 // Run sends events while this node leads, until ctx ends.
 func (s *Sender) Run(ctx context.Context) error {
-	for pause := look; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return nil
-		}
+	pause := look
+	for ticks.Sleep(ctx, pause) == nil {
 		err := s.deliver(ctx)
 		if err == nil {
 			pause = look
@@ -62,6 +59,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		}
 		pause = min(2*pause, longestPause)
 	}
+	return nil
 }
 
 // deliver sends the oldest events, and strikes off those that are settled.

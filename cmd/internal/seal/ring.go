@@ -107,9 +107,7 @@ func (r *Ring) Seal(ctx context.Context, secret string) (string, error) {
 		if err == nil {
 			return k.seal(secret)
 		}
-		select {
-		case <-time.After(sealRetry):
-		case <-ctx.Done():
+		if ticks.Sleep(ctx, sealRetry) != nil {
 			return "", errors.Join(err, context.Cause(ctx))
 		}
 	}

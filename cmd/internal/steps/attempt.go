@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -24,7 +25,7 @@ func (m *Member) attempt(ctx, wanted context.Context, step fsm.OwedStep) {
 		if err != nil {
 			// No report: it could arrive after the next claim, and free a step that runs.
 			logger.Debug("step not claimed", "error", err)
-			pause(ctx)
+			_ = ticks.Sleep(ctx, retryAfter)
 			return
 		}
 		logger.Info("step started")
@@ -40,7 +41,7 @@ func (m *Member) attempt(ctx, wanted context.Context, step fsm.OwedStep) {
 	}
 	if err := m.report(ctx, end); err != nil {
 		logger.Debug("end of the step not confirmed", "error", err)
-		pause(ctx)
+		_ = ticks.Sleep(ctx, retryAfter)
 	}
 }
 
@@ -103,7 +104,7 @@ func (m *Member) report(ctx context.Context, end fsm.EndStep) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, cancel) })()
 	for {
 		err := m.commit(lasting, end)
-		if err == nil || errors.Is(err, fsm.ErrStale) || !pause(ctx) {
+		if err == nil || errors.Is(err, fsm.ErrStale) || ticks.Sleep(ctx, retryAfter) != nil {
 			return err
 		}
 	}

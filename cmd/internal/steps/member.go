@@ -108,12 +108,3 @@ func (m *Member) commit(ctx context.Context, cmd fsm.Command) error {
 	_, err := m.Log.Propose(ctx, "", cmd)
 	return err
 }
-
-// pause reports false if ctx has ended.
-func pause(ctx context.Context) bool {
-	select {
-	case <-time.After(retryAfter):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}

@@ -24,3 +24,13 @@ func Every(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 		}
 	}
 }
+
+// Sleep waits until d has passed or ctx ends. It returns the error of ctx, which is nil if the caller
+// may continue.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -130,9 +131,7 @@ func (w *Webhooks) Run(ctx context.Context) {
 func (w *webhook) run(ctx context.Context) {
 	wait, pause := time.Duration(0), firstPause
 	for {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if ticks.Sleep(ctx, wait) != nil {
 			return
 		}
 		var err error

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 // eventFlags are the flags of events.
@@ -116,9 +117,7 @@ func handle(ctx context.Context, a *term.App, e changed, run string, last *strin
 			return nil
 		}
 		a.Err.Printf("change %d: %v; trying again in %v\n", e.Index, err, wait)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if ticks.Sleep(ctx, wait) != nil {
 			return ctx.Err()
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 // driverPatience is how long an export waits for a driver that is starting.
@@ -18,7 +20,7 @@ func (e *export) awaitConnections(ctx context.Context) (map[string]string, error
 	stop := func(untold error) error { return untold }
 	connections, err := e.readConnections(ctx, stop)
 	for end := time.Now().Add(driverPatience); errors.Is(err, errUntold) && time.Now().Before(end); {
-		rest(ctx, retryEvery)
+		_ = ticks.Sleep(ctx, retryEvery)
 		connections, err = e.readConnections(ctx, stop)
 	}
 	switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 // retryEvery is the pause before a step begins again because no node answered.
@@ -56,15 +57,7 @@ func (d *deployment) persist(ctx context.Context, step func() error) error {
 		case !told:
 			d.app.Err.Say(fmt.Sprintf("Waiting for the nodes: %v", err))
 		}
-		rest(ctx, retryEvery)
-	}
-}
-
-// rest returns after a time, or when ctx ends.
-func rest(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		_ = ticks.Sleep(ctx, retryEvery)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -135,7 +136,7 @@ func (f finish) check(ctx context.Context) (client.Move, error) {
 	shown := newProgress(f.app.Err)
 	for err == nil && checking(m) {
 		shown.update(barsOf(m.Checks)...)
-		rest(ctx, term.LookEvery)
+		_ = ticks.Sleep(ctx, term.LookEvery)
 		m, err = f.Move(ctx)
 	}
 	if err != nil {
