@@ -16,7 +16,7 @@
 //	failover_  preflight, promotion, switch, and drills
 //	site_      the storage behind each site, and the sites that a failover has left
 //	volume_    operations on volumes, snapshots and groups, and connections
-//	job        backups and restores: long copies between a driver's blocks and a store
+//	job        long data transfers: volume backups, restores, image copies and migrations
 //	health_    measurements, replication lag, and the driver's condition
 //	import_    the move from Cinder
 package driverhost

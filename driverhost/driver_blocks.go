@@ -54,9 +54,9 @@ type BlockDriver interface {
 	CloseBlocks(ctx context.Context, req BlocksJob) error
 }
 
-// Summer is a [BlockDriver] in another process, which can compare a range without sending it. The package
+// BlockChecksummer is a [BlockDriver] in another process, which can compare a range without sending it. The package
 // process offers this for every driver.
-type Summer interface {
+type BlockChecksummer interface {
 	// SumBlocks returns the XXH64 of what ReadBlocks would read.
 	SumBlocks(ctx context.Context, req BlocksRequest) (uint64, error)
 }

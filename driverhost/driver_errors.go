@@ -11,12 +11,18 @@ import (
 // needs time for, such as a demotion that has not arrived at the target yet.
 func RetryAfter(pause time.Duration, err error) error { return &retryError{err, pause} }
 
-// Pause returns how long to wait before a call is repeated, if its error asks for that.
-func Pause(err error) (pause time.Duration, ok bool) {
+// RetryDelay returns how long to wait before a call is repeated, if its error asks for that.
+func RetryDelay(err error) (delay time.Duration, ok bool) {
 	if r, asks := errors.AsType[*retryError](err); asks {
 		return r.pause, true
 	}
 	return 0, false
+}
+
+// isRetryable reports whether err comes from [RetryAfter]. Any other error is permanent.
+func isRetryable(err error) bool {
+	_, ok := RetryDelay(err)
+	return ok
 }
 
 type retryError struct {

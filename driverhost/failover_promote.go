@@ -124,7 +124,7 @@ func (d describer) moving(cluster, group, target string) (volumes, others []Volu
 
 // whileClaimed returns a context that ends when the claim is no longer the current one.
 func (w *worker) whileClaimed(ctx context.Context, a claimedAttempt) (context.Context, func()) {
-	return w.while(ctx, func(s *fsm.State) bool {
+	return w.state.contextWhile(ctx, func(s *fsm.State) bool {
 		f, ok := s.Failover(a.task.Failover)
 		return ok && f.Phase == fsm.Promoting && f.Attempt == a.task.Attempt && f.ClaimIndex == a.claim && !f.Ended
 	})

@@ -72,7 +72,7 @@ func (w *worker) awaitAbilities(ctx context.Context) {
 	w.mu.Lock()
 	now := w.condition
 	w.mu.Unlock()
-	w.until(ctx, func(s *fsm.State) bool {
+	w.state.waitUntil(ctx, func(s *fsm.State) bool {
 		svc, _ := s.Service(w.svc.Host)
 		return now.owedAbilities(s, &svc) == nil
 	})

@@ -33,6 +33,9 @@ type view struct {
 // View is [State.ViewFor] the service.
 func (v view) View(fn func(*fsm.State)) (changed <-chan struct{}) { return v.state.ViewFor(v.host, fn) }
 
+// Applied is [State.Applied].
+func (v view) Applied() *fsm.State { return v.state.Applied() }
+
 // Proposer commits commands through the leader, wherever it is.
 type Proposer interface {
 	// Propose commits cmd and returns its log index once the local state includes it. It
@@ -96,9 +99,15 @@ type Config struct {
 	Backups     Backups      // without a store, the log refuses backups
 	AwaitImport bool         // a new deployment waits for the records of a Cinder
 
-	Lenders Lenders // without them, volumes migrate only within the node
+	SourcePeers SourcePeers // without them, volumes migrate only within the node
 
-	// Key returns the bytes of a key. An error of [RetryAfter] says that Barbican is away. Nil fails what needs one.
+	// Lenders is used if SourcePeers is nil.
+	//
+	// Deprecated: Use SourcePeers.
+	Lenders SourcePeers
+
+	// Key returns the bytes of a key. An error of [RetryAfter] says that Barbican is unavailable.
+	// Nil fails what needs one.
 	Key func(ctx context.Context, id string) ([]byte, error)
 
 	// OnCall, if not nil, is called after each call to a driver's process, from any
@@ -111,7 +120,7 @@ type Host struct {
 	workers []*worker
 	state   State
 	backups Backups
-	loans   sync.Map // a loan for each operation that lends a volume
+	sources sourceTable
 }
 
 // New returns a host. [Host.Run] starts it.
@@ -128,7 +137,11 @@ func New(cfg Config) (*Host, error) {
 	if cfg.StatsEvery == 0 {
 		cfg.StatsEvery = 2 * time.Second
 	}
-	h, starts := &Host{state: cfg.State, backups: cfg.Backups}, newStarts()
+	if cfg.SourcePeers == nil {
+		cfg.SourcePeers = cfg.Lenders
+	}
+	h := &Host{state: cfg.State, backups: cfg.Backups}
+	starts := newStarts()
 	for _, svc := range cfg.Services {
 		if svc.Host == "" || svc.Open == nil || svc.Sites == nil || svc.Lease == nil {
 			return nil, fmt.Errorf("service %q: host, open, sites and lease are required", svc.Host)
@@ -136,8 +149,7 @@ func New(cfg Config) (*Host, error) {
 		if slices.ContainsFunc(h.workers, func(w *worker) bool { return w.svc.Host == svc.Host }) {
 			return nil, fmt.Errorf("service %q is configured twice", svc.Host)
 		}
-		w := newWorker(cfg, svc, starts)
-		w.host, h.workers = h, append(h.workers, w)
+		h.workers = append(h.workers, newWorker(cfg, svc, starts, &h.sources))
 	}
 	return h, nil
 }

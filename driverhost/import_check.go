@@ -21,12 +21,12 @@ const (
 // has the progress, so any driver can continue. A driver sees at most one round.
 func (w *worker) checkImport(ctx context.Context, driver Process) {
 	checking := func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveChecking }
-	ctx, stop := w.while(ctx, checking)
+	ctx, stop := w.state.contextWhile(ctx, checking)
 	defer stop()
 	pause := newBackoff(w.cfg.Retry)
 	var logged lastLogged
 	for ctx.Err() == nil {
-		w.until(ctx, w.owesCheck)
+		w.state.waitUntil(ctx, w.owesCheck)
 		w.gate.await(ctx, fsm.CallLook, w.owesCheck)
 		err := w.checkBatch(ctx, driver)
 		if err == nil || ctx.Err() != nil {

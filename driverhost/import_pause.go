@@ -16,7 +16,7 @@ func (w *worker) rest(ctx context.Context) {
 	w.logger.Info("leaving the storage to Cinder")
 	w.noteProblem("")
 	w.forgetStats()
-	w.until(ctx, func(s *fsm.State) bool { return !s.Resting() })
+	w.state.waitUntil(ctx, func(s *fsm.State) bool { return !s.Resting() })
 }
 
 // resting returns why no driver may be open, or nil.
@@ -35,7 +35,7 @@ func (w *worker) openUntilRest(ctx context.Context) error {
 	var round uint64
 	w.state.View(func(s *fsm.State) { round = s.Move().Round })
 	w.round.Store(round)
-	awake, stop := w.while(ctx, func(s *fsm.State) bool { return !s.Resting() && s.Move().Round == round }) //mutant:driver-outlives-the-export
+	awake, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool { return !s.Resting() && s.Move().Round == round }) //mutant:driver-outlives-the-export
 	defer stop()
 	if err := w.open(awake); awake.Err() == nil && !errors.Is(err, fsm.ErrMoving) {
 		return err

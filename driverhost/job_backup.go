@@ -7,169 +7,207 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// workOnBackup does what is left of a job on a backup.
-func workOnBackup(ctx context.Context, j *job) (did done, err error) {
+// runBackupJob creates, restores or deletes a volume backup, or checks an imported backup record.
+func runBackupJob(ctx context.Context, j *job) (callOutput, error) {
 	switch {
 	case j.op.BacksUp():
-		return did, j.backUp(ctx)
+		return callOutput{}, j.createBackup(ctx)
 	case j.op.Kind == fsm.OpRestoreVolume:
-		did.restored, err = j.restore(ctx)
-		return did, err
+		metadata, err := j.restoreBackup(ctx)
+		return callOutput{restored: metadata}, err
 	case j.op.Kind == fsm.OpDeleteBackup:
-		return did, j.unlessCancelled(ctx, j.deleteBackup)
+		return callOutput{}, j.runCancellable(ctx, j.deleteBackup)
+	default:
+		return callOutput{}, j.runCancellable(ctx, func(ctx context.Context) error {
+			_, err := j.readBackupMetadata(ctx)
+			return err
+		})
 	}
-	return did, j.unlessCancelled(ctx, func(ctx context.Context) error {
-		_, err := j.describe(ctx)
-		return err
-	})
 }
 
-func (j *job) backUp(ctx context.Context) error {
-	failure := j.decide(ctx, j.save)
-	if ctx.Err() != nil || j.progress.Epoch == 0 {
+// createBackup copies the volume to the store, and then cleans up.
+func (j *job) createBackup(ctx context.Context) error {
+	failure := j.copyUnlessFinished(ctx, j.copyToStore)
+
+	// An interrupted attempt leaves everything to the next one. A job that never started has created nothing.
+	if ctx.Err() != nil || !j.hasStarted() {
 		return failure
 	}
-	j.closeBlocks(ctx)
-	if j.progress.Error != "" { //mutant:finished-backup-cleaned-up
-		if store, b, err := j.backup(); err != nil || store.Delete(ctx, b) != nil {
-			j.logger.Warn("failed backup keeps its room at the store, delete it", "backup", j.op.Job.BackupID)
-		}
+	j.closeDisk(ctx)
+	if j.hasFailed() { //mutant:finished-backup-cleaned-up
+		j.discardFailedBackup(ctx)
 	}
 	return failure
 }
 
-// save begins again after a switch, so that no backup mixes two sites. Only the driver knows whether
-// a frozen copy has arrived, and a new one would be of another moment.
-func (j *job) save(ctx context.Context) error {
-	if sn, ok := j.cfg.State.Applied().Snapshot(j.op.SnapshotID); ok && sn.Status != fsm.StatusAvailable {
-		return fmt.Errorf("snapshot %s is %s at the site in use", sn.ID, sn.Status)
-	}
-	if j.progress.Epoch == 0 || j.switched() && !j.op.Freezes() { //mutant:backup-of-two-sites
-		if err := j.locate(ctx); err != nil {
-			return err
-		}
-	}
-	store, b, err := j.backup()
-	if err != nil {
-		return err
-	}
-	disk, err := j.openBlocks(ctx, b.Size)
-	if err != nil {
-		return err
-	}
-	if b.Volume.KeyID != "" {
-		b.resize(disk.size)
-	}
-	objects := 0
-	if err := j.atStore(ctx, func(ctx context.Context) (err error) {
-		objects, err = store.Save(ctx, b, disk, j.resumed())
-		return err
-	}); err != nil {
-		return err
-	}
-	return j.copied(ctx, objects)
-}
-
-// locate gives the backup a new place, at which no late writer of an earlier beginning can spoil it.
-func (j *job) locate(ctx context.Context) error {
-	store, b, err := j.backup()
-	if err == nil && j.switched() {
-		j.closeBlocks(ctx)
-		err = j.atStore(ctx, func(ctx context.Context) error { return store.Delete(ctx, b) })
-	}
-	if err != nil {
-		return err
-	}
-	next := j.fresh()
-	b.Time, b.Key = next.BeganAt.Time(), ""
-	place, err := store.Locate(b)
-	if err != nil {
-		return err
-	}
-	next.Container, next.Key = place.Container, place.Key
-	return j.commit(ctx, next)
-}
-
-func (j *job) restore(ctx context.Context) (was *fsm.BackedUpVolume, err error) {
-	if err := j.beginHere(ctx); err != nil {
-		return nil, err
-	}
-	defer j.closeBlocks(ctx)
-	describe := func(ctx context.Context) (err error) {
-		was, err = j.describe(ctx)
-		return err
-	}
-	if j.progress.Copied {
-		err = j.unlessCancelled(ctx, describe)
-		return was, err
-	}
-	err = j.decide(ctx, func(ctx context.Context) error {
-		if err := describe(ctx); err != nil { // before a byte of the volume is lost
-			return err
-		}
-		return j.load(ctx)
-	})
-	return was, err
-}
-
-func (j *job) load(ctx context.Context) error {
-	store, b, err := j.backup()
+// discardFailedBackup tries only once, because an unavailable store may be why the backup failed.
+func (j *job) discardFailedBackup(ctx context.Context) {
+	store, backup, err := j.lookUpBackup()
 	if err == nil {
-		err = j.atStore(ctx, func(ctx context.Context) error { return b.measure(ctx, store) })
+		err = store.Delete(ctx, backup)
 	}
 	if err != nil {
-		return err
+		j.env.logger.Warn("failed backup still uses capacity in its store, delete the backup",
+			"backup", j.op.Job.BackupID, "error", err)
 	}
-	disk, err := j.openWithRoom(ctx, b.Size)
-	if err != nil {
-		return err
-	}
-	err = j.atStore(ctx, func(ctx context.Context) error { return store.Restore(ctx, b, disk, j.resumed()) })
-	if !j.diskFailed.Load() {
-		j.judgeBackup(ctx, b.ID, err)
-	}
-	if err != nil {
-		return err
-	}
-	return j.copied(ctx, 0)
 }
 
-// describe checks that the store has the backup, and returns what that says about its volume.
-func (j *job) describe(ctx context.Context) (*fsm.BackedUpVolume, error) {
-	store, b, err := j.backup()
-	if err != nil {
-		return nil, err
+func (j *job) copyToStore(ctx context.Context) error {
+	snapshot, fromSnapshot := j.env.state.Applied().Snapshot(j.op.SnapshotID)
+	if fromSnapshot && snapshot.Status != fsm.StatusAvailable {
+		return fmt.Errorf("snapshot %s is %s at the active site", snapshot.ID, snapshot.Status)
 	}
-	var was BackedUpVolume
-	err = j.atStore(ctx, func(ctx context.Context) (err error) {
-		if err = b.measure(ctx, store); err == nil {
-			was, err = store.Describe(ctx, b)
+
+	// Start over after a failover, so that no backup mixes the data of two sites. The backup of an attached
+	// volume cannot: a new frozen copy would be of another point in time. It continues if the driver finds
+	// the frozen copy at the new site, and fails in openDisk otherwise.
+	mustRestart := j.startedBeforeFailover() && !j.op.Freezes() //mutant:backup-of-two-sites
+	if !j.hasStarted() || mustRestart {
+		if err := j.startBackup(ctx); err != nil {
+			return err
 		}
+	}
+
+	store, backup, err := j.lookUpBackup()
+	if err != nil {
+		return err
+	}
+	disk, err := j.openDisk(ctx, backup.Size)
+	if err != nil {
+		return err
+	}
+	if backup.Volume.KeyID != "" {
+		backup.includeHeader(disk.size)
+	}
+
+	var objectCount int
+	err = j.callWithRetry(ctx, func(ctx context.Context) (err error) {
+		objectCount, err = store.Save(ctx, backup, disk, j.transfer.resumePoint())
 		return err
 	})
 	if err != nil {
-		j.judgeBackup(ctx, b.ID, err)
+		return err
 	}
-	return was.forLog(), err
+	return j.commitSuccess(ctx, objectCount)
 }
 
-func (j *job) deleteBackup(ctx context.Context) error {
-	store, b, err := j.backup()
+// startBackup commits the backup's location before the store gets any data. A restarted backup gets a new
+// location, where no delayed write of an earlier attempt can corrupt it.
+func (j *job) startBackup(ctx context.Context) error {
+	if j.startedBeforeFailover() {
+		if err := j.deleteBackup(ctx); err != nil {
+			return err
+		}
+	}
+	store, backup, err := j.lookUpBackup()
 	if err != nil {
 		return err
 	}
-	j.closeBlocks(ctx)
-	return j.atStore(ctx, func(ctx context.Context) error { return store.Delete(ctx, b) })
+
+	next := j.initialProgress()
+	backup.Time = next.BeganAt.Time()
+	backup.Key = ""
+	location, err := store.Locate(backup)
+	if err != nil {
+		return err
+	}
+	next.Container = location.Container
+	next.Key = location.Key
+	return j.commitProgress(ctx, next)
 }
 
-// backup describes the job's backup to its store.
-func (j *job) backup() (BackupStore, Backup, error) {
-	store, b, err := j.cfg.Backups.describe(j.cfg.State.Applied(), j.op.Job.BackupID)
+// restoreBackup overwrites the volume, and returns the volume metadata that the backup contains.
+func (j *job) restoreBackup(ctx context.Context) (*fsm.BackedUpVolume, error) {
+	if err := j.commitStart(ctx); err != nil {
+		return nil, err
+	}
+	defer j.closeDisk(ctx)
+
+	var metadata *fsm.BackedUpVolume
+	readMetadata := func(ctx context.Context) (err error) {
+		metadata, err = j.readBackupMetadata(ctx)
+		return err
+	}
+
+	// The progress does not hold the metadata, so read it even if an earlier attempt has copied the data.
+	if j.progress.Copied {
+		err := j.runCancellable(ctx, readMetadata)
+		return metadata, err
+	}
+	err := j.copyUnlessFinished(ctx, func(ctx context.Context) error {
+		// A missing or unfinished backup must fail before the volume is overwritten.
+		if err := readMetadata(ctx); err != nil {
+			return err
+		}
+		return j.copyFromStore(ctx)
+	})
+	return metadata, err
+}
+
+func (j *job) copyFromStore(ctx context.Context) error {
+	store, backup, err := j.lookUpBackup()
 	if err != nil {
-		return nil, b, fmt.Errorf("node %s: %w", j.svc.Node, err)
+		return err
+	}
+	err = j.callWithRetry(ctx, func(ctx context.Context) error { return backup.loadStoredSize(ctx, store) })
+	if err != nil {
+		return err
+	}
+	disk, err := j.openOrExtendDisk(ctx, backup.Size)
+	if err != nil {
+		return err
+	}
+
+	err = j.callWithRetry(ctx, func(ctx context.Context) error {
+		return store.Restore(ctx, backup, disk, j.transfer.resumePoint())
+	})
+	if !j.driverFailed.Load() {
+		j.env.reportBackupHealth(ctx, backup.ID, err)
+	}
+	if err != nil {
+		return err
+	}
+	return j.commitSuccess(ctx, 0)
+}
+
+// readBackupMetadata checks that the store has the finished backup, and returns its volume metadata.
+func (j *job) readBackupMetadata(ctx context.Context) (*fsm.BackedUpVolume, error) {
+	store, backup, err := j.lookUpBackup()
+	if err != nil {
+		return nil, err
+	}
+	var metadata BackedUpVolume
+	err = j.callWithRetry(ctx, func(ctx context.Context) (err error) {
+		if err := backup.loadStoredSize(ctx, store); err != nil {
+			return err
+		}
+		metadata, err = store.Describe(ctx, backup)
+		return err
+	})
+	if err != nil {
+		j.env.reportBackupHealth(ctx, backup.ID, err)
+	}
+	return metadata.toRecord(), err
+}
+
+// deleteBackup removes what the backup has left on the volume's storage, and then its data in the store.
+func (j *job) deleteBackup(ctx context.Context) error {
+	store, backup, err := j.lookUpBackup()
+	if err != nil {
+		return err
+	}
+	j.closeDisk(ctx)
+	return j.callWithRetry(ctx, func(ctx context.Context) error { return store.Delete(ctx, backup) })
+}
+
+// lookUpBackup returns the job's backup and its store, according to the current state.
+func (j *job) lookUpBackup() (BackupStore, Backup, error) {
+	store, backup, err := j.env.backups.lookUp(j.env.state.Applied(), j.op.Job.BackupID)
+	if err != nil {
+		return nil, Backup{}, fmt.Errorf("node %s: %w", j.env.node, err)
 	}
 	if j.op.BacksUp() {
-		b.Time = j.progress.BeganAt.Time()
+		backup.Time = j.progress.BeganAt.Time()
 	}
-	return store, b, nil
+	return store, backup, nil
 }

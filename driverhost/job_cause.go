@@ -7,8 +7,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Because marks the error of an operation with one of [fsm.Causes], which its user then learns. Nil stays nil.
-func Because(cause fsm.Reason, err error) error {
+// WithCause attaches one of [fsm.Causes] to the error of an operation. The user sees that cause.
+// WithCause returns nil if err is nil.
+func WithCause(cause fsm.Reason, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -21,15 +22,15 @@ type causedError struct {
 	cause fsm.Reason
 }
 
-// Unwrap returns the error without its mark.
+// Unwrap returns the error without its cause.
 func (e *causedError) Unwrap() error { return e.error }
 
 // causeOf returns the cause of a failure, or "" if users get no cause.
 func causeOf(failure error) fsm.Reason {
-	switch marked, ok := errors.AsType[*causedError](failure); {
-	case ok:
-		return marked.cause
-	case errors.Is(failure, syscall.ENOSPC):
+	if caused, ok := errors.AsType[*causedError](failure); ok {
+		return caused.cause
+	}
+	if errors.Is(failure, syscall.ENOSPC) {
 		return fsm.StorageFull
 	}
 	return ""

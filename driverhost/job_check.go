@@ -6,47 +6,36 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// CheckBackup restores a backup with its parents, so that its store checks every chunk. The bytes go
-// nowhere, so it needs no room and passes no gate.
+// CheckBackup reads a backup and its parents, so that the store verifies every chunk. It discards the data,
+// so it needs no volume and does not pass the gate.
 func (h *Host) CheckBackup(ctx context.Context, id string) error {
-	store, b, err := h.backups.describe(h.state.Applied(), id)
+	store, backup, err := h.backups.lookUp(h.state.Applied(), id)
 	if err != nil {
 		return err
 	}
-	if err = b.measure(ctx, store); err == nil {
-		err = store.Restore(ctx, b, nowhere{}, Progress{Reached: func(int64, int64) {}})
+	err = backup.loadStoredSize(ctx, store)
+	if err == nil {
+		err = store.Restore(ctx, backup, nullDisk{}, Progress{Reached: func(int64, int64) {}})
 	}
-	if len(h.workers) > 0 {
-		h.workers[0].judgeBackup(ctx, id, err)
+	if len(h.workers) > 0 { // only a member may report, and any member will do
+		h.workers[0].jobEnv.reportBackupHealth(ctx, id, err)
 	}
 	return err
 }
 
-// judgeBackup records how reading a backup has ended, unless that says nothing about the backup.
-func (w *worker) judgeBackup(ctx context.Context, id string, failure error) {
-	finding := fsm.ReportBackup{Host: w.svc.Host, ID: id}
-	if _, away := Pause(failure); away || ctx.Err() != nil {
+// reportBackupHealth records that a backup could not be read, or clears that record if readErr is nil.
+func (e jobEnv) reportBackupHealth(ctx context.Context, id string, readErr error) {
+	if isRetryable(readErr) || ctx.Err() != nil {
+		return // an outage or an interruption says nothing about the backup
+	}
+	if readErr == nil && !e.state.Applied().BackupInDoubt(id) {
 		return
 	}
-	if failure != nil {
-		finding.Error = text(failure.Error())
-	} else if !w.cfg.State.Applied().BackupInDoubt(id) {
-		return
+	cmd := fsm.ReportBackup{Host: e.host, ID: id}
+	if readErr != nil {
+		cmd.Error = text(readErr.Error())
 	}
-	if err := w.report(ctx, finding); err != nil {
-		w.logger.Warn("finding about a backup not recorded", "backup", id, "error", err)
+	if err := e.member.report(ctx, cmd); err != nil {
+		e.logger.Warn("result of a backup check not recorded", "backup", id, "error", err)
 	}
-}
-
-// nowhere is a [Disk] of zeros that forgets what is written to it.
-type nowhere struct{}
-
-func (nowhere) Extents(context.Context, Extent) ([]Extent, error) { return nil, nil }
-func (nowhere) Changed(context.Context, Extent) ([]Extent, error) { return nil, nil }
-func (nowhere) Write(context.Context, []byte, int64) error        { return nil }
-func (nowhere) Zero(context.Context, Extent) error                { return nil }
-
-func (nowhere) Read(_ context.Context, into []byte, _ int64) error {
-	clear(into)
-	return nil
 }

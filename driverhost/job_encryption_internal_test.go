@@ -12,7 +12,7 @@ import (
 
 // memoryDisk has no holes, like a thick volume with the data of its last user.
 type memoryDisk struct {
-	plainDisk
+	plaintextDisk
 
 	data []byte
 }
@@ -43,16 +43,16 @@ func TestAVolumeIsEncryptedAndDecryptedAsItIsCopied(t *testing.T) {
 	source, plain := filledWith("a secret", size)
 	stored, locked := filledWith("old ", size+luks.HeaderSize)
 	larger, again := filledWith("old ", size+MaxBlocks)
-	formatted := format(t.Context(), stored, "key")
-	opened, err := unlock(t.Context(), stored, "key")
+	formatted := formatLUKS(t.Context(), stored, "key")
+	opened, err := openLUKS(t.Context(), stored, "key")
 	flush, progress := func(context.Context) error { return nil }, Progress{Reached: func(int64, int64) {}}
-	if err := errors.Join(formatted, err, mirror(t.Context(), source, opened, flush, progress), mirror(t.Context(), opened, larger, flush, progress)); err != nil {
+	if err := errors.Join(formatted, err, copyAndVerify(t.Context(), source, opened, flush, progress), copyAndVerify(t.Context(), opened, larger, flush, progress)); err != nil {
 		t.Fatal(err)
 	}
 	if bytes.Contains(locked, []byte("a secret")) || !bytes.Equal(again, append(plain, make([]byte, MaxBlocks)...)) {
 		t.Error("the encrypted disk shows the data, or the last one has more or less than them")
 	}
-	if _, err := unlock(t.Context(), stored, "another"); causeOf(err) != fsm.KeyUnavailable {
+	if _, err := openLUKS(t.Context(), stored, "another"); causeOf(err) != fsm.KeyUnavailable {
 		t.Errorf("another key gives %v", err)
 	}
 }

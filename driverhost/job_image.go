@@ -7,128 +7,151 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// streamer returns the image service if a job copies the image. The driver knows nothing of encryption, and
-// a raw image needs no staged file.
-func (c *imageCopy) streamer() (ImageStreamer, bool) {
-	service, ok := c.cfg.Images.(ImageStreamer)
-	return service, ok && (c.encrypted() || service.Streams(c.image) && c.driver.Capabilities().Drafts && c.supports(fsm.ReportJob{}))
+// initializesVolume reports whether the job replaces the volume's whole content with an image, an
+// encryption header, or both.
+func (j *job) initializesVolume() bool {
+	downloadsImage := copiesImage(j.op) && j.op.Kind != fsm.OpUploadVolume
+	return j.op.Formats || downloadsImage
 }
 
-// fills reports whether the job gives its volume all new bytes: an image, the header of its encryption, or both.
-func (j *job) fills() bool {
-	return j.op.Formats || copiesImage(j.op) && j.op.Kind != fsm.OpUploadVolume
-}
+// usesDraft reports whether the job writes to a temporary copy that later replaces the volume. See [Drafter].
+func (j *job) usesDraft() bool { return j.initializesVolume() && j.driver.Capabilities().Drafts }
 
-func (j *job) drafts() bool { return j.fills() && j.driver.Capabilities().Drafts }
-
-// formatVolume creates an encrypted volume without data.
-func formatVolume(ctx context.Context, j *job) (done, error) {
-	return j.fill(ctx, func(ctx context.Context) error {
-		if _, err := j.openEmpty(ctx, 0); err != nil {
+// runFormatJob creates an empty encrypted volume.
+func runFormatJob(ctx context.Context, j *job) (callOutput, error) {
+	return j.initializeVolume(ctx, func(ctx context.Context) error {
+		if _, err := j.openEmptyDisk(ctx, 0); err != nil {
 			return err
 		}
-		return j.copied(ctx, 0)
+		return j.commitSuccess(ctx, 0)
 	})
 }
 
-// copyImage moves the bytes of an image from their beginning, because one hash covers them all.
-func (j *job) copyImage(ctx context.Context, service ImageStreamer, image Image, size int64) (did done, err error) {
-	if j.fills() {
-		return j.fill(ctx, func(ctx context.Context) error { return j.fetch(ctx, service, image, size) })
+// copyImage streams an image into or out of a volume of size bytes.
+func (j *job) copyImage(ctx context.Context, service ImageStreamer, image Image, size int64) (callOutput, error) {
+	if j.initializesVolume() {
+		download := func(ctx context.Context) error { return j.downloadImage(ctx, service, image, size) }
+		return j.initializeVolume(ctx, download)
 	}
-	if err := j.beginHere(ctx); err != nil {
-		return did, err
+	if err := j.commitStart(ctx); err != nil {
+		return callOutput{}, err
 	}
-	defer j.closeBlocks(ctx)
-	return did, j.decide(ctx, func(ctx context.Context) error {
-		disk, err := j.openBlocks(ctx, size)
-		if err != nil {
-			return err
-		}
-		if !j.op.Image.Encrypted { // else the header may come on top of the size
-			disk.size = size
-		}
-		return j.stream(ctx, service.Send, image, disk)
-	})
+	defer j.closeDisk(ctx)
+	upload := func(ctx context.Context) error { return j.uploadImage(ctx, service, image, size) }
+	return callOutput{}, j.copyUnlessFinished(ctx, upload)
 }
 
-// fill runs a copy into the volume. A draft is published only after the log says that it is whole.
-func (j *job) fill(ctx context.Context, write func(context.Context) error) (did done, err error) {
-	if err := j.beginHere(ctx); err != nil {
-		return did, err
+// initializeVolume lets write fill the volume. It publishes a draft only after the Raft log has recorded
+// that the draft is complete and verified.
+func (j *job) initializeVolume(ctx context.Context, write func(context.Context) error) (output callOutput, err error) {
+	if err := j.commitStart(ctx); err != nil {
+		return output, err
 	}
-	defer j.closeBlocks(ctx)
-	if err := j.decide(ctx, write); err != nil { //mutant:unchecked-draft-published
-		return did, err
+	defer j.closeDisk(ctx)
+	if err := j.copyUnlessFinished(ctx, write); err != nil { //mutant:unchecked-draft-published
+		return output, err
 	}
-	if !j.drafts() {
-		return did, nil
+	if !j.usesDraft() {
+		return output, nil
 	}
-	if did.VolumeUpdate, err = j.publish(ctx); err != nil {
-		return did, j.fail(ctx, err) // or the next try would take the removed draft for a published one
+	output.VolumeUpdate, err = j.publishDraft(ctx)
+	if err != nil {
+		// Closing removes the draft. Without this record, the next attempt would assume that it was published.
+		return output, j.commitFailure(ctx, err)
 	}
-	return did, nil
+	return output, nil
 }
 
-// fetch first reads the image of a reimage only to check it, because a driver may write in place.
-func (j *job) fetch(ctx context.Context, service ImageStreamer, image Image, size int64) error {
+func (j *job) downloadImage(ctx context.Context, service ImageStreamer, image Image, size int64) error {
 	if j.op.Formats {
 		size -= luks.HeaderSize
 	}
+	fetchInto := func(disk Disk) error {
+		return j.callWithRetry(ctx, func(ctx context.Context) error {
+			return service.Fetch(ctx, image, size, disk, j.transfer.resumePoint())
+		})
+	}
+
+	// A driver may reimage in place, so verify the whole image before the old data are overwritten.
 	if j.op.Kind == fsm.OpReimageVolume && !j.progress.Opened {
-		if err := j.atStore(ctx, func(ctx context.Context) error {
-			return service.Fetch(ctx, image, size, nowhere{}, j.resumed())
-		}); err != nil {
+		if err := fetchInto(nullDisk{}); err != nil {
 			return err
 		}
 	}
-	disk, err := j.openEmpty(ctx, size)
+
+	disk, err := j.openEmptyDisk(ctx, size)
 	if err != nil {
 		return err
 	}
-	return j.stream(ctx, service.Fetch, image, sizedDisk{disk, size})
+	if err := fetchInto(disk); err != nil {
+		return err
+	}
+	return j.commitSuccess(ctx, 0)
 }
 
-// openEmpty opens the volume that the job fills. It gets the key first, so that the lack of it changes nothing.
-func (j *job) openEmpty(ctx context.Context, size int64) (_ Disk, err error) {
-	var passphrase string
-	if v, _ := j.cfg.State.Applied().Volume(j.op.VolumeID); j.op.Formats {
-		passphrase, err = j.passphrase(ctx, v.KeyID)
+func (j *job) uploadImage(ctx context.Context, service ImageStreamer, image Image, size int64) error {
+	disk, err := j.openDisk(ctx, size)
+	if err != nil {
+		return err
 	}
-	if err == nil && j.op.Kind == fsm.OpCreateVolume && !j.drafts() && !j.progress.Opened && j.progress.Note == "" {
-		err = j.change(ctx, j.driver.CreateVolume)
+	if j.op.Image.Encrypted {
+		size = disk.size // the driver may have added the encryption header to the volume's size
 	}
+	err = j.callWithRetry(ctx, func(ctx context.Context) error {
+		return service.Send(ctx, image, size, disk, j.transfer.resumePoint())
+	})
+	if err != nil {
+		return err
+	}
+	return j.commitSuccess(ctx, 0)
+}
+
+// openEmptyDisk opens the volume that the job initializes, and creates and formats it as needed.
+func (j *job) openEmptyDisk(ctx context.Context, minSize int64) (Disk, error) {
+	// Fetch the key first, so that a missing key leaves the storage unchanged.
+	var keyID string
+	if j.op.Formats {
+		volume, _ := j.env.state.Applied().Volume(j.op.VolumeID)
+		keyID = volume.KeyID
+	}
+	passphrase, err := j.fetchPassphrase(ctx, keyID)
 	if err != nil {
 		return nil, err
 	}
-	disk, err := j.openBlocks(ctx, size)
-	if err != nil || !j.op.Formats {
-		return disk, err
+
+	// Publishing a draft creates the volume. Without a draft, the volume must exist before it is opened.
+	openedBefore := j.progress.Opened || j.progress.Note != ""
+	if j.op.Kind == fsm.OpCreateVolume && !j.usesDraft() && !openedBefore {
+		if err := j.changeVolume(ctx, j.driver.CreateVolume); err != nil {
+			return nil, err
+		}
 	}
-	if err := format(ctx, disk, passphrase); err != nil {
+	disk, err := j.openDisk(ctx, minSize)
+	if err != nil {
 		return nil, err
 	}
-	disk, err = unlock(ctx, disk, passphrase)
-	return newDisk{disk}, err
-}
-
-func (j *job) stream(ctx context.Context, move func(context.Context, Image, int64, Disk, Progress) error, image Image, disk sizedDisk) error {
-	if err := j.atStore(ctx, func(ctx context.Context) error { return move(ctx, image, disk.size, disk, j.resumed()) }); err != nil {
-		return err
+	if !j.op.Formats {
+		return disk, nil
 	}
-	return j.copied(ctx, 0)
+
+	if err := formatLUKS(ctx, disk, passphrase); err != nil {
+		return nil, err
+	}
+	plaintext, err := openLUKS(ctx, disk, passphrase)
+	return emptyDisk{plaintext}, err
 }
 
-func (j *job) publish(ctx context.Context) (update VolumeUpdate, _ error) {
+func (j *job) publishDraft(ctx context.Context) (VolumeUpdate, error) {
 	drafter, err := offered[Drafter](j.driver, j.driver.Capabilities().Drafts, "drafts")
 	if err != nil {
-		return update, err
+		return VolumeUpdate{}, err
 	}
-	req, err := j.blocksJob(ctx)
+	req, err := j.describeForDriver(ctx)
 	if err != nil {
-		return update, err
+		return VolumeUpdate{}, err
 	}
-	err = j.call(ctx, func(ctx context.Context, _ BlockDriver) (err error) {
+	var update VolumeUpdate
+	err = j.callDriver(ctx, func(ctx context.Context, _ BlockDriver) (err error) {
 		update, err = drafter.PublishBlocks(ctx, req)
 		return err
 	})

@@ -8,125 +8,165 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost/internal/luks"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// awaitReplicaFor is how long a migration waits for the replica of its copy. It then keeps its source.
-const awaitReplicaFor = 24 * time.Hour
+// replicaTimeout is how long a migration waits for its destination to be replicated. After that, the
+// migration keeps its source.
+const replicaTimeout = 24 * time.Hour
 
-// migrates reports whether an operation is a job of a migration, and does not just create its copy.
-func migrates(op fsm.Operation) bool { return op.Job.Migration != "" && op.Kind != fsm.OpCreateVolume }
-
-// workOnMigration does what is left of one operation of a migration.
-func workOnMigration(ctx context.Context, j *job) (did done, _ error) {
-	if j.op.Kind == fsm.OpAwaitReplica {
-		return did, j.unlessCancelled(ctx, j.awaitReplica)
-	}
-	if err := j.beginHere(ctx); err != nil {
-		return did, err
-	}
-	defer j.closeBlocks(ctx)
-	if j.op.Kind == fsm.OpReceiveVolume {
-		return did, j.decide(ctx, j.receive)
-	}
-	if err := j.unlessCancelled(ctx, j.lend); !errors.Is(err, errCancelled) { // that is how a loan ends
-		return did, err
-	}
-	return did, nil
+// isMigrationJob reports whether an operation is a step of a migration, other than creating the destination.
+func isMigrationJob(op fsm.Operation) bool {
+	return op.Job.Migration != "" && op.Kind != fsm.OpCreateVolume
 }
 
-// receive fills the copy from the source, and then compares all of it. If Nova will fill it, receive only
-// opens it, see [job.disguise].
-func (j *job) receive(ctx context.Context) error {
-	s := j.cfg.State.Applied()
-	mg, _ := s.Migration(j.op.Job.Migration)
-	if mg.Server != "" {
-		_, err := j.openBlocks(ctx, 0)
+// runMigrationJob serves the source, fills the destination, or waits for the destination's replica.
+func runMigrationJob(ctx context.Context, j *job) (callOutput, error) {
+	if j.op.Kind == fsm.OpAwaitReplica {
+		return callOutput{}, j.runCancellable(ctx, j.awaitReplica)
+	}
+	if err := j.commitStart(ctx); err != nil {
+		return callOutput{}, err
+	}
+	defer j.closeDisk(ctx)
+	if j.op.Kind == fsm.OpReceiveVolume {
+		return callOutput{}, j.copyUnlessFinished(ctx, j.copyFromSource)
+	}
+
+	// Cancellation is the normal end: the migration no longer needs to read its source.
+	err := j.runCancellable(ctx, j.serveSource)
+	if errors.Is(err, errCancelled) {
+		return callOutput{}, nil
+	}
+	return callOutput{}, err
+}
+
+// copyFromSource fills the destination volume, and verifies all of it.
+func (j *job) copyFromSource(ctx context.Context) error {
+	s := j.env.state.Applied()
+	migration, _ := s.Migration(j.op.Job.Migration)
+
+	// Nova copies an attached volume. Opening the destination only tests the driver: see [addressByNameID].
+	if migration.Server != "" {
+		_, err := j.openDisk(ctx, 0)
 		return err
 	}
-	loan, lent := s.Operation(mg.Loan)
-	if !lent || loan.Job.Total == 0 {
+	serving, ok := s.Operation(migration.Loan)
+	if !ok || serving.Job.Total == 0 {
 		return errors.New("the source is no longer open")
 	}
-	source, _ := s.Volume(mg.VolumeID)
-	made, _ := s.Volume(mg.CopyID)
-	if source.KeyID == made.KeyID { // the bytes stay as they are
-		source.KeyID, made.KeyID = "", ""
+
+	// With the same key on both sides, the ciphertext is copied as it is.
+	sourceVolume, _ := s.Volume(migration.VolumeID)
+	destinationVolume, _ := s.Volume(migration.CopyID)
+	var decryptKeyID, encryptKeyID string
+	if sourceVolume.KeyID != destinationVolume.KeyID {
+		decryptKeyID = sourceVolume.KeyID
+		encryptKeyID = destinationVolume.KeyID
 	}
-	from, err := j.openSource(ctx, sizedDisk{borrowedDisk{job: j, loan: loan.ID}, loan.Job.Total}, source.KeyID)
+
+	source, err := j.openSource(ctx, serving, decryptKeyID)
 	if err != nil {
 		return err
 	}
-	to, err := j.openCopy(ctx, from.size, made.KeyID)
+	destination, err := j.openDestination(ctx, source.size, encryptKeyID)
 	if err != nil {
 		return err
 	}
-	if err := j.atStore(ctx, func(ctx context.Context) error { return mirror(ctx, from, to, j.flush, j.resumed()) }); err != nil {
+	err = j.callWithRetry(ctx, func(ctx context.Context) error {
+		return copyAndVerify(ctx, source, destination, j.flushDisk, j.transfer.resumePoint())
+	})
+	if err != nil {
 		return err
 	}
-	return j.copied(ctx, 0)
+	return j.commitSuccess(ctx, 0)
 }
 
-func (j *job) openSource(ctx context.Context, stored sizedDisk, key string) (from sizedDisk, err error) {
-	passphrase, err := j.passphrase(ctx, key)
+// openSource returns the disk that another operation serves. With a key, the disk decrypts what it reads.
+func (j *job) openSource(ctx context.Context, serving fsm.Operation, keyID string) (sizedDisk, error) {
+	passphrase, err := j.fetchPassphrase(ctx, keyID)
 	if err != nil {
-		return from, err
+		return sizedDisk{}, err
 	}
-	err = j.atStore(ctx, func(ctx context.Context) (err error) {
-		from, err = unlock(ctx, stored, passphrase)
+	stored := sizedDisk{Disk: sourceDisk{env: j.env, operation: serving.ID}, size: serving.Job.Total}
+	var source sizedDisk
+	err = j.callWithRetry(ctx, func(ctx context.Context) (err error) {
+		source, err = openLUKS(ctx, stored, passphrase)
 		return err
 	})
-	return from, err
+	return source, err
 }
 
-// openCopy returns a disk for some bytes. With a key it encrypts them, under the header that the storage has.
-func (j *job) openCopy(ctx context.Context, size int64, key string) (to sizedDisk, err error) {
-	if key == "" {
-		return j.openWithRoom(ctx, size)
+// openDestination returns a disk for size bytes of data. With a key, the disk encrypts what it writes.
+func (j *job) openDestination(ctx context.Context, size int64, keyID string) (sizedDisk, error) {
+	if keyID == "" {
+		return j.openOrExtendDisk(ctx, size)
 	}
-	passphrase, err := j.passphrase(ctx, key)
+	passphrase, err := j.fetchPassphrase(ctx, keyID)
 	if err != nil {
-		return to, err
+		return sizedDisk{}, err
 	}
-	if to, err = j.openWithRoom(ctx, size+luks.HeaderSize); err == nil && j.progress.Done == 0 {
-		err = format(ctx, to, passphrase)
-	}
+	stored, err := j.openOrExtendDisk(ctx, size+luks.HeaderSize)
 	if err != nil {
-		return to, err
+		return sizedDisk{}, err
 	}
-	to, err = unlock(ctx, to, passphrase)
-	to.size = size // the rest stays thin
-	return to, err
+
+	// A resumed copy keeps its header, because a new one would make the copied data unreadable.
+	if j.progress.Done == 0 {
+		if err := formatLUKS(ctx, stored, passphrase); err != nil {
+			return sizedDisk{}, err
+		}
+	}
+	destination, err := openLUKS(ctx, stored, passphrase)
+	destination.size = size // encrypted zeros beyond the data would allocate the rest of the volume
+	return destination, err
 }
 
-// disguise gives a volume an id that its driver has never seen, as the switch will. A driver that ignores
-// the name id then fails now. Later it would lose the volume, or delete it in place of its source.
-func (j *job) disguise(v *Volume) {
-	v.ID, v.NameID = j.name(), v.StorageID()
+// addressByNameID gives a volume an id that its driver has never seen, so that only NameID locates its
+// storage. A migrated volume is addressed that way. A driver that ignores NameID therefore fails during the
+// copy. After the migration it would lose the volume, or delete the destination instead of the source.
+func addressByNameID(volume Volume, unknownID string) Volume {
+	volume.NameID = volume.StorageID()
+	volume.ID = unknownID
+	return volume
 }
 
 // awaitReplica returns once a target has all writes from before this phase of the migration.
 func (j *job) awaitReplica(ctx context.Context) error {
-	mg, _ := j.cfg.State.Applied().Migration(j.op.Job.Migration)
-	v, _ := j.cfg.State.Applied().Volume(j.op.VolumeID)
-	for since := mg.PhaseAt.Time(); ctx.Err() == nil; receive(ctx, time.After(j.cfg.StatsEvery/2)) {
-		stats, measured := j.lastStats()
-		next, untold := j.progress, measured && len(stats.Targets) > 0
-		next.Waits = ""
-		for _, t := range stats.Targets {
-			if t.Healthy && stats.Replicated(cmp.Or(v.NameID, v.ID), t.BackendID, since) { //mutant:older-replica-counts
+	s := j.env.state.Applied()
+	migration, _ := s.Migration(j.op.Job.Migration)
+	volume, _ := s.Volume(j.op.VolumeID)
+	storageID := cmp.Or(volume.NameID, volume.ID)
+	since := migration.PhaseAt.Time()
+
+	for ctx.Err() == nil {
+		stats, measured := j.env.member.lastStats()
+		var problem string
+		allUnknown := measured && len(stats.Targets) > 0
+		for _, target := range stats.Targets {
+			if target.Healthy && stats.Replicated(storageID, target.BackendID, since) { //mutant:older-replica-counts
 				return nil
 			}
-			next.Waits, untold = cmp.Or(next.Waits, text(t.Error)), untold && t.Unknown && t.Error == ""
+			problem = cmp.Or(problem, text(target.Error))
+			allUnknown = allUnknown && target.Unknown && target.Error == ""
 		}
-		switch {
-		case untold:
-			return Because(fsm.ReplicaUnconfirmed, errors.New("the driver cannot tell whether a target follows"))
-		case time.Since(since) > awaitReplicaFor:
-			return Because(fsm.ReplicaUnconfirmed, fmt.Errorf("gave up after %v", awaitReplicaFor))
-		case (next.Waits == "") != (j.progress.Waits == ""): // its words may change with each measurement
-			_ = j.commit(ctx, next) // a failure ends the context
+		if allUnknown {
+			return WithCause(fsm.ReplicaUnconfirmed, errors.New("the driver cannot tell whether a target replicates"))
 		}
+		if time.Since(since) > replicaTimeout {
+			return WithCause(fsm.ReplicaUnconfirmed, fmt.Errorf("gave up after %v", replicaTimeout))
+		}
+
+		// Commit only the start and the end of a problem, because its text may change with each measurement.
+		hasProblem := problem != ""
+		hadProblem := j.progress.Waits != ""
+		if hasProblem != hadProblem {
+			next := j.progress
+			next.Waits = problem
+			_ = j.commitProgress(ctx, next) // a failure ends ctx
+		}
+		_ = sleep.For(ctx, j.env.statsInterval/2)
 	}
 	return context.Cause(ctx)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Backups configures the backups of volumes.
+// Backups configures volume backups.
 type Backups struct {
 	Offered   []fsm.BackupStore      // in the order of preference
 	Stores    map[string]BackupStore // by name
@@ -19,46 +19,58 @@ type Backups struct {
 // BackupStores returns the stores that the node is configured with.
 func (h *Host) BackupStores() []fsm.BackupStore { return h.backups.Offered }
 
-// describe returns the store of a backup, and the backup with its ancestors.
-func (c Backups) describe(s *fsm.State, id string) (BackupStore, Backup, error) {
+// lookUp returns the store of a backup, and the backup with its ancestors.
+func (c Backups) lookUp(s *fsm.State, id string) (BackupStore, Backup, error) {
 	chain := s.BackupChain(id)
 	if len(chain) == 0 {
 		return nil, Backup{}, fmt.Errorf("backup %s or one of its parents has no record: import the records of the chain", id)
 	}
 	store, ok := chain[0].StoreAmong(c.Offered)
 	if !ok {
-		return nil, Backup{}, fmt.Errorf("the store %s is not configured: add it to volume_backups.stores", cmp.Or(chain[0].Store, chain[0].Service))
+		return nil, Backup{}, fmt.Errorf("the store %s is not configured: add it to volume_backups.stores",
+			cmp.Or(chain[0].Store, chain[0].Service))
 	}
+
+	// The chain starts with the newest backup, so link it from its end.
 	var b *Backup
 	for _, link := range slices.Backward(chain) {
 		b = &Backup{
 			BackupPlace: BackupPlace{Container: link.Container, Key: link.Key}, Parent: b,
 			ID: link.ID, VolumeID: link.VolumeID, Name: link.Name, Description: link.Description,
-			Account: cmp.Or(link.Account, link.ProjectID), Zone: link.Zone, Time: link.CreatedAt.Time(), Size: link.Size << 30,
+			Account: cmp.Or(link.Account, link.ProjectID), Zone: link.Zone,
+			Time: link.CreatedAt.Time(), Size: link.Size << 30,
 		}
 	}
-	b.Volume = backedUp(s, &chain[0])
+	b.Volume = backupMetadata(s, &chain[0])
 	return c.Stores[store.Name], *b, nil
 }
 
-// backedUp returns what a new backup keeps of its volume.
-func backedUp(s *fsm.State, b *fsm.VolumeBackup) BackedUpVolume {
+// backupMetadata returns the volume metadata for a new backup.
+func backupMetadata(s *fsm.State, b *fsm.VolumeBackup) BackedUpVolume {
 	v, _ := s.Volume(b.VolumeID)
 	if sn, ok := s.Snapshot(b.SnapshotID); ok {
 		v.ImageMetadata = sn.ImageMetadata
 	}
-	kept := BackedUpVolume{Name: v.Name, Description: v.Description, Bootable: v.Bootable, Metadata: map[string]string{}, ImageMetadata: map[string]string{}}
-	kept.KeyID, kept.TypeID = b.KeyID, b.TypeID
+	metadata := BackedUpVolume{
+		Name:          v.Name,
+		Description:   v.Description,
+		Bootable:      v.Bootable,
+		KeyID:         b.KeyID,
+		TypeID:        b.TypeID,
+		Metadata:      map[string]string{},
+		ImageMetadata: map[string]string{},
+	}
 	for _, pair := range v.Metadata {
-		kept.Metadata[pair.Key] = pair.Value
+		metadata.Metadata[pair.Key] = pair.Value
 	}
 	for _, pair := range v.ImageMetadata {
-		kept.ImageMetadata[pair.Key] = pair.Value
+		metadata.ImageMetadata[pair.Key] = pair.Value
 	}
-	return kept
+	return metadata
 }
 
-func (v BackedUpVolume) forLog() *fsm.BackedUpVolume {
+// toRecord converts the metadata to the sorted form that the Raft log needs.
+func (v BackedUpVolume) toRecord() *fsm.BackedUpVolume {
 	out := &fsm.BackedUpVolume{Name: v.Name, Description: v.Description, Bootable: v.Bootable}
 	for _, key := range slices.Sorted(maps.Keys(v.Metadata)) {
 		out.Metadata = append(out.Metadata, fsm.KeyValue{Key: key, Value: v.Metadata[key]})

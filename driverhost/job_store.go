@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// BackupStore keeps backups of volumes in one of Cinder's formats. Any member may repeat or continue
-// a call. An error of [RetryAfter] says that the store is away, and any other fails the job. A request
+// BackupStore keeps volume backups in one of Cinder's formats. Any member may repeat or continue
+// a call. An error of [RetryAfter] says that the store is unavailable, and any other fails the job. A request
 // that makes no progress must end with an error. Errors of the [Disk] are wrapped, and users may see
 // all others.
 type BackupStore interface {
@@ -28,6 +28,7 @@ type BackupStore interface {
 
 	// Measure returns the number of bytes in a finished backup. It may exceed b.Size by [MaxHeader].
 	Measure(ctx context.Context, b Backup) (int64, error)
+
 	// Delete removes a backup, finished or not, and no part of another. It succeeds if the backup is gone.
 	Delete(ctx context.Context, b Backup) error
 }
@@ -48,22 +49,27 @@ type Backup struct {
 	Volume BackedUpVolume // only for Save
 }
 
-// MaxHeader is the most bytes by which an encrypted volume exceeds its size. Cinder's driver for Ceph adds the header to it.
+// MaxHeader is the most bytes by which an encrypted volume exceeds its size.
+// Cinder's Ceph driver adds the LUKS header to the size.
 const MaxHeader = 32 << 20
 
-// measure gives the backup of an encrypted volume the size that it has in its store.
-func (b *Backup) measure(ctx context.Context, store BackupStore) error {
+// loadStoredSize gives the backup of an encrypted volume the size that it has in its store.
+func (b *Backup) loadStoredSize(ctx context.Context, store BackupStore) error {
 	if b.Volume.KeyID == "" {
 		return nil
 	}
 	size, err := store.Measure(ctx, *b)
-	b.resize(size)
+	b.includeHeader(size)
 	return err
 }
 
-// resize adds a header to the size of a backup and of its ancestors.
-func (b *Backup) resize(stored int64) {
-	for link := b; link != nil && link.Size < stored && stored <= link.Size+MaxHeader; link = link.Parent {
+// includeHeader adds the encryption header to the size of a backup and of its ancestors.
+func (b *Backup) includeHeader(stored int64) {
+	for link := b; link != nil; link = link.Parent {
+		headerSize := stored - link.Size
+		if headerSize <= 0 || headerSize > MaxHeader {
+			return
+		}
 		link.Size = stored
 	}
 }
@@ -74,7 +80,7 @@ type BackupPlace struct {
 	Key       string // Cinder's service_metadata
 }
 
-// BackedUpVolume is what a backup keeps of a volume beside its bytes.
+// BackedUpVolume is the volume metadata that a backup contains.
 type BackedUpVolume struct {
 	Name, Description string
 	KeyID, TypeID     string // only of an encrypted one; Cinder restores by them
@@ -93,7 +99,7 @@ type Progress struct {
 	Reached func(done, total int64)
 }
 
-// Disk is the open blocks of a job. Its ranges may have any length, and those that do not overlap
+// Disk is the volume or snapshot that a job has opened. Its ranges may have any length, and those that do not overlap
 // may be used concurrently.
 type Disk interface {
 	// Extents returns the parts of a range that may hold other bytes than zeros, in order.

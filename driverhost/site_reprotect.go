@@ -48,7 +48,7 @@ func (w *worker) reprotect(ctx context.Context, driver Driver) {
 				w.noteOldSite(ctx, failing, task, err)
 			}
 		}
-		wanted, stop := w.while(ctx, func(s *fsm.State) bool { return slices.Equal(s.OwedSites(w.svc.Host), tasks) })
+		wanted, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool { return slices.Equal(s.OwedSites(w.svc.Host), tasks) })
 		pause.wait(wanted)
 		stop()
 	}

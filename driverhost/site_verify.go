@@ -97,7 +97,7 @@ func (w *worker) foreign() error {
 func (w *worker) awaitStorage(ctx context.Context) {
 	pause := newBackoff(w.cfg.Retry)
 	var logged lastLogged
-	for w.until(ctx, w.registered) && ctx.Err() == nil {
+	for w.state.waitUntil(ctx, w.registered) && ctx.Err() == nil {
 		err := w.checkStorage(ctx)
 		if err == nil {
 			return

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// done is what a driver reports about a volume, a snapshot or a group.
-type done struct {
+// callOutput is what a driver reports about a volume, a snapshot or a group.
+type callOutput struct {
 	ManagedVolume
 
 	replicating bool
@@ -18,7 +18,7 @@ type done struct {
 }
 
 // callFor makes the driver call for an operation.
-func callFor(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did done, err error) {
+func callFor(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did callOutput, err error) {
 	if op.GroupSnapshotID != "" {
 		did.snapshots, err = callGroupSnapshot(ctx, driver, s, op, token)
 		return did, err
@@ -69,7 +69,7 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 	case fsm.OpRetypeVolume:
 		did.VolumeUpdate, err = retypeVolume(ctx, driver, s, op, volume)
 		if op.CopyID != "" && (errors.Is(err, errors.ErrUnsupported) || !driver.Capabilities().Retype) {
-			err = Because(fsm.DriverCannot, err)
+			err = WithCause(fsm.DriverCannot, err)
 		}
 		return did, err
 	case fsm.OpRevertVolume:

@@ -23,8 +23,8 @@ func copiesImage(op fsm.Operation) bool { return op.Image.ID != "" }
 // imageCopy is one try of an operation with an image. Only its driver calls pass the gate, so no
 // drain waits for the image service.
 type imageCopy struct {
-	*worker
-
+	worker *worker
+	images ImageService // nil without Glance
 	driver Process
 	op     fsm.Operation
 	image  Image
@@ -37,19 +37,21 @@ type imageCopy struct {
 
 // tryCopy is [worker.try] for an operation with an image.
 func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
-	ctx, stop := w.while(ctx, w.owes(op))
+	ctx, stop := w.state.contextWhile(ctx, w.owes(op))
 	defer stop()
 	s, i := w.cfg.State.Applied(), op.Image
 	v, _ := s.Volume(op.VolumeID)
 	c := &imageCopy{
-		worker: w, driver: driver, op: op, size: v.Size << 30, untouched: FirstTry(ctx), last: result{token: tokenOf(s, w.svc.Host)},
+		worker: w, images: w.cfg.Images, driver: driver, op: op, size: v.Size << 30,
+		untouched: FirstTry(ctx), last: result{token: tokenOf(s, w.svc.Host)},
 		image: Image{
 			ID: i.ID, DiskFormat: i.DiskFormat, ContainerFormat: i.ContainerFormat, Size: i.Size,
 			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum, Signature: i.Signature,
 		},
 	}
 	logger := w.logger.With("volume", op.VolumeID, "image", i.ID)
-	failure := persist(ctx, logger, "image service", func() int64 { return 0 }, func() error { return c.transfer(ctx) })
+	noProgress := func() int64 { return 0 }
+	failure := retryWhileUnavailable(ctx, logger, "image service", noProgress, func() error { return c.transfer(ctx) })
 	if c.postponed || ctx.Err() != nil {
 		return result{}, errPostponed
 	}
@@ -65,18 +67,18 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 func (c *imageCopy) transfer(ctx context.Context) error {
 	copier, ok := c.driver.(ImageCopier)
 	service, streams := c.streamer()
-	now, _ := c.cfg.State.Applied().Operation(c.op.ID)
+	now, _ := c.worker.cfg.State.Applied().Operation(c.op.ID)
 	switch {
-	case c.cfg.Images == nil:
-		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.svc.Node)
+	case c.images == nil:
+		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.worker.svc.Node)
 	case !ok || !c.driver.Capabilities().Images:
 		return errors.New("the driver cannot copy images: use another backend")
-	case streams && (now.HasJob() || c.op.Kind == fsm.OpUploadVolume || c.encrypted()):
+	case streams && (now.IsListedJob() || c.op.Kind == fsm.OpUploadVolume || c.encrypted()):
 		return c.asJob(ctx, service)
-	case now.HasJob(), c.encrypted(): // a staged copy would ignore a cancel, and the key
-		return fmt.Errorf("the driver of node %s cannot continue the job: upgrade it, and ask again", c.svc.Node)
+	case now.IsListedJob(), c.encrypted(): // a staged copy would ignore a cancel, and the key
+		return fmt.Errorf("the driver of node %s cannot continue the job: upgrade it, and ask again", c.worker.svc.Node)
 	case c.op.Kind == fsm.OpUploadVolume:
-		return c.cfg.Images.Upload(ctx, c.image, c.size, func(path string) error {
+		return c.images.Upload(ctx, c.image, c.size, func(path string) error {
 			return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
 				return VolumeUpdate{}, c.read(ctx, copier, req)
 			})
@@ -96,12 +98,24 @@ func (c *imageCopy) write(ctx context.Context, copier ImageCopier) error {
 	if service, streams := c.streamer(); streams {
 		return c.asJob(ctx, service)
 	}
-	return c.cfg.Images.Download(ctx, c.image, c.size, func(path string) error {
+	return c.images.Download(ctx, c.image, c.size, func(path string) error {
 		return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
 			c.untouched = false //mutant:half-written-volume-looks-untouched
 			return copier.WriteImage(ctx, req)
 		})
 	})
+}
+
+// streamer returns the image service if a job must stream the image, instead of the driver copying a staged file.
+func (c *imageCopy) streamer() (ImageStreamer, bool) {
+	service, ok := c.images.(ImageStreamer)
+	if !ok {
+		return nil, false
+	}
+	if c.encrypted() {
+		return service, true // drivers get no keys
+	}
+	return service, service.Streams(c.image) && c.driver.Capabilities().Drafts && c.worker.supports(fsm.ReportJob{})
 }
 
 func (c *imageCopy) encrypted() bool { return c.op.Formats || c.op.Image.Encrypted }
@@ -113,7 +127,7 @@ func (c *imageCopy) copyCached(ctx context.Context) error {
 		return errors.ErrUnsupported
 	}
 	return c.call(ctx, ImageRequest{}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
-		s := c.describer(ctx, c.driver)
+		s := c.worker.describer(ctx, c.driver)
 		entry, _ := s.Volume(c.op.CachedID)
 		if entry.Status != fsm.StatusAvailable { // a failover has left it behind
 			return VolumeUpdate{}, errors.ErrUnsupported
@@ -124,14 +138,16 @@ func (c *imageCopy) copyCached(ctx context.Context) error {
 }
 
 func (c *imageCopy) asJob(ctx context.Context, service ImageStreamer) error {
-	res, err := c.tryJob(ctx, c.driver, c.op, func(ctx context.Context, j *job) (done, error) {
+	res, err := c.worker.tryJob(ctx, c.driver, c.op, func(ctx context.Context, j *job) (callOutput, error) {
 		return j.copyImage(ctx, service, c.image, c.size)
 	})
-	if c.last, c.postponed = res, err != nil; c.postponed {
+	c.last = res
+	c.postponed = err != nil
+	if c.postponed {
 		return errPostponed
 	}
 	if res.failure != nil { // the job has waited for the service already
-		return Because(causeOf(res.failure), errors.New(res.failure.Error()))
+		return WithCause(causeOf(res.failure), errors.New(res.failure.Error()))
 	}
 	return nil
 }
@@ -156,7 +172,7 @@ func (c *imageCopy) clone(ctx context.Context) error {
 	if !ok || !c.driver.Capabilities().CloneImage || !plain {
 		return errors.ErrUnsupported
 	}
-	locations, err := c.cfg.Images.Locations(ctx, c.image)
+	locations, err := c.images.Locations(ctx, c.image)
 	if err != nil {
 		return err
 	}
@@ -174,7 +190,7 @@ func (c *imageCopy) clone(ctx context.Context) error {
 // interrupted, which after a failover reaches the new site.
 func (c *imageCopy) call(ctx context.Context, req ImageRequest, method func(context.Context, ImageRequest) (VolumeUpdate, error)) error {
 	req.Image, req.Replace = c.image, c.op.Kind == fsm.OpReimageVolume
-	call := func(ctx context.Context, s describer, token Token) (did done, err error) {
+	call := func(ctx context.Context, s describer, token Token) (did callOutput, err error) {
 		if err := s.inReach(c.op.VolumeID); err != nil {
 			return did, err
 		}
@@ -183,8 +199,8 @@ func (c *imageCopy) call(ctx context.Context, req ImageRequest, method func(cont
 		did.VolumeUpdate, err = method(WithFirstTry(ctx, c.untouched), req)
 		return did, err
 	}
-	for pause := newBackoff(c.cfg.Retry); c.awaitGate(ctx, c.op); pause.wait(ctx) {
-		if res, err := c.callAlone(ctx, c.driver, c.op, call); err == nil {
+	for pause := newBackoff(c.worker.cfg.Retry); c.worker.awaitGate(ctx, c.op); pause.wait(ctx) {
+		if res, err := c.worker.callAlone(ctx, c.driver, c.op, call); err == nil {
 			c.last = res
 			return res.failure
 		}

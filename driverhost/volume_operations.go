@@ -84,14 +84,14 @@ func (w *worker) operation(ctx context.Context, driver Process, op fsm.Operation
 
 // result is how an operation has ended.
 type result struct {
-	done
+	callOutput
 
 	token   Token // under which the driver was called
 	failure error
 }
 
 // driverCall asks the driver for its part of an operation.
-type driverCall func(ctx context.Context, s describer, token Token) (done, error)
+type driverCall func(ctx context.Context, s describer, token Token) (callOutput, error)
 
 // try does the work of an operation. After an error, the operation is still pending.
 func (w *worker) try(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
@@ -99,14 +99,14 @@ func (w *worker) try(ctx context.Context, driver Process, op fsm.Operation) (res
 		return w.tryCopy(ctx, driver, op)
 	}
 	switch {
-	case op.RunsJob():
-		return w.tryJob(ctx, driver, op, workOnBackup)
-	case migrates(op):
-		return w.tryJob(ctx, driver, op, workOnMigration)
+	case op.UsesBackupStore():
+		return w.tryJob(ctx, driver, op, runBackupJob)
+	case isMigrationJob(op):
+		return w.tryJob(ctx, driver, op, runMigrationJob)
 	case op.Formats:
-		return w.tryJob(ctx, driver, op, formatVolume)
+		return w.tryJob(ctx, driver, op, runFormatJob)
 	}
-	return w.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (done, error) {
+	return w.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (callOutput, error) {
 		return callFor(ctx, driver, s, op, token)
 	})
 }
@@ -153,13 +153,16 @@ func (w *worker) noteLoss(operation uint64) {
 
 // callAdmitted makes a call inside the gate. After an error, the call must be repeated.
 func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operation, call driverCall) (result, error) {
-	return w.inGate(ctx, driver, op, func() { w.noteLoss(op.ID) }, func(ctx context.Context, token Token) (done, error) {
+	return w.inGate(ctx, driver, op, func() { w.noteLoss(op.ID) }, func(ctx context.Context, token Token) (callOutput, error) {
 		return call(ctx, w.describer(ctx, driver), token)
 	})
 }
 
+// gatedCall is a driver call that the gate has admitted with a token.
+type gatedCall func(context.Context, Token) (callOutput, error)
+
 // inGate is callAdmitted for a call that needs no records. It calls lost if the call may have ended the driver's process.
-func (w *worker) inGate(ctx context.Context, driver Process, op fsm.Operation, lost func(), call func(context.Context, Token) (done, error)) (result, error) {
+func (w *worker) inGate(ctx context.Context, driver Process, op fsm.Operation, lost func(), call gatedCall) (result, error) {
 	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallVolume, w.owes(op)})
 	if err != nil {
 		return result{}, err
@@ -169,7 +172,7 @@ func (w *worker) inGate(ctx context.Context, driver Process, op fsm.Operation, l
 	}
 	res := result{token: token, failure: errPoison}
 	if w.losses(op.ID) < maxLosses {
-		res.done, res.failure = call(admitted, token)
+		res.callOutput, res.failure = call(admitted, token)
 	}
 	cancelled := context.Cause(admitted)
 	if lostOnlyLease(admitted, res.failure) { //mutant:lapse-counts-as-a-loss

@@ -31,7 +31,7 @@ func laneOf(op fsm.Operation) lane {
 		return laneMigrations
 	case op.Kind == fsm.OpAwaitReplica && !op.Job.Cancelled:
 		return laneReplicas
-	case !op.RunsJob():
+	case !op.UsesBackupStore():
 		return laneCalls
 	case op.VolumeID == "" || op.Job.Cancelled:
 		return laneStore

@@ -18,13 +18,13 @@ import (
 // worker serves one service. It compares the state with what its driver was told, does the
 // one task that is due, and reports. Volume operations run concurrently beside it.
 type worker struct {
-	host   *Host
 	svc    Service
 	cfg    Config
 	state  view
 	gate   *gate
 	starts starts
 	logger hclog.Logger
+	jobEnv jobEnv
 
 	mu        sync.Mutex
 	stats     *Stats
@@ -67,12 +67,25 @@ type worker struct {
 	round atomic.Uint64 // of the import, when the driver was opened
 }
 
-func newWorker(cfg Config, svc Service, starts starts) *worker {
-	return &worker{
-		svc: svc, cfg: cfg, starts: starts, state: view{cfg.State, svc.Host}, gate: newGate(svc.Host, cfg.State, svc.Lease),
-		logger: cfg.Logger.With("service", svc.Host), lost: map[uint64]int{}, past: map[string]*pastLag{}, suspect: make(chan struct{}, 1),
-		suspectCopy: make(chan struct{}, 1), contactDue: make(chan struct{}, 1), requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
+func newWorker(cfg Config, svc Service, starts starts, sources *sourceTable) *worker {
+	w := &worker{
+		svc:         svc,
+		cfg:         cfg,
+		starts:      starts,
+		state:       view{cfg.State, svc.Host},
+		gate:        newGate(svc.Host, cfg.State, svc.Lease),
+		logger:      cfg.Logger.With("service", svc.Host),
+		lost:        map[uint64]int{},
+		past:        map[string]*pastLag{},
+		suspect:     make(chan struct{}, 1),
+		suspectCopy: make(chan struct{}, 1),
+		contactDue:  make(chan struct{}, 1),
+		requests:    make(chan request),
+		noted:       make(chan struct{}),
+		condition:   condition{locks: map[uint64]string{}},
 	}
+	w.jobEnv = newJobEnv(w, sources)
+	return w
 }
 
 // run keeps a driver open and serves the service until ctx ends.
@@ -336,7 +349,7 @@ func (w *worker) pauseWhileDue(ctx context.Context, pause *backoff, task fsm.Tas
 
 // whileDue returns a context that ends when task is no longer due.
 func (w *worker) whileDue(ctx context.Context, task fsm.Task) (context.Context, func()) {
-	return w.while(ctx, w.isDue(task))
+	return w.state.contextWhile(ctx, w.isDue(task))
 }
 
 // isDue returns a check whether task is still due.

@@ -52,9 +52,9 @@ func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, erro
 	began := time.Now()
 	wg.Go(func() {
 		failover := ""
-		current, stopCurrent := w.while(ctx, func(s *fsm.State) bool { return tokenOf(s, w.svc.Host).Epoch == req.Token.Epoch })
+		current, stopCurrent := w.state.contextWhile(ctx, func(s *fsm.State) bool { return tokenOf(s, w.svc.Host).Epoch == req.Token.Epoch })
 		defer stopCurrent()
-		w.until(current, func(s *fsm.State) bool {
+		w.state.waitUntil(current, func(s *fsm.State) bool {
 			if f, drains := w.forcedDrainIn(s); drains && f != w.cancelledFor {
 				failover = f
 			}
@@ -94,7 +94,7 @@ func (w *worker) killHung(ctx context.Context, driver Process) {
 		f, owed = w.forcedDrainIn(s)
 		return owed
 	}
-	for ctx.Err() == nil && w.until(ctx, drains) {
+	for ctx.Err() == nil && w.state.waitUntil(ctx, drains) {
 		if !w.drainsWithin(ctx, f) && w.busy() {
 			w.logger.Warn("killing a driver that delays a forced failover", "failover", f, "after", hungAfter)
 			driver.Kill()
@@ -134,7 +134,7 @@ func (w *worker) watchCopy(ctx context.Context, driver Process) (stop func()) {
 
 // drainsWithin reports whether this service drains for failover f within hungAfter.
 func (w *worker) drainsWithin(ctx context.Context, f string) bool {
-	wanted, stop := w.while(ctx, func(s *fsm.State) bool {
+	wanted, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool {
 		now, owed := w.forcedDrainIn(s)
 		return owed && now == f
 	})

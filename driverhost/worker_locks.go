@@ -25,7 +25,7 @@ func (w *worker) lock(ctx context.Context, name string) (unlock func(), err erro
 		held, _ := s.Lock(w.clusterName(s), name)
 		return held.Host == take.Host && held.Ticket == take.Ticket //mutant:lock-of-another-call
 	}
-	if !w.until(ctx, granted) {
+	if !w.state.waitUntil(ctx, granted) {
 		unlock()
 		return nil, fmt.Errorf("wait for lock %q: %w", name, context.Cause(ctx))
 	}

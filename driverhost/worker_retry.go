@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 // backoff returns the pauses between retries. They double from first up to 32 times first.
@@ -25,28 +27,36 @@ func (b *backoff) next() time.Duration {
 }
 
 func (b *backoff) wait(ctx context.Context) {
-	receive(ctx, time.After(b.next()))
+	_ = sleep.For(ctx, b.next())
 }
 
-// awaitService is how long the image service or a store may be away before a copy fails.
-const awaitService = 10 * time.Minute
+// outageTimeout is how long an outside service may be unavailable before a copy fails.
+const outageTimeout = 10 * time.Minute
 
-// persist repeats a call while a service is away. The wait begins anew whenever the copy has got further.
-func persist(ctx context.Context, logger hclog.Logger, service string, reached func() int64, call func() error) error {
-	var since time.Time
-	for pause, furthest := newBackoff(time.Second), int64(-1); ctx.Err() == nil; {
+// retryWhileUnavailable retries a call until it succeeds, fails permanently, or has made no progress for
+// outageTimeout. It logs each outage once.
+func retryWhileUnavailable(
+	ctx context.Context, logger hclog.Logger, service string, bytesDone func() int64, call func() error,
+) error {
+	retry := newBackoff(time.Second)
+	var outageStart time.Time
+	furthest := int64(-1)
+	for ctx.Err() == nil {
 		err := call()
-		least, away := Pause(err)
-		switch {
-		case !away || ctx.Err() != nil:
+		minDelay, retryable := RetryDelay(err)
+		if !retryable || ctx.Err() != nil {
 			return err
-		case reached() > furthest:
-			since, furthest = time.Now(), reached()
-			logger.Warn(service+" unavailable, retrying", "error", err)
-		case time.Since(since) >= awaitService:
-			return fmt.Errorf("gave up after %v: %w", awaitService, err)
 		}
-		receive(ctx, time.After(max(least, pause.next())))
+
+		// If the transfer has advanced since the last failure, this is a new outage.
+		if done := bytesDone(); done > furthest {
+			furthest = done
+			outageStart = time.Now()
+			logger.Warn(service+" unavailable, retrying", "error", err)
+		} else if time.Since(outageStart) >= outageTimeout {
+			return fmt.Errorf("gave up after %v: %w", outageTimeout, err)
+		}
+		_ = sleep.For(ctx, max(minDelay, retry.next()))
 	}
 	return context.Cause(ctx)
 }

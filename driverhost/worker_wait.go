@@ -20,10 +20,10 @@ func receive[T any](ctx context.Context, ch <-chan T) bool {
 	}
 }
 
-// until waits for a state for which holds returns true. It returns false if ctx ends first.
-func (w *worker) until(ctx context.Context, holds func(*fsm.State) bool) (reached bool) {
+// waitUntil waits for a state for which holds returns true. It returns false if ctx ends first.
+func (v view) waitUntil(ctx context.Context, holds func(*fsm.State) bool) (reached bool) {
 	for {
-		changed := w.state.View(func(s *fsm.State) { reached = holds(s) })
+		changed := v.View(func(s *fsm.State) { reached = holds(s) })
 		if reached || !receive(ctx, changed) {
 			return reached
 		}
@@ -33,12 +33,12 @@ func (w *worker) until(ctx context.Context, holds func(*fsm.State) bool) (reache
 // errSuperseded is the cause of a call's end when the state no longer wants it.
 var errSuperseded = errors.New("superseded by a later decision")
 
-// while returns a context that ends when holds returns false for the state.
-func (w *worker) while(ctx context.Context, holds func(*fsm.State) bool) (context.Context, func()) {
+// contextWhile returns a context that ends when holds returns false for the state.
+func (v view) contextWhile(ctx context.Context, holds func(*fsm.State) bool) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		if w.until(ctx, func(s *fsm.State) bool { return !holds(s) }) {
+		if v.waitUntil(ctx, func(s *fsm.State) bool { return !holds(s) }) {
 			cancel(errSuperseded)
 		}
 	})

@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	_ driverhost.BlockDriver = (*remote)(nil)
-	_ driverhost.Summer      = (*remote)(nil)
+	_ driverhost.BlockDriver      = (*remote)(nil)
+	_ driverhost.BlockChecksummer = (*remote)(nil)
 )
 
 // OpenBlocks implements [driverhost.BlockDriver].
@@ -73,7 +73,7 @@ func (r *remote) ReadBlocks(ctx context.Context, req driverhost.BlocksRequest, i
 	return cmp.Or(err, checkRead(req.Extent, out.GetData()))
 }
 
-// SumBlocks implements [driverhost.Summer].
+// SumBlocks implements [driverhost.BlockChecksummer].
 func (r *remote) SumBlocks(ctx context.Context, req driverhost.BlocksRequest) (uint64, error) {
 	if err := checkRange(req.Extent, driverhost.MaxBlocks); err != nil {
 		return 0, err

@@ -21,7 +21,7 @@ func TestCallsAreReported(t *testing.T) {
 	req := request(leased(ample), nil, (&log{}).logger())
 	req.OnCall = func(c driverhost.Call) {
 		result := "ok"
-		if _, again := driverhost.Pause(c.Err); again {
+		if _, again := driverhost.RetryDelay(c.Err); again {
 			result = "again"
 		} else if c.Err != nil {
 			result = "error"

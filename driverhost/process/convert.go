@@ -68,7 +68,7 @@ func failureOf(err error) *driverpb.Failure {
 	if err == nil {
 		return nil
 	}
-	pause, _ := driverhost.Pause(err)
+	pause, _ := driverhost.RetryDelay(err)
 	f := &driverpb.Failure{Message: utf8Of(err.Error()), RetryAfter: int64(pause)}
 	for _, c := range codeErrors() {
 		if errors.Is(err, c.err) {

@@ -193,7 +193,7 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		if method != driverpb.Driver_WantedLocks_FullMethodName && method != driverpb.Records_NextSave_FullMethodName { // these only wait
 			r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
 		}
-		pause, again := driverhost.Pause(err)
+		pause, again := driverhost.RetryDelay(err)
 		if !again {
 			return err
 		}

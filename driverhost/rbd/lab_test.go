@@ -335,7 +335,7 @@ func (l *lab) killExecutor(req driverhost.FailoverRequest) {
 func patient(call func() error) error {
 	for {
 		err := call()
-		pause, again := driverhost.Pause(err)
+		pause, again := driverhost.RetryDelay(err)
 		if !again {
 			return err
 		}

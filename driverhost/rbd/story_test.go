@@ -121,7 +121,7 @@ func TestRehearsal(t *testing.T) {
 	}
 	back := driverhost.FailoverRequest{Token: token, ID: "f2", From: target, Target: "default", Planned: true, Volumes: all}
 	_, err = d.Failover(t.Context(), back)
-	if _, waits := driverhost.Pause(err); !waits {
+	if _, waits := driverhost.RetryDelay(err); !waits {
 		t.Errorf("planned failover without the last data: got %v, want a request to wait", err)
 	}
 

@@ -187,19 +187,19 @@ func (d *simulation) pauseAt(index uint64) (resume func()) {
 	return func() { close(resumed) }
 }
 
-// lenders lets the far node read from the first.
-type lenders struct{ *driverhost.Host }
+// sourcePeers lets the far node read from the first.
+type sourcePeers struct{ *driverhost.Host }
 
-func (l lenders) Extents(ctx context.Context, _ string, req driverhost.LoanRequest) ([]driverhost.Extent, error) {
-	return l.LentExtents(ctx, req)
+func (l sourcePeers) Extents(ctx context.Context, _ string, req driverhost.SourceRequest) ([]driverhost.Extent, error) {
+	return l.SourceExtents(ctx, req)
 }
 
-func (l lenders) Sum(ctx context.Context, _ string, req driverhost.LoanRequest) (uint64, error) {
-	return l.SumLent(ctx, req)
+func (l sourcePeers) Sum(ctx context.Context, _ string, req driverhost.SourceRequest) (uint64, error) {
+	return l.ChecksumSource(ctx, req)
 }
 
-func (l lenders) Read(ctx context.Context, _ string, req driverhost.LoanRequest, into []byte) error {
-	return l.ReadLent(ctx, req, into)
+func (l sourcePeers) Read(ctx context.Context, _ string, req driverhost.SourceRequest, into []byte) error {
+	return l.ReadSource(ctx, req, into)
 }
 
 // SumBlocks is what the protocol adds to a real process.

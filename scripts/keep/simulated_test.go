@@ -128,15 +128,15 @@ func (d *simulation) start() {
 		synctest.Wait()
 	}
 	if d.far != nil {
-		d.runHost(ctx, &running, farHost, farCluster, *d.far, lenders{h})
+		d.runHost(ctx, &running, farHost, farCluster, *d.far, sourcePeers{h})
 		synctest.Wait()
 	}
 }
 
-func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host, in string, cfg file.Config, others driverhost.Lenders) *driverhost.Host {
+func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host, in string, cfg file.Config, others driverhost.SourcePeers) *driverhost.Host {
 	read := file.NewReader()
 	h, err := driverhost.New(driverhost.Config{
-		State: d, Proposer: d, Images: d.images, Backups: d.vault, Lenders: others, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
+		State: d, Proposer: d, Images: d.images, Backups: d.vault, SourcePeers: others, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
 		Services: []driverhost.Service{{
 			Host: host, Node: strings.TrimSuffix(host, "@files"), Cluster: in, Targets: cfg.Targets(), Lease: endless{ctx},
 			Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {

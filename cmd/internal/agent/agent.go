@@ -60,7 +60,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 	known.cloud.keepKeys(process.Applied, logger)
 	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
-	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.Lenders{Process: process, Peers: at.peers}, logger), kept, logger)
+	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: at.peers}, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
@@ -170,7 +170,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 	}
 	return driverhost.New(driverhost.Config{
 		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
-		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, Key: around.Key, Lenders: around.Lenders,
+		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, Key: around.Key, SourcePeers: around.SourcePeers,
 	})
 }
 

@@ -73,8 +73,8 @@ func (c *cloud) keepKeys(state func() *fsm.State, logger hclog.Logger) {
 }
 
 // forDrivers returns what the members need of the cloud.
-func (c *cloud) forDrivers(cfg config.Config, lenders driverhost.Lenders, logger hclog.Logger) driverhost.Config {
-	around := driverhost.Config{Images: c.images(cfg, logger), Lenders: lenders}
+func (c *cloud) forDrivers(cfg config.Config, sourcePeers driverhost.SourcePeers, logger hclog.Logger) driverhost.Config {
+	around := driverhost.Config{Images: c.images(cfg, logger), SourcePeers: sourcePeers}
 	if c.keys != nil {
 		around.Key = c.keys.Key
 	}

@@ -56,7 +56,7 @@ func newDriverCalls() *prometheus.HistogramVec {
 // noteCall measures a call to a driver, and adds it to the trace of a failover.
 func (r *records) noteCall(host string, call driverhost.Call) {
 	result := "ok"
-	if _, later := driverhost.Pause(call.Err); later {
+	if _, later := driverhost.RetryDelay(call.Err); later {
 		result = "later"
 	} else if call.Err != nil {
 		result = "error"

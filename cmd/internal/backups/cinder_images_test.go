@@ -156,7 +156,7 @@ func (l lab) saveSoon(b driverhost.Backup, d *disk, progress driverhost.Progress
 	l.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; {
 		err := l.trySave(b, d, progress)
-		pause, again := driverhost.Pause(err)
+		pause, again := driverhost.RetryDelay(err)
 		if !again || time.Now().After(end) {
 			must(l.t, err)
 			return

@@ -28,7 +28,7 @@ func must(t testing.TB, err error) {
 // refused checks that an error names a cause, and fails the job.
 func refused(t testing.TB, err error, cause string) {
 	t.Helper()
-	if _, again := driverhost.Pause(err); err == nil || again || !strings.Contains(err.Error(), cause) {
+	if _, again := driverhost.RetryDelay(err); err == nil || again || !strings.Contains(err.Error(), cause) {
 		t.Errorf("got %v (retried: %v), want a final error with %q", err, again, cause)
 	}
 }
@@ -36,7 +36,7 @@ func refused(t testing.TB, err error, cause string) {
 // away checks that an error names a cause, and asks for another call.
 func away(t testing.TB, err error, cause string) {
 	t.Helper()
-	if _, again := driverhost.Pause(err); !again || !strings.Contains(err.Error(), cause) {
+	if _, again := driverhost.RetryDelay(err); !again || !strings.Contains(err.Error(), cause) {
 		t.Errorf("got %v (retried: %v), want a retry for %q", err, again, cause)
 	}
 }

@@ -79,7 +79,9 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 func (m *Members) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
 	h, ok := m.handlers[method]
 	if method == methodExtents || method == methodRead || method == methodSum {
-		h, ok = handler{anyNode, func(ctx context.Context, body []byte) ([]byte, error) { return m.answerLoan(ctx, from, method, body) }}, true
+		h, ok = handler{anyNode, func(ctx context.Context, body []byte) ([]byte, error) {
+			return m.answerSourceRequest(ctx, from, method, body)
+		}}, true
 	}
 	if !ok {
 		return m.process.Answer(ctx, from, method, body)

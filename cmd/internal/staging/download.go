@@ -73,7 +73,7 @@ func (s *Images) unpack(ctx context.Context, r *room, format string, packed, siz
 
 func tooLarge(virtual, size int64) error {
 	if gib(virtual) == gib(size) && size > 1<<29 { // a header has taken the rest
-		return driverhost.Because(fsm.NoRoomForHeader, fmt.Errorf("the image holds a disk of %d bytes", virtual))
+		return driverhost.WithCause(fsm.NoRoomForHeader, fmt.Errorf("the image holds a disk of %d bytes", virtual))
 	}
 	return fmt.Errorf("the image holds a disk of %d bytes, and the volume has %d: use a volume of at least %d GiB", virtual, size, gib(virtual))
 }
@@ -109,7 +109,7 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(dri
 	if want != "" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want) { //mutant:image-hash-unchecked
 		return errors.New("the data from Glance does not have the image's hash: upload the image again")
 	}
-	return driverhost.Because(fsm.SignatureWrong, signed.Verify())
+	return driverhost.WithCause(fsm.SignatureWrong, signed.Verify())
 }
 
 // receive copies data that must have a length. Unlike [io.ReadFull], it tells their end from a broken connection.

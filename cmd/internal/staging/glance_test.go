@@ -95,7 +95,7 @@ func volume(data string) []byte { return append([]byte(data), make([]byte, volum
 // ends checks that an error has a text. The text "again" stands for a request to try again.
 func ends(t *testing.T, what string, err error, want string) {
 	t.Helper()
-	if _, again := driverhost.Pause(err); again != (want == "again") || !again && !strings.Contains(fmt.Sprint(err), want) {
+	if _, again := driverhost.RetryDelay(err); again != (want == "again") || !again && !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("%s: got %v (again: %v), want %s", what, err, again, want)
 	}
 }

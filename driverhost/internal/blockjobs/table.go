@@ -23,11 +23,11 @@ type Table[T any] struct {
 }
 
 type job[T any] struct {
-	place    T
+	location T
 	token    driverhost.Token
 	size     int64
 	writable bool
-	used     time.Time
+	lastUsed time.Time
 }
 
 // Check returns [fs.ErrInvalid] for a job that would write to a snapshot or to a frozen copy.
@@ -39,26 +39,26 @@ func Check(req driverhost.BlocksJob) error {
 }
 
 // Open adds or replaces a job with a size in bytes, and forgets the abandoned ones.
-func (t *Table[T]) Open(req driverhost.BlocksJob, size int64, place T) {
+func (t *Table[T]) Open(req driverhost.BlocksJob, size int64, location T) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.jobs == nil {
 		t.jobs = map[string]*job[T]{}
 	}
-	maps.DeleteFunc(t.jobs, func(_ string, j *job[T]) bool { return time.Since(j.used) > abandonedAfter })
-	t.jobs[req.Job] = &job[T]{place: place, token: req.Token, size: size, writable: req.Write, used: time.Now()}
+	maps.DeleteFunc(t.jobs, func(_ string, j *job[T]) bool { return time.Since(j.lastUsed) > abandonedAfter })
+	t.jobs[req.Job] = &job[T]{location: location, token: req.Token, size: size, writable: req.Write, lastUsed: time.Now()}
 }
 
-// Forget removes a job, and returns its place if it was open.
-func (t *Table[T]) Forget(id string) (place T, open bool) {
+// Forget removes a job, and returns its location if it was open.
+func (t *Table[T]) Forget(id string) (location T, open bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	j, open := t.jobs[id]
 	if !open {
-		return place, false
+		return location, false
 	}
 	delete(t.jobs, id)
-	return j.place, true
+	return j.location, true
 }
 
 // ForgetBefore removes the jobs that were opened with a lower token.
@@ -68,11 +68,11 @@ func (t *Table[T]) ForgetBefore(token driverhost.Token) {
 	maps.DeleteFunc(t.jobs, func(_ string, j *job[T]) bool { return j.token.Less(token) })
 }
 
-// Readable returns the place of a request's job. It returns [driverhost.ErrFenced] for a lower token
+// Readable returns the location of a request's job. It returns [driverhost.ErrFenced] for a lower token
 // than the job's, and [fs.ErrInvalid] if the job is not open or lacks the range.
 func (t *Table[T]) Readable(req driverhost.BlocksRequest) (T, error) {
 	j, err := t.find(req)
-	return j.place, err
+	return j.location, err
 }
 
 // Writable is like Readable, and also refuses a job that was not opened for writing.
@@ -81,21 +81,22 @@ func (t *Table[T]) Writable(req driverhost.BlocksRequest) (T, error) {
 	if err == nil && !j.writable {
 		err = fmt.Errorf("job %s is open only for reading: %w", req.Job, fs.ErrInvalid)
 	}
-	return j.place, err
+	return j.location, err
 }
 
-func (t *Table[T]) find(req driverhost.BlocksRequest) (none job[T], _ error) {
+func (t *Table[T]) find(req driverhost.BlocksRequest) (job[T], error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	j, open := t.jobs[req.Job]
 	switch {
 	case !open || j.token.Less(req.Token):
-		return none, fmt.Errorf("job %s is not open: %w", req.Job, fs.ErrInvalid)
+		return job[T]{}, fmt.Errorf("job %s is not open: %w", req.Job, fs.ErrInvalid)
 	case req.Token.Less(j.token):
-		return none, fmt.Errorf("job %s: %w", req.Job, driverhost.ErrFenced)
+		return job[T]{}, fmt.Errorf("job %s: %w", req.Job, driverhost.ErrFenced)
 	case req.Offset < 0 || req.Length < 0 || req.Length > j.size-req.Offset:
-		return none, fmt.Errorf("%d bytes at %d are outside the %d bytes of job %s: %w", req.Length, req.Offset, j.size, req.Job, fs.ErrInvalid)
+		return job[T]{}, fmt.Errorf("%d bytes at %d are outside the %d bytes of job %s: %w",
+			req.Length, req.Offset, j.size, req.Job, fs.ErrInvalid)
 	}
-	j.used = time.Now()
+	j.lastUsed = time.Now()
 	return *j, nil
 }

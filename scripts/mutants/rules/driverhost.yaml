@@ -361,7 +361,7 @@
 - name: driver-outlives-the-export
   guarantee: G7
   rule: no driver is open while Cinder may use the storage
-  new: 'awake, stop := w.while(ctx, func(s *fsm.State) bool { return s.Move().Round == round })'
+  new: 'awake, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool { return s.Move().Round == round })'
   tests: [./driverhost TestMoveLeaves]
 
 - name: name-id-ignored
@@ -445,31 +445,31 @@
 - name: backup-of-two-sites
   guarantee: G17
   rule: a backup of an idle volume begins again after a switch
-  new: 'if j.progress.Epoch == 0 {'
+  new: 'mustRestart := false'
   tests: [./driverhost TestAJobContinuesOnlyWithTheSameBytes]
 
 - name: restore-keeps-its-offset
   guarantee: G17
   rule: a restore begins again after a switch
-  new: 'if j.progress.Epoch == 0 {'
+  new: 'mustRestart := false'
   tests: [./driverhost TestAJobContinuesOnlyWithTheSameBytes]
 
 - name: unchecked-draft-published
   guarantee: data
   rule: a volume gets no part of an image that has failed its check
-  new: 'if err := j.decide(ctx, write); ctx.Err() != nil {'
+  new: 'if err := j.copyUnlessFinished(ctx, write); ctx.Err() != nil {'
   tests: [./driverhost TestARawImageIsCopiedByAJob]
 
 - name: copy-not-compared
   guarantee: G21
   rule: a migration compares its copy
-  new: 'for i, pass := range []func(context.Context, chunk, []byte) error{m.write} {'
+  new: 'passes := []chunkFunc{copier.copyChunk}'
   tests: [./scripts/keep FlawedStorage]
 
 - name: older-replica-counts
   guarantee: G21
   rule: only a replica from after the copy counts
-  new: 'if t.Healthy && v.ID != "" {'
+  new: 'if target.Healthy && storageID != "" {'
   tests: [./scripts/keep WaitsForItsReplica]
 
 - name: written-in-the-clear

@@ -85,7 +85,7 @@ func (a *Agent) tell(kind string, part driverhost.Extent, data []byte) error {
 func (a *Agent) end(volume []byte, err error) error {
 	r := request{Kind: askEnd, Volume: volume}
 	if err != nil {
-		_, again := driverhost.Pause(err)
+		_, again := driverhost.RetryDelay(err)
 		r.Failure, r.Away, r.Full = err.Error(), again || errors.Is(err, context.Canceled), errors.Is(err, objects.ErrFull)
 	}
 	return a.send(r, nil)

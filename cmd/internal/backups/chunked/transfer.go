@@ -37,7 +37,7 @@ func (d *download) Read(p []byte) (int, error) {
 	}
 	n, err := d.body.Read(p)
 	d.offset += int64(n)
-	if _, away := driverhost.Pause(err); away && d.offset > d.opened {
+	if _, away := driverhost.RetryDelay(err); away && d.offset > d.opened {
 		d.close()
 		return n, nil
 	}

@@ -30,12 +30,12 @@ func TestACopyReportsTheChunksBeforeItsFirstGapAndContinues(t *testing.T) {
 	made, got := filledWith("old ", size)
 	var reports []int64
 	flush, progress := func(context.Context) error { return nil }, Progress{Reached: func(done, _ int64) { reports = append(reports, done) }}
-	err := mirror(t.Context(), source, sizedDisk{brokenAt{made.Disk, gap}, size}, flush, progress)
+	err := copyAndVerify(t.Context(), source, sizedDisk{brokenAt{made.Disk, gap}, size}, flush, progress)
 	if !errors.Is(err, io.ErrShortWrite) || len(reports) == 0 || slices.Max(reports) != gap/2 {
 		t.Fatalf("a broken copy ends with %v, after the reports %v", err, reports)
 	}
 	progress.From = gap / 2
-	err = mirror(t.Context(), source, made, flush, progress)
+	err = copyAndVerify(t.Context(), source, made, flush, progress)
 	if err != nil || !bytes.Equal(got, want) || !slices.IsSorted(reports) || slices.Max(reports) != size {
 		t.Errorf("the next try ends with %v, after the reports %v", err, reports)
 	}
