@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 )
 
 const (
@@ -69,8 +70,10 @@ func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, erro
 // classify marks the errors which prove that a request has no effect.
 func classify(err error) error {
 	network, ok := errors.AsType[*net.OpError](err)
+	dialFailed := ok && network.Op == "dial"
+	notSent := dialFailed || outbound.ProxyFailure(err) != nil
 	switch status := Status(err); {
-	case ok && network.Op == "dial", status == http.StatusConflict, status == http.StatusTooManyRequests, status == http.StatusUnauthorized:
+	case notSent, status == http.StatusConflict, status == http.StatusTooManyRequests, status == http.StatusUnauthorized:
 		return fmt.Errorf("%w: %w", servers.ErrNotNow, err)
 	case status == http.StatusForbidden:
 		return fmt.Errorf("%w: %w: check that the account of auth.keystone has the role admin", servers.ErrRefused, err)

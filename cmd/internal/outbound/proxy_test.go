@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -25,6 +26,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
@@ -103,6 +105,9 @@ func TestOnlyOutsideServicesUseTheProxy(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "the proxy is unreachable") {
 		t.Errorf("without a proxy: got %v, want an error that names the proxy", err)
 	}
+	if err := askNova(t, "https://"+allowed.address, caFile); !errors.Is(err, servers.ErrNotNow) {
+		t.Errorf("without a proxy: got %v, want the proof that Nova did nothing", err)
+	}
 }
 
 // route says who has seen a request.
@@ -173,14 +178,22 @@ func putObject(t *testing.T, store objects.Store) error {
 }
 
 func askGlance(t *testing.T, url, caFile string) error {
+	_, err := openstack.NewGlance(newCloud(t, caFile), url).Describe(t.Context(), "image")
+	return err
+}
+
+func askNova(t *testing.T, url, caFile string) error {
+	_, _, err := openstack.NewNova(newCloud(t, caFile), url).Servers(t.Context(), time.Time{})
+	return err
+}
+
+func newCloud(t *testing.T, caFile string) openstack.Cloud {
 	transport, err := openstack.NewTransport(caFile, time.Minute)
 	must(t, err)
 	session := func(context.Context) (*gophercloud.ProviderClient, error) {
 		return &gophercloud.ProviderClient{TokenID: "token"}, nil
 	}
-	glance := openstack.NewGlance(openstack.Cloud{Session: session, Transport: transport}, url)
-	_, err = glance.Describe(t.Context(), "image")
-	return err
+	return openstack.Cloud{Session: session, Transport: transport}
 }
 
 // newCertificate makes a self-signed certificate for localhost.
