@@ -43,7 +43,7 @@ func WithProgressTimeout(parent context.Context, timeout time.Duration) (ctx con
 	})
 }
 
-// afterNoProgress is like [after], but each [ReportProgress] on the returned context restarts the wait.
+// afterNoProgress is like [afterRunTime], but each [ReportProgress] on the returned context restarts the wait.
 func afterNoProgress(parent context.Context, d time.Duration, act func()) (ctx context.Context, stop func()) {
 	var progressed atomic.Bool
 	ctx = WithProgress(parent, func() { progressed.Store(true) })

@@ -12,7 +12,7 @@ import (
 )
 
 // Driller is a driver with the capability Drill. Its calls change no data of a volume or a replica,
-// cut off no server, and raise no token at the target. A failover waits for their end, so they
+// disconnect no instance, and raise no token at the target. A failover waits for their end, so they
 // must return soon after their context ends. A cluster has one drill at a time.
 type Driller interface {
 	// BeginDrill makes a writable copy of each volume's replica at req.Target, and compares some
@@ -45,8 +45,10 @@ func (r DrillRequest) NameOf(v Volume) string { return "drill-" + r.ID + "-" + v
 
 // Fits returns an error that wraps [syscall.ENOSPC] if copies would take the reserve of the target.
 func (r DrillRequest) Fits(needGiB, freeGiB, totalGiB float64) error {
-	if reserve := r.Reserve * totalGiB; freeGiB-needGiB < reserve { //mutant:drill-fills-the-target
-		return fmt.Errorf("%w: the copies need %.1f GiB at site %s, which has %.1f GiB free and keeps %.1f GiB for replication: add space, or drill fewer volumes with --sample",
+	reserve := r.Reserve * totalGiB
+	if freeGiB-needGiB < reserve { //mutant:drill-fills-the-target
+		return fmt.Errorf("%w: the copies need %.1f GiB at site %s, which has %.1f GiB free "+
+			"and keeps %.1f GiB for replication: add space, or drill fewer volumes with --sample",
 			syscall.ENOSPC, needGiB, r.Target, freeGiB, reserve)
 	}
 	return nil
@@ -60,7 +62,7 @@ type DrillCopy struct {
 	Equal    bool          // it has the volume's bytes, as far as they were compared
 	Compared int64         // bytes
 	Age      time.Duration // how far the replica was behind, at most; negative if unknown
-	Problem  string        // what is wrong and how to mend it; the agent keeps 255 bytes
+	Problem  string        // what is wrong and how to fix it; the agent keeps 255 bytes
 }
 
 // Drill names the work of one call in a drill.
@@ -83,28 +85,38 @@ const (
 
 // BeginDrill makes the driver copy and compare volumes, and returns a result for each.
 func (h *Host) BeginDrill(ctx context.Context, d Drill) (copies []DrillCopy, err error) {
-	err = h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) (err error) {
+	err = h.retryDrillCall(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) (err error) {
 		copies, err = driver.BeginDrill(ctx, req)
-		return oneForEach(len(copies), req, err)
+		if err != nil {
+			return err
+		}
+		return checkResultCount(len(copies), req)
 	})
 	return copies, err
 }
 
 // ConnectDrill returns the connection info of the copy of each volume. It may hold secrets.
 func (h *Host) ConnectDrill(ctx context.Context, d Drill) (all []json.RawMessage, err error) {
-	err = h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) (err error) {
+	err = h.retryDrillCall(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) (err error) {
 		all, err = driver.ConnectDrill(ctx, req)
-		for i := 0; err == nil && i < len(all); i++ {
-			err = CheckConnection(all[i])
+		if err != nil {
+			return err
 		}
-		return oneForEach(len(all), req, err)
+		for _, connection := range all {
+			if err := CheckConnection(connection); err != nil {
+				return err
+			}
+		}
+		return checkResultCount(len(all), req)
 	})
 	return all, err
 }
 
-// connectTwin is [Host.Connect] for the disk of a twin. Only a call of the drill learns the volume's id.
-func (h *Host) connectTwin(ctx context.Context, c *fsm.TwinCopy) (json.RawMessage, error) {
-	all, err := h.ConnectDrill(ctx, Drill{ID: c.Run.ID, Cluster: c.Run.Cluster, Target: c.Run.Target, Volumes: []string{c.Volume}})
+// connectTestInstance is [Host.Connect] for the disk of a test instance.
+// Only a call of the drill learns the volume's id.
+func (h *Host) connectTestInstance(ctx context.Context, c *fsm.TwinCopy) (json.RawMessage, error) {
+	drill := Drill{ID: c.Run.ID, Cluster: c.Run.Cluster, Target: c.Run.Target, Volumes: []string{c.Volume}}
+	all, err := h.ConnectDrill(ctx, drill)
 	if err != nil {
 		return nil, err
 	}
@@ -113,39 +125,45 @@ func (h *Host) connectTwin(ctx context.Context, c *fsm.TwinCopy) (json.RawMessag
 
 // EndDrill makes the driver remove what drills have left.
 func (h *Host) EndDrill(ctx context.Context, d Drill) error {
-	return h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) error { return driver.EndDrill(ctx, req) })
+	return h.retryDrillCall(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) error {
+		return driver.EndDrill(ctx, req)
+	})
 }
 
-func oneForEach(results int, req DrillRequest, err error) error {
-	if err == nil && results != len(req.Volumes) {
+func checkResultCount(results int, req DrillRequest) error {
+	if results != len(req.Volumes) {
 		return fmt.Errorf("the driver returned %d results for %d volumes", results, len(req.Volumes))
 	}
-	return err
+	return nil
 }
 
-// drill makes one call through the gate. It repeats a call whose driver was lost, because that
+// drillCall calls one method of a [Driller].
+type drillCall func(context.Context, Driller, DrillRequest) error
+
+// retryDrillCall makes one call through the gate. It repeats a call whose driver was lost, because that
 // says nothing about the replicas.
-func (h *Host) drill(ctx context.Context, d Drill, call func(context.Context, Driller, DrillRequest) error) error {
+func (h *Host) retryDrillCall(ctx context.Context, d Drill, call drillCall) error {
 	w, err := h.workerIn(d.Cluster)
 	if err != nil {
 		return err
 	}
 	for range drillTries {
-		if err = w.drill(ctx, d, call); !errors.Is(err, ErrDriverLost) && !errors.Is(err, fsm.ErrBehind) {
+		err = w.callDriller(ctx, d, call)
+		if !errors.Is(err, ErrDriverLost) && !errors.Is(err, fsm.ErrBehind) {
 			break
 		}
 	}
 	return err
 }
 
-func (w *worker) drill(ctx context.Context, d Drill, call func(context.Context, Driller, DrillRequest) error) error {
-	patience, cancel := context.WithTimeout(ctx, drillAdmission)
+func (w *worker) callDriller(ctx context.Context, d Drill, call drillCall) error {
+	waiting, cancel := context.WithTimeout(ctx, drillAdmission)
 	defer cancel()
-	w.gate.await(patience, fsm.CallVolume, func(*fsm.State) bool { return true })
+	w.gate.await(waiting, fsm.CallVolume, func(*fsm.State) bool { return true })
 	if err := w.gate.admits(fsm.CallVolume); err != nil {
 		return fmt.Errorf("%s does not serve: %w", w.svc.Host, err)
 	}
-	return w.askFor(ctx, fsm.CallVolume, func(ctx context.Context, driver Driver, token Token) error {
+	return w.requestCall(ctx, fsm.CallVolume, func(ctx context.Context, driver Driver, token Token) error {
 		driller, ok := driver.(Driller)
 		if !ok || !driver.Capabilities().Drill {
 			return fmt.Errorf("the driver of %s cannot drill: %w", w.svc.Host, errors.ErrUnsupported)

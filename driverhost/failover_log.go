@@ -7,9 +7,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// progress is the state of a cluster's failover and freeze, as far as the node's log reports
-// it.
-type progress struct {
+// failoverSummary is the part of a cluster's failover and freeze that the node logs.
+type failoverSummary struct {
 	failover, mode, from, target, group string
 	phase                               fsm.Phase
 	executor, problem                   string
@@ -17,39 +16,50 @@ type progress struct {
 	frozen, held                        bool
 }
 
-// logProgress logs each step of a failover of this service's cluster, and each freeze, until
+// logFailovers logs each step of a failover of this service's cluster, and each freeze, until
 // ctx ends. Operators look at the log first. Steps that follow each other quickly may be
 // logged as one.
-func (w *worker) logProgress(ctx context.Context) {
-	last, first := progress{}, true
+func (w *worker) logFailovers(ctx context.Context) {
+	var last failoverSummary
+	first := true
 	for ctx.Err() == nil {
-		now := last
-		changed := w.state.View(func(s *fsm.State) { now = progressOf(s, w.clusterName(s)) })
-		if old := first && now.phase.Terminal() && !now.held; now != last && !old { //mutant:course-not-told
+		var now failoverSummary
+		changed := w.state.View(func(s *fsm.State) { now = summarizeFailover(s, w.clusterName(s)) })
+		endedBeforeStart := first && now.phase.Terminal() && !now.held
+		if now != last && !endedBeforeStart { //mutant:course-not-told
 			w.logChange(last, now)
 		}
-		last, first = now, false
+		last = now
+		first = false
 		receive(ctx, changed)
 	}
 }
 
-func progressOf(s *fsm.State, cluster string) progress {
+func summarizeFailover(s *fsm.State, cluster string) failoverSummary {
 	cl, _ := s.Cluster(cluster)
 	f, _ := s.Failover(cl.Failover)
-	return progress{
+	return failoverSummary{
 		failover: f.ID, mode: string(f.Mode), from: f.From, target: f.Target, group: f.Group, phase: f.Phase,
-		executor: f.Executor, problem: explain.Refusal(f.Error), attempt: f.Attempt, epoch: cl.Epoch, frozen: cl.Frozen, held: cl.Held,
+		executor: f.Executor, problem: explain.Refusal(f.Error), attempt: f.Attempt,
+		epoch: cl.Epoch, frozen: cl.Frozen, held: cl.Held,
 	}
 }
 
-func (w *worker) logChange(last, now progress) {
+func (w *worker) logChange(last, now failoverSummary) {
 	if now.frozen != last.frozen {
 		w.logger.Info("cluster frozen or thawed", "frozen", now.frozen)
 	}
-	if last.frozen, last.epoch = now.frozen, now.epoch; now == last || now.failover == "" {
+
+	// A freeze or a new epoch alone is not a step of the failover.
+	last.frozen = now.frozen
+	last.epoch = now.epoch
+	if now == last || now.failover == "" {
 		return // no change, or the cluster is gone
 	}
-	args := []any{"failover", now.failover, "phase", now.phase, "mode", now.mode, "from", now.from, "to", now.target, "epoch", now.epoch}
+	args := []any{
+		"failover", now.failover, "phase", now.phase, "mode", now.mode,
+		"from", now.from, "to", now.target, "epoch", now.epoch,
+	}
 	if now.group != "" {
 		args = append(args, "group", now.group)
 	}

@@ -9,19 +9,20 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // reportOutcome reports how an attempt ended: the target is promoted, the driver guarantees
 // that nothing is promoted, or the outcome is unknown.
-func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcome) error {
-	ctx, stop := w.outliveDriver(ctx, out.err) //mutant:lost-driver-cancels-the-report
+func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
+	ctx, stop := w.outcomeContext(ctx, out.err) //mutant:lost-driver-cancels-the-report
 	defer stop()
 	switch {
 	case out.err == nil:
-		return w.complete(ctx, a, out)
-	case refuses(out.err), out.reopened:
+		return w.commitSwitch(ctx, a, out)
+	case isRefusal(out.err), out.reopened:
 		return w.reportRefusal(ctx, a, out)
 	}
 	event := "promotion ended, outcome unknown"
@@ -32,10 +33,12 @@ func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcom
 	return w.endAttempt(ctx, a, out)
 }
 
-// outliveDriver returns a context that ends with ctx, but later if the driver is lost. Without its
-// report, this member would repeat the attempt, and no other would get its turn. An agent that is
-// stopping waits only two seconds.
-func (w *worker) outliveDriver(ctx context.Context, failure error) (_ context.Context, stop func()) {
+// shutdownReportGrace is how long a stopping agent still tries to report an outcome.
+const shutdownReportGrace = 2 * time.Second
+
+// outcomeContext returns a context that ends with ctx, but later if the driver is lost.
+// Without its report, this member would repeat the attempt, and no other member would get a turn.
+func (w *worker) outcomeContext(ctx context.Context, failure error) (_ context.Context, stop func()) {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, ErrDriverLost) {
 		return ctx, func() {}
 	}
@@ -50,7 +53,7 @@ func (w *worker) outliveDriver(ctx context.Context, failure error) (_ context.Co
 			case <-w.stopped:
 			case <-longer.Done():
 			}
-			receive(longer, time.After(2*time.Second))
+			_ = sleep.For(longer, shutdownReportGrace)
 		}
 	})
 	return longer, func() {
@@ -59,43 +62,47 @@ func (w *worker) outliveDriver(ctx context.Context, failure error) (_ context.Co
 	}
 }
 
-// refuses reports whether err is the driver's guarantee that nothing is promoted.
-func refuses(err error) bool {
+// isRefusal reports whether err is the driver's guarantee that nothing is promoted.
+func isRefusal(err error) bool {
 	return errors.Is(err, ErrInvalidReplicationTarget) || errors.Is(err, ErrUnableToFailOver) //mutant:unknown-reported-as-refusal
 }
 
-func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcome) error {
+func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
 	refusal := fsm.UnableToFailOver
 	switch {
 	case errors.Is(out.err, ErrInvalidReplicationTarget):
 		refusal = fsm.InvalidReplicationTarget
-	case !refuses(out.err):
+	case !isRefusal(out.err):
 		refusal = fsm.NotBegun
 	}
 	w.logger.Warn("driver refused the failover", "failover", a.task.Failover, "error", out.err)
+
+	// Stage the volumes that could not be reopened, so that the refusal commits their errors with it.
 	var unopened []fsm.VolumeResult
 	if out.reopened && w.supports(fsm.FailoverRefused{Results: 1}) {
 		var err error
-		if unopened, err = w.resultsOf(ctx, out.result); err != nil {
+		unopened, err = w.resultsOf(ctx, out.result)
+		if err != nil {
 			return err
 		}
 	}
 	for chunk := range slices.Chunk(unopened, stageChunk) {
-		if err := w.stage(ctx, a, chunk); err != nil {
+		if err := w.stageResults(ctx, a, chunk); err != nil {
 			return err
 		}
 	}
 	return w.report(ctx, fsm.FailoverRefused{
-		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim,
-		Refusal: refusal, Error: text(out.err.Error()), Reopened: out.reopened, OldSite: out.oldSite, Results: uint64(len(unopened)),
+		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
+		Refusal: refusal, Error: sanitizeText(out.err.Error()),
+		Reopened: out.reopened, OldSite: out.oldSite, Results: uint64(len(unopened)),
 	})
 }
 
 // endAttempt reports an attempt without a result.
-func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, out outcome) error {
+func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
 	return w.report(ctx, fsm.AttemptEnded{
-		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim,
-		NotBegun: errors.Is(out.err, ErrNotBegun), Error: text(out.err.Error()), LeaseLost: out.lapsed,
+		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
+		NotBegun: errors.Is(out.err, ErrNotBegun), Error: sanitizeText(out.err.Error()), LeaseLost: out.leaseLost,
 	})
 }
 
@@ -103,48 +110,48 @@ func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, out outcome) 
 // a log entry.
 const stageChunk = 1000
 
-// stagedAtOnce is how many of these commands share a round through the log. More would delay
+// stageConcurrency is how many of these commands share a round through the log. More would delay
 // the commands of others.
-const stagedAtOnce = 3
+const stageConcurrency = 3
 
-// complete stages the results, then commits the switch. If the state rejects the results,
-// complete ends the attempt, because the same call would return them again.
-func (w *worker) complete(ctx context.Context, a claimedAttempt, out outcome) error {
+// commitSwitch stages the results, then commits the switch. If the state rejects the results,
+// the attempt ends, because the same call would return them again.
+func (w *worker) commitSwitch(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
 	results, err := w.resultsOf(ctx, out.result)
 	if err != nil {
 		return err
 	}
-	for round := range slices.Chunk(results, stagedAtOnce*stageChunk) {
-		if err := w.stageAll(ctx, a, round); err != nil {
+	for round := range slices.Chunk(results, stageConcurrency*stageChunk) {
+		if err := w.stageConcurrently(ctx, a, round); err != nil {
 			w.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
 			if code := fsm.CodeOf(err); code == fsm.ErrTooLarge || code == fsm.ErrInvalid {
-				return w.endAttempt(ctx, a, outcome{err: err})
+				return w.endAttempt(ctx, a, promotionOutcome{err: err})
 			}
 			return err
 		}
 	}
 	return w.report(ctx, fsm.FailoverCompleted{
-		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim, Results: uint64(len(results)), OldSite: out.oldSite,
-		Recovery: w.recoveryOf(a, out.result),
+		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
+		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: w.recoveryOf(a, out.result),
 	})
 }
 
-// stageAll commits the chunks of results at the same time, and returns the first error.
-func (w *worker) stageAll(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
+// stageConcurrently commits the chunks of results at the same time, and returns the first error.
+func (w *worker) stageConcurrently(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
 	chunks := slices.Collect(slices.Chunk(results, stageChunk))
 	errs := make([]error, len(chunks))
 	var staging sync.WaitGroup
 	for i, chunk := range chunks {
-		staging.Go(func() { errs[i] = w.stage(ctx, a, chunk) })
+		staging.Go(func() { errs[i] = w.stageResults(ctx, a, chunk) })
 	}
 	staging.Wait()
 	return cmp.Or(errs...)
 }
 
-// stage commits results.
-func (w *worker) stage(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
+// stageResults commits results.
+func (w *worker) stageResults(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
 	err := reportList(ctx, w, results, func(part []fsm.VolumeResult) fsm.Command {
-		return fsm.StageResults{Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim, Results: part}
+		return fsm.StageResults{Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex, Results: part}
 	})
 	if err != nil {
 		return fmt.Errorf("stage results: %w", err)
@@ -155,7 +162,7 @@ func (w *worker) stage(ctx context.Context, a claimedAttempt, results []fsm.Volu
 // resultsOf returns one result for each volume. If the driver reports a volume twice, the
 // last result counts.
 func (w *worker) resultsOf(ctx context.Context, result FailoverResult) ([]fsm.VolumeResult, error) {
-	at := make(map[string]int, len(result.Volumes))
+	indexByID := make(map[string]int, len(result.Volumes))
 	var results []fsm.VolumeResult
 	for _, r := range result.Volumes {
 		update, err := w.updateOf(ctx, r.VolumeUpdate)
@@ -163,30 +170,30 @@ func (w *worker) resultsOf(ctx context.Context, result FailoverResult) ([]fsm.Vo
 			return nil, err
 		}
 		if r.Error != "" && update.ReplicationExtendedStatus == "" {
-			update.ReplicationExtendedStatus = text(r.Error)
+			update.ReplicationExtendedStatus = sanitizeText(r.Error)
 		}
 		if r.RolledBack { // the failover's record names only the first ones, and none before log format 5
 			w.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
 		}
-		next := kept(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
-		if i, again := at[r.VolumeID]; again {
+		next := storableResult(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
+		if i, seen := indexByID[r.VolumeID]; seen {
 			results[i] = next
 			continue
 		}
-		at[r.VolumeID] = len(results)
+		indexByID[r.VolumeID] = len(results)
 		results = append(results, next)
 	}
 	return results, nil
 }
 
-// kept returns r in a form that the log accepts. If the driver's data for a volume are
+// storableResult returns r in a form that the log accepts. If the driver's data for a volume are
 // invalid or too large, only that volume counts as failed.
-func kept(r fsm.VolumeResult) fsm.VolumeResult {
+func storableResult(r fsm.VolumeResult) fsm.VolumeResult {
 	err := fsm.Check(fsm.Meta{}, fsm.StageResults{Results: []fsm.VolumeResult{r}})
 	if err == nil {
 		return r
 	}
 	return fsm.VolumeResult{VolumeID: r.VolumeID, Failed: true, VolumeUpdate: fsm.VolumeUpdate{
-		ReplicationExtendedStatus: text("cannot store the driver's data for the volume: " + explain.Error(err)),
+		ReplicationExtendedStatus: sanitizeText("cannot store the driver's data for the volume: " + explain.Error(err)),
 	}}
 }

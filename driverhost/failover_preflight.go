@@ -15,12 +15,13 @@ import (
 // A planned failover adds [SlowSite], because the check can refuse it.
 const reachTimeout = 5 * time.Second
 
-// Reaches returns why this node's service in a cluster could not execute a planned
-// failover between two sites. It returns nil if the service has a driver, and the driver
-// can write the storage that the cluster has at the target, and can read that of the site
-// to close. An empty name of the latter skips its check. It returns [fsm.ErrNotFound] if
-// the node has no service in the cluster. [OutOfReach] tells which site is the reason.
-// It waits for the sites of [WithAwaited], unless they have been unreachable for [SlowSite] already.
+// Reaches checks whether this node's member of a cluster could execute a planned failover. The member
+// needs a driver that can write to the cluster's storage at the target, and can read the site to demote.
+// If from is empty, only the target is checked.
+//
+// Reaches returns [fsm.ErrNotFound] if the node has no member in the cluster. For other errors,
+// [OutOfReach] tells which site is the cause. Reaches waits for the sites of [WithAwaited], unless they
+// have already been unreachable for [SlowSite].
 func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	w, err := h.workerIn(cluster)
 	if err != nil {
@@ -33,71 +34,74 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	if from != "" {
 		limit += SlowSite
 	}
-	ctx, cancel := context.WithTimeout(WithAwaited(ctx, slices.DeleteFunc(Awaited(ctx), w.longAway)), limit)
+	awaited := slices.DeleteFunc(Awaited(ctx), w.isLongUnreachable)
+	ctx, cancel := context.WithTimeout(WithAwaited(ctx, awaited), limit)
 	defer cancel()
-	found, err := w.sitesNow(ctx)
+	found, err := w.readSitesNow(ctx)
 	if err != nil {
 		return err
 	}
-	if err := w.promotable(found, to); err != nil {
+	if err := w.checkPromotable(found, to); err != nil {
 		return err
 	}
 	for _, r := range found {
 		if r.BackendID == from && r.Identity == "" { //mutant:closes-a-lost-site
-			return outOfReach(from, cmp.Or(r.Error, "it does not answer"))
+			return siteRefusal(from, cmp.Or(r.Error, "the site does not answer"))
 		}
 	}
 	return nil
 }
 
-// longAway reports whether a site has been unreachable for longer than a stall lasts.
-func (w *worker) longAway(backendID string) bool {
+// isLongUnreachable reports whether a site has been unreachable for longer than a stall lasts.
+func (w *worker) isLongUnreachable(backendID string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	since, away := w.awaySince[backendID]
-	return away && time.Since(since) > SlowSite
+	since, unreachable := w.awaySince[backendID]
+	return unreachable && time.Since(since) > SlowSite
 }
 
-// sitesNow reads the sites with the open driver, if there is one. The service's own reader
+// readSitesNow reads the sites with the open driver, if there is one. The service's own reader
 // starts a process, which is too much for each of a hundred clusters in a disaster.
-func (w *worker) sitesNow(ctx context.Context) ([]SiteReport, error) {
+func (w *worker) readSitesNow(ctx context.Context) ([]SiteReport, error) {
 	if open := w.driverSites.Load(); open != nil {
 		return (*open)(ctx)
 	}
-	defer w.starts.turn(ctx)()
+	defer w.starts.acquire(ctx)()
 	return w.svc.Sites(ctx)
 }
 
-// promotable returns why a site, as the driver has found it, could not be promoted.
-func (w *worker) promotable(found []SiteReport, backendID string) error {
+// checkPromotable returns why a site, as the driver has found it, could not be promoted.
+func (w *worker) checkPromotable(found []SiteReport, backendID string) error {
 	bound := w.identity(backendID)
 	for _, r := range found {
 		switch {
 		case r.BackendID != backendID:
+			continue
 		case r.Identity == "":
-			return outOfReach(backendID, cmp.Or(r.Error, fmt.Sprintf("site %s is not set up", backendID)))
+			return siteRefusal(backendID, cmp.Or(r.Error, fmt.Sprintf("site %s is not set up", backendID)))
 		case bound != "" && bound != r.Identity: //mutant:reached-by-another-storage
-			return outOfReach(backendID, fmt.Sprintf("%s: site %s is storage %s, but the cluster has storage %s there", errForeign, backendID, r.Identity, bound))
+			return siteRefusal(backendID, fmt.Sprintf("%s: site %s is storage %s, but the cluster has storage %s there",
+				errForeign, backendID, r.Identity, bound))
 		case r.Error != "": //mutant:unwritable-target-reached
-			return outOfReach(backendID, r.Error)
+			return siteRefusal(backendID, r.Error)
 		default:
 			return nil
 		}
 	}
-	return outOfReach(backendID, fmt.Sprintf("site %s is not configured", backendID))
+	return siteRefusal(backendID, fmt.Sprintf("site %s is not configured", backendID))
 }
 
 // fieldSite is the field of a refusal that is about a site. It survives the way from one
 // node to another.
 const fieldSite = "backend_id"
 
-func outOfReach(backendID, reason string) error {
+func siteRefusal(backendID, reason string) error {
 	return &fsm.Refusal{Code: fsm.ErrConflict, Field: fieldSite, Value: backendID, Message: reason}
 }
 
 // OutOfReach reports whether an error of [Host.Reaches] is about that site itself, and not
 // about the other one, the service or the question. A service that does not reach the
-// target could not follow a failover either.
+// target could not serve after a failover either.
 func OutOfReach(err error, backendID string) bool {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
 	return ok && refusal.Field == fieldSite && refusal.Value == backendID

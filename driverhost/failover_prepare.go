@@ -10,7 +10,7 @@ import (
 // Preparer is a driver with the capability Prepare.
 type Preparer interface {
 	// Prepare does what it can for a planned failover while the active site still serves, so that
-	// Demote has less to do. It must close nothing, and leave the token as it is: the request has
+	// Demote has less to do. It must demote nothing, and leave the token as it is: the request has
 	// that of the present epoch. Its context ends after about two seconds, and the drain waits for
 	// its return. An error is only logged. The failover may never begin, or another member may execute it.
 	Prepare(ctx context.Context, req DemoteRequest) error
@@ -36,17 +36,19 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
 		return err
 	}
-	if !w.can().Prepare {
+	if !w.lastCapabilities().Prepare {
 		return nil // the failover need not wait until the driver has time
 	}
-	done, err := w.submit(ctx, fsm.CallLook, func(ctx context.Context, driver Driver, token Token) error {
+	done, err := w.submitRequest(ctx, fsm.CallLook, func(ctx context.Context, driver Driver, token Token) error {
 		preparer, ok := driver.(Preparer)
 		if !ok || !driver.Capabilities().Prepare { // it may have been replaced meanwhile
 			return nil
 		}
-		volumes, _, groups := w.describer(ctx, driver).moving(p.Cluster, p.Group, p.Target)
+		volumes, _, groups := w.describer(ctx, driver).failoverScope(p.Cluster, p.Group, p.Target)
 		active, _ := following(volumes)
-		err := preparer.Prepare(ctx, DemoteRequest{Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups})
+		err := preparer.Prepare(ctx, DemoteRequest{
+			Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups,
+		})
 		if ctx.Err() != nil {
 			w.logger.Info("preparation cancelled, failover continues", "failover", p.ID)
 		} else if err != nil {

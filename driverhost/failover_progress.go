@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -23,11 +24,11 @@ func (w *worker) commitProgress(claimed context.Context, a claimedAttempt) (noti
 		}
 	}
 
-	report := fsm.PromotionProgressed{Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim}
+	report := fsm.PromotionProgressed{Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex}
 	ctx, cancel := context.WithCancel(claimed)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for receive(ctx, pending) && receive(ctx, time.After(progressDelay)) {
+		for receive(ctx, pending) && sleep.For(ctx, progressDelay) == nil {
 			if !w.supports(report) {
 				continue // until the upgrade is finalized, the timeout covers the whole attempt
 			}

@@ -49,7 +49,7 @@ func offersOf(offers map[string][]string) (pairs []fsm.KeyValue) {
 	for _, key := range slices.Sorted(maps.Keys(offers)) {
 		for _, value := range slices.Compact(slices.Sorted(slices.Values(offers[key]))) {
 			size := len(key) + len(value)
-			matchable := key != "" && value != "" && key == label(key) && value == label(value)
+			matchable := key != "" && value != "" && key == sanitizeLabel(key) && value == sanitizeLabel(value)
 			if matchable && size <= room && len(pairs) < fsm.MaxCapabilities {
 				pairs, room = append(pairs, fsm.KeyValue{Key: key, Value: value}), room-size
 			}

@@ -65,14 +65,14 @@ func (w *worker) noteStuck(stuck bool) {
 
 // noteProblem records why no driver of the service works; empty means that one does.
 func (w *worker) noteProblem(problem string) {
-	problem = text(problem)
+	problem = sanitizeText(problem)
 	w.note(func(c *condition) { c.problem = &problem })
 }
 
 // noteRefused records why the log rejects the service's registration; empty means that it
 // does not.
 func (w *worker) noteRefused(why string) {
-	why = text(why)
+	why = sanitizeText(why)
 	w.mu.Lock()
 	same := w.condition.refused != nil && *w.condition.refused == why || w.condition.refused == nil && why == ""
 	w.mu.Unlock()
@@ -208,7 +208,7 @@ func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{
 		case trouble != nil && svc.Error != *trouble:
 			report = fsm.ReportServiceError{Host: w.svc.Host, Error: *trouble}
 		default:
-			report = now.owedForLocks(s, &svc)
+			report = now.nextLockCommand(s, &svc)
 			if report == nil {
 				report = now.owedAbilities(s, &svc)
 			}

@@ -76,14 +76,14 @@ func configured(stats *Stats, set PoolSettings) (pools []Pool, omitted int) {
 	for _, p := range reported {
 		p.Reserved = min(100, max(0, cmp.Or(set.Reserved, p.Reserved)))
 		p.Filter, p.Goodness = function(cmp.Or(set.Filter, p.Filter)), function(cmp.Or(set.Goodness, p.Goodness))
-		if p.Ratio = label(cmp.Or(set.Ratio, p.Ratio)); len(stats.Pools) > 0 || p.Reserved > 0 {
+		if p.Ratio = sanitizeLabel(cmp.Or(set.Ratio, p.Ratio)); len(stats.Pools) > 0 || p.Reserved > 0 {
 			p.Ratio = cmp.Or(p.Ratio, defaultRatio)
 		}
 		room -= len(p.Name) + len(p.Ratio) + len(p.Filter) + len(p.Goodness)
 		for _, offer := range offersOf(p.Offers) {
 			room -= len(offer.Key) + len(offer.Value) + 8 // and their encoding
 		}
-		if room >= 0 && len(pools) < fsm.MaxPools && p.Name == label(p.Name) && (p.Name != "" || len(reported) == 1) {
+		if room >= 0 && len(pools) < fsm.MaxPools && p.Name == sanitizeLabel(p.Name) && (p.Name != "" || len(reported) == 1) {
 			pools = append(pools, p)
 		}
 	}
@@ -154,8 +154,8 @@ func (w *worker) noteSpace(before *fsm.State, told uint64, at time.Time, pools [
 // figuresOf returns the figures that the functions of a pool read.
 func figuresOf(p Pool) (read []fsm.KeyValue) {
 	for _, name := range slices.Sorted(maps.Keys(p.Figures)) {
-		if name == label(name) && len(read) < maxFigures && reads(p.Filter+" "+p.Goodness, "capabilities."+name) {
-			read = append(read, fsm.KeyValue{Key: name, Value: label(p.Figures[name])})
+		if name == sanitizeLabel(name) && len(read) < maxFigures && reads(p.Filter+" "+p.Goodness, "capabilities."+name) {
+			read = append(read, fsm.KeyValue{Key: name, Value: sanitizeLabel(p.Figures[name])})
 		}
 	}
 	return read

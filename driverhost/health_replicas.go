@@ -116,7 +116,7 @@ func (c *replicaCensus) report(replicas []*ReplicaStats, linkLag time.Duration) 
 			}
 		}
 		if len(report.Worst) < maxListedReplicas {
-			report.Worst = append(report.Worst, preflight.Replica{VolumeID: v.ID, Problem: problem, RecoveryPoint: r.RecoveryPoint, Error: label(r.Error)})
+			report.Worst = append(report.Worst, preflight.Replica{VolumeID: v.ID, Problem: problem, RecoveryPoint: r.RecoveryPoint, Error: sanitizeLabel(r.Error)})
 		}
 
 		if problem == "" {

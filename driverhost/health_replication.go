@@ -86,7 +86,7 @@ const maxSetupFaults = 16
 func setupFaultsOf(faults []SetupFault) []preflight.SetupFault {
 	var shown []preflight.SetupFault
 	for _, f := range faults[:min(len(faults), maxSetupFaults)] {
-		shown = append(shown, preflight.SetupFault{Code: label(string(f.Code)), BackendID: label(f.BackendID), Message: text(f.Message), Remedy: text(f.Remedy)})
+		shown = append(shown, preflight.SetupFault{Code: sanitizeLabel(string(f.Code)), BackendID: sanitizeLabel(f.BackendID), Message: sanitizeText(f.Message), Remedy: sanitizeText(f.Remedy)})
 	}
 	return shown
 }

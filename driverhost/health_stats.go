@@ -116,7 +116,7 @@ func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
 // reportUnusable reports why the site that the driver was told is unusable, unless the
 // state already shows an error. Told is from before the measurement, which may outlast a failover.
 func (w *worker) reportUnusable(ctx context.Context, told uint64, problem error) error {
-	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error()), Serving: true} //mutant:serving-not-said
+	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: sanitizeText(problem.Error()), Serving: true} //mutant:serving-not-said
 	owed := false
 	w.state.View(func(s *fsm.State) {
 		svc, _ := s.Service(w.svc.Host)

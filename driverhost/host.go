@@ -141,7 +141,7 @@ func New(cfg Config) (*Host, error) {
 		cfg.SourcePeers = cfg.Lenders
 	}
 	h := &Host{state: cfg.State, backups: cfg.Backups}
-	starts := newStarts()
+	starts := newStartLimiter()
 	for _, svc := range cfg.Services {
 		if svc.Host == "" || svc.Open == nil || svc.Sites == nil || svc.Lease == nil {
 			return nil, fmt.Errorf("service %q: host, open, sites and lease are required", svc.Host)

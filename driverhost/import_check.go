@@ -68,7 +68,7 @@ func (w *worker) checkBatch(ctx context.Context, driver Process) error {
 	case admitted.Err() != nil:
 		return context.Cause(admitted)
 	case err != nil:
-		batch.Report.Error = text(err.Error()) //mutant:failed-check-passes
+		batch.Report.Error = sanitizeText(err.Error()) //mutant:failed-check-passes
 	case batch.Report.Done && batch.Site != fsm.DefaultBackendID:
 		batch.Report.OldSite = oldSite(driver.Capabilities(), fsm.Forced, "") // Cinder does not say how it left the site
 	}
@@ -95,7 +95,7 @@ func flawsOf(ctx context.Context, driver Process, active string, req InheritRequ
 	defer cancel(context.Canceled)
 	ctx, stopTimeout := afterNoProgress(ctx, checkWithin, func() { cancel(errNoAnswer) })
 	defer stopTimeout()
-	ctx, stopKill := afterNoProgress(ctx, checkWithin+answerWithin, driver.Kill)
+	ctx, stopKill := afterNoProgress(ctx, checkWithin+responseTimeout, driver.Kill)
 	defer stopKill()
 	if inheritor, ok := driver.(Inheritor); ok && driver.Capabilities().Inherit {
 		if flaws, err := inheritor.Inherit(ctx, req); !errors.Is(err, errors.ErrUnsupported) {
@@ -130,12 +130,12 @@ func noteFlaws(report *fsm.ReportChecked, req InheritRequest, flaws []Flaw) erro
 		case !known: // the log would drop it, and the import would look sound
 			return fmt.Errorf("the driver reports a flaw of %.80q, which is not the id of a record in its request: %s", flaw.ID, flaw.Problem)
 		case len(report.Findings) < mostFindings:
-			finding.Kind, finding.Detail = findingKind(flaw.Kind), label(text(flaw.Problem))
+			finding.Kind, finding.Detail = findingKind(flaw.Kind), sanitizeLabel(sanitizeText(flaw.Problem))
 			report.Findings = append(report.Findings, finding)
 		}
 	}
 	slices.Sort(unchecked)
-	report.Unchecked = text(strings.Join(slices.Compact(unchecked), "; "))
+	report.Unchecked = sanitizeText(strings.Join(slices.Compact(unchecked), "; "))
 	return nil
 }
 

@@ -33,7 +33,7 @@ func (e jobEnv) reportBackupHealth(ctx context.Context, id string, readErr error
 	}
 	cmd := fsm.ReportBackup{Host: e.host, ID: id}
 	if readErr != nil {
-		cmd.Error = text(readErr.Error())
+		cmd.Error = sanitizeText(readErr.Error())
 	}
 	if err := e.member.report(ctx, cmd); err != nil {
 		e.logger.Warn("result of a backup check not recorded", "backup", id, "error", err)

@@ -148,7 +148,7 @@ func (j *job) awaitReplica(ctx context.Context) error {
 			if target.Healthy && stats.Replicated(storageID, target.BackendID, since) { //mutant:older-replica-counts
 				return nil
 			}
-			problem = cmp.Or(problem, text(target.Error))
+			problem = cmp.Or(problem, sanitizeText(target.Error))
 			allUnknown = allUnknown && target.Unknown && target.Error == ""
 		}
 		if allUnknown {

@@ -100,7 +100,7 @@ func (j *job) copyUnlessFinished(ctx context.Context, copyData func(context.Cont
 // commitFailure records that the job has failed. It returns the failure, or the error of the commit.
 func (j *job) commitFailure(ctx context.Context, failure error) error {
 	next := j.progress
-	next.Error = text(failure.Error())
+	next.Error = sanitizeText(failure.Error())
 	next.Cause = causeOf(failure)
 	if err := j.commitProgress(ctx, next); err != nil {
 		return err

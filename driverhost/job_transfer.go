@@ -43,7 +43,7 @@ func (j *job) callWithRetry(ctx context.Context, call func(context.Context) erro
 		finished <- retryWhileUnavailable(ctx, logger, "store", j.transfer.done.Load, func() error {
 			err := call(ctx)
 			if isRetryable(err) {
-				j.transfer.waitReason.Store(new(text(err.Error())))
+				j.transfer.waitReason.Store(new(sanitizeText(err.Error())))
 			}
 			return err
 		})

@@ -12,7 +12,7 @@ func (w *worker) asideOf(r SiteReport) fsm.Aside {
 	if r.Aside.Copies == 0 || !w.supports(fsm.DiscardAside{}) {
 		return fsm.Aside{}
 	}
-	return fsm.Aside{Copies: r.Aside.Copies, Mark: label(r.Aside.Mark), Note: text(r.Aside.Where)}
+	return fsm.Aside{Copies: r.Aside.Copies, Mark: sanitizeLabel(r.Aside.Mark), Note: sanitizeText(r.Aside.Where)}
 }
 
 // discard deletes what operators have given up. Every member tries, and the next report of the

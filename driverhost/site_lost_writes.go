@@ -17,7 +17,7 @@ func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesReq
 	}
 	ctx, cancel := WithProgressTimeout(ctx, lostWritesTimeout)
 	defer cancel()
-	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) error {
+	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) error {
 		rescuer, err := offered[Rescuer](driver, driver.Capabilities().Rescue, "rescue")
 		if err != nil {
 			return err

@@ -101,7 +101,7 @@ func (w *worker) noteOldSite(ctx context.Context, failing oldSiteErrors, task fs
 	if task.State == fsm.OldSiteUnreachable || last.tries%oldSiteTries > 0 || errors.Is(err, errCannotClose) { //mutant:old-site-stays-out-of-reach
 		return
 	}
-	failed := fsm.SiteFailed{Host: w.svc.Host, BackendID: task.BackendID, Epoch: w.gate.lastTold(), Error: text(err.Error())}
+	failed := fsm.SiteFailed{Host: w.svc.Host, BackendID: task.BackendID, Epoch: w.gate.lastTold(), Error: sanitizeText(err.Error())}
 	if err := w.report(ctx, failed); err != nil {
 		w.logger.Debug("failure at an old site not reported", "site", task.BackendID, "error", err)
 	}
@@ -165,7 +165,7 @@ func (w *worker) callForOldSite(ctx context.Context, driver Driver, task fsm.Sit
 	if err != nil {
 		return nil, fmt.Errorf("resync: %w", err)
 	}
-	report := fsm.SiteResynced{Host: w.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch, AskedIn: task.AskedIn, Remaining: is.Left, Note: text(is.Note)}
+	report := fsm.SiteResynced{Host: w.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch, AskedIn: task.AskedIn, Remaining: is.Left, Note: sanitizeText(is.Note)}
 	shown := false
 	w.state.View(func(s *fsm.State) { shown = s.ResyncShown(report) })
 	if shown {

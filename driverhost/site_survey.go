@@ -27,7 +27,7 @@ const (
 // survey asks the driver where the volumes are, and commits what differs from the records. The
 // driver must have been told its site, so that the storage refuses the calls of earlier epochs.
 func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error {
-	unlock, err := w.lock(ctx, surveyLock)
+	unlock, err := w.acquireLock(ctx, surveyLock)
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (w *worker) promoteAgain(ctx context.Context, driver Driver, task fsm.Task,
 		req.Groups = append(req.Groups, GroupMove{ID: g.ID, From: g.From, Target: g.From})
 	}
 	result, err := driver.Failover(ctx, req)
-	if refuses(err) {
+	if isRefusal(err) {
 		w.logger.Warn("driver does not say where the volumes are, keeping the records", "error", err)
 		return nil
 	}
@@ -208,7 +208,7 @@ func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindRes
 			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: update,
 		})
 		if o := v.Owner; o.Since > 0 && w.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}}) {
-			all.Owners = append(all.Owners, fsm.Owner{ID: v.ID, ProjectID: label(o.ProjectID), UserID: label(o.UserID), Since: fsm.Time(o.Since)})
+			all.Owners = append(all.Owners, fsm.Owner{ID: v.ID, ProjectID: sanitizeLabel(o.ProjectID), UserID: sanitizeLabel(o.UserID), Since: fsm.Time(o.Since)})
 		}
 	}
 	sites := make(map[string]string, len(req.Snapshots))

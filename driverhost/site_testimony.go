@@ -21,5 +21,5 @@ func (h *Host) Sites(ctx context.Context, cluster string) ([]SiteReport, error) 
 	w.testifiedAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, sitesTimeout)
 	defer cancel()
-	return w.sitesNow(ctx)
+	return w.readSitesNow(ctx)
 }

@@ -24,7 +24,7 @@ var errForeign = errors.New("foreign storage")
 // rejects the storage as foreign. The check needs no lease, because a member requests one
 // only after the check has succeeded.
 func (w *worker) checkStorage(ctx context.Context) error {
-	done := w.starts.turn(ctx)
+	done := w.starts.acquire(ctx)
 	attempt, cancel := context.WithTimeout(ctx, sitesTimeout)
 	defer cancel()
 	found, err := w.svc.Sites(attempt)
@@ -97,7 +97,7 @@ func (w *worker) foreign() error {
 func (w *worker) awaitStorage(ctx context.Context) {
 	pause := newBackoff(w.cfg.Retry)
 	var logged lastLogged
-	for w.state.waitUntil(ctx, w.registered) && ctx.Err() == nil {
+	for w.state.waitUntil(ctx, w.isRegistered) && ctx.Err() == nil {
 		err := w.checkStorage(ctx)
 		if err == nil {
 			return

@@ -35,14 +35,14 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 		return nil, err
 	}
 	if disk, ok := w.cfg.State.Applied().TwinCopy(c.VolumeID); ok {
-		return h.connectTwin(ctx, &disk) //mutant:twin-connected-to-the-volume
+		return h.connectTestInstance(ctx, &disk) //mutant:twin-connected-to-the-volume
 	}
 	if w.resting() != nil { // nothing switches, so kept info needs no gate
 		if kept, ok := w.exported(ctx, c); ok {
 			return kept, nil
 		}
 	}
-	err = w.ask(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
+	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
 		if c.Ends && c.All {
 			return w.disconnectAll(ctx, driver, token, c.VolumeID)
 		}

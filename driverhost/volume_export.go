@@ -75,12 +75,12 @@ func (w *worker) exported(ctx context.Context, c Connection) (json.RawMessage, b
 // lockConnection keeps two members from making up different passwords for one volume or one
 // initiator. Taking a lock is a commit, so the state then has every attachment.
 func (w *worker) lockConnection(ctx context.Context, c Connection) (unlock func(), err error) {
-	ofVolume, err := w.lock(ctx, "lockstep volume "+c.VolumeID)
+	ofVolume, err := w.acquireLock(ctx, "lockstep volume "+c.VolumeID)
 	initiator := connectorOf(c).Initiator
 	if err != nil || initiator == "" {
 		return ofVolume, err
 	}
-	ofInitiator, err := w.lock(ctx, label("lockstep initiator "+initiator))
+	ofInitiator, err := w.acquireLock(ctx, sanitizeLabel("lockstep initiator "+initiator))
 	if err != nil {
 		ofVolume()
 		return nil, err

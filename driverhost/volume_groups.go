@@ -58,7 +58,7 @@ type ChangedGroup struct {
 
 // reportsGroups reports whether the driver keeps groups, and the log's format can say so.
 func (w *worker) reportsGroups(s *fsm.State) bool {
-	return w.can().KeepsGroups && s.Supports(fsm.MemberSwitched{KeepsGroups: true}) == nil
+	return w.lastCapabilities().KeepsGroups && s.Supports(fsm.MemberSwitched{KeepsGroups: true}) == nil
 }
 
 // group describes a group. It returns nil if the storage does not keep it.

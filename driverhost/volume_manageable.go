@@ -16,7 +16,7 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 	if err != nil {
 		return nil, err
 	}
-	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
+	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
 		if !driver.Capabilities().Manage {
 			return errCannotManage
 		}
@@ -41,7 +41,7 @@ func (h *Host) ManageableSnapshots(ctx context.Context, cluster, after string, l
 	if err != nil {
 		return nil, err
 	}
-	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
+	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
 		adopter, ok := driver.(SnapshotAdopter)
 		if !ok || !driver.Capabilities().ManageSnapshots {
 			return nil

@@ -122,9 +122,9 @@ func (w *worker) callAlone(ctx context.Context, driver Process, op fsm.Operation
 	if w.losses(op.ID) == 0 {
 		return w.callAdmitted(ctx, driver, op, call)
 	}
-	turn := w.suspect
+	turn := w.isolatedCallSlot
 	if copiesImage(op) {
-		turn = w.suspectCopy
+		turn = w.isolatedCopySlot
 	}
 	select {
 	case turn <- struct{}{}:
@@ -211,7 +211,7 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result)
 		end.Snapshots = &did.snapshots
 	}
 	if did.failure != nil {
-		end.Error = text(did.failure.Error())
+		end.Error = sanitizeText(did.failure.Error())
 		if cause := causeOf(did.failure); w.supports(fsm.EndOperation{Cause: cause}) {
 			end.Cause = cause
 		}
@@ -224,7 +224,7 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result)
 		err = w.report(ctx, end)
 	}
 	if errors.Is(err, fsm.ErrInvalid) || errors.Is(err, fsm.ErrTooLarge) { // repeating the call would return the same result
-		end.Error, end.Update, end.Snapshots = text("cannot store the driver's data for the volume: "+explain.Error(err)), fsm.VolumeUpdate{}, nil
+		end.Error, end.Update, end.Snapshots = sanitizeText("cannot store the driver's data for the volume: "+explain.Error(err)), fsm.VolumeUpdate{}, nil
 		err = w.report(ctx, end)
 	}
 	return err

@@ -22,7 +22,7 @@ type worker struct {
 	cfg    Config
 	state  view
 	gate   *gate
-	starts starts
+	starts startLimiter
 	logger hclog.Logger
 	jobEnv jobEnv
 
@@ -56,33 +56,39 @@ type worker struct {
 	driverSites  atomic.Pointer[SiteReader]   // of the open driver; nil without one
 	capabilities atomic.Pointer[Capabilities] // of the last driver that was opened; nil before the first
 
-	testifiedAt  time.Time     // only [Host.Sites] uses it
-	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
-	endedAt      uint64        // the epoch in which a driver last ended while it was told its site; likewise
-	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
-	requests     chan request  // from callers of the host, for the open driver
-	suspect      chan struct{} // capacity one: serialises operations that have ended a driver process
-	suspectCopy  chan struct{} // the same for copies of images
+	testifiedAt time.Time // only [Host.Sites] uses it
+
+	// Only the task loop uses these.
+	slowSurveys     int    // surveys that timed out
+	driverExitEpoch uint64 // the epoch in which a driver last exited while it was told its site
+
+	// cancelledFor is the forced failover that has cancelled an Open. That failover does not cancel the
+	// next Open, which may be waiting for the first to end.
+	cancelledFor string
+
+	requests         chan request  // from callers of the host, for the open driver
+	isolatedCallSlot chan struct{} // capacity one: serialises operations during which a driver process ended
+	isolatedCopySlot chan struct{} // the same for image copies
 
 	round atomic.Uint64 // of the import, when the driver was opened
 }
 
-func newWorker(cfg Config, svc Service, starts starts, sources *sourceTable) *worker {
+func newWorker(cfg Config, svc Service, starts startLimiter, sources *sourceTable) *worker {
 	w := &worker{
-		svc:         svc,
-		cfg:         cfg,
-		starts:      starts,
-		state:       view{cfg.State, svc.Host},
-		gate:        newGate(svc.Host, cfg.State, svc.Lease),
-		logger:      cfg.Logger.With("service", svc.Host),
-		lost:        map[uint64]int{},
-		past:        map[string]*pastLag{},
-		suspect:     make(chan struct{}, 1),
-		suspectCopy: make(chan struct{}, 1),
-		contactDue:  make(chan struct{}, 1),
-		requests:    make(chan request),
-		noted:       make(chan struct{}),
-		condition:   condition{locks: map[uint64]string{}},
+		svc:              svc,
+		cfg:              cfg,
+		starts:           starts,
+		state:            view{cfg.State, svc.Host},
+		gate:             newGate(svc.Host, cfg.State, svc.Lease),
+		logger:           cfg.Logger.With("service", svc.Host),
+		lost:             map[uint64]int{},
+		past:             map[string]*pastLag{},
+		isolatedCallSlot: make(chan struct{}, 1),
+		isolatedCopySlot: make(chan struct{}, 1),
+		contactDue:       make(chan struct{}, 1),
+		requests:         make(chan request),
+		noted:            make(chan struct{}),
+		condition:        condition{locks: map[uint64]string{}},
 	}
 	w.jobEnv = newJobEnv(w, sources)
 	return w
@@ -101,21 +107,21 @@ func (w *worker) run(ctx context.Context) {
 	}
 	wg.Go(func() { w.register(ctx) })
 	wg.Go(func() { w.gate.watch(ctx) })
-	wg.Go(func() { w.logProgress(ctx) })
+	wg.Go(func() { w.logFailovers(ctx) })
 	// A driver may turn out to be stuck only while the worker stops, so this outlives ctx.
-	reporting, reported := context.WithCancel(context.WithoutCancel(ctx))
-	defer reported()
+	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopReporting()
 	wg.Go(func() { w.reportCondition(reporting) })
 
 	for ctx.Err() == nil {
 		w.awaitStorage(ctx)
-		w.session(ctx)
+		w.runSession(ctx)
 	}
 }
 
-// session serves under leases, with one driver after another. It ends with ctx, or when
+// runSession serves under leases, with one driver after another. It ends with ctx, or when
 // the storage turns out to be foreign. No lease is held outside a session.
-func (w *worker) session(ctx context.Context) {
+func (w *worker) runSession(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -133,10 +139,14 @@ func (w *worker) session(ctx context.Context) {
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
+
+		// Back off before the next driver. One that has run for a while was not in a crash loop.
 		w.logger.Warn("driver unavailable, reopening it", "error", err)
 		if time.Since(began) > time.Minute {
 			pause.reset()
 		}
+
+		// With no driver process left, the member can still drain for a failover while it waits.
 		if errors.Is(err, ErrNothingLeft) { //mutant:drained-though-something-may-work
 			w.noteStuck(false) // clears a report that an earlier agent may have made //mutant:stuck-for-ever
 			w.waitWithoutDriver(ctx, pause.next())
@@ -146,35 +156,40 @@ func (w *worker) session(ctx context.Context) {
 	}
 }
 
-// open opens the driver and serves it until it is lost.
-func (w *worker) open(ctx context.Context) error {
-	driver, err := w.start(ctx)
+// runDriver opens the driver and serves it until it is lost.
+func (w *worker) runDriver(ctx context.Context) error {
+	driver, err := w.startDriver(ctx)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(w.checkCapabilities(driver.Capabilities()), w.checkNames(driver.Capabilities()), w.checkTargets(driver.About().Targets)); err != nil {
+
+	// Reject a driver that does not fit the configuration or the existing volumes.
+	has := driver.Capabilities()
+	err = errors.Join(w.checkCapabilities(has), w.checkNames(has), w.checkTargets(driver.About().Targets))
+	if err != nil {
 		w.noteProblem(err.Error())
-		if closed := driver.Close(); closed != nil {
-			return errors.Join(err, closed)
+		if closeErr := driver.Close(); closeErr != nil {
+			return errors.Join(err, closeErr)
 		}
 		return fmt.Errorf("%w (%w)", err, ErrNothingLeft)
 	}
+
 	w.noteOpened()
-	err = w.serve(ctx, driver)
+	err = w.serveDriver(ctx, driver)
 	w.gate.setTold(0)
 	if errors.Is(err, ErrDriverLost) {
-		err = errors.Join(err, w.drainLost(ctx)) //mutant:drain-waits-for-the-next-driver
+		err = errors.Join(err, w.drainAfterDriverLoss(ctx)) //mutant:drain-waits-for-the-next-driver
 	}
 	return errors.Join(err, driver.Close())
 }
 
-// start starts a driver. It first waits for a lease, which proves that this node has caught
+// startDriver starts a driver. It first waits for a lease, which proves that this node has caught
 // up and so knows the committed site.
-func (w *worker) start(ctx context.Context) (Process, error) {
+func (w *worker) startDriver(ctx context.Context) (Process, error) {
 	if _, err := w.awaitLease(ctx); err != nil {
 		return nil, err
 	}
-	defer w.starts.turn(ctx)() //mutant:drivers-start-together
+	defer w.starts.acquire(ctx)() //mutant:drivers-start-together
 	// The lease may have ended in the meantime.
 	if _, err := w.awaitLease(ctx); err != nil {
 		return nil, err
@@ -196,7 +211,7 @@ func (w *worker) start(ctx context.Context) (Process, error) {
 func (w *worker) openRequest() OpenRequest {
 	req := OpenRequest{
 		Node: w.svc.Node, Host: w.svc.Host, Logger: w.logger.Named("driver"), Lease: w.svc.Lease,
-		OnStuck: w.noteStuck, Lock: w.lock, Save: w.save, Identities: map[string]string{},
+		OnStuck: w.noteStuck, Lock: w.acquireLock, Save: w.save, Identities: map[string]string{},
 	}
 	if w.cfg.OnCall != nil {
 		req.OnCall = func(c Call) { w.cfg.OnCall(w.svc.Host, c) }
@@ -204,7 +219,9 @@ func (w *worker) openRequest() OpenRequest {
 	w.state.View(func(s *fsm.State) {
 		cl, _ := s.Cluster(w.clusterName(s))
 		req.Cluster = w.sharedCluster(s)
-		req.ActiveBackendID, req.Token, req.Used = cl.ActiveBackendID, tokenOf(s, w.svc.Host), s.VolumesIn(cl.Name) > 0
+		req.ActiveBackendID = cl.ActiveBackendID
+		req.Token = tokenOf(s, w.svc.Host)
+		req.Used = s.VolumesIn(cl.Name) > 0
 		for site := range s.Sites(cl.Name) {
 			req.Identities[site.BackendID] = site.Identity
 		}
@@ -212,16 +229,19 @@ func (w *worker) openRequest() OpenRequest {
 	return req
 }
 
-// checkCapabilities rejects a driver that could not follow a failover.
+// checkCapabilities rejects a driver that cannot fail over to the configured targets.
 func (w *worker) checkCapabilities(has Capabilities) error {
-	alone := w.sharedCluster(w.cfg.State.Applied()) == ""
-	switch {
-	case len(w.svc.Targets) == 0, has.Failover && (has.ActiveActive || alone):
+	standalone := w.sharedCluster(w.cfg.State.Applied()) == ""
+	canFailOver := has.Failover && (has.ActiveActive || standalone)
+	if len(w.svc.Targets) == 0 || canFailOver {
 		return nil
-	case alone:
-		return fmt.Errorf("the replication targets %q need a driver with failover: remove the targets or use another driver", w.svc.Targets)
 	}
-	return fmt.Errorf("the replication targets %q of cluster %q need a driver with failover and failover_completed: remove the targets, take the service out of the cluster or use another driver",
+	if standalone {
+		return fmt.Errorf("the replication targets %q need a driver with failover: "+
+			"remove the targets or use another driver", w.svc.Targets)
+	}
+	return fmt.Errorf("the replication targets %q of cluster %q need a driver with failover and failover_completed: "+
+		"remove the targets, take the service out of the cluster or use another driver",
 		w.svc.Targets, w.svc.Cluster)
 }
 
@@ -233,23 +253,24 @@ func (w *worker) checkTargets(named []string) error {
 	}
 	for _, target := range w.svc.Targets {
 		if !slices.Contains(named, target) {
-			return fmt.Errorf("the driver's options do not name the replication target %q, only %q: correct targets or options of the backend", target, named)
+			return fmt.Errorf("the driver's options do not name the replication target %q, only %q: "+
+				"correct targets or options of the backend", target, named)
 		}
 	}
 	return nil
 }
 
-// can returns the capabilities of the last driver that was opened.
-func (w *worker) can() Capabilities {
+// lastCapabilities returns the capabilities of the last driver that was opened.
+func (w *worker) lastCapabilities() Capabilities {
 	if has := w.capabilities.Load(); has != nil {
 		return *has
 	}
 	return Capabilities{}
 }
 
-// serve makes the calls to an open driver until ctx ends, the driver is lost, or the
+// serveDriver makes the calls to an open driver until ctx ends, the driver is lost, or the
 // storage turns out to be foreign.
-func (w *worker) serve(ctx context.Context, driver Process) error {
+func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -258,15 +279,17 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	w.capabilities.Store(new(driver.Capabilities()))
 	w.driverSites.Store(new(SiteReader(driver.Sites)))
 	defer w.driverSites.Store(nil)
+
+	// These loops run beside the failover tasks, and end with this driver.
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
-	wg.Go(func() { w.killHung(ctx, driver) })
+	wg.Go(func() { w.killHungDriver(ctx, driver) })
 	wg.Go(func() { w.operate(ctx, driver) })
 	wg.Go(func() { w.reprotect(ctx, driver) })
 	wg.Go(func() { w.measure(ctx, driver) })
-	wg.Go(func() { w.tend(ctx, driver) })
+	wg.Go(func() { w.runPeriodicWork(ctx, driver) })
 	wg.Go(func() { w.checkImport(ctx, driver) })
-	wg.Go(func() { w.answerRequests(ctx, driver) })
-	return w.doTasks(ctx, driver)
+	wg.Go(func() { w.serveRequests(ctx, driver) })
+	return w.runTasks(ctx, driver)
 }
 
 // awaitLoss cancels all work when the driver has ended. What the driver was told is lost
@@ -280,8 +303,8 @@ func (w *worker) awaitLoss(ctx context.Context, driver Process, cancel context.C
 	}
 }
 
-// doTasks does the tasks that are due, and retries those that fail.
-func (w *worker) doTasks(ctx context.Context, driver Driver) error {
+// runTasks does the tasks that are due, and retries those that fail.
+func (w *worker) runTasks(ctx context.Context, driver Driver) error {
 	pause := newBackoff(w.cfg.Retry)
 	var last fsm.Task
 	var logged lastLogged
@@ -292,20 +315,25 @@ func (w *worker) doTasks(ctx context.Context, driver Driver) error {
 		}
 		if task != last {
 			pause.reset()
-			last, logged = task, ""
+			last = task
+			logged = ""
 		}
 		if !due {
 			receive(ctx, changed)
 			continue
 		}
-		err := w.do(ctx, driver, task)
+
+		err := w.runTask(ctx, driver, task)
 		switch {
 		case err == nil || ctx.Err() != nil:
 			continue
 		case errors.Is(err, errForeign):
 			return err
-		case logged.changes(err.Error()):
-			w.logger.Warn("task failed, retrying", "task", task.Kind, "failover", task.Failover, "epoch", task.Epoch, "error", err)
+		}
+		isNew := logged.changes(err.Error())
+		if isNew {
+			w.logger.Warn("task failed, retrying",
+				"task", task.Kind, "failover", task.Failover, "epoch", task.Epoch, "error", err)
 		}
 		w.pauseWhileDue(ctx, pause, task)
 	}
@@ -324,7 +352,7 @@ func (w *worker) nextTask() (task fsm.Task, due bool, changed <-chan struct{}) {
 	return task, due, changed
 }
 
-func (w *worker) do(ctx context.Context, driver Driver, task fsm.Task) error {
+func (w *worker) runTask(ctx context.Context, driver Driver, task fsm.Task) error {
 	switch task.Kind {
 	case fsm.TaskDrain:
 		return w.drain(ctx, task)
@@ -333,7 +361,7 @@ func (w *worker) do(ctx context.Context, driver Driver, task fsm.Task) error {
 	case fsm.TaskSwitch:
 		return w.switchTo(ctx, driver, task)
 	case fsm.TaskFreeze, fsm.TaskThaw:
-		return w.freeze(ctx, driver, task)
+		return w.freezeOrThaw(ctx, driver, task)
 	}
 	return fmt.Errorf("task %d: %w", task.Kind, fsm.ErrInvalid)
 }
@@ -361,8 +389,8 @@ func (w *worker) isDue(task fsm.Task) func(*fsm.State) bool {
 	}
 }
 
-// freeze tells the driver that the backend's management is frozen, or thawed.
-func (w *worker) freeze(ctx context.Context, driver Driver, task fsm.Task) error {
+// freezeOrThaw tells the driver that the backend's management is frozen, or thawed.
+func (w *worker) freezeOrThaw(ctx context.Context, driver Driver, task fsm.Task) error {
 	wanted, stop := w.whileDue(ctx, task)
 	defer stop()
 	if _, err := w.awaitLease(wanted); err != nil {
@@ -372,8 +400,9 @@ func (w *worker) freeze(ctx context.Context, driver Driver, task fsm.Task) error
 	if err != nil {
 		return err
 	}
+	frozen := task.Kind == fsm.TaskFreeze
 	call := driver.ThawBackend
-	if task.Kind == fsm.TaskFreeze {
+	if frozen {
 		call = driver.FreezeBackend
 	}
 	err = call(admitted, token)
@@ -381,7 +410,7 @@ func (w *worker) freeze(ctx context.Context, driver Driver, task fsm.Task) error
 	if err != nil {
 		return err
 	}
-	return w.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: w.svc.Host, Frozen: task.Kind == fsm.TaskFreeze})
+	return w.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: w.svc.Host, Frozen: frozen})
 }
 
 // clusterName returns the name of the cluster in which the state has this service.

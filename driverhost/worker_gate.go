@@ -40,7 +40,13 @@ type purpose struct {
 }
 
 func newGate(host string, state State, lease Lease) *gate {
-	return &gate{host: host, state: view{state, host}, lease: lease, running: map[*admission]struct{}{}, changed: make(chan struct{})}
+	return &gate{
+		host:    host,
+		state:   view{state, host},
+		lease:   lease,
+		running: map[*admission]struct{}{},
+		changed: make(chan struct{}),
+	}
 }
 
 // setTold records the epoch that the running driver was told. Zero means that the driver has
@@ -49,7 +55,7 @@ func (g *gate) setTold(epoch uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.told = epoch //mutant:told-kept-over-a-restart
-	g.wake()
+	g.notifyWaiters()
 }
 
 func (g *gate) lastTold() uint64 {
@@ -74,13 +80,15 @@ func (g *gate) check(p purpose) (held context.Context, token Token, err error) {
 		return nil, Token{}, errNoLease //mutant:gate-ignores-the-lease
 	}
 	g.state.View(func(s *fsm.State) {
-		switch err = s.Admit(g.host, g.told, p.call); { //mutant:gate-ignores-the-state
-		case err != nil:
-		case p.owed != nil && !p.owed(s):
-			err = errSuperseded
-		default:
-			token = tokenOf(s, g.host)
+		err = s.Admit(g.host, g.told, p.call) //mutant:gate-ignores-the-state
+		if err != nil {
+			return
 		}
+		if p.owed != nil && !p.owed(s) {
+			err = errSuperseded
+			return
+		}
+		token = tokenOf(s, g.host)
 	})
 	return held, token, err
 }
@@ -100,9 +108,9 @@ func (g *gate) await(ctx context.Context, call fsm.Call, wanted func(*fsm.State)
 		toldChanged := g.changed
 		g.mu.Unlock()
 		_, leaseChanged := g.lease.Current()
-		var still bool
-		stateChanged := g.state.View(func(s *fsm.State) { still = wanted(s) })
-		if !still || g.admits(call) == nil {
+		var stillWanted bool
+		stateChanged := g.state.View(func(s *fsm.State) { stillWanted = wanted(s) })
+		if !stillWanted || g.admits(call) == nil {
 			return
 		}
 		select {
@@ -133,7 +141,7 @@ func (g *gate) enter(ctx context.Context, p purpose) (admitted context.Context, 
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		delete(g.running, a)
-		g.wake()
+		g.notifyWaiters()
 	}, nil
 }
 
@@ -158,7 +166,8 @@ func (g *gate) cancelUnwanted() {
 	defer g.mu.Unlock()
 	for a := range g.running {
 		_, token, err := g.check(a.purpose) //mutant:moved-call-goes-on
-		if err == nil && token != a.token { // the cluster switched sites, and the driver was told //mutant:call-outlives-its-epoch
+		// A whole failover may have passed since the last check. Only the token shows that.
+		if err == nil && token != a.token { //mutant:call-outlives-its-epoch
 			err = errSuperseded
 		}
 		if err != nil {
@@ -178,9 +187,10 @@ func (g *gate) idle() bool {
 func (g *gate) awaitIdle(ctx context.Context) error {
 	for {
 		g.mu.Lock()
-		n, changed := len(g.running), g.changed
+		idle := len(g.running) == 0
+		changed := g.changed
 		g.mu.Unlock()
-		if n == 0 {
+		if idle {
 			return nil
 		}
 		if !receive(ctx, changed) {
@@ -189,8 +199,8 @@ func (g *gate) awaitIdle(ctx context.Context) error {
 	}
 }
 
-// wake notifies the goroutines that wait for the gate. The caller holds g.mu.
-func (g *gate) wake() {
+// notifyWaiters notifies the goroutines that wait for the gate. The caller holds g.mu.
+func (g *gate) notifyWaiters() {
 	close(g.changed)
 	g.changed = make(chan struct{})
 }

@@ -382,7 +382,7 @@ func (j *jealous) ViewFor(string, func(*fsm.State)) <-chan struct{} {
 func TestLossIsNotedWithoutHoldingBothLocks(t *testing.T) {
 	t.Parallel()
 	state := &jealous{t: t}
-	state.w = newWorker(Config{State: state, Logger: hclog.NewNullLogger()}, Service{Host: "node1@files"}, newStarts(), nil)
+	state.w = newWorker(Config{State: state, Logger: hclog.NewNullLogger()}, Service{Host: "node1@files"}, newStartLimiter(), nil)
 	state.w.noteLoss(1)
 	if got := state.w.losses(1); got != 0 {
 		t.Errorf("an operation that the service does not owe counts %d losses", got)

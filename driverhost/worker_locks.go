@@ -9,35 +9,40 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// lock implements [OpenRequest.Lock]. It only records the wish: reportCondition makes the state
-// follow.
-func (w *worker) lock(ctx context.Context, name string) (unlock func(), err error) {
+// acquireLock implements [OpenRequest.Lock]. It records the request and waits for the grant.
+// [worker.reportCondition] commits the commands.
+func (w *worker) acquireLock(ctx context.Context, name string) (unlock func(), err error) {
 	take := fsm.TakeLock{Host: w.svc.Host, Name: name, Ticket: rand.Uint64()}
-	if err = fsm.Check(fsm.Meta{}, take); err == nil {
+	err = fsm.Check(fsm.Meta{}, take)
+	if err == nil {
 		w.state.View(func(s *fsm.State) { err = s.Supports(take) })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
-	w.note(func(c *condition) { c.alone, c.locks[take.Ticket] = true, name })
+	w.note(func(c *condition) {
+		c.alone = true // a driver that asks for a lock is running, so its predecessor is gone
+		c.locks[take.Ticket] = name
+	})
 	unlock = func() { w.note(func(c *condition) { delete(c.locks, take.Ticket) }) }
 	granted := func(s *fsm.State) bool {
 		held, _ := s.Lock(w.clusterName(s), name)
 		return held.Host == take.Host && held.Ticket == take.Ticket //mutant:lock-of-another-call
 	}
-	if !w.state.waitUntil(ctx, granted) {
+	acquired := w.state.waitUntil(ctx, granted)
+	if !acquired {
 		unlock()
 		return nil, fmt.Errorf("wait for lock %q: %w", name, context.Cause(ctx))
 	}
 	return unlock, nil
 }
 
-// owedForLocks returns the next command that puts the member into the queues of the locks that
+// nextLockCommand returns the next command that puts the member into the queues of the locks that
 // its driver wants, and into no others. The result is nil if nothing is missing.
 //
 // A lock with an unknown ticket may be that of an earlier agent, whose driver may still
 // run. The member releases such a lock only once it knows that no such driver is left.
-func (c condition) owedForLocks(s *fsm.State, svc *fsm.Service) fsm.Command {
+func (c condition) nextLockCommand(s *fsm.State, svc *fsm.Service) fsm.Command {
 	if !c.alone { //mutant:locks-of-a-running-predecessor-released
 		return nil
 	}
@@ -48,7 +53,8 @@ func (c condition) owedForLocks(s *fsm.State, svc *fsm.Service) fsm.Command {
 		}
 	}
 	for ticket, name := range c.locks {
-		if len(queued) < fsm.MaxLocks && !slices.ContainsFunc(queued, func(l fsm.Lock) bool { return l.Ticket == ticket }) {
+		isQueued := slices.ContainsFunc(queued, func(l fsm.Lock) bool { return l.Ticket == ticket })
+		if !isQueued && len(queued) < fsm.MaxLocks {
 			return fsm.TakeLock{Host: svc.Host, Name: name, Ticket: ticket}
 		}
 	}

@@ -21,7 +21,7 @@ type Tender interface {
 type TendRequest struct {
 	Token Token
 
-	// InUse has the volumes that servers use, some at a time, in the first calls to a driver.
+	// InUse has the volumes that instances use, some at a time, in the first calls to a driver.
 	// It restores their exports, if a restart of the node can lose them.
 	InUse []Volume
 
@@ -31,12 +31,12 @@ type TendRequest struct {
 }
 
 const (
-	tendTimeout = 10 * time.Minute
-	tendAtOnce  = 50 // volumes; other calls get their turn in between
+	tendTimeout   = 10 * time.Minute
+	tendBatchSize = 50 // volumes; other calls get their turn in between
 )
 
-// tend gives a driver turns for its periodic work until ctx ends.
-func (w *worker) tend(ctx context.Context, driver Driver) {
+// runPeriodicWork gives a driver turns for its periodic work until ctx ends.
+func (w *worker) runPeriodicWork(ctx context.Context, driver Driver) {
 	tender, ok := driver.(Tender)
 	if !ok || !driver.Capabilities().Tend {
 		return
@@ -45,20 +45,22 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 	defer tick.Stop()
 	serving := func(s *fsm.State) bool { return s.Moving() == nil }
 	var logged lastLogged
-	for used := w.usedVolumes(); receive(ctx, tick.C); {
-		admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, serving}) // so that none reaches the old site during a failover
+	pending := w.attachedVolumeIDs() // each is passed to the driver once
+	for receive(ctx, tick.C) {
+		// The gate keeps periodic work away from the former primary during a failover.
+		admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, serving})
 		if err != nil {
 			continue
 		}
-		some := used[:min(len(used), tendAtOnce)]
+		batch := pending[:min(len(pending), tendBatchSize)]
 		bounded, cancel := WithProgressTimeout(admitted, tendTimeout)
 		err = tender.Tend(bounded, TendRequest{
 			Token:     token,
-			InUse:     w.describer(bounded, driver).inUse(some),
+			InUse:     w.describer(bounded, driver).inUse(batch),
 			RPOTarget: w.rpoTarget(),
 		})
-		if admitted.Err() == nil {
-			used = used[len(some):]
+		if admitted.Err() == nil { // an interrupted batch is repeated
+			pending = pending[len(batch):]
 			if err != nil && logged.changes(err.Error()) {
 				w.logger.Warn("periodic work of the driver failed", "error", err)
 			}
@@ -75,8 +77,8 @@ func (w *worker) rpoTarget() time.Duration {
 	return cmp.Or(cluster.Promise.MaxLoss, preflight.LongLag)
 }
 
-// usedVolumes returns the ids of the cluster's volumes that have attachments.
-func (w *worker) usedVolumes() (ids []string) {
+// attachedVolumeIDs returns the ids of the cluster's volumes that have attachments.
+func (w *worker) attachedVolumeIDs() (ids []string) {
 	s := w.cfg.State.Applied()
 	cluster := w.clusterName(s)
 	for a := range s.EveryAttachment(0) {

@@ -34,13 +34,16 @@ func reportList[T any](ctx context.Context, w *worker, list []T, report func([]T
 	err := w.report(ctx, report(list))
 	if err == nil {
 		ReportProgress(ctx) // the number of reports grows with the volumes
+		return nil
 	}
-	if half := len(list) / 2; half > 0 && errors.Is(err, fsm.ErrTooLarge) {
-		if err = reportList(ctx, w, list[:half], report); err == nil {
-			err = reportList(ctx, w, list[half:], report)
-		}
+	half := len(list) / 2
+	if half == 0 || !errors.Is(err, fsm.ErrTooLarge) {
+		return err
 	}
-	return err
+	if err := reportList(ctx, w, list[:half], report); err != nil {
+		return err
+	}
+	return reportList(ctx, w, list[half:], report)
 }
 
 // reportChunks commits a list of any length, in reports that each take a part.
@@ -62,10 +65,10 @@ func (w *worker) supports(cmd fsm.Command) (ok bool) {
 // maxText bounds a driver's text in a log entry, in bytes.
 const maxText = 1000
 
-// text prepares a driver's text for a log entry, which needs valid UTF-8 of limited
+// sanitizeText prepares a driver's text for a log entry, which needs valid UTF-8 of limited
 // length; file names, for example, may be invalid. It joins lines into one, because a
 // table shows the text in a cell.
-func text(words string) string {
+func sanitizeText(words string) string {
 	words = strings.ToValidUTF8(strings.ReplaceAll(words, "\n", "; "), string(utf8.RuneError))
 	if len(words) <= maxText {
 		return words
@@ -73,8 +76,8 @@ func text(words string) string {
 	return strings.ToValidUTF8(words[:maxText], "") + "..."
 }
 
-// label prepares a short text of a driver for the log, which takes up to 255 characters.
-func label(text string) string {
+// sanitizeLabel prepares a short text of a driver for the log, which takes up to 255 characters.
+func sanitizeLabel(text string) string {
 	const longest = 255 // bytes, so certainly no more characters
 	return strings.ToValidUTF8(text[:min(len(text), longest)], "")
 }

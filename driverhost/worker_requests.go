@@ -8,31 +8,34 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// requestFunc calls the open driver, with the token under which the gate has admitted the call.
+type requestFunc func(context.Context, Driver, Token) error
+
 // request is a call for which a caller outside the worker waits.
 type request struct {
 	ctx  context.Context //nolint:containedctx // the caller's context, which also bounds the driver call
 	kind fsm.Call
-	call func(ctx context.Context, driver Driver, token Token) error
+	call requestFunc
 	done chan<- error // buffered, so that an answer never blocks
 }
 
-// ask makes a call to the open driver that a freeze does not delay. It returns the gate's error if
+// queryDriver makes a call to the open driver that a freeze does not delay. It returns the gate's error if
 // the service may not serve.
-func (w *worker) ask(ctx context.Context, call func(context.Context, Driver, Token) error) error {
-	return w.askFor(ctx, fsm.CallLook, call)
+func (w *worker) queryDriver(ctx context.Context, call requestFunc) error {
+	return w.requestCall(ctx, fsm.CallLook, call)
 }
 
-// askFor is ask for any kind of call. One that changes something may be a long copy.
-func (w *worker) askFor(ctx context.Context, kind fsm.Call, call func(context.Context, Driver, Token) error) error {
-	done, err := w.submit(ctx, kind, call)
+// requestCall is [worker.queryDriver] for any kind of call. One that changes something may be a long copy.
+func (w *worker) requestCall(ctx context.Context, kind fsm.Call, call requestFunc) error {
+	done, err := w.submitRequest(ctx, kind, call)
 	if err != nil {
 		return err
 	}
 	return <-done
 }
 
-// submit hands a call to the open driver. Unless that fails, the channel gets an answer.
-func (w *worker) submit(ctx context.Context, kind fsm.Call, call func(context.Context, Driver, Token) error) (<-chan error, error) {
+// submitRequest hands a call to the open driver. Unless that fails, the channel gets an answer.
+func (w *worker) submitRequest(ctx context.Context, kind fsm.Call, call requestFunc) (<-chan error, error) {
 	if err := w.resting(); err != nil {
 		return nil, err
 	}
@@ -45,8 +48,8 @@ func (w *worker) submit(ctx context.Context, kind fsm.Call, call func(context.Co
 	}
 }
 
-// answerRequests forwards requests to the driver, several at once, until ctx ends.
-func (w *worker) answerRequests(ctx context.Context, driver Process) {
+// serveRequests forwards requests to the driver, several at once, until ctx ends.
+func (w *worker) serveRequests(ctx context.Context, driver Process) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	slots := make(chan struct{}, w.cfg.Concurrency)
@@ -59,7 +62,7 @@ func (w *worker) answerRequests(ctx context.Context, driver Process) {
 		select {
 		case q := <-w.requests:
 			wg.Go(func() {
-				q.done <- w.answer(ctx, driver, q)
+				q.done <- w.serveRequest(ctx, driver, q)
 				<-slots
 			})
 		case <-ctx.Done():
@@ -68,18 +71,22 @@ func (w *worker) answerRequests(ctx context.Context, driver Process) {
 	}
 }
 
-// answer makes the call of a request. It passes the gate like all others.
-func (w *worker) answer(ctx context.Context, driver Process, q request) error {
+// serveRequest makes the call of a request. It passes the gate like all others.
+func (w *worker) serveRequest(ctx context.Context, driver Process, q request) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(context.Canceled)
-	defer context.AfterFunc(q.ctx, func() { cancel(context.Cause(q.ctx)) })()                               //nolint:contextcheck // the call ends with either context
-	w.gate.await(ctx, fsm.CallLook, func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveExporting }) // a repeated export wakes the driver
+	stop := context.AfterFunc(q.ctx, func() { cancel(context.Cause(q.ctx)) }) //nolint:contextcheck // either ends the call
+	defer stop()
+
+	// A repeated export reopens the driver, so wait for the gate instead of failing.
+	w.gate.await(ctx, fsm.CallLook, func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveExporting })
 	admitted, token, leave, err := w.gate.enter(ctx, purpose{call: q.kind})
 	if err != nil {
 		return err
 	}
 	if q.kind == fsm.CallVolume {
-		defer w.watchCopy(admitted, driver)()
+		stopWatching := w.watchCopy(admitted, driver)
+		defer stopWatching()
 	}
 	defer leave()
 	reportToCaller := func() { ReportProgress(q.ctx) } // the caller owns the timeout

@@ -61,14 +61,14 @@ func (w *worker) awaitLease(ctx context.Context) (context.Context, error) {
 	}
 }
 
-// after runs act once this process has run for d, unless the caller calls stop first. It counts
+// afterRunTime runs act once this process has run for d, unless the caller calls stop first. It counts
 // in steps, so a stall costs one step: whatever it waits for has probably stalled, too. stop
 // waits for an act that is running.
-func after(d time.Duration, act func()) (stop func()) {
+func afterRunTime(d time.Duration, act func()) (stop func()) {
 	return afterRestartable(d, new(atomic.Bool), act)
 }
 
-// afterRestartable is like [after]. A step that finds restart set clears it, and restarts the wait.
+// afterRestartable is like [afterRunTime]. A step that finds restart set clears it, and restarts the wait.
 func afterRestartable(d time.Duration, restart *atomic.Bool, act func()) (stop func()) {
 	const steps = 10
 	stopped := make(chan struct{})

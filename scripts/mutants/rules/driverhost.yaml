@@ -19,12 +19,7 @@
 - name: gate-ignores-the-state
   guarantee: G3, G10
   rule: the gate asks the applied state for every call
-  new: |
-    err = s.Admit(g.host, g.told, p.call)
-    if g.told != 0 {
-      err = nil
-    }
-    switch {
+  new: 'if g.told == 0 { err = s.Admit(g.host, g.told, p.call) }'
   tests: [./driverhost TestFreezeAndThawReachTheDriver, ./driverhost, ./scripts/sim]
 
 - name: gate-ignores-the-lease
@@ -82,13 +77,13 @@
 - name: hung-start-shown-as-current
   guarantee: G10
   rule: a member whose driver does not open, or does not take its site, is an error after 10 seconds
-  new: 'const answerWithin = 1000 * time.Hour'
+  new: 'const responseTimeout = 1000 * time.Hour'
   tests: [./driverhost HungSite]
 
 - name: hung-target-promoted
   guarantee: G9
   rule: a driver is not asked to promote a site that did not answer
-  new: 'if !w.unreachable(sites, "") {'
+  new: 'if !w.isSiteUnreachable(sites, "") {'
   tests: [./driverhost NotPromoted]
 
 - name: worker-edge-triggered
@@ -105,7 +100,7 @@
 - name: failback-without-a-name
   guarantee: G3, D1
   rule: a driver is told the site by name, default included
-  new: 'Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: map[bool]string{false: task.Target}[task.Target == fsm.DefaultBackendID], Identity: w.identity(task.Target),'
+  new: 'ActiveBackendID: map[bool]string{false: task.Target}[task.Target == fsm.DefaultBackendID],'
   tests: [./driverhost TestG10_RestartedDriverIsToldTheSiteAgain, ./driverhost, ./scripts/sim]
 
 - name: claim-outlives-its-lease
@@ -189,7 +184,7 @@
 - name: serving-not-said
   guarantee: G5
   rule: a member whose gate is open in spite of its error reports that
-  new: 'cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error())}'
+  new: 'cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: sanitizeText(problem.Error())}'
   tests: [./driverhost SiteThatBecomesUnusable]
 
 - name: lost-volume-worked-on
@@ -219,7 +214,7 @@
 - name: course-not-told
   guarantee: CLI
   rule: the log of a node tells each step of a failover
-  new: 'if old := first && now.phase.Terminal() && !now.held; now.epoch != last.epoch && !old {'
+  new: 'if now.epoch != last.epoch && !endedBeforeStart {'
   tests: [./driverhost EachStep]
 
 - name: call-outlives-its-epoch
@@ -379,7 +374,7 @@
 - name: drill-fills-the-target
   guarantee: G19
   rule: a drill leaves the reserve of its target
-  new: 'if reserve := r.Reserve * totalGiB; freeGiB < needGiB {'
+  new: 'if freeGiB < needGiB {'
   tests: [./driverhost/file DrillSparesTheReserve]
 
 - name: lapse-blames-the-site
@@ -397,7 +392,7 @@
 - name: slow-target-taken-for-lost
   guarantee: G5
   rule: a failover waits for a slow target
-  new: 'if sites, err = w.verifySites(claimed, driver); err != nil {'
+  new: 'sites, err = w.verifySites(claimed, driver)'
   tests: [./driverhost SlowTarget]
 
 - name: broken-replica-hides-from-the-lag
@@ -421,7 +416,7 @@
 - name: lapse-fails-the-attempt
   guarantee: G5
   rule: a promotion that has lost only its lease says so
-  new: 'out.lapsed = false'
+  new: '_ = leaseEndedCall'
   tests: [./driverhost LapseDoesNot]
 
 - name: twin-connected-to-the-volume
