@@ -1,4 +1,4 @@
-// Package backups opens the stores that keep backups of volumes, each in Cinder's own format.
+// Package backups opens the stores that keep volume backups, each in Cinder's own format.
 //
 // Package chunked has the format that directory, s3 and swift share, and objects says what it needs
 // of them. Package ceph has a format of its own. Both formats use blocks and record.
@@ -24,8 +24,8 @@ import (
 // Config configures one store. Exactly one of Directory, S3, Swift and Ceph is set.
 type Config struct {
 	Name        string   `yaml:"name"`
-	Site        string   `yaml:"site"`        // backend id of the site where the store stands
-	For         []string `yaml:"for"`         // the sites whose volumes it takes
+	Site        string   `yaml:"site"`        // backend id of the site where the store is located
+	For         []string `yaml:"for"`         // the sites whose volumes use this store
 	Compression string   `yaml:"compression"` // zlib, zstd or none; empty: zlib
 
 	Directory string       `yaml:"directory"`
@@ -69,8 +69,8 @@ func (c Config) Service() string {
 	}[c.Kind()]
 }
 
-// patience is how long a store may leave a request without progress.
-const patience = time.Minute
+// stallTimeout is how long a store may leave a request without progress.
+const stallTimeout = time.Minute
 
 // Open returns a store, which needs no closing. It reads the files with secrets and CAs, but does
 // not touch the store, which may be down.
@@ -80,13 +80,14 @@ func Open(c Config) (driverhost.BackupStore, error) {
 	var err error
 	switch kind := c.Kind(); kind {
 	case Directory:
-		store, format.Flat = directory.New(c.Directory, patience), true
+		store = directory.New(c.Directory, stallTimeout)
+		format.Flat = true
 	case S3:
-		store, err = s3.New(c.S3, patience)
+		store, err = s3.New(c.S3, stallTimeout)
 	case Swift:
-		store, err = swift.New(c.Swift, patience)
+		store, err = swift.New(c.Swift, stallTimeout)
 	case Ceph:
-		return ceph.New(c.Ceph, patience), nil
+		return ceph.New(c.Ceph, stallTimeout), nil
 	default:
 		err = fmt.Errorf("kind %q is not allowed: need exactly one of directory, s3, swift and ceph", kind)
 	}

@@ -55,7 +55,7 @@ func TestForgedMetadataIsRefusedBeforeTheFirstWrite(t *testing.T) {
 		{full, `"backup_id":"a`, `"backup_id":"b`, "another backup"},
 		{full, `nightly`, strings.Repeat("x", 5*mib), "damaged"},
 		{full, `\]\}`, ``, "damaged"},
-		{last, `"parent_id":"a`, `"parent_id":"b`, "its parent is"},
+		{last, `"parent_id":"a`, `"parent_id":"b`, "the stored parent is"},
 		{last, `\[\s*\{.*?\}\},`, `[`, "the store has more"},
 	} {
 		name := s.file(c.of, "_metadata")
@@ -124,7 +124,7 @@ func TestADamagedCheckpointFailsTheBackupAndGoesWithIt(t *testing.T) {
 	s, d, done := smallStore(t, chunked.Zlib), newDisk(smallSize), int64(0)
 	b := s.locate(describe(1, d, nil))
 	refused(t, s.trySave(b, &disk{data: d.data, breakAt: 2 * mib}, from(&done)), errDisk.Error())
-	name := filepath.Join(s.dir, b.Container, objects.Scratch+b.Key+"-00001")
+	name := filepath.Join(s.dir, b.Container, objects.TempPrefix+b.Key+"-00001")
 	write(t, name, bytes.Replace(read(t, name), []byte("a"), []byte("b"), 1))
 	refused(t, s.trySave(b, d, from(&done)), "checkpoint at offset 0: damaged")
 	refused(t, s.tryDescribe(b), "missing")

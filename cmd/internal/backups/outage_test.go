@@ -26,7 +26,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// brief is the patience with a store that never answers.
+// brief is the stall timeout for a store that never answers.
 const brief = 50 * time.Millisecond
 
 const secret = "hush-hush"
@@ -49,11 +49,11 @@ func serve(t *testing.T, handler http.HandlerFunc) string {
 }
 
 // remoteStores returns a Swift and an S3 at an address.
-func remoteStores(t *testing.T, address string, patience time.Duration) []store {
+func remoteStores(t *testing.T, address string, stallTimeout time.Duration) []store {
 	t.Helper()
-	accounts, err := swift.New(swift.Config{URL: address + "/v1/AUTH_{project}"}, patience)
+	accounts, err := swift.New(swift.Config{URL: address + "/v1/AUTH_{project}"}, stallTimeout)
 	must(t, err)
-	buckets, err := s3.New(s3.Config{URL: address, AccessKey: "id", SecretKeyFile: secretFile(t)}, patience)
+	buckets, err := s3.New(s3.Config{URL: address, AccessKey: "id", SecretKeyFile: secretFile(t)}, stallTimeout)
 	must(t, err)
 	return []store{{chunked.New(accounts, small), t, ""}, {chunked.New(buckets, small), t, ""}}
 }
@@ -61,10 +61,10 @@ func remoteStores(t *testing.T, address string, patience time.Duration) []store 
 func TestAFailingServerIsNamedWithoutItsAddressOrASecret(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		status   int // zero: no answer
-		patience time.Duration
-		check    func(testing.TB, error, string)
-		want     string
+		status       int // zero: no answer
+		stallTimeout time.Duration
+		check        func(testing.TB, error, string)
+		want         string
 	}{
 		{http.StatusInsufficientStorage, time.Minute, refused, "the store is full"},
 		{http.StatusForbidden, time.Minute, refused, "403 Forbidden"},
@@ -83,7 +83,7 @@ func TestAFailingServerIsNamedWithoutItsAddressOrASecret(t *testing.T) {
 				http.Error(w, secret, c.status)
 			}
 		})
-		for _, s := range remoteStores(t, address, c.patience) {
+		for _, s := range remoteStores(t, address, c.stallTimeout) {
 			d := newDisk(kib)
 			err := s.trySave(s.locate(describe(1, d, nil)), d, anew())
 			c.check(t, err, c.want)
@@ -174,10 +174,10 @@ func TestAHangingOrUnmountedDirectoryIsAway(t *testing.T) {
 
 // It is not parallel: a script cannot start while a forked process still has it open for writing.
 func TestAProgramForCephThatHangsOrIsTooOldEndsTheCall(t *testing.T) {
-	try := func(script string, patience time.Duration) error {
+	try := func(script string, stallTimeout time.Duration) error {
 		program := filepath.Join(t.TempDir(), "program")
 		must(t, os.WriteFile(program, []byte("#!/bin/sh\n"+script), 0o700))
-		return ceph.New(ceph.Config{Program: program}, patience).Delete(t.Context(), describe(1, newDisk(kib), nil))
+		return ceph.New(ceph.Config{Program: program}, stallTimeout).Delete(t.Context(), describe(1, newDisk(kib), nil))
 	}
 	away(t, try("exec sleep 3600", brief), "no answer in time")
 	refused(t, try("exit 1", time.Minute), "of this release")

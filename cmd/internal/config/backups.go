@@ -110,7 +110,7 @@ func (v *validation) swiftStore(field string, c swift.Config) {
 	// Cinder's backup_swift_url ends with AUTH_, and Cinder appends the project.
 	v.checkSecret(!strings.HasSuffix(c.URL, "_") && !strings.ContainsAny(strings.Replace(c.URL, swift.Project, "", 1), "?#{}"),
 		field+".url", "the URL of an account, as in "+example)
-	v.check(c.Container == "" || objects.Segment(c.Container), field+".container", c.Container, "1 to 255 bytes without a slash")
+	v.check(c.Container == "" || objects.IsSafeSegment(c.Container), field+".container", c.Container, "1 to 255 bytes without a slash")
 	v.check(c.CA == "" || filepath.IsAbs(c.CA), field+".ca", c.CA, "the absolute path of a PEM file")
 	if k := c.Keystone; k != (swift.Keystone{}) {
 		v.receiver(field+".keystone.url", k.URL, "https://keystone.example.org/v3", c.Insecure)

@@ -23,33 +23,39 @@ type Worker func(ctx context.Context, call Call, agent *Agent) (volume []byte, e
 func Serve(ctx context.Context, in *os.File, out io.Writer, work Worker) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	agent := &Agent{wire: newWire(in, out), giveUp: cancel}
+	agent := &Agent{wire: newWire(in, out), abort: cancel}
 	var call Call
 	if err := agent.decoder.Decode(&call); err != nil {
 		return fmt.Errorf("read the agent's call: %w", err)
 	}
-	agent.patience = 5 * call.Patience // the disk may be throttled, or wait for a lease
+	agent.stallTimeout = 5 * call.Patience // the disk may be throttled, or wait for a lease
 	if err := agent.Alive(); err != nil {
 		return err
 	}
+
+	// The agent closes the pipe once it has the result, or to cancel the call.
 	go func() {
 		awaitHangup(in)
 		cancel()
 	}()
 	done := make(chan error, 1)
-	go func() { done <- agent.end(work(ctx, call, agent)) }()
+	go func() { done <- agent.sendResult(work(ctx, call, agent)) }()
 	<-ctx.Done()
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(grace):
+	case <-time.After(exitGrace):
 		return context.Cause(ctx)
 	}
 }
 
 func awaitHangup(pipe *os.File) {
-	for err := error(unix.EINTR); errors.Is(err, unix.EINTR); {
-		_, err = unix.Poll([]unix.PollFd{{Fd: int32(pipe.Fd())}}, -1)
+	for {
+		// Without requested events, poll returns only for a hangup or an error.
+		_, err := unix.Poll([]unix.PollFd{{Fd: int32(pipe.Fd())}}, -1)
+		if !errors.Is(err, unix.EINTR) {
+			return
+		}
 	}
 }
 
@@ -57,15 +63,16 @@ func awaitHangup(pipe *os.File) {
 type Agent struct {
 	wire
 
-	mu       sync.Mutex // held from a request to its answer
-	patience time.Duration
-	giveUp   func() // a frozen agent must not keep an image locked
+	mu           sync.Mutex // held from a request to its answer
+	stallTimeout time.Duration
+	abort        func() // a frozen agent must not keep an image locked
 }
 
-func (a *Agent) ask(kind string, part driverhost.Extent, data, into []byte) ([]driverhost.Extent, error) {
+func (a *Agent) roundTrip(kind string, part driverhost.Extent, data, into []byte) ([]driverhost.Extent, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	defer time.AfterFunc(a.patience, a.giveUp).Stop()
+	timer := time.AfterFunc(a.stallTimeout, a.abort)
+	defer timer.Stop()
 	if err := a.send(request{Kind: kind, Range: part}, data); err != nil {
 		return nil, err
 	}
@@ -77,50 +84,52 @@ func (a *Agent) ask(kind string, part driverhost.Extent, data, into []byte) ([]d
 	return got.Extents, err
 }
 
-func (a *Agent) tell(kind string, part driverhost.Extent, data []byte) error {
-	_, err := a.ask(kind, part, data, nil)
+func (a *Agent) sendAndWait(kind string, part driverhost.Extent, data []byte) error {
+	_, err := a.roundTrip(kind, part, data, nil)
 	return err
 }
 
-func (a *Agent) end(volume []byte, err error) error {
+func (a *Agent) sendResult(volume []byte, err error) error {
 	r := request{Kind: askEnd, Volume: volume}
 	if err != nil {
-		_, again := driverhost.RetryDelay(err)
-		r.Failure, r.Away, r.Full = err.Error(), again || errors.Is(err, context.Canceled), errors.Is(err, objects.ErrFull)
+		_, retryable := driverhost.RetryDelay(err)
+		r.Failure = err.Error()
+		r.Away = retryable || errors.Is(err, context.Canceled)
+		r.Full = errors.Is(err, objects.ErrFull)
 	}
 	return a.send(r, nil)
 }
 
 // Extents implements [driverhost.Disk].
 func (a *Agent) Extents(_ context.Context, within driverhost.Extent) ([]driverhost.Extent, error) {
-	return a.ask(askExtents, within, nil, nil)
+	return a.roundTrip(askExtents, within, nil, nil)
 }
 
 // Changed implements [driverhost.Disk].
 func (a *Agent) Changed(_ context.Context, within driverhost.Extent) ([]driverhost.Extent, error) {
-	return a.ask(askChanged, within, nil, nil)
+	return a.roundTrip(askChanged, within, nil, nil)
 }
 
 // Read implements [driverhost.Disk].
 func (a *Agent) Read(_ context.Context, into []byte, offset int64) error {
-	_, err := a.ask(askRead, driverhost.Extent{Offset: offset, Length: int64(len(into))}, nil, into)
+	_, err := a.roundTrip(askRead, driverhost.Extent{Offset: offset, Length: int64(len(into))}, nil, into)
 	return err
 }
 
 // Write implements [driverhost.Disk].
 func (a *Agent) Write(_ context.Context, data []byte, offset int64) error {
-	return a.tell(askWrite, driverhost.Extent{Offset: offset, Length: int64(len(data))}, data)
+	return a.sendAndWait(askWrite, driverhost.Extent{Offset: offset, Length: int64(len(data))}, data)
 }
 
 // Zero implements [driverhost.Disk].
 func (a *Agent) Zero(_ context.Context, part driverhost.Extent) error {
-	return a.tell(askZero, part, nil)
+	return a.sendAndWait(askZero, part, nil)
 }
 
 // Reached reports that the work up to an offset need not be repeated.
 func (a *Agent) Reached(offset int64) error {
-	return a.tell(askReached, driverhost.Extent{Length: offset}, nil)
+	return a.sendAndWait(askReached, driverhost.Extent{Length: offset}, nil)
 }
 
-// Alive renews the agent's patience.
-func (a *Agent) Alive() error { return a.tell(askAlive, driverhost.Extent{}, nil) }
+// Alive sends a heartbeat, which restarts the agent's stall timeout.
+func (a *Agent) Alive() error { return a.sendAndWait(askAlive, driverhost.Extent{}, nil) }

@@ -29,48 +29,51 @@ const DefaultProgram = "/usr/libexec/lockstep/lockstep-driver-rbd"
 
 // Store is a [driverhost.BackupStore].
 type Store struct {
-	cfg      Config
-	patience time.Duration
+	cfg          Config
+	stallTimeout time.Duration
 }
 
-// New returns a store whose calls end after patience without progress.
-func New(c Config, patience time.Duration) *Store {
-	c.Pool, c.Program = cmp.Or(c.Pool, "backups"), cmp.Or(c.Program, DefaultProgram)
-	return &Store{c, patience}
+// New returns a store whose calls end after stallTimeout without progress.
+func New(c Config, stallTimeout time.Duration) *Store {
+	c.Pool = cmp.Or(c.Pool, "backups")
+	c.Program = cmp.Or(c.Program, DefaultProgram)
+	return &Store{cfg: c, stallTimeout: stallTimeout}
 }
 
 // Save implements [driverhost.BackupStore]. Like Cinder, it counts no objects.
 func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.Disk, progress driverhost.Progress) (int, error) {
-	call, err := s.prepare(Save, b)
+	call, err := s.newCall(Save, b)
 	if err != nil {
 		return 0, err
 	}
 	if !call.Place.Checksums || call.Place.Owner != b.ID {
 		return 0, fmt.Errorf("service_metadata %.255q is not allowed: it is the key of another backup", b.Key)
 	}
-	if call.Volume, err = record.EncodeVolume(b); err != nil {
+	call.Volume, err = record.EncodeVolume(b)
+	if err != nil {
 		return 0, err
 	}
-	_, err = s.run(ctx, call, from, progress)
+	_, err = s.runProgram(ctx, call, from, progress)
 	return 0, err
 }
 
 // Restore implements [driverhost.BackupStore].
 func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.Disk, progress driverhost.Progress) error {
-	call, err := s.prepare(Restore, b)
-	if err == nil {
-		_, err = s.run(ctx, call, to, progress)
+	call, err := s.newCall(Restore, b)
+	if err != nil {
+		return err
 	}
+	_, err = s.runProgram(ctx, call, to, progress)
 	return err
 }
 
 // Describe implements [driverhost.BackupStore].
 func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.BackedUpVolume, error) {
-	call, err := s.prepare(Describe, b)
+	call, err := s.newCall(Describe, b)
 	if err != nil {
 		return driverhost.BackedUpVolume{}, err
 	}
-	volume, err := s.run(ctx, call, nil, driverhost.Progress{})
+	volume, err := s.runProgram(ctx, call, nil, driverhost.Progress{})
 	if err != nil {
 		return driverhost.BackedUpVolume{}, err
 	}
@@ -79,11 +82,11 @@ func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.B
 
 // Measure implements [driverhost.BackupStore].
 func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error) {
-	call, err := s.prepare(Measure, b)
+	call, err := s.newCall(Measure, b)
 	if err != nil {
 		return 0, err
 	}
-	digits, err := s.run(ctx, call, nil, driverhost.Progress{})
+	digits, err := s.runProgram(ctx, call, nil, driverhost.Progress{})
 	if err != nil {
 		return 0, err
 	}
@@ -95,22 +98,23 @@ func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
 	if err := s.checkPool(b); err != nil { // Cinder may have saved it there
 		return fmt.Errorf("%w: remove its image by hand, and type: lockstep volume backup forget %s", err, b.ID)
 	}
-	p, err := s.place(b)
+	p, err := s.resolve(b)
 	if err != nil {
 		return nil //nolint:nilerr // a place that is not allowed has no backup
 	}
 	p.Owner = b.ID
-	_, err = s.run(ctx, Call{Verb: Delete, Place: p}, nil, driverhost.Progress{})
+	_, err = s.runProgram(ctx, Call{Verb: Delete, Place: p}, nil, driverhost.Progress{})
 	return err
 }
 
-func (s *Store) prepare(verb Verb, b driverhost.Backup) (call Call, err error) {
+func (s *Store) newCall(verb Verb, b driverhost.Backup) (call Call, err error) {
 	if _, err := record.Chain(b); err != nil {
 		return call, err
 	}
 	call = Call{Verb: verb, Size: b.Size, Time: b.Time}
-	if call.Place, err = s.place(b); err == nil && b.Parent != nil {
-		call.Parent, err = s.place(*b.Parent)
+	call.Place, err = s.resolve(b)
+	if err == nil && b.Parent != nil {
+		call.Parent, err = s.resolve(*b.Parent)
 	}
 	return call, err
 }

@@ -13,7 +13,7 @@ import (
 // key is a backup's service_metadata. Cinder reads only the base.
 type key struct {
 	Base string `json:"base"`
-	ID   string `json:"lockstep"` // of the backup; it promises checksums
+	ID   string `json:"lockstep"` // of the backup; if set, the backup has checksums
 }
 
 var baseName = regexp.MustCompile(`^volume-(` + record.UUID + `)\.backup\.(?:base|(` + record.UUID + `))$`)
@@ -40,11 +40,12 @@ func (p Place) Images() []string {
 // Locate implements [driverhost.BackupStore]. An incremental backup shares the image that its parent's
 // record names. If that names no image, the backup gets its own.
 func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
-	b.Container, b.Key = cmp.Or(b.Container, s.cfg.Pool), ""
-	own, err := s.place(b)
+	b.Container = cmp.Or(b.Container, s.cfg.Pool)
+	b.Key = ""
+	own, err := s.resolve(b)
 	var parent Place
 	if err == nil && b.Parent != nil {
-		parent, err = s.place(*b.Parent)
+		parent, err = s.resolve(*b.Parent)
 	}
 	if err != nil {
 		return driverhost.BackupPlace{}, err
@@ -60,7 +61,8 @@ func (s *Store) checkPool(b driverhost.Backup) error {
 	return nil
 }
 
-func (s *Store) place(b driverhost.Backup) (Place, error) {
+// resolve validates a backup's container and key, and returns the names that follow from them.
+func (s *Store) resolve(b driverhost.Backup) (Place, error) {
 	if err := s.checkPool(b); err != nil {
 		return Place{}, err
 	}
@@ -71,8 +73,11 @@ func (s *Store) place(b driverhost.Backup) (Place, error) {
 	err := json.Unmarshal([]byte(b.Key), &k)
 	ids := baseName.FindStringSubmatch(k.Base)
 	if err != nil || ids == nil || ids[1] != b.VolumeID {
-		return Place{}, fmt.Errorf("service_metadata %.255q is not allowed: need the image of a backup of volume %s", b.Key, b.VolumeID)
+		return Place{}, fmt.Errorf("service_metadata %.255q is not allowed: need the image of a backup of volume %s",
+			b.Key, b.VolumeID)
 	}
+
+	// An imported record may have a new id. The key has the id under which the backup was saved.
 	if b.Parent == nil {
 		b.ID = cmp.Or(ids[2], b.ID) // an image is named after its full backup
 	}

@@ -14,17 +14,21 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// grace is how long the program may take to release its image's lock, once its input has ended.
-const grace = time.Second
+// exitGrace is how long the program may take to release its image's lock, once its input has ended.
+const exitGrace = time.Second
 
-// errLost means that a pipe has ended before the call.
-var errLost = errors.New("the program for Ceph ended early")
+// errProgramLost means that a pipe has ended before the call.
+var errProgramLost = errors.New("the Ceph driver program ended early")
 
-// run makes a call in a new process, which ends with its input, and so with the agent.
-func (s *Store) run(ctx context.Context, call Call, disk driverhost.Disk, progress driverhost.Progress) ([]byte, error) {
-	call.Config, call.Patience, call.From = s.cfg, s.patience, progress.From
+// runProgram makes a call in a new process, which ends with its input, and so with the agent.
+func (s *Store) runProgram(ctx context.Context, call Call, disk driverhost.Disk, progress driverhost.Progress) ([]byte, error) {
+	call.Config = s.cfg
+	call.Patience = s.stallTimeout
+	call.From = progress.From
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
+	// Start the program. Cancelling closes its pipes first, so that it can release the image's lock.
 	cmd := exec.CommandContext(ctx, s.cfg.Program, Subcommand)
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -34,58 +38,70 @@ func (s *Store) run(ctx context.Context, call Call, disk driverhost.Disk, progre
 	if err != nil {
 		return nil, err
 	}
-	cmd.Cancel, cmd.WaitDelay = func() error { return errors.Join(in.Close(), out.Close()) }, grace
+	cmd.Cancel = func() error { return errors.Join(in.Close(), out.Close()) }
+	cmd.WaitDelay = exitGrace
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the program for Ceph: %w", cmp.Or(errors.Unwrap(err), err)) // without its path
+		return nil, fmt.Errorf("start the Ceph driver program: %w", cmp.Or(errors.Unwrap(err), err)) // without its path
 	}
+
+	// Serve its disk requests until it sends a result, exits or stalls.
 	p := program{wire: newWire(out, in), call: call, disk: disk, progress: progress}
-	p.silence = time.AfterFunc(s.patience, func() { cancel(objects.Away(objects.ErrSilent)) })
-	defer p.silence.Stop()
-	volume, err := p.attend(ctx)
+	p.stallTimer = time.AfterFunc(s.stallTimeout, func() { cancel(objects.Unavailable(objects.ErrTimeout)) })
+	defer p.stallTimer.Stop()
+	volume, err := p.serveRequests(ctx)
 	cause := context.Cause(ctx)
 	cancel(nil)
 	_ = cmd.Wait() // the last request has the outcome
+
+	// A crash is worth a retry. A program that never sent a request is of another release.
 	switch {
-	case !errors.Is(err, errLost):
+	case !errors.Is(err, errProgramLost):
 		return volume, err
 	case cause != nil:
 		return nil, cause
-	case !p.greeted:
+	case !p.hasResponded:
 		return nil, fmt.Errorf("%w (%v): need the lockstep-driver-rbd of this release", err, cmd.ProcessState)
 	}
-	return nil, objects.Away(fmt.Errorf("%w (%v)", err, cmd.ProcessState))
+	return nil, objects.Unavailable(fmt.Errorf("%w (%v)", err, cmd.ProcessState))
 }
 
 // program is the agent's side of a call.
 type program struct {
 	wire
 
-	call     Call
-	disk     driverhost.Disk
-	progress driverhost.Progress
-	silence  *time.Timer // runs while the agent waits for the program
-	buffer   blocks.Buffer
-	greeted  bool
+	call         Call
+	disk         driverhost.Disk
+	progress     driverhost.Progress
+	stallTimer   *time.Timer // runs while the agent waits for the program
+	buffer       blocks.Buffer
+	hasResponded bool
 }
 
-func (p *program) attend(ctx context.Context) (volume []byte, err error) {
-	for lost := p.send(p.call, nil); lost == nil; {
+func (p *program) serveRequests(ctx context.Context) (volume []byte, err error) {
+	if err := p.send(p.call, nil); err != nil {
+		return nil, errProgramLost
+	}
+	for {
 		var r request
-		if p.receive(&r) != nil {
-			break
+		if err := p.receive(&r); err != nil {
+			return nil, errProgramLost
 		}
-		if p.greeted = true; r.Kind == askEnd {
+		p.hasResponded = true
+		if r.Kind == askEnd {
 			return r.Volume, r.outcome()
 		}
-		p.silence.Stop()
+
+		// Time spent on the disk is not a stall of the program.
+		p.stallTimer.Stop()
 		a, data, err := p.serve(ctx, r)
 		if err != nil {
 			return nil, fmt.Errorf("%s at offset %d of the volume: %w", r.Kind, r.Range.Offset, err)
 		}
-		p.silence.Reset(p.call.Patience)
-		lost = p.send(a, data)
+		p.stallTimer.Reset(p.call.Patience)
+		if err := p.send(a, data); err != nil {
+			return nil, errProgramLost
+		}
 	}
-	return nil, errLost
 }
 
 func (p *program) receive(r *request) error {
@@ -123,7 +139,7 @@ func (r request) outcome() error {
 	case r.Full:
 		return objects.ErrFull
 	case r.Away:
-		return objects.Away(errors.New(r.Failure))
+		return objects.Unavailable(errors.New(r.Failure))
 	case r.Failure != "":
 		return errors.New(r.Failure)
 	}

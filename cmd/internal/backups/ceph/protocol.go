@@ -26,11 +26,12 @@ const (
 )
 
 // Call is the agent's first message. The program then sends requests, and waits for the answer to each.
-// Messages are in gob, and the bytes of a disk follow them raw.
+// Messages are in gob, and the bytes of a disk follow them raw. Gob matches fields by name, so the field
+// names of all messages are part of the protocol.
 type Call struct {
 	Verb          Verb
 	Config        Config
-	Patience      time.Duration // of the agent, between two requests
+	Patience      time.Duration // the agent's stall timeout between two requests
 	Place, Parent Place
 	Size, From    int64
 	Time          time.Time
@@ -54,9 +55,10 @@ type request struct {
 	Range driverhost.Extent
 
 	// These are the outcome, at the end.
-	Volume     []byte
-	Failure    string
-	Away, Full bool
+	Volume  []byte
+	Failure string
+	Away    bool // the failure is temporary
+	Full    bool // the pool is full
 }
 
 // answer has no error, because the agent ends the call if the disk fails.

@@ -33,32 +33,33 @@ type Format struct {
 	Flat        bool   // keys have no slash, as with Cinder's posix driver
 }
 
-// span returns how many bytes lie between two reports of progress.
-func (f Format) span() int64 { return 32 * f.ChunkSize }
+// spanSize returns how many bytes lie between two reports of progress.
+func (f Format) spanSize() int64 { return 32 * f.ChunkSize }
 
 // Store is a [driverhost.BackupStore].
 type Store struct {
 	containers objects.Store
 	format     Format
-	zeros      func() (packed, error) // a whole chunk of them
+	zeroChunk  func() (encodedChunk, error) // a compressed chunk of zeros, computed once
 }
 
 // New returns a store that keeps backups as objects.
 func New(containers objects.Store, f Format) *Store {
-	return &Store{containers, f, sync.OnceValues(func() (packed, error) {
-		zeros, err := (&packer{compression: f.Compression}).pack(make([]byte, f.ChunkSize))
-		zeros.data = bytes.Clone(zeros.data) // frees the packer's buffer
+	zeroChunk := sync.OnceValues(func() (encodedChunk, error) {
+		zeros, err := (&chunkEncoder{compression: f.Compression}).encode(make([]byte, f.ChunkSize))
+		zeros.data = bytes.Clone(zeros.data) // frees the encoder's buffer
 		return zeros, err
-	})}
+	})
+	return &Store{containers: containers, format: f, zeroChunk: zeroChunk}
 }
 
 // Describe implements [driverhost.BackupStore].
 func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.BackedUpVolume, error) {
-	chain, err := s.chain(b)
+	chain, err := s.resolveChain(b)
 	if err != nil {
 		return driverhost.BackedUpVolume{}, err
 	}
-	found, err := chain[len(chain)-1].inspect(ctx)
+	found, err := chain[len(chain)-1].validateMetadata(ctx)
 	if err != nil {
 		return driverhost.BackedUpVolume{}, err
 	}
@@ -67,37 +68,39 @@ func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.B
 
 // Measure implements [driverhost.BackupStore]. The chunks of the full backup cover all bytes.
 func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error) {
-	chain, err := s.chain(b)
+	chain, err := s.resolveChain(b)
 	if err != nil {
 		return 0, err
 	}
-	chain[0].slack = driverhost.MaxHeader
-	found, err := chain[0].inspect(ctx)
-	return found.filled, err
+	chain[0].headerAllowance = driverhost.MaxHeader
+	found, err := chain[0].validateMetadata(ctx)
+	return found.coveredBytes, err
 }
 
-// Delete implements [driverhost.BackupStore]. A record that points at the place of another id owns
+// Delete implements [driverhost.BackupStore]. A record that points at the location of another backup owns
 // no object there.
 func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
-	p, err := s.place(b)
+	p, err := s.resolve(b)
 	if err != nil || p.owner != b.ID {
-		return nil //nolint:nilerr // a place that is not allowed has no backup
+		return nil //nolint:nilerr // a location that is not allowed has no backup
 	}
-	if err := p.remove(ctx, p.Key+metadataSuffix); err != nil { // first, so the rest never passes for a backup
+
+	// Remove the metadata first, so that a partly deleted backup cannot be restored.
+	if err := p.remove(ctx, p.Key+metadataSuffix); err != nil {
 		return err
 	}
-	if err := p.sweep(ctx, objects.Scratch+p.Key); err != nil {
+	if err := p.removeByPrefix(ctx, objects.TempPrefix+p.Key); err != nil {
 		return err
 	}
-	return p.sweep(ctx, p.Key)
+	return p.removeByPrefix(ctx, p.Key)
 }
 
-// sweep removes the backup's objects with a prefix.
-func (p place) sweep(ctx context.Context, prefix string) error {
+// removeByPrefix removes the backup's objects with a prefix.
+func (p location) removeByPrefix(ctx context.Context, prefix string) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(blocks.Workers)
 	err := p.container.List(ctx, prefix, func(name string) error {
-		if named(name, prefix, anySuffix) {
+		if matchesName(name, prefix, anySuffix) {
 			group.Go(func() error { return p.remove(ctx, name) })
 		}
 		return context.Cause(ctx)
@@ -108,7 +111,7 @@ func (p place) sweep(ctx context.Context, prefix string) error {
 	return cmp.Or(group.Wait(), err)
 }
 
-func (p place) remove(ctx context.Context, name string) error {
+func (p location) remove(ctx context.Context, name string) error {
 	if err := p.container.Remove(ctx, name); err != nil && !errors.Is(err, objects.ErrMissing) {
 		return fmt.Errorf("delete backup %s: %w", p.ID, err)
 	}

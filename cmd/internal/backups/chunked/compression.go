@@ -24,63 +24,65 @@ const (
 // Compressions returns the compressions of new chunks.
 func Compressions() []string { return []string{Zlib, Zstd, None} }
 
-// packed is a chunk as the store has it.
-type packed struct {
+// encodedChunk is a chunk as the store has it.
+type encodedChunk struct {
 	data        []byte
 	compression string
 	sum         string // MD5 of the plain bytes
 }
 
-// packer compresses one chunk at a time, and reuses its memory.
-type packer struct {
+// chunkEncoder compresses one chunk at a time, and reuses its memory.
+type chunkEncoder struct {
 	compression string
 	out         bytes.Buffer
-	deflate     *zlib.Writer
-	standard    *zstd.Encoder
+	zlibWriter  *zlib.Writer
+	zstdEncoder *zstd.Encoder
 }
 
-func (p *packer) pack(plain []byte) (packed, error) {
-	chunk := packed{plain, None, fmt.Sprintf("%x", md5.Sum(plain))}
+// encode compresses a chunk, unless that saves nothing. The result is valid until the next call.
+func (p *chunkEncoder) encode(plain []byte) (encodedChunk, error) {
+	chunk := encodedChunk{data: plain, compression: None, sum: fmt.Sprintf("%x", md5.Sum(plain))}
 	if p.compression == None {
 		return chunk, nil
 	}
-	small, err := p.compress(plain)
-	if len(small) < len(plain) {
-		chunk.data, chunk.compression = small, p.compression
+	compressed, err := p.compress(plain)
+	if len(compressed) < len(plain) {
+		chunk.data = compressed
+		chunk.compression = p.compression
 	}
 	return chunk, err
 }
 
-func (p *packer) compress(plain []byte) (small []byte, err error) {
+func (p *chunkEncoder) compress(plain []byte) (compressed []byte, err error) {
 	p.out.Reset()
 	p.out.Grow(len(plain) + len(plain)/128) // random bytes grow a little
 	switch p.compression {
 	case Zlib:
-		if p.deflate == nil {
-			p.deflate = zlib.NewWriter(nil)
+		if p.zlibWriter == nil {
+			p.zlibWriter = zlib.NewWriter(nil)
 		}
-		p.deflate.Reset(&p.out)
-		_, err = p.deflate.Write(plain)
-		err = errors.Join(err, p.deflate.Close())
+		p.zlibWriter.Reset(&p.out)
+		_, err = p.zlibWriter.Write(plain)
+		err = errors.Join(err, p.zlibWriter.Close())
 		return p.out.Bytes(), err
 	case Zstd:
-		if p.standard == nil {
+		if p.zstdEncoder == nil {
 			// Cinder needs the content's size in the frame, and a single segment always has it.
-			p.standard, err = zstd.NewWriter(nil, zstd.WithSingleSegment(true), zstd.WithEncoderConcurrency(1),
+			p.zstdEncoder, err = zstd.NewWriter(nil, zstd.WithSingleSegment(true), zstd.WithEncoderConcurrency(1),
 				zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false))
 			if err != nil {
 				return nil, err
 			}
 		}
-		return p.standard.EncodeAll(plain, p.out.AvailableBuffer()), nil
+		return p.zstdEncoder.EncodeAll(plain, p.out.AvailableBuffer()), nil
 	}
 	return nil, fmt.Errorf("compression %q is not allowed: need zlib, zstd or none", p.compression)
 }
 
-// unpacker decompresses one chunk at a time, of any length. It starts no goroutine.
-type unpacker struct{ standard *zstd.Decoder }
+// chunkDecoder decompresses one chunk at a time, of any length. It starts no goroutine.
+type chunkDecoder struct{ zstdDecoder *zstd.Decoder }
 
-func (u *unpacker) unpack(compression string, stored *bufio.Reader) (plain io.Reader, err error) {
+func (u *chunkDecoder) decode(compression string, stored *bufio.Reader) (plain io.Reader, err error) {
 	switch strings.ToLower(compression) {
 	case None, "off", "no":
 		return stored, nil
@@ -89,14 +91,15 @@ func (u *unpacker) unpack(compression string, stored *bufio.Reader) (plain io.Re
 	case "bz2", "bzip2":
 		return bzip2.NewReader(stored), nil
 	case Zstd:
-		if u.standard == nil {
+		if u.zstdDecoder == nil {
 			// The bounds keep a forged frame from taking memory. Cinder's window has 2 MiB.
-			u.standard, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(ChunkSize), zstd.WithDecoderMaxMemory(ChunkSize))
+			u.zstdDecoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1),
+				zstd.WithDecoderMaxWindow(ChunkSize), zstd.WithDecoderMaxMemory(ChunkSize))
 			if err != nil {
 				return nil, err
 			}
 		}
-		return u.standard, u.standard.Reset(stored)
+		return u.zstdDecoder, u.zstdDecoder.Reset(stored)
 	}
 	return nil, fmt.Errorf("unknown compression %q", compression)
 }

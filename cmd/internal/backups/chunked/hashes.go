@@ -30,19 +30,20 @@ type hashList struct {
 	next      int64 // the index of a block
 }
 
-func (p place) hashes(ctx context.Context) *hashList {
+func (p location) openHashes(ctx context.Context) *hashList {
 	h := &hashList{}
-	h.document = p.document(ctx, hashesSuffix, map[string]any{"backup_id": &h.backupID, "chunk_size": &h.blockSize})
+	h.document = p.openDocument(ctx, hashesSuffix, map[string]any{"backup_id": &h.backupID, "chunk_size": &h.blockSize})
 	return h
 }
 
-// start reads the fields before the list. Cinder sorts its keys, so it puts them there too.
-func (h *hashList) start(owner string, chunkSize int64) error {
-	switch err := h.begin("sha256s"); {
-	case err != nil:
+// readHeader reads the fields before the list. Cinder sorts its keys, so it puts them there too.
+func (h *hashList) readHeader(owner string, chunkSize int64) error {
+	if err := h.beginList("sha256s"); err != nil {
 		return err
+	}
+	switch {
 	case h.backupID != owner:
-		return errors.New("they belong to another backup")
+		return errors.New("the hashes belong to another backup")
 	case h.blockSize < 4096 || chunkSize%h.blockSize != 0:
 		return fmt.Errorf("blocks of %d bytes are not supported: make a full backup", h.blockSize)
 	}
@@ -54,12 +55,12 @@ func (h *hashList) read(into []digest, offset int64) error {
 	first := offset / h.blockSize
 	for ; h.next < first+int64(len(into)); h.next++ {
 		var text string
-		if err := h.element(&text); err != nil {
+		if err := h.nextElement(&text); err != nil {
 			return err
 		}
 		sum, err := hex.DecodeString(text)
 		if err != nil || len(sum) != sha256.Size {
-			return h.blame(fmt.Errorf("block %d has no SHA-256", h.next))
+			return h.decodeError(fmt.Errorf("block %d has no SHA-256", h.next))
 		}
 		if h.next >= first {
 			into[h.next-first] = digest(sum)

@@ -22,62 +22,72 @@ const maxBatch = 1024
 // Restore implements [driverhost.BackupStore]. It writes the chain from the full backup on, and counts
 // the volume's size for each. Repeating the work from any point gives the same bytes.
 func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.Disk, progress driverhost.Progress) error {
-	chain, err := s.chain(b)
+	chain, err := s.resolveChain(b)
 	if err != nil {
 		return err
 	}
-	for _, p := range chain { // bad metadata must not cost the volume its old content
-		if _, err := p.inspect(ctx); err != nil {
+
+	// Validate the whole chain before the volume is overwritten.
+	for _, p := range chain {
+		if _, err := p.validateMetadata(ctx); err != nil {
 			return err
 		}
 	}
-	job := &restoring{format: s.format, disk: to}
-	if job.zeros, err = s.zeros(); err != nil {
+
+	zeros, err := s.zeroChunk()
+	if err != nil {
 		return err
 	}
+	job := &restoreJob{format: s.format, disk: to, zeroChunk: zeros}
 	for range blocks.Workers {
-		job.workers = append(job.workers, &restorer{restoring: job, stored: bufio.NewReaderSize(nil, 256<<10)})
+		job.workers = append(job.workers, &restoreWorker{restoreJob: job, stored: bufio.NewReaderSize(nil, 256<<10)})
 	}
+
+	// Apply each backup over its parent, and skip what an earlier call has finished.
 	for i, p := range chain {
 		before := int64(i) * b.Size
 		if before+b.Size <= progress.From {
 			continue
 		}
 		reached := func(offset int64) { progress.Reached(before+offset, int64(len(chain))*b.Size) }
-		if err := job.apply(ctx, p, progress.From-before, reached); err != nil {
+		if err := job.applyBackup(ctx, p, progress.From-before, reached); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// restoring is one call of Restore.
-type restoring struct {
-	format  Format
-	disk    driverhost.Disk
-	zeros   packed
-	workers []*restorer
-	current place
+// restoreJob is one call of Restore.
+type restoreJob struct {
+	format    Format
+	disk      driverhost.Disk
+	zeroChunk encodedChunk
+	workers   []*restoreWorker
+	current   location
 }
 
-// apply writes the chunks of one backup that end after an offset.
-func (j *restoring) apply(ctx context.Context, p place, from int64, reached func(offset int64)) error {
+// applyBackup writes the chunks of one backup that end after an offset.
+func (j *restoreJob) applyBackup(ctx context.Context, p location, from int64, reached func(offset int64)) error {
 	j.current = p
+
+	// The workers restore one batch at a time, so all chunks before the reported offset are written.
 	var batch []chunk
 	var length int64
 	flush := func(end int64) error {
 		if err := blocks.Share(ctx, j.workers, batch, restoreChunk); err != nil {
 			return err
 		}
-		batch, length = batch[:0], 0
+		batch = batch[:0]
+		length = 0
 		reached(end)
 		return nil
 	}
-	_, err := p.walk(ctx, func(c chunk) error {
+	_, err := p.walkChunks(ctx, func(c chunk) error {
 		if c.extent().End() > from {
-			batch, length = append(batch, c), length+c.Length
+			batch = append(batch, c)
+			length += c.Length
 		}
-		if length < j.format.span() && len(batch) < maxBatch {
+		if length < j.format.spanSize() && len(batch) < maxBatch {
 			return nil
 		}
 		return flush(c.extent().End())
@@ -88,23 +98,23 @@ func (j *restoring) apply(ctx context.Context, p place, from int64, reached func
 	return flush(p.Size)
 }
 
-// restorer is a worker of Restore.
-type restorer struct {
-	*restoring
+// restoreWorker is a worker of Restore.
+type restoreWorker struct {
+	*restoreJob
 
-	stored   *bufio.Reader
-	unpacker unpacker
-	buffer   blocks.Buffer
+	stored  *bufio.Reader
+	decoder chunkDecoder
+	buffer  blocks.Buffer
 }
 
-func restoreChunk(ctx context.Context, w *restorer, c chunk) (err error) {
-	d := w.current.download(ctx, c.Name)
+func restoreChunk(ctx context.Context, w *restoreWorker, c chunk) (err error) {
+	d := w.current.openObject(ctx, c.Name)
 	defer d.close()
 	w.stored.Reset(d)
-	if w.holdsZeros(c) {
+	if w.isZeroChunk(c) {
 		err = w.disk.Zero(ctx, c.extent())
 	} else {
-		err = w.write(ctx, c, d)
+		err = w.writeChunk(ctx, c, d)
 	}
 	if err != nil {
 		return fmt.Errorf("chunk %s of backup %s: %w", strings.TrimPrefix(c.Name, w.current.Key+"-"), w.current.ID, err)
@@ -112,30 +122,30 @@ func restoreChunk(ctx context.Context, w *restorer, c chunk) (err error) {
 	return nil
 }
 
-// holdsZeros checks a chunk of zeros by its compressed bytes, which is far cheaper than by its MD5.
-func (w *restorer) holdsZeros(c chunk) bool {
-	if c.Length != w.format.ChunkSize || c.MD5 != w.zeros.sum || c.Compression != w.zeros.compression {
+// isZeroChunk checks a chunk of zeros by its compressed bytes, which is far cheaper than by its MD5.
+func (w *restoreWorker) isZeroChunk(c chunk) bool {
+	if c.Length != w.format.ChunkSize || c.MD5 != w.zeroChunk.sum || c.Compression != w.zeroChunk.compression {
 		return false
 	}
-	whole, err := w.stored.Peek(len(w.zeros.data) + 1)
-	return errors.Is(err, io.EOF) && bytes.Equal(whole, w.zeros.data)
+	whole, err := w.stored.Peek(len(w.zeroChunk.data) + 1)
+	return errors.Is(err, io.EOF) && bytes.Equal(whole, w.zeroChunk.data)
 }
 
-// write checks a chunk before it writes its last part. Only Cinder's chunks have several parts.
-func (w *restorer) write(ctx context.Context, c chunk, d *download) error {
-	plain, err := w.unpacker.unpack(c.Compression, w.stored)
+// writeChunk checks a chunk before it writes its last part. Only Cinder's chunks have several parts.
+func (w *restoreWorker) writeChunk(ctx context.Context, c chunk, d *objectReader) error {
+	plain, err := w.decoder.decode(c.Compression, w.stored)
 	if err != nil {
-		return d.blame(err)
+		return d.decodeError(err)
 	}
 	sum := md5.New()
 	plain = io.TeeReader(plain, sum)
 	for part := range c.extent().Split(w.format.ChunkSize) {
 		_, err := io.ReadFull(plain, w.buffer.Move(part))
 		if err == nil && part.End() == c.extent().End() {
-			err = c.check(sum.Sum(nil), plain)
+			err = c.verify(sum.Sum(nil), plain)
 		}
 		if err != nil {
-			return d.blame(err)
+			return d.decodeError(err)
 		}
 		if err := w.buffer.Store(ctx, w.disk); err != nil {
 			return err
@@ -144,13 +154,13 @@ func (w *restorer) write(ctx context.Context, c chunk, d *download) error {
 	return nil
 }
 
-// check returns an error unless a chunk has a checksum and no further byte.
-func (c chunk) check(sum []byte, rest io.Reader) error {
+// verify returns an error unless the checksum matches and the object has no further data.
+func (c chunk) verify(sum []byte, rest io.Reader) error {
 	if hex.EncodeToString(sum) != c.MD5 {
-		return errors.New("its MD5 differs from that in the metadata")
+		return errors.New("the MD5 differs from that in the metadata")
 	}
 	if _, err := io.ReadFull(rest, make([]byte, 1)); !errors.Is(err, io.EOF) {
-		return cmp.Or(err, fmt.Errorf("it has more than %d bytes", c.Length))
+		return cmp.Or(err, fmt.Errorf("the chunk has more than %d bytes", c.Length))
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 
 // Save implements [driverhost.BackupStore].
 func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.Disk, progress driverhost.Progress) (int, error) {
-	chain, err := s.chain(b)
+	chain, err := s.resolveChain(b)
 	if err != nil {
 		return 0, err
 	}
@@ -28,27 +28,30 @@ func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.D
 	if err := p.container.Create(ctx); err != nil {
 		return 0, fmt.Errorf("create container %q: %w", b.Container, err)
 	}
-	found, err := p.inspect(ctx)
+
+	// Existing metadata means that an earlier call has finished the backup. Only the cleanup is then left.
+	found, err := p.validateMetadata(ctx)
 	if errors.Is(err, objects.ErrMissing) {
-		job := &saving{place: p, store: s, disk: from, blockSize: blockSize(b.Size)}
+		job := &saveJob{location: p, store: s, disk: from, blockSize: blockSize(b.Size)}
 		failure := job.run(ctx, chain[:len(chain)-1], progress)
 		if failure != nil && !errors.Is(failure, objects.ErrMissing) {
 			return 0, failure
 		}
 		// A checkpoint is also missing if another writer has finished meanwhile.
-		if found, err = p.inspect(ctx); err != nil {
+		found, err = p.validateMetadata(ctx)
+		if err != nil {
 			err = cmp.Or(failure, err)
 		}
 	}
 	if err != nil {
 		return 0, err
 	}
-	return found.chunks, p.sweep(ctx, objects.Scratch+p.Key)
+	return found.chunks, p.removeByPrefix(ctx, objects.TempPrefix+p.Key)
 }
 
-// saving is one call of Save.
-type saving struct {
-	place
+// saveJob is one call of Save.
+type saveJob struct {
+	location
 
 	store     *Store
 	disk      driverhost.Disk
@@ -62,52 +65,59 @@ type saving struct {
 	sums          []digest // the parent's, until a worker replaces them
 }
 
-func (j *saving) run(ctx context.Context, ancestors []place, progress driverhost.Progress) error {
+func (j *saveJob) run(ctx context.Context, ancestors []location, progress driverhost.Progress) error {
 	volume, err := record.EncodeVolume(j.Backup)
 	if err != nil {
 		return err
 	}
+
+	// An incremental backup compares with its parent's hashes, and so must use the same block size.
 	if len(ancestors) > 0 {
 		parent := ancestors[len(ancestors)-1]
-		if _, err := parent.inspect(ctx); err != nil {
+		if _, err := parent.validateMetadata(ctx); err != nil {
 			return err
 		}
-		j.parent = parent.hashes(ctx)
+		j.parent = parent.openHashes(ctx)
 		defer j.parent.close()
-		if err := j.parent.start(parent.owner, j.store.format.ChunkSize); err != nil {
+		if err := j.parent.readHeader(parent.owner, j.store.format.ChunkSize); err != nil {
 			return fmt.Errorf("hashes of backup %s: %w", parent.ID, err)
 		}
 		j.blockSize = j.parent.blockSize
 	}
+
 	if err := j.saveSpans(ctx, progress); err != nil {
 		return err
 	}
-	return j.finish(ctx, volume)
+	return j.writeDocuments(ctx, volume)
 }
 
-func (j *saving) spans() iter.Seq[driverhost.Extent] {
-	return (driverhost.Extent{Length: j.Size}).Split(j.store.format.span())
+func (j *saveJob) spans() iter.Seq[driverhost.Extent] {
+	return (driverhost.Extent{Length: j.Size}).Split(j.store.format.spanSize())
 }
 
-func (j *saving) saveSpans(ctx context.Context, progress driverhost.Progress) error {
+func (j *saveJob) saveSpans(ctx context.Context, progress driverhost.Progress) error {
 	j.zeroHash = sha256.Sum256(make([]byte, j.blockSize))
-	workers := make([]*saver, blocks.Workers)
+	workers := make([]*saveWorker, blocks.Workers)
 	for i := range workers {
-		workers[i] = &saver{saving: j, packer: packer{compression: j.store.format.Compression}}
+		workers[i] = &saveWorker{saveJob: j, encoder: chunkEncoder{compression: j.store.format.Compression}}
 	}
 	for span := range j.spans() {
 		if span.End() <= progress.From {
 			continue
 		}
-		if err := j.enter(ctx, span); err != nil {
+		if err := j.beginSpan(ctx, span); err != nil {
 			return err
 		}
-		if err := blocks.Share(ctx, workers, slices.Collect(span.Split(j.store.format.ChunkSize)), savePart); err != nil {
+		parts := slices.Collect(span.Split(j.store.format.ChunkSize))
+		if err := blocks.Share(ctx, workers, parts, savePart); err != nil {
 			return err
 		}
+
+		// Report the span only once its checkpoint is durable, because the next call skips it.
 		var chunks []chunk
 		for _, w := range workers {
-			chunks, w.chunks = append(chunks, w.chunks...), nil
+			chunks = append(chunks, w.chunks...)
+			w.chunks = nil
 		}
 		if err := j.writeCheckpoint(ctx, chunks); err != nil {
 			return fmt.Errorf("write a checkpoint: %w", err)
@@ -117,50 +127,54 @@ func (j *saving) saveSpans(ctx context.Context, progress driverhost.Progress) er
 	return nil
 }
 
-// enter makes a span the current one.
-func (j *saving) enter(ctx context.Context, span driverhost.Extent) (err error) {
-	j.span, j.sums = span, make([]digest, blocks.Count(span.Length, j.blockSize))
+// beginSpan loads the parent's hashes for a span, and asks the disk which blocks are changed and allocated.
+func (j *saveJob) beginSpan(ctx context.Context, span driverhost.Extent) (err error) {
+	j.span = span
+	j.sums = make([]digest, blocks.Count(span.Length, j.blockSize))
 	changed := []driverhost.Extent{span}
 	if j.parent != nil {
 		if err := j.parent.read(j.sums, span.Offset); err != nil {
 			return fmt.Errorf("hashes of backup %s: %w", j.Parent.ID, err)
 		}
-		if changed, err = j.disk.Changed(ctx, span); err != nil {
+		changed, err = j.disk.Changed(ctx, span)
+		if err != nil {
 			return fmt.Errorf("find the volume's changes: %w", err)
 		}
 	}
 	var used []driverhost.Extent
 	if len(changed) > 0 {
-		if used, err = j.disk.Extents(ctx, span); err != nil {
+		used, err = j.disk.Extents(ctx, span)
+		if err != nil {
 			return fmt.Errorf("find the volume's data: %w", err)
 		}
 	}
-	j.used, j.changed = blocks.NewSet(span, j.blockSize, used...), blocks.NewSet(span, j.blockSize, changed...)
+	j.used = blocks.NewSet(span, j.blockSize, used...)
+	j.changed = blocks.NewSet(span, j.blockSize, changed...)
 	return nil
 }
 
-// saver is a worker of Save.
-type saver struct {
-	*saving
+// saveWorker is a worker of Save.
+type saveWorker struct {
+	*saveJob
 
-	buffer blocks.Buffer
-	packer packer
-	chunks []chunk // that it has stored of the current span
+	buffer  blocks.Buffer
+	encoder chunkEncoder
+	chunks  []chunk // that it has stored of the current span
 }
 
 // savePart stores each run of blocks that differ from the parent's. Without a parent, all blocks differ.
-func savePart(ctx context.Context, w *saver, part driverhost.Extent) error {
+func savePart(ctx context.Context, w *saveWorker, part driverhost.Extent) error {
 	w.buffer.Move(part)
 	return blocks.Select(part, w.blockSize, w.changed.Has, func(run driverhost.Extent) error {
 		if err := w.buffer.Load(ctx, w.disk, run, w.used); err != nil {
 			return err
 		}
-		return blocks.Select(run, w.blockSize, w.rehash, func(run driverhost.Extent) error { return w.put(ctx, run) })
+		return blocks.Select(run, w.blockSize, w.rehash, func(run driverhost.Extent) error { return w.putChunk(ctx, run) })
 	})
 }
 
 // rehash replaces the hash of a block, and reports whether it has changed.
-func (w *saver) rehash(block driverhost.Extent) bool {
+func (w *saveWorker) rehash(block driverhost.Extent) bool {
 	sum := &w.sums[(block.Offset-w.span.Offset)/w.blockSize]
 	old := *sum
 	if block.Length == w.blockSize && w.buffer.IsZero(block) {
@@ -171,17 +185,20 @@ func (w *saver) rehash(block driverhost.Extent) bool {
 	return *sum != old
 }
 
-// put stores a chunk. It stores zeros too, because Cinder restores only the listed ranges.
-func (w *saver) put(ctx context.Context, run driverhost.Extent) (err error) {
-	var content packed
+// putChunk stores a chunk. It stores zeros too, because Cinder restores only the listed ranges.
+func (w *saveWorker) putChunk(ctx context.Context, run driverhost.Extent) (err error) {
+	var content encodedChunk
 	if run.Length == w.store.format.ChunkSize && w.buffer.IsZero(run) {
-		content, err = w.store.zeros()
+		content, err = w.store.zeroChunk()
 	} else {
-		content, err = w.packer.pack(w.buffer.At(run))
+		content, err = w.encoder.encode(w.buffer.At(run))
 	}
 	if err != nil {
 		return err
 	}
+
+	// The name follows from the offset, so a repeated write replaces the same object. The chunks of an
+	// incremental backup can start at any block.
 	unit := w.store.format.ChunkSize
 	if w.parent != nil {
 		unit = w.blockSize
@@ -190,6 +207,8 @@ func (w *saver) put(ctx context.Context, run driverhost.Extent) (err error) {
 	if err := w.container.Put(ctx, name, content.data); err != nil {
 		return fmt.Errorf("write the chunk at offset %d: %w", run.Offset, err)
 	}
-	w.chunks = append(w.chunks, chunk{name, run.Offset, run.Length, content.compression, content.sum})
+	w.chunks = append(w.chunks, chunk{
+		Name: name, Offset: run.Offset, Length: run.Length, Compression: content.compression, MD5: content.sum,
+	})
 	return nil
 }

@@ -12,58 +12,60 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// download reads an object, and continues after a lost connection. Servers drop a slow reader, and
+// objectReader reads an object, and continues after a lost connection. Servers drop a slow reader, and
 // a job reads its lists over hours.
-type download struct {
-	open   func(offset int64) (io.ReadCloser, error)
-	body   io.ReadCloser
-	opened int64 // the offset at which body began
-	offset int64
-	failed error // of the store
+type objectReader struct {
+	open     func(offset int64) (io.ReadCloser, error)
+	body     io.ReadCloser
+	opened   int64 // the offset at which body began
+	offset   int64
+	storeErr error // of the store
 }
 
-func (p place) download(ctx context.Context, name string) *download {
-	return &download{open: func(offset int64) (io.ReadCloser, error) { return p.container.Open(ctx, name, offset) }}
+func (p location) openObject(ctx context.Context, name string) *objectReader {
+	return &objectReader{open: func(offset int64) (io.ReadCloser, error) { return p.container.Open(ctx, name, offset) }}
 }
 
 // Read implements [io.Reader].
-func (d *download) Read(p []byte) (int, error) {
-	if d.body == nil && d.failed == nil {
-		d.body, d.failed = d.open(d.offset)
+func (d *objectReader) Read(p []byte) (int, error) {
+	if d.body == nil && d.storeErr == nil {
+		d.body, d.storeErr = d.open(d.offset)
 		d.opened = d.offset
 	}
-	if d.failed != nil {
-		return 0, d.failed
+	if d.storeErr != nil {
+		return 0, d.storeErr
 	}
 	n, err := d.body.Read(p)
 	d.offset += int64(n)
-	if _, away := driverhost.RetryDelay(err); away && d.offset > d.opened {
+
+	// Reconnect at the next read, but only if this connection has delivered data. Otherwise the job backs off.
+	if _, retryable := driverhost.RetryDelay(err); retryable && d.offset > d.opened {
 		d.close()
 		return n, nil
 	}
 	if !errors.Is(err, io.EOF) {
-		d.failed = err
+		d.storeErr = err
 	}
 	return n, err
 }
 
-func (d *download) close() {
+func (d *objectReader) close() {
 	if d.body != nil {
 		_ = d.body.Close() // reading leaves nothing to flush
 		d.body = nil
 	}
 }
 
-// blame returns the cause of a decoder's error: the store's failure, or else damage.
-func (d *download) blame(err error) error {
+// decodeError returns the cause of a decoder's error: the store's failure, or else damage.
+func (d *objectReader) decodeError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return cmp.Or(d.failed, fmt.Errorf("damaged: %.300s", err.Error()))
+	return cmp.Or(d.storeErr, fmt.Errorf("damaged: %.300s", err.Error()))
 }
 
 // upload stores the output of write, unless that fails.
-func (p place) upload(ctx context.Context, name string, write func(io.Writer) error) error {
+func (p location) upload(ctx context.Context, name string, write func(io.Writer) error) error {
 	out, in := io.Pipe()
 	var writer errgroup.Group
 	writer.Go(func() error {
@@ -73,6 +75,8 @@ func (p place) upload(ctx context.Context, name string, write func(io.Writer) er
 	})
 	err := p.container.Stream(ctx, name, out)
 	_ = out.Close() // it never fails
+
+	// Return the error of the side that failed first. A closed pipe means that the store did.
 	cause := writer.Wait()
 	if errors.Is(cause, io.ErrClosedPipe) {
 		return cmp.Or(err, cause)

@@ -14,19 +14,21 @@ import (
 // maxCalls bounds the threads that a hanging mount can block.
 const maxCalls = 64
 
-// call runs system calls, and abandons them if they hang, because the kernel cannot cancel them.
+// runWithTimeout runs system calls, and abandons them if they hang, because the kernel cannot cancel them.
 // After an error, the caller must not touch what do uses.
-func (s *Store) call(ctx context.Context, do func() error) error {
+func (s *Store) runWithTimeout(ctx context.Context, do func() error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, s.patience, objects.Away(objects.ErrSilent))
+	ctx, cancel := context.WithTimeoutCause(ctx, s.stallTimeout, objects.Unavailable(objects.ErrTimeout))
 	defer cancel()
 	select {
 	case s.running <- struct{}{}:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+
+	// An abandoned call keeps its slot until the kernel returns.
 	done := make(chan error, 1)
 	go func() {
 		done <- do()
@@ -34,38 +36,39 @@ func (s *Store) call(ctx context.Context, do func() error) error {
 	}()
 	select {
 	case err := <-done:
-		return explain(err)
+		return classifyError(err)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// tidy is like call, but also runs after ctx has ended, and waits only briefly.
-func (s *Store) tidy(ctx context.Context, do func() error) error {
+// runCleanup is like [Store.runWithTimeout], but also runs after ctx has ended, and waits only briefly.
+func (s *Store) runCleanup(ctx context.Context, do func() error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 250*time.Millisecond)
 	defer cancel()
-	return s.call(ctx, do)
+	return s.runWithTimeout(ctx, do)
 }
 
-func (s *Store) within(ctx context.Context, do func(*os.Root) error) error {
-	return s.call(ctx, s.rooted(do))
+func (s *Store) runInRoot(ctx context.Context, do func(*os.Root) error) error {
+	return s.runWithTimeout(ctx, s.withRoot(do))
 }
 
-// rooted opens the directory for each call, so the store follows a new mount.
-func (s *Store) rooted(do func(*os.Root) error) func() error {
+// withRoot opens the directory for each call, so the store follows a new mount.
+func (s *Store) withRoot(do func(*os.Root) error) func() error {
 	return func() error {
 		root, err := os.OpenRoot(s.path)
 		if errors.Is(err, fs.ErrNotExist) {
-			return objects.Away(errors.New("its directory does not exist"))
-		} else if err != nil {
+			return objects.Unavailable(errors.New("the directory does not exist"))
+		}
+		if err != nil {
 			return err
 		}
 		return errors.Join(do(root), root.Close())
 	}
 }
 
-// explain returns the cause of an error, without the path.
-func explain(err error) error {
+// classifyError returns the cause of an error, without the path.
+func classifyError(err error) error {
 	if named, ok := errors.AsType[*fs.PathError](err); ok {
 		err = named.Err
 	}
@@ -77,7 +80,7 @@ func explain(err error) error {
 	case syscall.ENOSPC, syscall.EDQUOT:
 		return objects.ErrFull
 	case syscall.ESTALE, syscall.ETIMEDOUT, syscall.ENOTCONN, syscall.EHOSTDOWN:
-		return objects.Away(errno)
+		return objects.Unavailable(errno)
 	default:
 		return errno
 	}

@@ -21,15 +21,15 @@ import (
 
 // Store is an [objects.Store] whose containers are subdirectories.
 type Store struct {
-	path     string
-	patience time.Duration
-	running  chan struct{} // one element for each call of the file system
+	path         string
+	stallTimeout time.Duration
+	running      chan struct{} // one element for each call of the file system
 }
 
 // New returns the store in a directory. It never makes that directory, since a missing one may be
 // a share that is not mounted.
-func New(dir string, patience time.Duration) *Store {
-	return &Store{path: dir, patience: patience, running: make(chan struct{}, maxCalls)}
+func New(dir string, stallTimeout time.Duration) *Store {
+	return &Store{path: dir, stallTimeout: stallTimeout, running: make(chan struct{}, maxCalls)}
 }
 
 // DefaultContainer implements [objects.Store].
@@ -38,8 +38,9 @@ func (*Store) DefaultContainer(id string) string { return path.Join(id[:2], id[2
 // Container implements [objects.Store].
 func (s *Store) Container(_, name string) (objects.Container, error) {
 	for part := range strings.SplitSeq(strings.TrimSuffix(name, "/"), "/") {
-		if !objects.Segment(part) || len(name) > 255 {
-			return nil, fmt.Errorf("container %.255q is not allowed: need a relative path of at most 255 bytes, without . and .. in it", name)
+		if !objects.IsSafeSegment(part) || len(name) > 255 {
+			return nil, fmt.Errorf("container %.255q is not allowed: "+
+				"need a relative path of at most 255 bytes, without . and .. in it", name)
 		}
 	}
 	return container{s, path.Clean(name)}, nil
@@ -59,7 +60,7 @@ const (
 
 // Create implements [objects.Container].
 func (c container) Create(ctx context.Context) error {
-	return c.within(ctx, func(root *os.Root) error {
+	return c.runInRoot(ctx, func(root *os.Root) error {
 		at := "."
 		for part := range strings.SplitSeq(c.name, "/") {
 			at = path.Join(at, part)
@@ -79,7 +80,8 @@ func makeFolder(root *os.Root, name string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(root.Chmod(name, made.Mode()|folderMode), syncFolder(root, path.Dir(name))) // keeps an inherited setgid bit
+	mode := made.Mode() | folderMode // keeps an inherited setgid bit
+	return errors.Join(root.Chmod(name, mode), syncFolder(root, path.Dir(name)))
 }
 
 func syncFolder(root *os.Root, name string) error {
@@ -98,13 +100,15 @@ func (c container) Put(ctx context.Context, name string, data []byte) error {
 // Stream implements [objects.Container]. Each writer has its own temporary file, so a late one
 // cannot truncate a finished object.
 func (c container) Stream(ctx context.Context, name string, data io.Reader) error {
-	temporary := path.Join(c.name, objects.Scratch+strings.TrimPrefix(name, objects.Scratch)+"."+rand.Text())
+	temporary := path.Join(c.name, objects.TempPrefix+strings.TrimPrefix(name, objects.TempPrefix)+"."+rand.Text())
 	f, err := c.open(ctx, temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return err
 	}
-	if _, err = io.Copy(f, data); err == nil {
-		err = c.within(ctx, func(root *os.Root) error {
+	_, err = io.Copy(f, data)
+	if err == nil {
+		// Sync before the rename, so that a crash leaves the whole object or none.
+		err = c.runInRoot(ctx, func(root *os.Root) error {
 			if err := errors.Join(f.raw.Chmod(fileMode), f.raw.Sync(), f.raw.Close()); err != nil {
 				return err
 			}
@@ -114,7 +118,7 @@ func (c container) Stream(ctx context.Context, name string, data io.Reader) erro
 	if err != nil {
 		_ = f.Close() // the first error is the cause
 		// If this fails too, the file goes when its backup is finished or deleted.
-		_ = c.tidy(ctx, c.rooted(func(root *os.Root) error { return root.Remove(temporary) }))
+		_ = c.runCleanup(ctx, c.withRoot(func(root *os.Root) error { return root.Remove(temporary) }))
 	}
 	return err
 }
@@ -137,10 +141,11 @@ func (c container) List(ctx context.Context, prefix string, visit func(string) e
 	}
 	defer func() { _ = f.Close() }() // reading leaves nothing to flush
 	for {
-		names, err := f.names(prefix)
+		names, err := f.readNames(prefix)
 		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		for _, name := range names {
@@ -153,7 +158,7 @@ func (c container) List(ctx context.Context, prefix string, visit func(string) e
 
 // Remove implements [objects.Container]. A folder that is named after the backup goes with its last file.
 func (c container) Remove(ctx context.Context, name string) error {
-	return c.within(ctx, func(root *os.Root) error {
+	return c.runInRoot(ctx, func(root *os.Root) error {
 		err := root.Remove(path.Join(c.name, name))
 		if id := path.Base(c.name); len(id) == 36 && strings.Contains(name, "_backup_"+id) {
 			_ = root.Remove(c.name) // fails while it has files

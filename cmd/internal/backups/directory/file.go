@@ -24,7 +24,7 @@ type file struct {
 
 func (s *Store) open(ctx context.Context, name string, mode int) (*file, error) {
 	f := &file{ctx: ctx, store: s}
-	err := s.within(ctx, func(root *os.Root) (err error) {
+	err := s.runInRoot(ctx, func(root *os.Root) (err error) {
 		f.raw, err = root.OpenFile(name, mode, fileMode)
 		return err
 	})
@@ -38,8 +38,9 @@ func (s *Store) open(ctx context.Context, name string, mode int) (*file, error) 
 func (f *file) Read(p []byte) (int, error) {
 	n := min(len(p), maxTransfer)
 	f.buffer = slices.Grow(f.buffer[:0], n)
-	err := f.store.call(f.ctx, func() (err error) {
-		if n, err = f.raw.ReadAt(f.buffer[:n], f.offset); n > 0 {
+	err := f.store.runWithTimeout(f.ctx, func() (err error) {
+		n, err = f.raw.ReadAt(f.buffer[:n], f.offset)
+		if n > 0 {
 			err = nil // the next read finds it again
 		}
 		return err
@@ -55,7 +56,7 @@ func (f *file) Read(p []byte) (int, error) {
 func (f *file) Write(p []byte) (written int, err error) {
 	for part := range slices.Chunk(p, maxTransfer) {
 		f.buffer = append(f.buffer[:0], part...)
-		if err := f.store.call(f.ctx, f.writeBuffer); err != nil {
+		if err := f.store.runWithTimeout(f.ctx, f.writeBuffer); err != nil {
 			return written, err
 		}
 		written += len(part)
@@ -65,17 +66,18 @@ func (f *file) Write(p []byte) (written int, err error) {
 
 func (f *file) writeBuffer() error {
 	n, err := f.raw.Write(f.buffer)
-	if f.dirty += n; err != nil || f.dirty < maxUnsynced {
+	f.dirty += n
+	if err != nil || f.dirty < maxUnsynced {
 		return err
 	}
 	f.dirty = 0
 	return f.raw.Sync()
 }
 
-// names returns those of a folder's next names that have a prefix, or [io.EOF].
-func (f *file) names(prefix string) ([]string, error) {
+// readNames returns those of a folder's next names that have a prefix, or [io.EOF].
+func (f *file) readNames(prefix string) ([]string, error) {
 	var names []string
-	err := f.store.call(f.ctx, func() (err error) {
+	err := f.store.runWithTimeout(f.ctx, func() (err error) {
 		names, err = f.raw.Readdirnames(1000)
 		return err
 	})
@@ -86,4 +88,4 @@ func (f *file) names(prefix string) ([]string, error) {
 }
 
 // Close implements [io.Closer].
-func (f *file) Close() error { return f.store.tidy(f.ctx, f.raw.Close) }
+func (f *file) Close() error { return f.store.runCleanup(f.ctx, f.raw.Close) }

@@ -27,8 +27,8 @@ func NewTransport(caFile string, stallTimeout time.Duration) (*http.Transport, e
 	})
 }
 
-// Refused returns the error for the status of an answer.
-func Refused(status int) error {
+// StatusError classifies the HTTP status of a failed request.
+func StatusError(status int) error {
 	answer := fmt.Errorf("%d %s", status, http.StatusText(status))
 	switch {
 	case status == http.StatusNotFound:
@@ -36,36 +36,36 @@ func Refused(status int) error {
 	case status == http.StatusInsufficientStorage, status == http.StatusRequestEntityTooLarge: // Swift's answer over a quota
 		return fmt.Errorf("%w (%w)", ErrFull, answer)
 	case status >= 498, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout: // 498 is Swift's rate limit
-		return Away(answer)
+		return Unavailable(answer)
 	}
 	return fmt.Errorf("the store refused the request: %w", answer)
 }
 
-// Unanswered returns the error for a request that got no whole answer, without the store's address.
-func Unanswered(ctx context.Context, err error) error {
+// TransportError returns the error for a request that got no whole answer, without the store's address.
+func TransportError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if failure := outbound.ProxyFailure(err); failure != nil {
-		return Away(failure)
+		return Unavailable(failure)
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
-		return Away(ErrSilent)
+		return Unavailable(ErrTimeout)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return errors.New("the store's certificate is not trusted")
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return Away(errors.New("its host name does not resolve"))
+		return Unavailable(errors.New("the host name does not resolve"))
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return Away(errno)
+		return Unavailable(errno)
 	}
-	return Away(errors.New("its answer is incomplete or invalid"))
+	return Unavailable(errors.New("the response is incomplete or invalid"))
 }
 
-// Body gives the body of an answer the errors of [Unanswered].
-func Body(ctx context.Context, answer io.ReadCloser) io.ReadCloser { return body{answer, ctx} }
+// WrapBody wraps a response body, so that read errors pass through [TransportError].
+func WrapBody(ctx context.Context, answer io.ReadCloser) io.ReadCloser { return body{answer, ctx} }
 
 type body struct {
 	io.ReadCloser
@@ -77,7 +77,7 @@ type body struct {
 func (b body) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = Unanswered(b.ctx, err)
+		err = TransportError(b.ctx, err)
 	}
 	return n, err
 }

@@ -1,5 +1,5 @@
-// Package objects says what Cinder's chunked format needs of a store. Users may see the errors of
-// a store, so they hold no address, path or secret.
+// Package objects defines the object store that Cinder's chunked format needs. Users may see a store's
+// errors, so they hold no address, path or secret.
 package objects
 
 import (
@@ -26,7 +26,7 @@ type Store interface {
 }
 
 // Container is a set of objects, safe for concurrent use. It trusts their names. A missing object
-// or container is [ErrMissing]. A call without progress ends with an error of [Away].
+// or container is [ErrMissing]. A call without progress ends with an error of [Unavailable].
 type Container interface {
 	// Create makes the container unless it exists.
 	Create(ctx context.Context) error
@@ -46,24 +46,24 @@ type Container interface {
 	Remove(ctx context.Context, name string) error
 }
 
-// Scratch precedes the name of a temporary object. Cinder refuses to restore a backup if an unlisted
+// TempPrefix precedes the name of a temporary object. Cinder refuses to restore a backup if an unlisted
 // object begins with its key.
-const Scratch = "unfinished_"
+const TempPrefix = "unfinished_"
 
 // The errors that stores share.
 var (
 	ErrMissing = errors.New("missing from the store")
 	ErrFull    = fmt.Errorf("the store is full: %w", syscall.ENOSPC)
-	ErrSilent  = errors.New("no answer in time")
+	ErrTimeout = errors.New("no answer in time")
 )
 
-// Away returns the error for a store that may work again later.
-func Away(cause error) error {
+// Unavailable marks an error as temporary, so that the job retries the call.
+func Unavailable(cause error) error {
 	return driverhost.RetryAfter(5*time.Second, fmt.Errorf("the store is unavailable: %w", cause))
 }
 
-// Segment reports whether a name is safe as one element of a path or a URL.
-func Segment(name string) bool {
+// IsSafeSegment reports whether a name is safe as one element of a path or a URL.
+func IsSafeSegment(name string) bool {
 	return name != "" && name != "." && name != ".." && len(name) <= 255 && utf8.ValidString(name) &&
 		!strings.ContainsFunc(name, func(r rune) bool { return r == '/' || unicode.IsControl(r) })
 }

@@ -37,9 +37,10 @@ func Chain(b driverhost.Backup) ([]driverhost.Backup, error) {
 	}
 	var chain []driverhost.Backup
 	for link := &b; link != nil; link = link.Parent {
-		switch err := CheckIDs(*link); {
-		case err != nil:
+		if err := CheckIDs(*link); err != nil {
 			return nil, err
+		}
+		switch {
 		case link.VolumeID != b.VolumeID:
 			return nil, fmt.Errorf("parent %s is a backup of another volume", link.ID)
 		case len(chain) == maxChain:

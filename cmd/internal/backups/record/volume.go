@@ -33,7 +33,15 @@ type base struct {
 // EncodeVolume returns the metadata of a backup's volume.
 func EncodeVolume(b driverhost.Backup) ([]byte, error) {
 	v := b.Volume
-	text, err := json.Marshal(volume{2, base{b.VolumeID, v.Name, v.Description, v.Bootable, v.KeyID, v.TypeID}, v.Metadata, v.ImageMetadata})
+	text, err := json.Marshal(volume{
+		Version: 2,
+		Base: base{
+			ID: b.VolumeID, Name: v.Name, Description: v.Description,
+			Bootable: v.Bootable, KeyID: v.KeyID, TypeID: v.TypeID,
+		},
+		Metadata: v.Metadata,
+		Image:    v.ImageMetadata,
+	})
 	if len(text) > MaxVolume {
 		return nil, fmt.Errorf("the volume's metadata has %d bytes: need at most %d", len(text), MaxVolume)
 	}
@@ -46,9 +54,10 @@ func DecodeVolume(text []byte, id string) (driverhost.BackedUpVolume, error) {
 		return driverhost.BackedUpVolume{}, nil
 	}
 	var v volume
-	switch err := json.Unmarshal(text, &v); {
-	case err != nil:
+	if err := json.Unmarshal(text, &v); err != nil {
 		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata is damaged: %w", err)
+	}
+	switch {
 	case v.Version != 1 && v.Version != 2:
 		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata has version %d: need 1 or 2", v.Version)
 	case v.Base.ID != "" && v.Base.ID != id:

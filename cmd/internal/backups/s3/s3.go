@@ -44,8 +44,8 @@ type Store struct {
 	buckets []string // the default one first
 }
 
-// New returns a store whose requests end after patience without progress.
-func New(c Config, patience time.Duration) (*Store, error) {
+// New returns a store whose requests end after stallTimeout without progress.
+func New(c Config, stallTimeout time.Duration) (*Store, error) {
 	secret, err := secretfile.ReadText(c.SecretKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("secret_key_file: %w", err)
@@ -53,7 +53,7 @@ func New(c Config, patience time.Duration) (*Store, error) {
 	if secret == "" { // requests would be anonymous
 		return nil, fmt.Errorf("secret_key_file: %s is empty", c.SecretKeyFile)
 	}
-	transport, err := objects.NewTransport(c.CA, patience)
+	transport, err := objects.NewTransport(c.CA, stallTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,8 @@ func New(c Config, patience time.Duration) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("url: %w", err)
 	}
-	return &Store{core, append([]string{cmp.Or(c.Bucket, "volumebackups")}, c.OtherBuckets...)}, nil
+	buckets := append([]string{cmp.Or(c.Bucket, "volumebackups")}, c.OtherBuckets...)
+	return &Store{core: core, buckets: buckets}, nil
 }
 
 // DefaultContainer implements [objects.Store].
@@ -95,7 +96,7 @@ func (b bucket) Create(ctx context.Context) error {
 	if minio.ToErrorResponse(err).Code == minio.BucketAlreadyOwnedByYou {
 		return nil
 	}
-	return explain(ctx, err)
+	return classifyError(ctx, err)
 }
 
 // Put implements [objects.Container]. The signature covers the MD5, which spares a slower hash.
@@ -103,7 +104,7 @@ func (b bucket) Put(ctx context.Context, name string, data []byte) error {
 	sum := md5.Sum(data)
 	_, err := b.core.PutObject(ctx, b.name, name, bytes.NewReader(data), int64(len(data)),
 		base64.StdEncoding.EncodeToString(sum[:]), "", minio.PutObjectOptions{DisableContentSha256: true})
-	return explain(ctx, err)
+	return classifyError(ctx, err)
 }
 
 // partSize is the least that S3 allows. Its 10,000 parts hold 48 GiB.
@@ -120,7 +121,7 @@ func (b bucket) Stream(ctx context.Context, name string, data io.Reader) error {
 	}
 	_, err = b.core.Client.PutObject(ctx, b.name, name, io.MultiReader(bytes.NewReader(first), data), -1,
 		minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true, DisableContentSha256: true})
-	return explain(ctx, err)
+	return classifyError(ctx, err)
 }
 
 // Open implements [objects.Container].
@@ -131,16 +132,16 @@ func (b bucket) Open(ctx context.Context, name string, offset int64) (io.ReadClo
 	}
 	body, _, _, err := b.core.GetObject(ctx, b.name, name, options)
 	if err != nil {
-		return nil, explain(ctx, err)
+		return nil, classifyError(ctx, err)
 	}
-	return objects.Body(ctx, body), nil
+	return objects.WrapBody(ctx, body), nil
 }
 
 // List implements [objects.Container].
 func (b bucket) List(ctx context.Context, prefix string, visit func(string) error) error {
 	for object := range b.core.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
 		if object.Err != nil {
-			return explain(ctx, object.Err)
+			return classifyError(ctx, object.Err)
 		}
 		if err := visit(object.Key); err != nil {
 			return err
@@ -151,23 +152,23 @@ func (b bucket) List(ctx context.Context, prefix string, visit func(string) erro
 
 // Remove implements [objects.Container].
 func (b bucket) Remove(ctx context.Context, name string) error {
-	return explain(ctx, b.core.RemoveObject(ctx, b.name, name, minio.RemoveObjectOptions{}))
+	return classifyError(ctx, b.core.RemoveObject(ctx, b.name, name, minio.RemoveObjectOptions{}))
 }
 
-// explain keeps the status and the code of an answer. Its message may repeat credentials.
-func explain(ctx context.Context, err error) error {
+// classifyError keeps the status and the code of an answer. Its message may repeat credentials.
+func classifyError(ctx context.Context, err error) error {
 	answer, ok := errors.AsType[minio.ErrorResponse](err)
 	switch {
 	case err == nil:
 		return nil
 	case !ok || answer.StatusCode == 0:
-		return objects.Unanswered(ctx, err)
+		return objects.TransportError(ctx, err)
 	case strings.HasSuffix(answer.Code, "QuotaExceeded"), answer.Code == "InsufficientCapacity":
 		err = objects.ErrFull
 	case answer.Code == "RequestTimeout":
-		err = objects.Refused(http.StatusRequestTimeout)
+		err = objects.StatusError(http.StatusRequestTimeout)
 	default:
-		err = objects.Refused(answer.StatusCode)
+		err = objects.StatusError(answer.StatusCode)
 	}
 	return fmt.Errorf("%w: %.64q", err, answer.Code)
 }

@@ -40,8 +40,9 @@ func newLogin(k Keystone, client *gophercloud.ProviderClient) (*login, error) {
 	if password == "" {
 		return nil, fmt.Errorf("keystone.password_file: %s is empty", k.PasswordFile)
 	}
+	root := strings.TrimSuffix(strings.TrimSuffix(k.URL, "/"), "/v3")
 	return &login{
-		keystone: gophercloud.ServiceClient{ProviderClient: client, Endpoint: strings.TrimSuffix(strings.TrimSuffix(k.URL, "/"), "/v3") + "/v3/"},
+		keystone: gophercloud.ServiceClient{ProviderClient: client, Endpoint: root + "/v3/"},
 		user: tokens.AuthOptions{
 			Username: k.Username, Password: password, DomainName: cmp.Or(k.UserDomain, "Default"),
 			Scope: tokens.Scope{ProjectName: k.Project, DomainName: cmp.Or(k.ProjectDomain, "Default")},
@@ -59,7 +60,7 @@ func (l *login) token(ctx context.Context) (string, error) {
 		return "", errors.New("404 Not Found")
 	}
 	if err != nil {
-		return "", explain(ctx, err)
+		return "", classifyError(ctx, err)
 	}
 	l.current.Store(t)
 	return t.ID, nil

@@ -39,9 +39,9 @@ type Store struct {
 	login  *login // nil without authentication
 }
 
-// New returns a store whose requests end after patience without progress.
-func New(c Config, patience time.Duration) (*Store, error) {
-	transport, err := objects.NewTransport(c.CA, patience)
+// New returns a store whose requests end after stallTimeout without progress.
+func New(c Config, stallTimeout time.Duration) (*Store, error) {
+	transport, err := objects.NewTransport(c.CA, stallTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -62,10 +62,10 @@ func (s *Store) DefaultContainer(string) string { return cmp.Or(s.cfg.Container,
 // Container implements [objects.Store].
 func (s *Store) Container(account, name string) (objects.Container, error) {
 	const need = "need 1 to 255 bytes without a slash, other than . and .. alone"
-	if strings.Contains(s.cfg.URL, Project) && !objects.Segment(account) {
+	if strings.Contains(s.cfg.URL, Project) && !objects.IsSafeSegment(account) {
 		return nil, fmt.Errorf("project %.255q is not allowed: %s", account, need)
 	}
-	if !objects.Segment(name) {
+	if !objects.IsSafeSegment(name) {
 		return nil, fmt.Errorf("container %.255q is not allowed: %s", name, need)
 	}
 	base := strings.ReplaceAll(strings.TrimSuffix(s.cfg.URL, "/"), Project, url.PathEscape(account))
@@ -78,7 +78,7 @@ type container struct {
 	address string
 }
 
-func object(name string) string { return (&url.URL{Path: "/" + name}).EscapedPath() }
+func objectPath(name string) string { return (&url.URL{Path: "/" + name}).EscapedPath() }
 
 // request sends a request to the container's address with a suffix. It returns a body only with
 // KeepResponseBody.
@@ -93,24 +93,26 @@ func (c container) request(ctx context.Context, method, suffix string, o gopherc
 		headers["X-Auth-Token"] = token
 	}
 	o.MoreHeaders = headers
-	o.OkCodes = []int{http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent, http.StatusPartialContent}
+	o.OkCodes = []int{
+		http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent, http.StatusPartialContent,
+	}
 	answer, err := c.client.Request(ctx, method, c.address+suffix, &o) //nolint:bodyclose // the library or the caller closes it
 	if c.login != nil && gophercloud.ResponseCodeIs(err, http.StatusUnauthorized) {
-		c.login.current.Store(nil)
-		return nil, objects.Away(errors.New("it rejected Keystone's token"))
+		c.login.current.Store(nil) // the retry logs in again
+		return nil, objects.Unavailable(errors.New("the server rejected Keystone's token"))
 	}
 	if err != nil {
-		return nil, explain(ctx, err)
+		return nil, classifyError(ctx, err)
 	}
-	return objects.Body(ctx, answer.Body), nil
+	return objects.WrapBody(ctx, answer.Body), nil
 }
 
-// explain keeps only the status of an answer. Its body may repeat credentials.
-func explain(ctx context.Context, err error) error {
+// classifyError keeps only the status of an answer. Its body may repeat credentials.
+func classifyError(ctx context.Context, err error) error {
 	if answer, ok := errors.AsType[gophercloud.ErrUnexpectedResponseCode](err); ok {
-		return objects.Refused(answer.Actual)
+		return objects.StatusError(answer.Actual)
 	}
-	return objects.Unanswered(ctx, err)
+	return objects.TransportError(ctx, err)
 }
 
 // Create implements [objects.Container]. It asks first, since an ACL may allow objects but no new container.
@@ -124,7 +126,7 @@ func (c container) Create(ctx context.Context) error {
 
 // Put implements [objects.Container].
 func (c container) Put(ctx context.Context, name string, data []byte) error {
-	_, err := c.request(ctx, http.MethodPut, object(name), gophercloud.RequestOpts{
+	_, err := c.request(ctx, http.MethodPut, objectPath(name), gophercloud.RequestOpts{
 		RawBody: bytes.NewReader(data), MoreHeaders: map[string]string{"ETag": fmt.Sprintf("%x", md5.Sum(data))},
 	})
 	return err
@@ -132,7 +134,7 @@ func (c container) Put(ctx context.Context, name string, data []byte) error {
 
 // Stream implements [objects.Container].
 func (c container) Stream(ctx context.Context, name string, data io.Reader) error {
-	_, err := c.request(ctx, http.MethodPut, object(name), gophercloud.RequestOpts{RawBody: data})
+	_, err := c.request(ctx, http.MethodPut, objectPath(name), gophercloud.RequestOpts{RawBody: data})
 	return err
 }
 
@@ -143,7 +145,7 @@ func (c container) Open(ctx context.Context, name string, offset int64) (io.Read
 	if offset > 0 {
 		o.MoreHeaders = map[string]string{"Range": fmt.Sprintf("bytes=%d-", offset)}
 	}
-	return c.request(ctx, http.MethodGet, object(name)+"?symlink=get&multipart-manifest=get", o)
+	return c.request(ctx, http.MethodGet, objectPath(name)+"?symlink=get&multipart-manifest=get", o)
 }
 
 // List implements [objects.Container].
@@ -151,7 +153,8 @@ func (c container) List(ctx context.Context, prefix string, visit func(string) e
 	query := url.Values{"format": {"json"}, "limit": {"1000"}, "prefix": {prefix}}
 	for {
 		var page []struct{ Name string }
-		if _, err := c.request(ctx, http.MethodGet, "?"+query.Encode(), gophercloud.RequestOpts{JSONResponse: &page}); err != nil || len(page) == 0 {
+		_, err := c.request(ctx, http.MethodGet, "?"+query.Encode(), gophercloud.RequestOpts{JSONResponse: &page})
+		if err != nil || len(page) == 0 {
 			return err
 		}
 		for _, listed := range page {
@@ -168,6 +171,6 @@ func (c container) List(ctx context.Context, prefix string, visit func(string) e
 
 // Remove implements [objects.Container].
 func (c container) Remove(ctx context.Context, name string) error {
-	_, err := c.request(ctx, http.MethodDelete, object(name), gophercloud.RequestOpts{})
+	_, err := c.request(ctx, http.MethodDelete, objectPath(name), gophercloud.RequestOpts{})
 	return err
 }

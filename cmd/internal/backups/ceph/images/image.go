@@ -31,7 +31,7 @@ func (j *job) open(how func(*rados.IOContext, string, string) (*rbd.Image, error
 			return image{opened}, err
 		}
 	}
-	return image{}, fmt.Errorf("its image is %w", objects.ErrMissing)
+	return image{}, fmt.Errorf("the image is %w", objects.ErrMissing)
 }
 
 // release closes the image, which frees its lock.
@@ -50,7 +50,7 @@ func (i image) lock() error {
 		err = i.LockAcquire(rbd.LockModeExclusive)
 	}
 	if err != nil {
-		return fmt.Errorf("lock its image: %w", err)
+		return fmt.Errorf("lock the image: %w", err)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (i image) snapshots() (map[string]string, error) {
 func (i image) checkSize(want int64) error {
 	size, err := i.GetSize()
 	if err == nil && size != uint64(want) {
-		return fmt.Errorf("its image has %d bytes, but the record says %d", size, want)
+		return fmt.Errorf("the image has %d bytes, but the record says %d", size, want)
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
 )
 
-// shrinkStep is how much of an image is freed at once. Removing a large one would outlast the agent's patience.
+// shrinkStep is how much of an image is freed at once. Removing a large one would exceed the stall timeout.
 const shrinkStep = 1 << 30
 
 func (j *job) remove() error {
@@ -22,7 +22,7 @@ func (j *job) remove() error {
 		return err
 	}
 	if _, err := record.DecodeVolume(volume, j.Place.VolumeID); errors.Is(err, record.ErrOtherVolume) {
-		return nil // the record has borrowed the id of another backup
+		return nil // the record has the id of another backup
 	}
 	opened, err := j.open(rbd.OpenImage)
 	if errors.Is(err, objects.ErrMissing) {
@@ -60,7 +60,8 @@ func (j *job) leave(i image, volume []byte) (unused bool, err error) {
 	if name, ok := snapshots[j.Place.Owner]; ok {
 		return len(snapshots) == 1, i.GetSnapshot(name).Remove()
 	}
-	return len(snapshots) == 0 && (own || j.Place.Image == "" && len(volume) > 0), nil
+	isPlainCopy := j.Place.Image == "" && len(volume) > 0
+	return len(snapshots) == 0 && (own || isPlainCopy), nil
 }
 
 func (j *job) shrink(i image) error {

@@ -42,11 +42,11 @@ func (j *job) seek(i image) ([]byte, error) {
 	plain := j.Place.Image == "" && len(snapshots) == 0 // Cinder's copy of a snapshot, or of a volume outside Ceph
 	switch name := snapshots[j.Place.Owner]; {
 	case len(volume) == 0 && (plain || j.Place.Checksums):
-		err = fmt.Errorf("its metadata is %w", objects.ErrMissing)
+		err = fmt.Errorf("the metadata is %w", objects.ErrMissing)
 	case name != "":
 		err = i.SetSnapshot(name)
 	case !plain:
-		err = fmt.Errorf("its snapshot is %w", objects.ErrMissing)
+		err = fmt.Errorf("the snapshot is %w", objects.ErrMissing)
 	}
 	if size, unknown := i.GetSize(); j.Verb == ceph.Measure {
 		return fmt.Append(nil, size), cmp.Or(err, unknown)
@@ -66,7 +66,8 @@ func (j *job) restore(ctx context.Context) error {
 	workers := newWorkers()
 	return j.eachSpan(j.From, func(span driverhost.Extent) (err error) {
 		r := restoring{job: j, image: opened, sums: newChecksums(span)}
-		if r.written, err = opened.written(span, rbd.NoSnapshot); err == nil && j.Place.Checksums {
+		r.written, err = opened.written(span, rbd.NoSnapshot)
+		if err == nil && j.Place.Checksums {
 			err = j.readChecksums(j.Place, r.sums)
 		}
 		if err != nil {
@@ -88,7 +89,7 @@ type restoring struct {
 // restorePart checks holes too, because a lost object reads as zeros.
 func (r restoring) restorePart(ctx context.Context, w *worker, part driverhost.Extent) error {
 	if err := r.image.load(&w.stored, part, r.written); err != nil {
-		return fmt.Errorf("read its image at offset %d: %w", part.Offset, err)
+		return fmt.Errorf("read the image at offset %d: %w", part.Offset, err)
 	}
 	for block := range part.Split(blockSize) {
 		if r.Place.Checksums && !bytes.Equal(r.sums.of(block), checksum(w.stored.At(block))) {

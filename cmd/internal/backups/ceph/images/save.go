@@ -43,7 +43,7 @@ func (j *job) save(ctx context.Context) error {
 	if j.Place.Image == j.Place.OwnImage() {
 		const features = rbd.FeatureLayering | rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff
 		if _, err := rbd.Create2(j.pool, j.Place.Image, uint64(j.Size), features, 0); err != nil && !is(err, syscall.EEXIST) {
-			return fmt.Errorf("create its image: %w", err)
+			return fmt.Errorf("create the image: %w", err)
 		}
 	}
 	opened, err := j.open(rbd.OpenImage)
@@ -89,7 +89,7 @@ func (s *saving) replace(other string) error {
 		return nil
 	}
 	if other > s.snapshot {
-		return errors.New("a later attempt has saved it")
+		return errors.New("a later attempt has saved the backup")
 	}
 	if err := s.removeMeta(); err != nil {
 		return err
@@ -135,12 +135,16 @@ func (s *saving) enter(ctx context.Context, span driverhost.Extent) error {
 	if err != nil {
 		return err
 	}
-	s.used, s.changed, s.sums = blocks.NewSet(span, blockSize, used...), blocks.NewSet(span, blockSize, span), newChecksums(span)
-	if s.written, err = s.image.written(span, rbd.NoSnapshot); err != nil || s.since == "" {
+	s.used = blocks.NewSet(span, blockSize, used...)
+	s.changed = blocks.NewSet(span, blockSize, span)
+	s.sums = newChecksums(span)
+	s.written, err = s.image.written(span, rbd.NoSnapshot)
+	if err != nil || s.since == "" {
 		return err
 	}
 	// A failed or deleted backup leaves its bytes in the image.
-	if s.changed, err = s.image.written(span, s.since); err != nil {
+	s.changed, err = s.image.written(span, s.since)
+	if err != nil {
 		return err
 	}
 	changed, err := s.agent.Changed(ctx, span)
@@ -166,7 +170,7 @@ func (s *saving) update(ctx context.Context, w *worker, part driverhost.Extent) 
 	return blocks.Select(part, blockSize, differs, func(run driverhost.Extent) error {
 		if _, err := s.image.WriteAt(w.fresh.At(run), run.Offset); err != nil {
 			// go-ceph reports every cause as EPERM. The next call finds a full pool, or a lost right.
-			return again(fmt.Errorf("a write at offset %d of its image failed", run.Offset))
+			return again(fmt.Errorf("a write at offset %d of the image failed", run.Offset))
 		}
 		return nil
 	})
