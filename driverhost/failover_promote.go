@@ -256,7 +256,9 @@ func (w *worker) demote(ctx context.Context, driver Driver, a claimedAttempt, re
 }
 
 // undoDemotion undoes a demotion by promoting the demoted site. Only then may the failover fail with cause.
-func (w *worker) undoDemotion(ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest, cause error) promotionOutcome {
+func (w *worker) undoDemotion(
+	ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest, cause error,
+) promotionOutcome {
 	// Reverse the request. A volume that missed an earlier failover has only an outdated copy at that site,
 	// which must stay demoted.
 	active, missed := following(req.Volumes) //mutant:older-copy-reopened

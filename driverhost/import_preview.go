@@ -38,7 +38,8 @@ func (h *Host) PreviewImport(ctx context.Context, cluster, after string) (fsm.Re
 	}
 	records := d.inherited(batch)
 	var flaws []Flaw
-	if err = errors.ErrUnsupported; w.svc.Preview != nil {
+	err = errors.ErrUnsupported
+	if w.svc.Preview != nil {
 		flaws, err = w.svc.Preview(ctx, PreviewRequest{
 			ActiveBackendID: batch.Site, Shared: len(slices.Collect(d.Members(cluster))) > 1, Volumes: records.Volumes, Snapshots: records.Snapshots,
 		})

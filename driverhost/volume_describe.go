@@ -21,7 +21,8 @@ func volumeOf(v fsm.Volume) Volume {
 // listed describes one of many volumes, which may have missed a failover.
 func listed(s *fsm.State, v fsm.Volume) Volume {
 	out := volumeOf(v)
-	if out.Missed = v.Missed(); out.Missed {
+	out.Missed = v.Missed()
+	if out.Missed {
 		out.Site, _ = s.LostAt(v.ID)
 	}
 	return out

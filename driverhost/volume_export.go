@@ -118,7 +118,8 @@ func (w *worker) keepExport(ctx context.Context, token Token, c Connection, made
 		keep.AttachmentID, keep.Connector = c.AttachmentID, string(c.Connector)
 		keep.Info, errs[1] = w.seal(ctx, string(made.Info))
 	}
-	if keep.Initiator = connectorOf(c).Initiator; keep.Initiator != "" {
+	keep.Initiator = connectorOf(c).Initiator
+	if keep.Initiator != "" {
 		keep.InitiatorData, errs[2] = w.seal(ctx, made.InitiatorData)
 	}
 	err := cmp.Or(errs[:]...)

@@ -22,7 +22,8 @@ func isOwn(reference string) bool {
 // has it. The volume is in place, or it is a replica that a failover did not list and
 // left behind. Every step can be repeated after a crash.
 func (s *site) reclaim(ctx context.Context, m sidecar) (sizeGiB int64, ok bool, err error) {
-	if ok, err = s.takenBefore(m); err != nil || ok {
+	ok, err = s.takenBefore(m)
+	if err != nil || ok {
 		if err == nil {
 			sizeGiB, err = s.promoteOwn(ctx, m.Name)
 		}
@@ -35,13 +36,15 @@ func (s *site) reclaim(ctx context.Context, m sidecar) (sizeGiB int64, ok bool, 
 	if err != nil {
 		return 0, false, err
 	}
-	if ok, err = s.has(m.Reference); err != nil || !ok {
+	ok, err = s.has(m.Reference)
+	if err != nil || !ok {
 		return 0, ok, err
 	}
 	if imported {
 		return 0, true, fmt.Errorf("both %s/ and the volumes of site %s have %q: rename the file in %[1]s/", importDir, s.id, m.Reference)
 	}
-	if sizeGiB, err = s.promoteOwn(ctx, m.Reference); err == nil {
+	sizeGiB, err = s.promoteOwn(ctx, m.Reference)
+	if err == nil {
 		err = s.renameOwn(m)
 	}
 	return sizeGiB, true, err

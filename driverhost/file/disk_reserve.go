@@ -116,7 +116,8 @@ func (s *site) refillFiles() {
 	}
 	for i := 0; i < reserveFiles && err == nil && len(held) < reserveFiles; i++ {
 		var f *os.File
-		if f, err = openFile(s.reservedFile(i), os.O_WRONLY|os.O_CREATE, 0o600); err == nil {
+		f, err = openFile(s.reservedFile(i), os.O_WRONLY|os.O_CREATE, 0o600)
+		if err == nil {
 			err = f.Close()
 		}
 	}

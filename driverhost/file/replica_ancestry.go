@@ -102,7 +102,8 @@ func (e *examined) examine(ctx context.Context, path string, blockSize int64) (e
 		blockSize = e.recorded.BlockSize
 	}
 	var hole bool
-	switch e.state, hole, err = look(path); {
+	e.state, hole, err = look(path)
+	switch {
 	case err != nil:
 	case hole:
 		e.content = blockMap{BlockSize: blockSize, Size: e.state.Size}
@@ -181,7 +182,8 @@ func (p *pair) keepOwn(ctx context.Context, name, path string) error {
 	}
 	o := p.originOf(name)
 	if torn, _ := exists(p.dst.delta(name)); torn && e.recorded != nil {
-		if e.content = *e.recorded; !p.copiedFrom(e, o) { // only its line tells what the delta holds
+		e.content = *e.recorded
+		if !p.copiedFrom(e, o) { // only its line tells what the delta holds
 			return p.dst.moveAside(name, path)
 		}
 	}

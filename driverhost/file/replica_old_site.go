@@ -36,7 +36,8 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 			continue
 		}
 		e, fit, err := p.fitsAsReplica(ctx, name)
-		if p.torn[name] = err; err == nil && fit {
+		p.torn[name] = err
+		if err == nil && fit {
 			batch, blocks = append(batch, displaced{e, p.stillMapped(name, e.content)}), blocks+len(e.content.Sums)
 		}
 		if len(batch) == batchFiles || blocks >= batchBlocks {
@@ -68,7 +69,8 @@ func (p *pair) fitsAsReplica(ctx context.Context, name string) (e examined, fit 
 		return e, true, err
 	}
 	digest := e.content.digest()
-	if e.seal = p.dst.readSeal(name); p.ancestor(e, p.originOf(name)) {
+	e.seal = p.dst.readSeal(name)
+	if p.ancestor(e, p.originOf(name)) {
 		if !e.seal.describes(digest) {
 			e.seal = seal{History: []version{{Digest: digest}}}
 		}
@@ -159,7 +161,8 @@ func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 	}
 	each(func(f displaced) error {
 		delete(p.placed, f.name)
-		if p.present[f.name] = struct{}{}; len(f.content.Sums) == 0 { // that is quicker to find out again
+		p.present[f.name] = struct{}{}
+		if len(f.content.Sums) == 0 { // that is quicker to find out again
 			return dirs.remove(p.dst.file(sealsDir, f.name))
 		}
 		return p.describeDisplaced(f)

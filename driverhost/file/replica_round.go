@@ -274,7 +274,8 @@ func (p *pair) recallNotes() error {
 	if note != p.retyped {
 		p.known, p.retyped = make(map[string]bool), note
 	}
-	if note, err = p.dst.readNote(doubtedFile); err == nil && note != p.doubted {
+	note, err = p.dst.readNote(doubtedFile)
+	if err == nil && note != p.doubted {
 		p.seen, p.doubted = make(map[string]reading), note
 	}
 	return err

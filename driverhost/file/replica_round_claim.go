@@ -28,7 +28,8 @@ type turn struct {
 
 // read reads the last claim. Ended is the last round that has ended.
 func (t *turn) read(dst *site, ended string) (err error) {
-	if t.found, err = dst.claimed(); err != nil || t.found == ended {
+	t.found, err = dst.claimed()
+	if err != nil || t.found == ended {
 		return err
 	}
 	return t.claim(dst)

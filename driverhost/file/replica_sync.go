@@ -186,7 +186,8 @@ func (c *comparison) end() error {
 		return err
 	}
 	now := stateFrom(&stat)
-	if c.origin, err = c.originAfter(c.name, c.next, now); err != nil || len(c.next.Sums) == 0 {
+	c.origin, err = c.originAfter(c.name, c.next, now)
+	if err != nil || len(c.next.Sums) == 0 {
 		return err
 	}
 	v := version{Digest: c.next.digest(), Line: c.origin.line, Before: c.opened.Changed}

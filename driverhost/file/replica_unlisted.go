@@ -20,7 +20,8 @@ func (p *pair) checkListed(listed []string) error {
 		known, err := exists(p.src.file("meta", name)) // first, because a deletion removes it last
 		if err == nil && !known {
 			var here bool
-			if here, err = exists(p.src.place(name)); here {
+			here, err = exists(p.src.place(name))
+			if here {
 				err = p.unlisted()
 			}
 		}

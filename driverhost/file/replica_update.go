@@ -31,7 +31,8 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	w := &deltaWriter{disk: c.dst.disk, path: c.staged(c.name + deltaSuffix), header: deltaHeader{
 		Version: deltaVersion, Name: c.name, BlockSize: c.blockSize, Size: c.next.Size, Source: c.next.Source,
 	}}
-	if err = c.writeChanges(ctx, w, base); err == nil {
+	err = c.writeChanges(ctx, w, base)
+	if err == nil {
 		err = c.end()
 	}
 	// Without changes, nothing needs space: sites that mirror each other are full at the same time,
@@ -39,7 +40,8 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	if err == nil && w.blocks == 0 && c.next.Size == base.Size {
 		return c.confirm(ctx, base.Source)
 	}
-	if c.made, err = w.finish(err); err == nil {
+	c.made, err = w.finish(err)
+	if err == nil {
 		err = c.overwrite(ctx, w, base)
 	}
 	return errors.Join(err, remove(w.path)) // the file still exists only if it was not published
@@ -72,7 +74,8 @@ func (c *comparison) trusted(small *blockMap) bool {
 
 // base returns the map of the replica. Without one of the right block size, it reads the replica.
 func (c *comparison) base(ctx context.Context, known *blockMap) (blockMap, error) {
-	if c.old.recorded = known; known == nil {
+	c.old.recorded = known
+	if known == nil {
 		m, err := c.dst.readMap(c.name)
 		if errors.Is(err, errNewer) {
 			return m, err
@@ -136,7 +139,8 @@ func (c *comparison) checkUntouched() error {
 // existing map, so it stores the replica's current one first if necessary.
 func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) error {
 	err := c.checkUntouched()
-	if c.keepDoubt(); err == nil && c.old.seal.Line != c.origin.line {
+	c.keepDoubt()
+	if err == nil && c.old.seal.Line != c.origin.line {
 		err = c.announce()
 	}
 	if err == nil && c.unmapped {

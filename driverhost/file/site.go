@@ -170,7 +170,8 @@ func (s *site) setUp(ctx context.Context, sites map[string]*site) (st siteState,
 		return st, err
 	}
 	defer func() { err = errors.Join(err, l.unlock()) }()
-	if st, err = s.state(); !errors.Is(err, fs.ErrNotExist) {
+	st, err = s.state()
+	if !errors.Is(err, fs.ErrNotExist) {
 		return st, err // another process was faster
 	}
 	role := roleSecondary

@@ -141,7 +141,8 @@ func originals(paths []string) string {
 		names = append(names, originalOf(filepath.Base(path)))
 	}
 	slices.Sort(names)
-	if names = slices.Compact(names); len(names) > named {
+	names = slices.Compact(names)
+	if len(names) > named {
 		return fmt.Sprintf("of %s and %d more", strings.Join(names[:named], ", "), len(names)-named)
 	}
 	return "of " + strings.Join(names, ", ")

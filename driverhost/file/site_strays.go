@@ -186,7 +186,8 @@ func (d *Driver) strays(ctx context.Context, parts []part) (all []driverhost.Str
 			continue // the site is lost, or a failover has closed it
 		}
 		names, volumes := l.candidates()
-		if total += volumes; len(names) > 0 {
+		total += volumes
+		if len(names) > 0 {
 			all, clean = append(all, l.confirm(ctx, names)...), false
 		}
 	}

@@ -56,7 +56,8 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 	case req.Snapshot != nil:
 		j.path, err = j.site.place(snapshotPrefix+req.Snapshot.ID), checkID("snapshot", req.Snapshot.ID)
 	case req.Draft:
-		if _, err = d.siteToCreate(ctx, req.Volume, req.Token); err == nil {
+		_, err = d.siteToCreate(ctx, req.Volume, req.Token)
+		if err == nil {
 			j.path, err = j.site.frozen(req), j.site.beginDraft(ctx, req)
 		}
 	case req.Freeze:
@@ -68,7 +69,8 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 		return j, err
 	}
 	err = d.callAt(ctx, j.site, req.Token, d.volumeEntry(CallOpenBlocks, req.Token, req.Volume), func(*site) (err error) {
-		if j.was, err = lstat(j.path); err == nil && !j.was.Mode().IsRegular() {
+		j.was, err = lstat(j.path)
+		if err == nil && !j.was.Mode().IsRegular() {
 			return fmt.Errorf("%s is not a regular file", j.path)
 		}
 		return err

@@ -45,7 +45,8 @@ func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e
 func (s *site) fillDraft(ctx context.Context, token driverhost.Token, v driverhost.Volume, fill func(*os.File) error) (*draft, error) {
 	var f *draft
 	failed := s.exclusive(ctx, func(st siteState) (err error) {
-		if err = s.enter(st, token); err == nil {
+		err = s.enter(st, token)
+		if err == nil {
 			f, err = s.newDraft(volumePrefix + v.StorageID())
 		}
 		return err

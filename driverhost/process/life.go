@@ -108,7 +108,8 @@ func (r *remote) renewals() {
 			answer, err := r.driver.Renew(ctx, &driverpb.RenewRequest{Deadline: int64(until), LogLevel: r.logger.GetLevel().String()})
 			cancel()
 			r.progress.deliver(answer.GetProgressed())
-			if missed++; err == nil {
+			missed++
+			if err == nil {
 				known, missed = until, 0
 			} else if r.alive.Err() == nil {
 				r.logger.Debug("lease renewal not delivered to the driver", "error", err)

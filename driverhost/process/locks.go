@@ -62,7 +62,8 @@ func (r *remote) wantedLocks(yield func(map[uint64]string) bool) {
 			r.Kill()
 			return
 		case err == nil && now.GetVersion() != version:
-			if version = now.GetVersion(); !yield(now.GetLocks()) {
+			version = now.GetVersion()
+			if !yield(now.GetLocks()) {
 				return
 			}
 			continue

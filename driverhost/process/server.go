@@ -159,7 +159,8 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	s.driver = driver
 	s.mu.Unlock()
 	can := driver.Capabilities()
-	if can.Idles = can.Idles && req.GetMayIdle(); can.Idles {
+	can.Idles = can.Idles && req.GetMayIdle()
+	if can.Idles {
 		s.wall.idle()
 	}
 	return &driverpb.OpenResponse{Capabilities: capabilitiesToWire(can), About: aboutToWire(driver.About())}, nil

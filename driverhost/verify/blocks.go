@@ -104,7 +104,8 @@ func (r *run) readsSnapshotBlocks(ctx context.Context, v *driverhost.Volume, mod
 		return err
 	}
 	noteSnapshot(&req.Snapshot, update)
-	if err = r.changeBlocks(ctx, v, bytes.Clone(model)); err == nil || errors.Is(err, errors.ErrUnsupported) { // as for a chain of qcow2 files
+	err = r.changeBlocks(ctx, v, bytes.Clone(model))
+	if err == nil || errors.Is(err, errors.ErrUnsupported) { // as for a chain of qcow2 files
 		err = r.withJob(ctx, driverhost.BlocksJob{Volume: *v, Snapshot: &req.Snapshot}, func(j *blocksJob) error { return j.holds(ctx, 0, model) })
 	}
 	return tidied(err, r.driver.DeleteSnapshot(ctx, req))
@@ -125,7 +126,8 @@ func (r *run) closesBlocks(ctx context.Context, v *driverhost.Volume, _ []byte) 
 		if err := errors.Join(j.driver.CloseBlocks(ctx, unknown), j.driver.CloseBlocks(ctx, j.BlocksJob)); err != nil {
 			return err
 		}
-		if j.Resume = true; j.open(ctx) == nil {
+		j.Resume = true
+		if j.open(ctx) == nil {
 			return errors.New("a closed job was resumed: its frozen copy is left, or was made anew")
 		}
 		return nil

@@ -46,7 +46,8 @@ func (r *run) withJob(ctx context.Context, req driverhost.BlocksJob, use func(*b
 // open repeats each step, as after a lost answer.
 func (j *blocksJob) open(ctx context.Context) error {
 	var able bool
-	if j.driver, able = j.r.driver.(driverhost.BlockDriver); !able {
+	j.driver, able = j.r.driver.(driverhost.BlockDriver)
+	if !able {
 		return errors.ErrUnsupported
 	}
 	for range mostOpens {
@@ -54,7 +55,9 @@ func (j *blocksJob) open(ctx context.Context) error {
 		if err := twice(func() (err error) { opened, err = j.driver.OpenBlocks(ctx, j.BlocksJob); return err }); err != nil {
 			return err
 		}
-		if j.Note, j.size = opened.Note, opened.Size; opened.Again {
+		j.Note = opened.Note
+		j.size = opened.Size
+		if opened.Again {
 			continue
 		}
 		if j.size < j.Volume.SizeGiB<<30 {

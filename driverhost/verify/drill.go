@@ -90,7 +90,8 @@ func (r *run) freshCopy(ctx context.Context, driller driverhost.Driller, req dri
 		if err != nil {
 			return nil, err
 		}
-		if err = r.compare(ctx, info, created); ifReachable(err) == nil || time.Now().After(until) {
+		err = r.compare(ctx, info, created)
+		if ifReachable(err) == nil || time.Now().After(until) {
 			return info, err
 		}
 		if sleep.For(ctx, 200*time.Millisecond) != nil {

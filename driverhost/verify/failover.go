@@ -105,7 +105,8 @@ func (r *run) promote(ctx context.Context, req driverhost.FailoverRequest) error
 func (r *run) switched(ctx context.Context) error {
 	err := r.told(ctx)
 	if errors.Is(err, driverhost.ErrDriverLost) { // a driver may switch by ending: the agent opens the next one at the new site
-		if err = r.reopen(ctx); err == nil {
+		err = r.reopen(ctx)
+		if err == nil {
 			err = r.told(ctx)
 		}
 	}

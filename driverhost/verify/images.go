@@ -47,7 +47,8 @@ func (r *run) staged(v *driverhost.Volume, content []byte, use func(driverhost.I
 		return err
 	}
 	_, err = f.Write(content)
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = use(driverhost.ImageRequest{Token: r.token, Volume: *v, Image: newImage(len(content)), Path: f.Name()})
 	}
 	return errors.Join(err, os.Remove(f.Name()))

@@ -26,7 +26,8 @@ func (r *run) keepsMissed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if req.Planned = r.driver.Capabilities().Demote; req.Planned {
+	req.Planned = r.driver.Capabilities().Demote
+	if req.Planned {
 		if err := r.driver.Demote(ctx, demotion(req, req.Token)); err != nil {
 			return fmt.Errorf("demote: %w", err)
 		}
@@ -70,7 +71,8 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 	if err != nil {
 		return err
 	}
-	if err = r.create(ctx, v); err == nil {
+	err = r.create(ctx, v)
+	if err == nil {
 		r.volumes = r.volumes[:len(r.volumes)-1] // it cannot follow
 		err = errors.Join(r.writes(ctx, v, onlyHere), r.writeToLose(ctx))
 	}
@@ -81,7 +83,8 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 	if err != nil {
 		return errors.Join(err, targetUp())
 	}
-	if err = targetUp(); err == nil {
+	err = targetUp()
+	if err == nil {
 		err = r.flees(ctx)
 	}
 	return errors.Join(err, oldUp())

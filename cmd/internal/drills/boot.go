@@ -109,7 +109,8 @@ func (b *booting) tell(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) er
 func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
 	s := servers.Server{State: servers.Deleted}
 	if twin.ID != "" {
-		if s, waiting = b.Nova.Server(ctx, twin.ID); waiting != nil {
+		s, waiting = b.Nova.Server(ctx, twin.ID)
+		if waiting != nil {
 			return news, waiting
 		}
 	}

@@ -138,7 +138,8 @@ func (m *Members) inheritFrom(ctx context.Context, state *fsm.State, p raftnode.
 	for cl := range state.Clusters() {
 		brief, cancel := context.WithTimeout(ctx, borrowWithin)
 		past, err := m.lags.ask(brief, p, cl.Name)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 		for site, lags := range past.BySite {

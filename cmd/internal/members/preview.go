@@ -44,7 +44,8 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 	var wg sync.WaitGroup
 	for i, p := range live {
 		wg.Go(func() {
-			if reports[i], errs[i] = m.preview.ask(ctx, p, q); errs[i] != nil {
+			reports[i], errs[i] = m.preview.ask(ctx, p, q)
+			if errs[i] != nil {
 				errs[i] = fmt.Errorf("node %s: %s", p.ID, explain.Error(errs[i]))
 			}
 		})

@@ -82,7 +82,8 @@ func (q question[Q, A]) askAny(ctx context.Context, cluster string, about Q) (A,
 		return answer, unknown
 	}
 	for _, p := range others {
-		if answer, err = q.ask(ctx, p, about); err == nil {
+		answer, err = q.ask(ctx, p, about)
+		if err == nil {
 			break
 		}
 	}

@@ -43,7 +43,8 @@ func (b *brokers) publish(ctx context.Context, messages []message) error {
 	for _, topic := range b.cfg.Topics {
 		for i := range messages {
 			id := messages[i].uniqueID(topic)
-			if confirmed[id] = b.confirmed[id]; confirmed[id] {
+			confirmed[id] = b.confirmed[id]
+			if confirmed[id] {
 				continue
 			}
 			body, err := messages[i].encode(id)
@@ -77,7 +78,8 @@ func (b *brokers) connect(ctx context.Context) error {
 	failures := make([]error, len(b.cfg.Brokers))
 	for range b.cfg.Brokers {
 		address := b.cfg.Brokers[b.next]
-		if b.link, err = dial(ctx, address, b.name, b.cfg, with); err == nil {
+		b.link, err = dial(ctx, address, b.name, b.cfg, with)
+		if err == nil {
 			return nil
 		}
 		failures[b.next] = fmt.Errorf("%s: %w", address, err)
@@ -138,7 +140,8 @@ func (l *link) send(exchange string, parcels []parcel, confirmed map[string]bool
 		confirms = append(confirms, confirm)
 	}
 	for i, confirm := range confirms {
-		if confirmed[parcels[i].id] = confirm.Wait(); !confirm.Acked() && err == nil {
+		confirmed[parcels[i].id] = confirm.Wait()
+		if !confirm.Acked() && err == nil {
 			err = fmt.Errorf("no confirm for the queue %s: the connection has ended, or the queue is full", parcels[i].queue)
 		}
 	}

@@ -32,7 +32,8 @@ func (s *Sender) sendCapacity(ctx context.Context) error {
 	}
 	for cl := range state.Clusters() {
 		all := figuresOf(state, cl.Name)
-		if next.told[cl.Name] = fmt.Sprint(all); next.told[cl.Name] == s.capacity.told[cl.Name] {
+		next.told[cl.Name] = fmt.Sprint(all)
+		if next.told[cl.Name] == s.capacity.told[cl.Name] {
 			continue
 		}
 		messages := make([]message, len(all))

@@ -84,7 +84,8 @@ func dial(ctx context.Context, address, name string, cfg config.Notifications, w
 	}
 	l := &link{socket: socket}
 	stop := context.AfterFunc(ctx, l.abort)
-	if err = l.open(ctx, address, name, cfg, with); err == nil {
+	err = l.open(ctx, address, name, cfg, with)
+	if err == nil {
 		err = l.declare(cfg)
 	}
 	if !stop() {
@@ -121,7 +122,11 @@ func (l *link) open(ctx context.Context, address, name string, cfg config.Notifi
 	blocks := connection.NotifyBlocked(make(chan amqp.Blocking, 1))
 	l.watching.Go(func() {
 		for block := range blocks {
-			l.blocked.Store(map[bool]*string{true: &block.Reason}[block.Active])
+			if block.Active {
+				l.blocked.Store(&block.Reason)
+			} else {
+				l.blocked.Store(nil)
+			}
 		}
 	})
 	return nil

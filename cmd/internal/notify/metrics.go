@@ -21,7 +21,12 @@ func (s *Sender) Metrics() []prometheus.Collector {
 		}, func() float64 { return float64(outbox().Lost) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "lockstep_notifications_failing", Help: "1 on the leader while it cannot send notifications.",
-		}, func() float64 { return map[bool]float64{true: 1}[s.failing.Load()] }),
+		}, func() float64 {
+			if s.failing.Load() {
+				return 1
+			}
+			return 0
+		}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "lockstep_notifications_waiting", Help: "Notifications in the outbox.",
 		}, func() float64 { return float64(outbox().Waiting) }),

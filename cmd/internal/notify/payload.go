@@ -88,10 +88,14 @@ func inPool(host, pool string) string {
 
 func snapshotPayload(n *fsm.Notice) fields {
 	sn := n.Snapshot
+	deleted := ""
+	if n.Gone {
+		deleted = "True"
+	}
 	return fields{
 		"tenant_id": sn.ProjectID, "user_id": sn.UserID, "availability_zone": n.Zone, "volume_id": sn.VolumeID, "volume_size": sn.Size,
 		"snapshot_id": sn.ID, "display_name": orNull(sn.Name), "created_at": zoned(sn.CreatedAt), "status": status(n, string(sn.Status)),
-		"deleted": map[bool]string{true: "True"}[n.Gone], "metadata": pythonDict(sn.Metadata),
+		"deleted": deleted, "metadata": pythonDict(sn.Metadata),
 	}
 }
 

@@ -62,7 +62,8 @@ func qosPayload(n *fsm.Notice, verb string) fields {
 func object(pairs []fsm.KeyValue) fields {
 	all := fields{}
 	for _, pair := range pairs {
-		if all[pair.Key] = pair.Value; pair.Null {
+		all[pair.Key] = pair.Value
+		if pair.Null {
 			all[pair.Key] = nil
 		}
 	}

@@ -81,7 +81,8 @@ func (s *Sender) Run(ctx context.Context) error {
 			s.bus.close()
 			s.failure, err = "", nil
 		}
-		switch s.note(err); {
+		s.note(err)
+		switch {
 		case err != nil:
 			pause = min(2*max(pause, look), longestPause)
 		case more:
@@ -130,7 +131,8 @@ func (s *Sender) turn(ctx context.Context, outbox fsm.Outbox) (more bool, err er
 	case !outbox.On || audits != outbox.Audit.On():
 		return true, s.commit(ctx, fsm.SetNotifying{On: true, Audit: audits})
 	}
-	if more, err = s.sendNotices(ctx, outbox.Waiting); err == nil {
+	more, err = s.sendNotices(ctx, outbox.Waiting)
+	if err == nil {
 		err = s.sendCapacity(ctx)
 	}
 	if err != nil || !audits {

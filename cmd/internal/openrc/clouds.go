@@ -119,7 +119,8 @@ func (c *cloud) setRegions(file string, node ast.Node) error {
 	}
 	for _, item := range list.Values {
 		r := region{values: entry{file: file}}
-		if r.name, ok = typed(item); !ok {
+		r.name, ok = typed(item)
+		if !ok {
 			keys, err := keysOf(item)
 			if err != nil {
 				return err

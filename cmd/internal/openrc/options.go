@@ -82,7 +82,8 @@ func (s *Settings) credential() (o gophercloud.AuthOptions, err error) {
 }
 
 func (s *Settings) user() (o gophercloud.AuthOptions, err error) {
-	if o.UserID = s.value("user_id", "userid"); o.UserID != "" {
+	o.UserID = s.value("user_id", "userid")
+	if o.UserID != "" {
 		return o, nil
 	}
 	o.Username = s.value("username", "user_name")

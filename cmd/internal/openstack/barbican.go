@@ -36,7 +36,8 @@ func secretPath(id string) string { return "/secrets/" + url.PathEscape(id) }
 func (b *Barbican) ask(ctx context.Context, token string, r request, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, secretTimeout)
 	defer cancel()
-	if r.limit = maxSecret; token != "" {
+	r.limit = maxSecret
+	if token != "" {
 		r.user = &token
 	}
 	err := b.service.ask(ctx, r, into)

@@ -64,7 +64,8 @@ func (n *Nova) hypervisors(ctx context.Context) (all []hypervisor, err error) {
 		if _, err := n.read(ctx, fmt.Sprintf("/os-hypervisors/detail?limit=%d%s", rowsPerPage, marker), &page); err != nil {
 			return nil, err
 		}
-		if all = append(all, page.Hypervisors...); len(page.Next) == 0 || len(all) == 0 {
+		all = append(all, page.Hypervisors...)
+		if len(page.Next) == 0 || len(all) == 0 {
 			return all, nil
 		}
 		marker = "&marker=" + all[len(all)-1].ID

@@ -70,7 +70,8 @@ func (s *Sender) deliver(ctx context.Context) (failure error) {
 			return nil // the leader does it
 		}
 		err := s.settle(ctx, e)
-		if failure = cmp.Or(failure, err); err == nil {
+		failure = cmp.Or(failure, err)
+		if err == nil {
 			settled = append(settled, e.Number)
 		} else if Status(err) == 0 {
 			break // Nova is away, whereas a refusal may be about one server
@@ -112,7 +113,8 @@ func (s *Sender) settle(ctx context.Context, e fsm.ServerEvent) error {
 func (s *Sender) swap(ctx context.Context, e fsm.ServerEvent) error {
 	err := errors.New("the leader knows no Nova: set openstack.nova in its configuration")
 	if s.nova != nil {
-		if err = s.nova.swap(ctx, e); !Final(err) {
+		err = s.nova.swap(ctx, e)
+		if !Final(err) {
 			return err
 		}
 	}

@@ -121,7 +121,8 @@ func readKeys(dir string) (map[string]key, error) {
 			continue
 		}
 		k, unread := readKey(filepath.Join(dir, entry.Name()))
-		if err = errors.Join(err, unread); unread == nil {
+		err = errors.Join(err, unread)
+		if unread == nil {
 			keys[k.id()] = k
 		}
 	}

@@ -194,7 +194,8 @@ func (r *Ring) exchange(ctx context.Context, want func(Peer) bool) (majority boo
 	stored := make([]bool, len(peers))
 	var wg sync.WaitGroup
 	for i, p := range peers {
-		if stored[i] = p.Ask == nil; !stored[i] && p.Alive && want(p) {
+		stored[i] = p.Ask == nil
+		if !stored[i] && p.Alive && want(p) {
 			wg.Go(func() { stored[i] = r.ask(ctx, p, mine) })
 		}
 	}
@@ -208,8 +209,13 @@ func (r *Ring) exchange(ctx context.Context, want func(Peer) bool) (majority boo
 		case p.Alive: // one that was down may return with an empty directory
 			shared[p.ID] = r.shared[p.ID]
 		}
-		if p.Voter {
-			lead += map[bool]int{true: 1, false: -1}[stored[i]]
+		if !p.Voter {
+			continue
+		}
+		if stored[i] {
+			lead++
+		} else {
+			lead--
 		}
 	}
 	r.shared = shared

@@ -21,7 +21,8 @@ func (*Images) Streams(image driverhost.Image) bool {
 func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to driverhost.Disk, progress driverhost.Progress) error {
 	var end int64
 	store := func(part driverhost.Extent, buffer *blocks.Buffer) error {
-		if end = part.End(); part.Offset == 0 {
+		end = part.End()
+		if part.Offset == 0 {
 			if err := inspectHead(buffer.At(part), raw); err != nil {
 				return err
 			}

@@ -70,7 +70,8 @@ func secret(path string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("secret_file: %w", err)
 	}
-	if content = bytes.TrimRight(content, "\r\n"); len(content) < minSecret {
+	content = bytes.TrimRight(content, "\r\n")
+	if len(content) < minSecret {
 		return nil, fmt.Errorf("secret_file: %s has %d bytes: need at least %d, as 'openssl rand -hex 32' makes them", path, len(content), minSecret)
 	}
 	return content, nil

@@ -143,7 +143,8 @@ func (w *webhook) run(ctx context.Context) {
 			w.failing.WithLabelValues(w.name).Set(0)
 		}
 		w.note(err)
-		if wait = look; err == nil {
+		wait = look
+		if err == nil {
 			pause = firstPause
 			continue
 		}
@@ -214,7 +215,8 @@ type batch struct {
 }
 
 func (w *webhook) next(s *fsm.State) (b batch) {
-	if b.after, b.known = s.Delivered(w.name); !b.known {
+	b.after, b.known = s.Delivered(w.name)
+	if !b.known {
 		b.end = w.first(s)
 		return b
 	}

@@ -178,7 +178,8 @@ func (h *header) lockOf(s *slot, passphrase string) (*xts.Cipher, error) {
 func (h *header) merge(material []byte) []byte {
 	key, sum := make([]byte, h.KeyBytes), h.hash()()
 	for {
-		if material = material[subtle.XORBytes(key, key, material):]; len(material) == 0 {
+		material = material[subtle.XORBytes(key, key, material):]
+		if len(material) == 0 {
 			return key
 		}
 		var number uint32
