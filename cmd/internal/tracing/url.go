@@ -13,8 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
-// exact sends requests to a URL as it was typed. OpenTelemetry's exporter drops the query,
-// and the escapes in the path.
+// exact sends requests to a URL as it was typed. OpenTelemetry's exporter drops the query.
 type exact struct {
 	to   *url.URL
 	next http.RoundTripper
@@ -77,5 +76,7 @@ func withoutURL(message, address string) string {
 		message = strings.TrimRight(before, " (:")
 	}
 	bare := url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path}
+	message = strings.ReplaceAll(message, bare.String(), "the collector")
+	bare.RawPath = to.RawPath // the exporter may also keep the escapes in the path
 	return strings.ReplaceAll(message, bare.String(), "the collector")
 }
