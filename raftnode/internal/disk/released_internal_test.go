@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
 // Release 0.4.0 wrote these stores with bbolt 1.3.6, which also holds the vote and the WAL's metadata.
@@ -18,19 +20,55 @@ func TestStoresOfAReleaseOpenAndTakeWrites(t *testing.T) {
 	for _, kind := range []string{LogStoreWAL, LogStoreBoltDB} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			archive, err := zip.OpenReader(filepath.Join("testdata", "6c7dd233", kind+".zip"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer archive.Close()
-			dir := t.TempDir()
-			if err := os.CopyFS(dir, archive); err != nil {
-				t.Fatal(err)
-			}
+			dir := unpackRelease(t, kind)
 			checkAndAppend(t, storeConfig(dir, kind), 3, 50)
 			checkAndAppend(t, storeConfig(dir, kind), 4, 51)
 		})
 	}
+}
+
+// Damage to a page that is free, or holds only values, goes unnoticed here. Any other must be an error.
+func TestNoLostBoltPageEndsTheProcess(t *testing.T) {
+	t.Parallel()
+	const pageSize = 4096
+	path := filepath.Join(unpackRelease(t, LogStoreBoltDB), boltFile)
+	intact, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	refusals := map[string]int{}
+	for offset := 2 * pageSize; offset < len(intact); offset += pageSize {
+		zeroed := bytes.Clone(intact)
+		clear(zeroed[offset:][:pageSize])
+		for damage, content := range map[string][]byte{"truncated": intact[:offset], "zeroed": zeroed} {
+			testkit.WriteFile(t, path, content)
+			store, err := openBolt(path)
+			if err != nil {
+				testkit.WantError(t, err, "empty this node's data directory")
+				refusals[damage]++
+			} else if err := store.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if len(refusals) != 2 {
+		t.Errorf("got the refusals %v, want some for both kinds of damage", refusals)
+	}
+}
+
+// unpackRelease returns a new directory with the stores of release 0.4.0.
+func unpackRelease(t *testing.T, logStore string) string {
+	t.Helper()
+	archive, err := zip.OpenReader(filepath.Join("testdata", "6c7dd233", logStore+".zip"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, archive); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 // checkAndAppend opens the stores, checks their content, and writes the next term and entry.

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	iofs "io/fs"
@@ -216,11 +217,42 @@ func openWAL(dir string, segments *segmentFS, size int, logger hclog.Logger) (lo
 // truncated.
 func openBolt(path string) (store *raftboltdb.BoltStore, err error) {
 	defer guardOpen(path, &err)()
+	if err := checkBoltPages(path); err != nil {
+		return nil, err
+	}
 	return raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{
 		Timeout:        time.Second, // waits for the lock of the file
 		NoFreelistSync: true,
 		FreelistType:   bbolt.FreelistMapType,
 	}})
+}
+
+// checkBoltPages reads the page tree of an existing bbolt file, so that damage faults under the caller's
+// guardOpen. Opening for writes would read the tree in another goroutine, where a fault ends the process.
+func checkBoltPages(path string) (err error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, iofs.ErrNotExist) || (err == nil && info.Size() == 0) {
+		return nil // bbolt initializes the file
+	}
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+
+	// Iterating reads the leaf pages. Seeking also reads the keys of the branch pages.
+	return db.View(func(tx *bbolt.Tx) error {
+		return tx.ForEach(func(name []byte, bucket *bbolt.Bucket) error {
+			cursor := bucket.Cursor()
+			return bucket.ForEach(func(key, _ []byte) error {
+				found, _ := cursor.Seek(bytes.Clone(key)) // comparing a slice with itself would not read it
+				if !bytes.Equal(found, key) {
+					return fmt.Errorf("the keys of bucket %.32q are out of order", name)
+				}
+				return nil
+			})
+		})
+	})
 }
 
 // guardOpen returns a function to defer while the store at path is opened. bbolt maps its
