@@ -76,7 +76,7 @@ func (w *worker) cancelHungOpen(
 		return failover != ""
 	})
 
-	// A member that drains while it opens delays nobody, so its driver may finish loading.
+	// A member that drains while it opens delays no failover, so its driver may finish loading.
 	if canDrain.Load() {
 		_ = sleep.For(sameEpoch, time.Until(loadDeadline))
 	}

@@ -110,7 +110,7 @@ func TestOnlyOutsideServicesUseTheProxy(t *testing.T) {
 	}
 }
 
-// route says who has seen a request.
+// route says whether a request has reached the proxy and the service.
 type route struct{ proxied, arrived bool }
 
 // service counts its requests, and refuses them.
