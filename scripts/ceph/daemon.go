@@ -63,6 +63,12 @@ func (s *site) start(kind string) error {
 	if err := s.host.start(cmd); err != nil {
 		return fmt.Errorf("site %s: %w", s.name, err)
 	}
+	if kind == "osd" {
+		// In production, an OSD has its own cores. Here its one worker competes with thousands of client
+		// threads, and rbd-mirror's requests would queue for seconds. Only root may raise a priority.
+		const niceness = -10
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, niceness)
+	}
 	d := &daemon{kind: kind, cmd: cmd, ended: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait()
