@@ -17,26 +17,36 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
-// How long a blocklisted client stays so.
+// siteRole says why the clients of a site are blocklisted, which decides who and for how long.
+type siteRole int
+
 const (
-	// atTarget must be longer than a driver process lives after its lease.
-	atTarget = 5 * time.Minute
-	// atOldSite must outlive every server. One that is paused or cut off sends its writes
-	// again when it wakes, and the OSDs take them even if the image is demoted. An entry
-	// costs little, and no other client gets the same address.
-	atOldSite = 365 * 24 * time.Hour
+	atTarget  siteRole = iota // the site is being promoted
+	atOldSite                 // the site is being demoted
 )
 
-// cutClients blocklists every other client that uses the images.
+// blocklistDuration returns how long a client stays blocklisted.
+func (role siteRole) blocklistDuration() time.Duration {
+	if role == atTarget {
+		return 5 * time.Minute // longer than a driver process lives after its lease
+	}
+
+	// The entry must outlive every server. One that is paused or cut off sends its writes
+	// again when it wakes, and the OSDs take them even if the image is demoted. An entry
+	// costs little, and no other client gets the same address.
+	return 365 * 24 * time.Hour
+}
+
+// blocklistClients blocklists every other client that uses the images.
 //
 // The mirror daemon of the site locks the images that it replays. If it cannot reach the
 // other site, it keeps the locks, and the images stay read-only although their promotion
 // has succeeded. The daemon starts again by itself. An executor that was killed also seems
 // to use its images for another 30 s, and each change of them waits 10 s for its answer.
-func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, blocked time.Duration) error {
+func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string, role siteRole) error {
 	// At a site that is being closed, the mirror daemons only read, and must fetch the last writes.
 	var readers map[uint64]bool
-	if blocked == atOldSite {
+	if role == atOldSite {
 		readers, _ = p.daemonsWatching(cls.MirroringObject) // to blocklist them too is safe
 	}
 
@@ -59,7 +69,7 @@ func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, block
 	addresses := slices.Sorted(maps.Keys(clients))
 	err = cmp.Or(eachAtOnce(blocklistAtOnce, addresses, step(ctx, func(address string) error {
 		d.log.Info("blocklisting a client of the volumes", "address", address)
-		return p.blocklist(address, blocked)
+		return p.blocklist(address, role.blocklistDuration())
 	}))...)
 	if err != nil {
 		return err

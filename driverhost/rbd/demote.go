@@ -251,7 +251,7 @@ func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image) error {
 		if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
 			return fmt.Errorf("take the lock: %w", err)
 		}
-		if err := d.cutClients(ctx, p, []string{image.GetName()}, atOldSite); err != nil {
+		if err := d.blocklistClients(ctx, p, []string{image.GetName()}, atOldSite); err != nil {
 			return err
 		}
 	}

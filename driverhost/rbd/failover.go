@@ -137,7 +137,7 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 	if o.req.Group != "" {
 		promoted = only(o.d.imagesOf(o.req.Volumes)).of(promoted)
 	}
-	return o.d.cutClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget)
+	return o.d.blocklistClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget)
 }
 
 // planned promotes all images or none.
@@ -195,7 +195,7 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 	if err != nil {
 		return res, err
 	}
-	if err := o.d.cutClients(ctx, o.p, left, atTarget); err != nil {
+	if err := o.d.blocklistClients(ctx, o.p, left, atTarget); err != nil {
 		return res, err
 	}
 	failed := map[string]error{}

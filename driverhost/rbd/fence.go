@@ -78,7 +78,7 @@ func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
 
 // withoutClients cuts off the clients of images for good, and then calls do, which may break their locks.
 func (d *Driver) withoutClients(ctx context.Context, p *pool, images []string, do func() error) error {
-	if err := d.cutClients(ctx, p, images, atOldSite); err != nil {
+	if err := d.blocklistClients(ctx, p, images, atOldSite); err != nil {
 		return err
 	}
 	// Ceph would blocklist the owner of a lock again, for only an hour. With another

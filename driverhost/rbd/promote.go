@@ -52,7 +52,7 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 	// During a long failover, the mirror daemon reconnects and locks the remaining images again.
 	owners, _, err := lockOwnersNow(image)
 	if err == nil && len(owners) > 0 {
-		err = o.d.cutClients(ctx, o.p, []string{name}, atTarget)
+		err = o.d.blocklistClients(ctx, o.p, []string{name}, atTarget)
 	}
 	if err != nil {
 		return err
