@@ -51,7 +51,7 @@
   ansible.builtin.import_tasks: record.yml
   when: lockstep_config_file in lockstep_stale
 
-- name: Start the agent anew
+- name: Restart the agent
   ansible.builtin.systemd: {name: lockstep, state: restarted, enabled: true, daemon_reload: true}
   timeout: "{{ lockstep_timeout | int + 90 }}" # systemd gives the old agent 90 s to end
 
