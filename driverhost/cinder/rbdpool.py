@@ -189,6 +189,16 @@ class Pool:
                 rbd.RBD().remove(self.io, name)
                 report_progress()
 
+    def is_incomplete_replica(self, name: str) -> bool:
+        """Report whether an image is a partial copy, which no failover promotes and RBDDriver cannot delete."""
+        try:
+            with contextlib.suppress(rbd.ImageNotFound), rbd.Image(self.io, name, read_only=True) as image:
+                if image.mirror_image_get_info()["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED:
+                    whole(image)
+        except Incomplete:
+            return True
+        return False
+
     def seal(self, volume):
         """Set the metadata by which the other site knows that its first copy is complete."""
         with rbd.Image(self.io, image_of(volume)) as image:

@@ -67,6 +67,14 @@ func lostDuringAFirstCopy(t *testing.T, driver program) {
 	if _, err := sizeOf(l.client("a"), retyped); !errors.Is(err, ceph.ErrNotFound) {
 		t.Errorf("open the outdated copy: got %v, want %v", err, ceph.ErrNotFound)
 	}
+
+	// The owner can still delete the volume, although its image at the active site is read-only.
+	if err := l.open(driver, target).DeleteVolume(ctx, driverhost.VolumeRequest{Token: l.token(), Volume: late[0]}); err != nil {
+		t.Errorf("delete the volume with the incomplete replica: %v", err)
+	}
+	if _, err := sizeOf(b, late[0]); !errors.Is(err, ceph.ErrNotFound) {
+		t.Errorf("open the incomplete replica: got %v, want %v", err, ceph.ErrNotFound)
+	}
 }
 
 // fill writes so much that the first copy takes seconds.

@@ -4,6 +4,7 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 const gib = 1 << 30
@@ -150,6 +152,9 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 // image has clones, Ceph keeps it in the trash until the last of them is gone.
 func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume) error {
 	name := d.imageOf(v)
+	if p.isIncompleteReplica(name) {
+		return p.removeWhole(name)
+	}
 
 	// The trash is not mirrored, so Cinder's replicated clones cannot keep a parent there.
 	if v.Replicated {
@@ -172,6 +177,19 @@ func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume)
 		d.log.Warn("source of a deleted clone stays", "image", name, "error", err)
 	}
 	return nil
+}
+
+// isIncompleteReplica reports whether an image is a partial copy, which no failover promotes.
+// Ceph refuses the ordinary deletion of an image that is not primary.
+func (p *pool) isIncompleteReplica(name string) bool {
+	err := p.view(name, func(i *rbd.Image) error {
+		info, err := i.GetMirrorImageInfo()
+		if err != nil || info.Primary || info.State != rbd.MirrorImageEnabled {
+			return err
+		}
+		return whole(i, false)
+	})
+	return errors.Is(err, replica.ErrIncomplete)
 }
 
 // remove removes an image. It tries again while a client uses the image, until the time is up.
