@@ -71,7 +71,8 @@ class Pool:
     def images(self):
         """Return the state of all mirrored volumes, by the name of their images."""
         states = list(rbd.RBD().mirror_image_status_list(self.io))
-        primary = {id: info["primary"] for id, info in rbd.RBD().mirror_image_info_list(self.io)}  # the states lack it
+        primary = {id: info["primary"] for id, info in rbd.RBD().mirror_image_info_list(self.io)  # the states lack it
+                   if info["state"] != rbd.RBD_MIRROR_IMAGE_DISABLING}  # a replica that a resync removes looks primary
         return {one["name"]: {**UNREPORTED, **one, "primary": primary[one["id"]]}
                 for one in states if one["id"] in primary and is_volume(one["name"])}
 

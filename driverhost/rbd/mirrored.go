@@ -95,18 +95,27 @@ func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names 
 	return nil
 }
 
-// isPrimary asks librbd for a list of one image, which is cheaper than opening the image.
+// isPrimary returns [rbd.ErrNotFound] for an image that is leaving the mirror. When rbd-mirror removes
+// a replica for a resync, it resets the journal first, and Ceph calls the replica primary meanwhile.
 func (p *pool) isPrimary(image mirrored) (bool, error) {
+	info, err := p.mirrorInfo(image)
+	if err == nil && info.State == rbd.MirrorImageDisabling {
+		return false, rbd.ErrNotFound
+	}
+	return info.Primary, err
+}
+
+// mirrorInfo asks librbd for a list of one image, which is cheaper than opening the image.
+func (p *pool) mirrorInfo(image mirrored) (rbd.MirrorImageInfo, error) {
 	justBefore := []byte(image.ID + "~") // ids are hexadecimal
 	justBefore[len(image.ID)-1]--
 	listed, err := rbd.MirrorImageInfoList(p.io, nil, string(justBefore), 1)
 	if err == nil && len(listed) == 1 && listed[0].ID == image.ID {
-		return listed[0].Info.Primary, nil
+		return listed[0].Info, nil
 	}
 
 	// The list skips an image without saying why.
-	info, err := p.mirroring(image.name)
-	return info.Primary, err
+	return p.mirroring(image.name)
 }
 
 // mirrored returns the mirrored images of all volumes, as they are now.
