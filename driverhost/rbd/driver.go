@@ -31,6 +31,8 @@ type Driver struct {
 	writable finished    // images that are promoted and proven
 	enrolled atomic.Bool // enrolEarlier is done
 
+	resyncPlan atomic.Pointer[resyncPlan]
+
 	jobs blockjobs.Table[*job]
 
 	mu      sync.Mutex

@@ -43,8 +43,41 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 	return left, err
 }
 
+// resyncPlan is the result of the last full comparison of both sites.
+type resyncPlan struct {
+	token   driverhost.Token
+	images  []string // those that must replicate from the active site
+	expires time.Time
+}
+
+// A plan is valid for a multiple of the time that it took to make, within a limit.
+const (
+	resyncPlanReuse   = 10
+	longestResyncPlan = 5 * time.Minute
+)
+
 // resync is one round of ResyncSite, at the pool of the old site.
-func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
+//
+// A full comparison reads every image at both sites, which slows rbd-mirror down on a large, busy
+// pool. So most rounds read only the daemon's reports. Only a full comparison can end the resync.
+func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (driverhost.Resync, error) {
+	plan := d.resyncPlan.Load()
+	if plan != nil && plan.token == req.Token && time.Now().Before(plan.expires) {
+		reports, err := p.listMirrored()
+		if err != nil {
+			return driverhost.Resync{}, err
+		}
+		left, err := d.follow(ctx, p, reports, only(plan.images).of(d.imagesOf(req.Volumes)))
+		if err != nil || left.Left > 0 {
+			return left, err
+		}
+	}
+	return d.compareAndResync(ctx, p, active, req)
+}
+
+// compareAndResync compares the images of both sites, removes the obsolete ones, and resyncs the others.
+func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
+	began := time.Now()
 	all, err := p.mirrored(ctx) // before those of the active site, which may get new ones
 	if err != nil {
 		return left, err
@@ -68,7 +101,14 @@ func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverho
 	if err := d.removeInterrupted(ctx, p, active, req, all, volumes); err != nil {
 		return left, err
 	}
-	return d.follow(ctx, p, all, volumes)
+	left, err = d.follow(ctx, p, all, volumes)
+	if err != nil {
+		return left, err
+	}
+
+	validFor := min(resyncPlanReuse*time.Since(began), longestResyncPlan)
+	d.resyncPlan.Store(&resyncPlan{token: req.Token, images: volumes, expires: time.Now().Add(validFor)})
+	return left, nil
 }
 
 // removeInterrupted removes what creations have left at the old site before they were repeated at the active one.
@@ -178,7 +218,8 @@ func (d *Driver) follow(ctx context.Context, p *pool, all map[string]mirrored, i
 		if one.copied() {
 			continue
 		}
-		left.Left, left.Note = left.Left+1, "rbd-mirror copies the images"
+		left.Left++
+		left.Note = "rbd-mirror copies the images"
 		if d.refused(one) {
 			split = append(split, name)
 		}
@@ -218,13 +259,13 @@ func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirr
 	}
 	return errors.Join(each(gone, step(ctx, func(name string) error {
 		d.log.Info("removing the image of a deleted volume", "image", name)
-		return p.removeWhole(name)
+		return p.removeWhole(ctx, name)
 	}))...)
 }
 
 // removeWhole removes a mirrored image that accepts no writes, with its snapshots. A crash in
 // the middle may leave an unused image behind.
-func (p *pool) removeWhole(name string) error {
+func (p *pool) removeWhole(ctx context.Context, name string) error {
 	err := p.with(name, func(i *rbd.Image) error {
 		info, err := i.GetMirrorImageInfo()
 		switch {
@@ -245,7 +286,7 @@ func (p *pool) removeWhole(name string) error {
 		})
 	}
 	if err == nil {
-		err = rbd.RemoveImage(p.io, name)
+		err = p.remove(ctx, name, forgetWithin) // a mirror daemon may still have the image open
 	}
 	if code(err) == codeNotFound {
 		return nil
@@ -271,7 +312,8 @@ func (m mirrored) refusedAfter(resync time.Time) bool {
 func (d *Driver) startAgain(ctx context.Context, p *pool, images []string) error {
 	return errors.Join(each(images, step(ctx, func(name string) error {
 		d.log.Info("copying an image again", "image", name)
-		if err := p.with(name, (*rbd.Image).MirrorResync); err != nil {
+		err := p.with(name, (*rbd.Image).MirrorResync)
+		if err != nil && code(err) != codeNotFound { // rbd-mirror may be replacing the image already
 			return fmt.Errorf("copy %s again: %w", name, err)
 		}
 		d.mu.Lock()

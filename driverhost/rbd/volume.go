@@ -153,7 +153,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume) error {
 	name := d.imageOf(v)
 	if p.isIncompleteReplica(name) {
-		return p.removeWhole(name)
+		return p.removeWhole(ctx, name)
 	}
 
 	// The trash is not mirrored, so Cinder's replicated clones cannot keep a parent there.
