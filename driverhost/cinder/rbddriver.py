@@ -446,7 +446,7 @@ class RBD(CinderDriver):
     def demote(self, request):
         names, failover = list(self.names_to_switch(request)), request.id
         with Pool(self.options, request.target) as target, Pool(self.options, getattr(request, "from")) as active:
-            active.each(names, lambda image: mark(image, failover))
+            active.each(names, lambda image: mark(active.io, image, failover))
             behind = target.each(names, lambda image: arrived(image, failover))
             if behind:
                 again = 1 if self.may_wait(f"{failover} demote", target, behind) else 0

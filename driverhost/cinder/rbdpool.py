@@ -18,6 +18,7 @@ from rbdrollback import Incomplete, uses_snapshots
 
 AT_TARGET, AT_OLD_SITE = 300, 365 * 24 * 3600  # seconds for which a client is blocklisted, see driverhost/rbd/clients.go
 MARK = "lockstep.failover"  # key in an image's metadata: the last failover that has closed the image, or is about to
+SENT = "lockstep.sent"  # attribute of its header: the last mark that is on its way, see driverhost/rbd/demote.go
 WHOLE = "lockstep.whole"  # key in the metadata of every replicated volume, see driverhost/rbd/mirror.go
 REWRITING = "rewriting"  # its value while a reimage or a revert replaces the data
 INCOMING = "incoming-"  # begins the name of a new volume until it has all data of its image
@@ -126,7 +127,7 @@ class Pool:
         def demote(image):
             if is_primary(image):
                 if failover:
-                    mark(image, failover)
+                    mark(self.io, image, failover)
                 if uses_snapshots(image):  # or a waiting write succeeds after the last snapshot, see demote in driverhost/rbd/demote.go
                     image.lock_acquire(rbd.RBD_LOCK_MODE_EXCLUSIVE)
                     self.cut([image.get_name()], AT_OLD_SITE)
@@ -252,11 +253,12 @@ def is_primary(image):
     return image.mirror_image_get_info()["primary"]
 
 
-def mark(image, failover):
+def mark(io, image, failover):
     """Note a failover in an image that accepts writes. The mirror daemon copies the note in order with the data."""
-    if is_primary(image) and dict(image.metadata_list()).get(MARK) != failover:
+    if is_primary(image) and rbdcls.attribute(io, image.id(), SENT) != failover:
         image.metadata_set(MARK, failover)
         send(image)
+        io.set_xattr(rbdcls.header(image.id()), SENT, failover.encode())
 
 
 def send(image: rbd.Image) -> None:

@@ -12,6 +12,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 // Demote closes the site in use, or the images of one group, for a planned failover. It asks the
@@ -128,7 +129,7 @@ func (h handOver) awaitFollower(ctx context.Context) error {
 
 func (h handOver) mark(ctx context.Context, images []string) error {
 	return h.from.use(ctx, func(p *pool) error {
-		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(ctx, i, h.req.ID) })
+		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return p.mark(ctx, i, h.req.ID) })
 	})
 }
 
@@ -174,16 +175,41 @@ func (h handOver) refuseDiverged(ctx context.Context) error {
 // or is about to. The mirror daemon copies metadata in order with data.
 const markKey = "lockstep.failover"
 
+// sentAttribute is an attribute of an image's header with the last mark that is on its way to the
+// replica. The mark alone does not prove that: a driver can crash before it takes the mirror snapshot.
+const sentAttribute = "lockstep.sent"
+
 // mark notes a failover in an image that accepts writes.
-func mark(ctx context.Context, image *rbd.Image, failover string) error {
-	if was, err := image.GetMetadata(markKey); err == nil && was == failover {
+func (p *pool) mark(ctx context.Context, image *rbd.Image, failover string) error {
+	if p.hasSentMark(image, failover) {
 		return nil
 	}
-	if err := send(image, markKey, failover); err != nil {
+	if err := p.sendMark(image, failover); err != nil {
 		return err
 	}
 	driverhost.ReportProgress(ctx)
 	return nil
+}
+
+// hasSentMark reports false in doubt, because it is safe to send a mark twice.
+func (p *pool) hasSentMark(image *rbd.Image, mark string) bool {
+	current, _ := image.GetMetadata(markKey)
+	if current != mark {
+		return false
+	}
+	sent, _ := p.attribute(image, sentAttribute)
+	return sent == mark
+}
+
+func (p *pool) sendMark(image *rbd.Image, mark string) error {
+	id, err := image.GetId()
+	if err != nil {
+		return err
+	}
+	if err := send(image, markKey, mark); err != nil {
+		return err
+	}
+	return p.io.SetXattr(cls.Header(id), sentAttribute, []byte(mark))
 }
 
 // send sets metadata of an image, which reach the replica after all earlier writes.

@@ -214,7 +214,7 @@ func mirroredAsRecorded(image *rbd.Image, v driverhost.Volume, hasTarget bool) e
 // seal sets wholeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
 // because librbd would blocklist that client.
 func (p *pool) seal(image *rbd.Image, proof string) error {
-	if was, err := image.GetMetadata(markKey); err == nil && was == proof {
+	if p.hasSentMark(image, proof) {
 		return nil
 	}
 	if err := p.refuseSilentOwner(image); err != nil {
@@ -222,7 +222,7 @@ func (p *pool) seal(image *rbd.Image, proof string) error {
 	}
 	err := image.SetMetadata(wholeKey, "true")
 	if err == nil {
-		err = send(image, markKey, proof)
+		err = p.sendMark(image, proof)
 	}
 	if code(err) == codeReadOnly || code(err) == codeUnsupported {
 		return errRefused

@@ -45,6 +45,9 @@ func TestG17_SwitchoverUnderLoadLosesNoWrite(t *testing.T) {
 		})
 
 		req := driverhost.FailoverRequest{Token: d.token(), ID: uuid.NewString(), From: "default", Target: target, Planned: true, Volumes: all}
+
+		// An earlier executor has crashed between its mark and the mirror snapshot that carries the mark.
+		d.must(onAll(d.a, all[:1], func(i *ceph.Image) error { return i.SetMetadata("lockstep.failover", req.ID) }))
 		d.must(failOverWith(d.leased(), d.driver, req))
 		writer.Wait()
 		got := make([]byte, 8)
