@@ -206,20 +206,20 @@ func (p *pool) sendMark(image *rbd.Image, mark string) error {
 	if err != nil {
 		return err
 	}
-	if err := send(image, markKey, mark); err != nil {
+	if err := p.send(image, markKey, mark); err != nil {
 		return err
 	}
 	return p.io.SetXattr(cls.Header(id), sentAttribute, []byte(mark))
 }
 
 // send sets metadata of an image, which reach the replica after all earlier writes.
-func send(image *rbd.Image, key, value string) error {
+func (p *pool) send(image *rbd.Image, key, value string) error {
 	mode, err := modeOf(image)
 	if err == nil {
 		err = image.SetMetadata(key, value)
 	}
 	if err == nil && mode == Snapshot {
-		_, err = image.CreateMirrorSnapshot() // or the mark waits for the next one on the schedule
+		err = p.createMirrorSnapshot(image) // or the mark waits for the next one on the schedule
 	}
 	return err
 }

@@ -104,7 +104,7 @@ func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	if err != nil {
 		return nil, err
 	}
-	for i, err := range each(images, step(ctx, func(name string) error { return o.mark(byImage[name]) })) {
+	for i, err := range each(images, step(ctx, func(name string) error { return o.mark(ctx, byImage[name]) })) {
 		byImage[images[i]].err = err
 	}
 	for i, err := range retryEach(ctx, images, o.req.Within, func(name string) (bool, error) { return o.checkArrival(byImage[name]) }) {
@@ -124,7 +124,7 @@ func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 }
 
 // mark takes the snapshot of a volume, and sends it on its way.
-func (o *drilling) mark(m *marked) error {
+func (o *drilling) mark(ctx context.Context, m *marked) error {
 	return o.from.with(o.imageOf(m.volume), func(i *rbd.Image) error {
 		mode, err := modeOf(i)
 		if err != nil || mode == "" {
@@ -138,11 +138,11 @@ func (o *drilling) mark(m *marked) error {
 		if mode == Snapshot {
 			m.unsent = sinceMirrorSnapshot(i)
 		}
-		if err = snapshot(i, o.snapshot); err == nil {
+		if err = snapshot(ctx, i, o.snapshot); err == nil {
 			err = i.SetMetadata(drillKey, o.snapshot)
 		}
 		if err == nil && mode == Snapshot {
-			_, err = i.CreateMirrorSnapshot()
+			err = o.from.createMirrorSnapshot(i)
 		}
 		return err
 	})

@@ -97,7 +97,7 @@ func (p *pool) freeze(ctx context.Context, name string, req driverhost.BlocksJob
 	if err := driverhost.Allowed(ctx); err != nil {
 		return h, err
 	}
-	if err := p.with(name, func(i *rbd.Image) error { return snapshot(i, h.newName(req.Job)) }); err != nil {
+	if err := p.with(name, func(i *rbd.Image) error { return snapshot(ctx, i, h.newName(req.Job)) }); err != nil {
 		return h, err
 	}
 	return p.historyOf(name, req.Token)
@@ -131,7 +131,7 @@ func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 	}
 	switch {
 	case err == nil && req.Write:
-		return p.with(name, endWrites)
+		return p.with(name, p.endWrites)
 	case err == nil && slices.ContainsFunc(h.snapshots, h.obsolete(req)):
 		return p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsolete(req)) })
 	}
@@ -139,7 +139,7 @@ func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 }
 
 // endWrites breaks the lock that a killed writer has left, and sends the writes on their way.
-func endWrites(image *rbd.Image) error {
+func (p *pool) endWrites(image *rbd.Image) error {
 	_, owners, err := image.ListLockers()
 	if err == nil && len(owners) > 0 {
 		err = prove(image)
@@ -149,7 +149,7 @@ func endWrites(image *rbd.Image) error {
 	}
 	mode, err := modeOf(image)
 	if mode == Snapshot {
-		_, err = image.CreateMirrorSnapshot()
+		err = p.createMirrorSnapshot(image)
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driver
 	}
 	switch {
 	case err == nil && v.Replicated:
-		err = d.replicate(ctx, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
+		err = d.replicate(ctx, p, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
 	case err == nil && has != "":
 		err = stopMirroring(image)
 	}
@@ -56,7 +56,7 @@ func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driver
 
 // replicate starts the mirroring of an image unless it runs. Asked is the mode that the volume's
 // type names, if any. A mirrored image keeps its mode, because a change would drop its copy.
-func (d *Driver) replicate(ctx context.Context, image *rbd.Image, has, asked Mirroring) error {
+func (d *Driver) replicate(ctx context.Context, p *pool, image *rbd.Image, has, asked Mirroring) error {
 	wanted := cmp.Or(asked, has, d.cfg.Mirroring)
 	switch {
 	case wanted != Journal && wanted != Snapshot:
@@ -69,7 +69,7 @@ func (d *Driver) replicate(ctx context.Context, image *rbd.Image, has, asked Mir
 	case err == nil && has == "":
 		err = startMirroring(ctx, image, wanted)
 	case err == nil && has == Snapshot:
-		_, err = image.CreateMirrorSnapshot() // or the key waits for the next one on the schedule
+		err = p.createMirrorSnapshot(image) // or the key waits for the next one on the schedule
 	}
 	return err
 }

@@ -256,7 +256,7 @@ func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	name := d.snapshotOf(req.Snapshot)
 	return driverhost.SnapshotUpdate{ProviderID: &name}, d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		return p.with(d.imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
-			if err := snapshot(i, name); err != nil {
+			if err := snapshot(ctx, i, name); err != nil {
 				return err
 			}
 			return p.protect(i, name)
@@ -265,8 +265,12 @@ func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 }
 
 // snapshot takes a snapshot, unless the image has it.
-func snapshot(image *rbd.Image, name string) error {
-	if _, err := image.CreateSnapshot(name); err != nil && code(err) != codeExists {
+func snapshot(ctx context.Context, image *rbd.Image, name string) error {
+	err := retry(ctx, 2*operationTimeout, func() (bool, error) {
+		_, err := image.CreateSnapshot(name)
+		return code(err) == codeBusy, err // another call is in createMirrorSnapshot
+	})
+	if err != nil && code(err) != codeExists {
 		return fmt.Errorf("snapshot %s of %s: %w", name, image.GetName(), err)
 	}
 	return nil
