@@ -39,6 +39,9 @@ func TestWhatCannotBeKnownIsUnknown(t *testing.T) {
 			var warnings []string
 			for _, n := range s.look(servers.Question{Forced: true}).Warnings {
 				warnings = append(warnings, n.Code)
+				if !strings.HasSuffix(n.Message, ": "+n.Remedy()) {
+					t.Errorf("%q does not end with its remedy %q", n.Message, n.Remedy())
+				}
 			}
 			if got := fmt.Sprint(s.forecast(fsm.Forced)["plain"], " ", warnings); got != want {
 				t.Errorf("got %s, want %s", got, want)

@@ -101,9 +101,6 @@ func (p Plan) Refusal() error {
 		describeServers(cmp.Or(v.Name, v.ID), len(blocked)), v.Obstacles[0].Message, v.ID)
 }
 
-const noSite = "--hosts-off names no host, because the site has no hosts of its own: " +
-	"name them with --lost-host, and set compute_hosts of the backend"
-
 // Mistake returns an error if the question names a host or a server that Nova does not have.
 func (p Plan) Mistake() error {
 	switch {
@@ -111,7 +108,7 @@ func (p Plan) Mistake() error {
 		return fmt.Errorf("--lost-host %q is not a compute host: "+
 			"take the name from `openstack compute service list`", p.UnknownHosts[0])
 	case p.NoSite:
-		return errors.New(noSite)
+		return errors.New(hostsOffWarning().Message)
 	case len(p.UnknownLeave) > 0:
 		return fmt.Errorf("--leave %q matches no instance of the cluster, or several: "+
 			"take the id from `lockstep servers list`", p.UnknownLeave[0])

@@ -90,8 +90,8 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	p.allocateCapacity(candidates)
 	p.testInstances = p.competingTestInstances(candidates)
 	if len(p.testInstances) > 0 {
-		plan.Warnings = append(plan.Warnings, Note{"twins", "the test instances of a drill use capacity until it ends: " +
-			"end it with `lockstep drills cancel`"})
+		const problem = "the test instances of a drill use capacity until it ends"
+		plan.Warnings = append(plan.Warnings, newWarning(warnTestInstances, problem))
 	}
 
 	// Report only the servers of the question's own cluster.
@@ -148,7 +148,7 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		plan.AssumedLost = vacated.sorted()
 	}
 	if plan.NoSite {
-		plan.Warnings = append(plan.Warnings, Note{"hosts_off", noSite})
+		plan.Warnings = append(plan.Warnings, hostsOffWarning())
 	}
 	if p.siteHostsUnknown {
 		plan.Warnings = append(plan.Warnings, noSitesNote())
@@ -163,8 +163,8 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 	}
 	if len(staying) > 0 && p.Target != "" {
 		message := describeServers(slices.Min(staying), len(staying)) + " would stay on the hosts of " + plan.From +
-			", with no volume that fails over: see `openstack server list --all-projects --long`"
-		plan.Warnings = append(plan.Warnings, Note{"no_volumes", message})
+			", with no volume that fails over"
+		plan.Warnings = append(plan.Warnings, newWarning(warnNoVolumes, message))
 	}
 	return plan
 }

@@ -137,9 +137,8 @@ func (p *planner) locateSite(at site) {
 	hosts, empty := p.hostsIn(names)
 	p.hostsAt[at] = hosts
 	if len(empty) > 0 && at.cluster == p.Cluster {
-		p.warnings = append(p.warnings, Note{"compute_hosts", fmt.Sprintf(
-			"compute_hosts.%s names %q, but no such zone or aggregate has a compute host: "+
-				"take the name from `openstack aggregate list`", at.id, empty[0])})
+		problem := fmt.Sprintf("compute_hosts.%s names %q, but no such zone or aggregate has a compute host", at.id, empty[0])
+		p.warnings = append(p.warnings, newWarning(warnEmptyAggregate, problem))
 	}
 }
 
@@ -211,6 +210,5 @@ func (p *planner) vacatedHosts() hostSet {
 
 // noSitesNote says that a dry run does not know which hosts would be lost.
 func noSitesNote() Note {
-	return Note{"no_sites", "the sites have no compute hosts of their own, so the plan assumes that none is lost: " +
-		"set compute_hosts or target_zones of the backend, or give --lost-host"}
+	return newWarning(warnNoSites, "the sites have no compute hosts of their own, so the plan assumes that none is lost")
 }

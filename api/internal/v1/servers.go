@@ -201,7 +201,7 @@ func serverPlan(q servers.Question, p servers.Plan) *client.ServerPlan {
 
 func notes(all []servers.Note) (shown []client.ServerNote) {
 	for _, n := range all {
-		shown = append(shown, client.ServerNote{Code: n.Code, Message: n.Message})
+		shown = append(shown, client.ServerNote{Code: n.Code, Message: n.Message, Remedy: n.Remedy()})
 	}
 	return shown
 }

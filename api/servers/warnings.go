@@ -1,0 +1,33 @@
+package servers
+
+// The codes of the warnings about a whole [Plan].
+const (
+	warnEmptyAggregate = "compute_hosts"
+	warnHostsOff       = "hosts_off"
+	warnNoSites        = "no_sites"
+	warnNoVolumes      = "no_volumes"
+	warnTestInstances  = "twins"
+)
+
+// newWarning returns a warning whose message ends with the remedy for its code.
+func newWarning(code, problem string) Note {
+	warning := Note{Code: code}
+	warning.Message = problem + ": " + warning.Remedy()
+	return warning
+}
+
+// Remedy returns the part of a warning's message that says what to do. It is empty for other codes.
+func (n Note) Remedy() string {
+	remedies := map[string]string{
+		warnEmptyAggregate: "take the name from `openstack aggregate list`",
+		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",
+		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
+		warnNoVolumes:      "see `openstack server list --all-projects --long`",
+		warnTestInstances:  "end it with `lockstep drills cancel`",
+	}
+	return remedies[n.Code]
+}
+
+func hostsOffWarning() Note {
+	return newWarning(warnHostsOff, "--hosts-off names no host, because the site has no hosts of its own")
+}
