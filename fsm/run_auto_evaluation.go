@@ -96,6 +96,9 @@ const maxAutoHistory = 32
 //	AutoOpened    renew the fence's approval     cancel the run, and rearm
 //	AutoFencing   renew the approval to retry    nothing, so the approval expires
 //	AutoFenced    release the named cluster      release the named cluster
+//
+// A fence that is too old overrides the last two rows: the policy gives up the clusters that still
+// wait. See [State.FenceLapsed].
 type JudgeAuto struct {
 	Name    string      `cbor:"1,keyasint,omitempty"`
 	Verdict AutoVerdict `cbor:"2,keyasint,omitzero"`

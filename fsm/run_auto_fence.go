@@ -8,6 +8,9 @@ import (
 
 // An automatic failover fences first. The run of the policy's first cluster does that for all clusters.
 // The leader then releases one cluster after the other, and each has an ordinary forced failover.
+//
+// preflight/policy.go decides when to fence, and [JudgeAuto] commits that approval. A member runs a
+// fence hook only after its [ClaimStep], which is refused while the run awaits a new approval.
 
 const (
 	// FenceApprovalTTL is how long after the leader's evaluation a fence may begin.
@@ -87,7 +90,7 @@ func (s *State) FenceLapsed(name string, now Time) bool {
 // Fences returns the fence steps of a cluster.
 func (s *State) Fences(cluster string) []Step { return s.programs(cluster, StepFence) }
 
-// awaitsRelease reports whether only the fences of a run may work.
+// awaitsRelease reports whether a policy's run is still limited to its fence steps.
 func (r *Run) awaitsRelease() bool { return r.Auto != nil && !r.Auto.Released }
 
 // FencePending reports whether a policy's fence is about to begin, while no instance is known to be off.

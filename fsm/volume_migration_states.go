@@ -8,8 +8,11 @@ import "cmp"
 //	detached: creating -> lending -> copying -> [replicating] -> switch -> finish
 //	attached: creating -> copying -> swapping -> switch -> [replicating] -> finish
 //
-// A problem in any phase cancels the operations and leads to finish. Nothing is deleted before
-// finish, and [Migration.outcome] decides what is.
+// For an attached volume, copying only prepares the copy. Nova fills it during swapping.
+//
+// A problem in any phase cancels the operations and leads to finish. Only after [ReplicaUnconfirmed]
+// does a detached volume still switch. Nothing is deleted before finish. [Migration.outcome] decides
+// what is, unless the volume itself no longer exists: then finish always discards the unused side.
 
 // migrationTransition is a row of the state table.
 type migrationTransition struct {
@@ -54,7 +57,8 @@ func (mg *Migration) outcome(s *State) migrationOutcome {
 	switch {
 	case mg.Problem == nil:
 		// Every phase has succeeded: a member has verified the copy or Nova has reported success, the
-		// volume has switched, and a replicated volume has its replica.
+		// volume has switched, and a replicated volume has its replica. Without a problem, no path
+		// reaches finish before the switch.
 		return deleteSource
 	case mg.Switched:
 		// The volume uses the copy, but Nova's report or the confirmation of the replica is missing.

@@ -119,7 +119,8 @@ func (mg *Migration) enterSwapping(s *State, m Meta) {
 	s.putMigration(mg)
 }
 
-// enterReplicating has a member wait until a replica has all data of the copy.
+// enterReplicating has a member wait until the replica at any one target has all data of the copy. The
+// member reports [ReplicaUnconfirmed] if its driver cannot tell, or if the wait times out.
 func (mg *Migration) enterReplicating(s *State, m Meta) {
 	mg.setPhase(MigrationReplicating, m)
 	destID := mg.CopyID

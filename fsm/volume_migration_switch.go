@@ -68,7 +68,8 @@ func (v *Volume) takeStorage(from *Volume) {
 }
 
 // finish ends a migration that has no operation left, and carries out its [Migration.outcome].
-// A discarded side is deleted from the storage later, see [DeleteRemains].
+// A discarded side is deleted from the storage later, once nothing uses it and its cluster can
+// work on it: see [State.mayDeleteRemains].
 func (mg *Migration) finish(s *State, m Meta) {
 	unusedSide := mg.CopyID // the source after the switch, the copy before it
 	s.dropMigration(mg.VolumeID)

@@ -8,6 +8,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// To fence a site is to run the operator's fence hooks, which stop the instances there. To release a
+// cluster is to let its forced failover begin after the fence.
+//
 // An auto-failover policy fences the active site when its mode is "on", and every check of
 // policyChecks passes for every one of its clusters. What is unknown fails its check. The leader
 // evaluates each policy every second, and the stage of the policy's run selects the checks:
@@ -15,9 +18,12 @@ import (
 //	stage          checks                             if they pass          if one fails
 //	idle           all                                open a run to fence   do nothing
 //	opened         all                                the fence may begin   cancel the run, and rearm
-//	fencing        untilFenced (only to retry a       the fence may go on   retry no fence
-//	               fence) and untilPromoted
+//	fencing        untilPromoted, and before a        a retry may begin     a retry waits
+//	               retry also untilFenced
 //	fenced         untilPromoted, for each cluster    fail that one over    that cluster waits
+//
+// No check interrupts a running hook. Once one hook has succeeded or was skipped, instances may be off,
+// so the remaining hooks and their retries wait for no check: see [fsm.Run.FencePending].
 //
 // This file only evaluates. [fsm.JudgeAuto] commits the result, and takes the action.
 
@@ -58,7 +64,7 @@ type checkScope uint8
 
 const (
 	beforeFence   checkScope = iota // until the first attempt to fence begins
-	untilFenced                     // also before each retry of the fence
+	untilFenced                     // also before a retry, until one hook has succeeded or was skipped
 	untilPromoted                   // also after the fence, when the instances are already off
 	prerequisite                    // like beforeFence, and also to arm the policy; the mode "advise" ignores it
 )

@@ -9,7 +9,7 @@ import (
 )
 
 // checkConditions fails for the first readiness condition that blocks the policy, and that the named
-// check reports.
+// check reports. The conditions are the rows of readinessConditions that have an Auto effect.
 func (c *policyCluster) checkConditions(check string) CheckResult {
 	fenceBegun := c.stage == fsm.AutoFencing || c.stage == fsm.AutoFenced
 	for _, p := range c.problems {

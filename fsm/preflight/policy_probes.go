@@ -19,6 +19,9 @@ const (
 	maxReportAge = 15 * time.Second
 )
 
+// A replication heartbeat is a value at the target that keeps changing while the active site replicates.
+// The driver reads it from the target's storage, so it shows a live site that no member reaches.
+
 // ProbeReport is what one member has seen of a cluster's active site, and of its policy's target. All
 // durations end at the member's last probe and use its own clock, so clocks need not agree. Nodes of
 // different releases exchange the JSON, so its keys never change.
@@ -90,7 +93,7 @@ func (all probeReports) unreachableFor() time.Duration {
 	return longest
 }
 
-// lastHeartbeat returns the least age of the target's last replication heartbeat, and the interval at
+// lastHeartbeat returns a lower bound for the age of the target's last heartbeat, and the interval at
 // which heartbeats are due. Both are 0 if no member sees heartbeats.
 func (all probeReports) lastHeartbeat() (age, interval time.Duration) {
 	reports := slices.DeleteFunc(all.fresh(), func(r ProbeReport) bool { return r.HeartbeatInterval <= 0 })

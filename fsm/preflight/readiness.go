@@ -7,7 +7,8 @@ import (
 )
 
 // ReadinessCondition is something that can stand in the way of a failover to one site, with its
-// effect on each kind of failover. A zero effect leaves that kind unaffected.
+// effect on each kind of failover. A zero effect leaves that kind unaffected. The effects are
+// independent: Forced does not apply to a policy, and only Protection makes a target not ready.
 type ReadinessCondition struct {
 	Code string // the API shows it, so it never changes
 
@@ -16,10 +17,12 @@ type ReadinessCondition struct {
 	Protection      ProtectionEffect
 
 	// find returns nil unless the condition holds. Every request and status read calls it, so it
-	// must not look at every volume.
+	// must not look at every volume. It must tolerate missing evidence: see [Refuses] and [AutoEffect].
 	find func(subject) error
 
-	// The remaining fields are optional. They report a condition under a more specific name.
+	// The remaining fields are optional. They report a condition under a more specific name. A check
+	// named here must exist: a plan's must have a finding whenever the condition holds, and a policy's
+	// must call checkConditions. Otherwise that plan or policy ignores the condition.
 	planCheck   string // the check of a plan that describes it; the default is "readiness"
 	policyCheck string // the check of a policy that it fails; the default is "request"
 	policyFault Fault  // the default is [Blocked]

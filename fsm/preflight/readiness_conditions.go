@@ -17,7 +17,9 @@ const (
 // Where only one reason is shown, it is that of the first row which has the effect in question.
 //
 // To add a condition, add a row with a code, a predicate and its effects, like "stuck_member". Then
-// add a scenario to api/readiness_test.go, which takes the row through every surface.
+// add a scenario to api/readiness_test.go, which takes the row through every surface, and a line
+// to the table in docs/reference/failover.md. A row that stalls or refuses a forced failover also needs
+// [BlocksPromotion] and [Unprotected], or a policy would fence a site that it cannot leave.
 //
 //nolint:gochecknoglobals // a table of constants, which Go cannot have
 var readinessConditions = []ReadinessCondition{

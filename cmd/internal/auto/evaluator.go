@@ -28,7 +28,8 @@ type Evaluator struct {
 }
 
 // Next evaluates a policy. It returns the command to propose, if any, and the voter to which this node
-// should transfer its leadership, if any. A new run gets the ID runID.
+// should transfer its leadership, if any. A new run gets the ID runID. No other goroutine may use the
+// state private, see [preflight.Try].
 func (e *Evaluator) Next(
 	private *fsm.State, p *fsm.AutoPolicy, in *preflight.PolicyInputs, term uint64, runID string,
 ) (cmd *fsm.JudgeAuto, newLeader string) {
