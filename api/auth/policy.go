@@ -128,7 +128,8 @@ func (p *Policies) Digest() string { return p.digest }
 func (p *Policies) Rules() map[string][]string {
 	rules := make(map[string][]string, len(p.byName))
 	for name, pol := range p.byName {
-		if rules[name] = slices.Clone(pol.roles); pol.roles == nil {
+		rules[name] = slices.Clone(pol.roles)
+		if pol.roles == nil {
 			rules[name] = slices.DeleteFunc(Roles(), func(role string) bool { return !p.Allows(name, []string{role}) })
 		}
 	}

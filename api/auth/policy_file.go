@@ -113,7 +113,8 @@ func (f PolicyFiles) entries(read ReadFile) (all []*entry, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, entries...); len(all) > maxEntries {
+		all = append(all, entries...)
+		if len(all) > maxEntries {
 			return nil, fmt.Errorf("%s: there are more than %d rules: remove some", all[maxEntries].place(), maxEntries)
 		}
 	}
@@ -232,7 +233,8 @@ func listed(roles []string) string { return "[" + strings.Join(roles, ", ") + "]
 func texts(items []any) (words []string, ok bool) {
 	words = make([]string, len(items))
 	for i, item := range items {
-		if words[i], ok = item.(string); !ok {
+		words[i], ok = item.(string)
+		if !ok {
 			return nil, false
 		}
 	}
@@ -248,7 +250,8 @@ func settle(entries []*entry) {
 		if seen[e.name] && !oslo {
 			e.mistake = "the file has this policy twice: remove one"
 		}
-		if seen[e.name] = true; e.form != formEmpty {
+		seen[e.name] = true
+		if e.form != formEmpty {
 			continue
 		}
 		e.form, e.roles, e.text, e.wasEmpty = formRoles, []string{}, "[]", true

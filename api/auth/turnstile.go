@@ -100,7 +100,8 @@ func (t *turnstile) stopWaiting(address string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.waiting--
-	if t.from[address]--; t.from[address] == 0 {
+	t.from[address]--
+	if t.from[address] == 0 {
 		delete(t.from, address)
 	}
 }
@@ -109,7 +110,8 @@ func (t *turnstile) stopWaiting(address string) {
 func (t *turnstile) part(key string, own *turns) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if own.present--; own.present == 0 {
+	own.present--
+	if own.present == 0 {
 		delete(t.keys, key)
 	}
 }

@@ -88,7 +88,7 @@ func New(addrs []string, opts Options) (*Client, error) {
 	}
 	c := &Client{opts: opts}
 	for _, addr := range addrs {
-		base, err := baseURL(addr, opts.TLS != nil)
+		base, err := baseURL(addr, opts.TLS)
 		if err != nil {
 			return nil, err
 		}
@@ -109,13 +109,17 @@ func New(addrs []string, opts Options) (*Client, error) {
 
 // baseURL completes an address. Without a scheme and a port, the port is that of
 // [DefaultAddress].
-func baseURL(addr string, secure bool) (string, error) {
+func baseURL(addr string, secure *tls.Config) (string, error) {
 	full := strings.TrimSpace(addr)
 	if !strings.Contains(full, "://") {
 		if u, err := url.Parse("http://" + full); err == nil && u.Port() == "" && u.Path == "" && u.Host != "" {
 			full += ":" + defaultPort
 		}
-		full = map[bool]string{false: "http://", true: "https://"}[secure] + full
+		scheme := "http://"
+		if secure != nil {
+			scheme = "https://"
+		}
+		full = scheme + full
 	}
 	u, err := url.Parse(full)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {

@@ -85,7 +85,8 @@ func (c *Client) LostWrites(ctx context.Context, cluster, site string) (all []Lo
 		page, err := ask[LostWrites](ctx, c, request{
 			method: http.MethodGet, path: lostWritesPath(cluster, site), query: url.Values{"marker": {marker}}, wait: LostWritesTime,
 		})
-		if all = append(all, page.Copies...); err != nil || page.Next <= marker {
+		all = append(all, page.Copies...)
+		if err != nil || page.Next <= marker {
 			return all, err
 		}
 		marker = page.Next
@@ -97,7 +98,8 @@ func (c *Client) LostWrites(ctx context.Context, cluster, site string) (all []Lo
 func (c *Client) LostWritesAt(ctx context.Context, cluster string, sites []string) (all []LostCopy, err error) {
 	for _, site := range sites {
 		found, failed := c.LostWrites(ctx, cluster, site)
-		if all = append(all, found...); failed != nil && err == nil {
+		all = append(all, found...)
+		if failed != nil && err == nil {
 			err = fmt.Errorf("site %s cannot be listed now: %w", site, failed)
 		}
 	}

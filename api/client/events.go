@@ -110,7 +110,8 @@ func (e *Event) add(line string) (err error) {
 	case "event":
 		e.Type = value
 	case "data":
-		if e.Data = append(e.Data, value...); len(e.Data) > maxEvent {
+		e.Data = append(e.Data, value...)
+		if len(e.Data) > maxEvent {
 			return fmt.Errorf("an event has more than %d bytes", maxEvent)
 		}
 	}

@@ -116,7 +116,10 @@ type Retype struct {
 
 // RetypeVolume begins to change the type of a volume.
 func (c *Client) RetypeVolume(ctx context.Context, id string, r Retype) error {
-	asked := map[string]string{"new_type": r.Type, "migration_policy": map[bool]string{true: "on-demand", false: "never"}[r.Migrate]}
+	asked := map[string]string{"new_type": r.Type, "migration_policy": "never"}
+	if r.Migrate {
+		asked["migration_policy"] = "on-demand"
+	}
 	return c.do(ctx, request{method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action", body: map[string]any{"os-retype": asked}}, nil)
 }
 

@@ -108,7 +108,10 @@ func argument(part any, scopes map[string]map[string]any) any {
 func numberOf(v any) (n float64, ok bool) {
 	switch v := v.(type) {
 	case bool:
-		return map[bool]float64{true: 1}[v], true
+		if v {
+			return 1, true
+		}
+		return 0, true
 	case int64:
 		return float64(v), true
 	}

@@ -79,7 +79,8 @@ func NewVerifier(s fsm.Signature) (v *Verifier, err error) {
 		return nil, fmt.Errorf("its hash method is %.40q, and must be SHA-224, SHA-256, SHA-384 or SHA-512", s.Hash)
 	}
 	v = &Verifier{method: method, sum: method.New()}
-	if v.value, err = base64.StdEncoding.DecodeString(s.Value); err != nil || len(v.value) == 0 {
+	v.value, err = base64.StdEncoding.DecodeString(s.Value)
+	if err != nil || len(v.value) == 0 {
 		return nil, errors.New("its signature is not in base64")
 	}
 	key, err := base64.StdEncoding.DecodeString(s.PublicKey)

@@ -21,7 +21,8 @@ type resolver struct {
 // resolve copies a node that has depth levels around it.
 func (r *resolver) resolve(node ast.Node, depth int) (ast.Node, error) {
 	at := node.GetToken()
-	if r.size += nodeSize + len(at.Value); r.size > maxResolved {
+	r.size += nodeSize + len(at.Value)
+	if r.size > maxResolved {
 		return nil, mistake(at, "the aliases expand to more than %d MiB, which is the limit", maxResolved>>20)
 	}
 	if depth > maxDepth {

@@ -29,7 +29,8 @@ func (all *Causes) Add(m *Move, text string) {
 		i, *all = len(*all), append(*all, Cause{Text: text, general: m.general(text)})
 	}
 	c := &(*all)[i]
-	if c.Subjects = append(c.Subjects, m.Subject()); c.Text != text {
+	c.Subjects = append(c.Subjects, m.Subject())
+	if c.Text != text {
 		c.Text = c.general
 	}
 }

@@ -100,9 +100,9 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 	if len(d.Volumes) > 0 {
 		page.WriteString("\n## Volumes\n\n| volume | name | follows | copied | writable | equal | bytes compared | age | problem |\n|---|---|---|---|---|---|---:|---:|---|\n")
 	}
-	yes := map[bool]string{true: "yes", false: "no"}
 	for _, v := range d.Volumes {
-		writeRow(&page, v.ID, v.Name, yes[v.Follows], yes[v.Copied], yes[v.Writable], yes[v.Equal], fmt.Sprint(v.Compared), v.Age, v.Problem)
+		writeRow(&page, v.ID, v.Name, yesOrNo(v.Follows), yesOrNo(v.Copied), yesOrNo(v.Writable), yesOrNo(v.Equal),
+			fmt.Sprint(v.Compared), v.Age, v.Problem)
 	}
 	writeStragglers(&page, "Volumes that would stay behind", d.StayingVolumes)
 	writeStragglers(&page, "Instances that would stay behind", d.StayingServers)
@@ -143,4 +143,11 @@ func writeStragglers(page *strings.Builder, title string, all client.Stragglers)
 	if more := all.Count - len(all.Named); more > 0 {
 		writeRow(page, fmt.Sprintf("and %d more", more), "", "")
 	}
+}
+
+func yesOrNo(value bool) string { //nolint:revive // a value to print, not a control flag
+	if value {
+		return "yes"
+	}
+	return "no"
 }

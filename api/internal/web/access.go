@@ -238,7 +238,8 @@ func (x *Exchange) authorize(a Access) (policies []string, err error) {
 			return nil, err
 		}
 		var named bool
-		if policies, named = byAction(a.InBody, actions); !named && x.Allowed(policies...) != nil {
+		policies, named = byAction(a.InBody, actions)
+		if !named && x.Allowed(policies...) != nil {
 			return nil, x.noSuchAction() // every caller may learn this
 		}
 	case len(policies) == 0: // an unknown route

@@ -104,7 +104,8 @@ func (x *Exchange) checkType() error {
 		return nil
 	}
 	media, _, _ := strings.Cut(given[0], ";")
-	if media = strings.TrimSpace(media); media != TypeJSON && media != typeVolume {
+	media = strings.TrimSpace(media)
+	if media != TypeJSON && media != typeVolume {
 		return &Fault{
 			Status: http.StatusUnsupportedMediaType, Code: fsm.ErrInvalid, Message: "Unsupported Content-Type",
 			Field: "Content-Type", Value: Cut(given[0]), Allowed: []string{TypeJSON},

@@ -146,7 +146,8 @@ func (x *Exchange) settle(status int) {
 	if x.Status != 0 {
 		return
 	}
-	if x.Status = status; x.OnAnswer != nil {
+	x.Status = status
+	if x.OnAnswer != nil {
 		x.OnAnswer()
 	}
 }

@@ -68,7 +68,8 @@ func (s *Shares) Give(caller string, n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.used -= n
-	if s.by[caller] -= n; s.by[caller] == 0 {
+	s.by[caller] -= n
+	if s.by[caller] == 0 {
 		delete(s.by, caller)
 	}
 }

@@ -55,7 +55,8 @@ func (x *Exchange) Presence() (up map[string]Presence, known bool, err error) {
 	defer cancel()
 	if early := x.presence; early != nil {
 		wanted := time.Now()
-		if <-early.answered; wanted.Before(early.until) {
+		<-early.answered
+		if wanted.Before(early.until) {
 			return early.up, true, nil
 		}
 	}

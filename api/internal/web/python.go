@@ -48,7 +48,11 @@ func (p *pyPrinter) value() {
 	case string:
 		p.out.WriteString(PyQuote(t))
 	case bool:
-		p.out.WriteString(map[bool]string{true: "True", false: "False"}[t])
+		if t {
+			p.out.WriteString("True")
+		} else {
+			p.out.WriteString("False")
+		}
 	case nil:
 		p.out.WriteString("None")
 	default:

@@ -90,7 +90,8 @@ func Parse(text string) (*Formula, error) {
 		return nil, &Error{MaxLength + 1, fmt.Sprintf("a function may have up to %d bytes", MaxLength)}
 	}
 	p := &parser{Formula: &Formula{text: text}}
-	if p.root = p.list(); p.rest() != "" {
+	p.root = p.list()
+	if p.rest() != "" {
 		p.fail("an operator is needed")
 	}
 	if p.err != nil {
@@ -226,7 +227,8 @@ func (p *parser) value() *node {
 	}
 	rest := p.rest()
 	n := &node{at: p.at}
-	if n.text = word.FindString(rest); n.text != "" {
+	n.text = word.FindString(rest)
+	if n.text != "" {
 		p.at += len(n.text)
 		return p.named(n)
 	}

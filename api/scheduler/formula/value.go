@@ -54,7 +54,10 @@ func truth(v any) bool {
 // numeric turns a truth value into 0 or 1.
 func numeric(v any) any {
 	if b, ok := v.(bool); ok {
-		return big.NewInt(map[bool]int64{true: 1}[b])
+		if b {
+			return big.NewInt(1)
+		}
+		return big.NewInt(0)
 	}
 	return v
 }
@@ -107,7 +110,8 @@ func fromText(text string) (any, error) {
 }
 
 func parseFloat(text string) (float64, bool) {
-	if text = strings.TrimSpace(text); !realText.MatchString(text) {
+	text = strings.TrimSpace(text)
+	if !realText.MatchString(text) {
 		return 0, false
 	}
 	f, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)

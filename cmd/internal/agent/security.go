@@ -47,7 +47,8 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 	}
 	var errCertificates, errKeys, errFirst error
 	s.certificates, errCertificates = OpenCertificates(cfg)
-	if s.gossipKeys, errKeys = tlsfiles.ReadGossipKeys(s.gossipFile); errKeys != nil {
+	s.gossipKeys, errKeys = tlsfiles.ReadGossipKeys(s.gossipFile)
+	if errKeys != nil {
 		errKeys = fmt.Errorf("gossip.key_file: %w", errKeys)
 	}
 	s.firstKey, errFirst = seal.ReadFirst(cfg.TLS.Key)

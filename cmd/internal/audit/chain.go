@@ -94,7 +94,8 @@ func (c *chain) open() error {
 // for files without a whole record.
 func lastIn(files []string) (last Record, err error) {
 	for _, path := range slices.Backward(files) {
-		if last, err = repair(path); err != nil || last.Number > 0 {
+		last, err = repair(path)
+		if err != nil || last.Number > 0 {
 			break
 		}
 	}
@@ -209,7 +210,8 @@ func (c *chain) nextSync() func() error {
 	c.dirty, c.newNames = false, false
 	return func() (err error) {
 		if names {
-			if err = atomicfile.SyncDir(c.dir); errors.Is(err, os.ErrNotExist) {
+			err = atomicfile.SyncDir(c.dir)
+			if errors.Is(err, os.ErrNotExist) {
 				err = nil // the next record creates it again
 			}
 		}

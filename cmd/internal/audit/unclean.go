@@ -51,7 +51,8 @@ func (w *writer) unmark(closed error) error {
 		return closed
 	}
 	if closed == nil && w.dropped.Load() == 0 {
-		if closed = os.Remove(w.marked.Name()); errors.Is(closed, os.ErrNotExist) {
+		closed = os.Remove(w.marked.Name())
+		if errors.Is(closed, os.ErrNotExist) {
 			closed = nil
 		}
 	}

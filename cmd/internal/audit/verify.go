@@ -205,7 +205,8 @@ func Tail(path string, most int) (last []Record, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if last = append(records, last...); len(last) == most {
+		last = append(records, last...)
+		if len(last) == most {
 			break
 		}
 	}

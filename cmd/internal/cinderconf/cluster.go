@@ -25,7 +25,8 @@ func (c *converter) cluster(section string, options map[string]*option) string {
 	}
 	if owner == "" && c.moveIn != nil {
 		host := strip(c.setting(common, "host"))
-		if owner = cmp.Or(host, c.moveIn.Hostname); host == "" {
+		owner = cmp.Or(host, c.moveIn.Hostname)
+		if host == "" {
 			c.warn("clusters are named after this machine, %s: if cinder-volume runs on another, use the names that 'lockstep import FILE --plan' lists", owner)
 		}
 	}

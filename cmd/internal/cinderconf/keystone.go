@@ -180,7 +180,9 @@ func (c *converter) project(k *Keystone, s *section) {
 
 // domain returns the domain for a key of auth.keystone. Both results are "" for its default.
 func (c *converter) domain(s *section, key string) (name, id string) {
-	if name, id = c.setting(s, key+"_name"), c.setting(s, key+"_id"); name != "" || id != "" {
+	name = c.setting(s, key+"_name")
+	id = c.setting(s, key+"_id")
+	if name != "" || id != "" {
 		return name, id
 	}
 	return c.setting(s, "default_domain_name"), c.setting(s, "default_domain_id")

@@ -129,7 +129,8 @@ func unescaped(text string) string {
 
 // queues converts the options of RabbitMQ's driver.
 func (c *converter) queues(n *Notifications, setting func(name string) string) {
-	if n.TLS = IsTrue(cmp.Or(setting("ssl"), setting("rabbit_use_ssl"))); n.TLS {
+	n.TLS = IsTrue(cmp.Or(setting("ssl"), setting("rabbit_use_ssl")))
+	if n.TLS {
 		n.CA, n.Cert, n.Key = setting("ssl_ca_file"), setting("ssl_cert_file"), setting("ssl_key_file")
 	} else {
 		n.Insecure = true // as Cinder's connection is

@@ -161,7 +161,8 @@ func unquote(value string) string {
 // splitList returns the entries of a list option, without the empty ones.
 func splitList(text string) (entries []string) {
 	for entry := range strings.SplitSeq(text, ",") {
-		if entry = strip(entry); entry != "" {
+		entry = strip(entry)
+		if entry != "" {
 			entries = append(entries, entry)
 		}
 	}

@@ -292,7 +292,8 @@ func (o Options) JSON(further map[string]string) ([]byte, error) {
 	values := map[string]any{}
 	if o.node != nil && o.node.Type() != ast.NullType {
 		var ok bool
-		if values, ok = yamlfile.Value(o.node).(map[string]any); !ok {
+		values, ok = yamlfile.Value(o.node).(map[string]any)
+		if !ok {
 			return nil, errors.New("a list or a single value is not allowed")
 		}
 	}

@@ -79,7 +79,8 @@ func ParsePeriod(text string) (p Period, ok bool) {
 // Around returns the period that holds t: begin <= t < end.
 func (p Period) Around(t time.Time) (begin, end time.Time) {
 	t = t.UTC()
-	if begin = p.begin(t, 0); begin.After(t) {
+	begin = p.begin(t, 0)
+	if begin.After(t) {
 		return p.begin(t, -1), begin
 	}
 	return begin, p.begin(t, 1)

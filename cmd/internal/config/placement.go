@@ -83,7 +83,8 @@ func (c Config) functions() (all []function) {
 			if option, _ := options[f.field].(string); f.text == "" && c.Placement.Has(f.reader) {
 				f.field, f.text = "options."+f.field, option
 			}
-			if f.field = fmt.Sprintf("backends[%d].%s", i, f.field); f.text != "" {
+			f.field = fmt.Sprintf("backends[%d].%s", i, f.field)
+			if f.text != "" {
 				all = append(all, f)
 			}
 		}

@@ -105,7 +105,8 @@ func (b *Book) DialContext(ctx context.Context, network, address string) (net.Co
 			dialer.Timeout = nextAddress
 		}
 		var conn net.Conn
-		if conn, err = dialer.DialContext(ctx, network, net.JoinHostPort(ip, port)); err == nil {
+		conn, err = dialer.DialContext(ctx, network, net.JoinHostPort(ip, port))
+		if err == nil {
 			return conn, nil
 		}
 	}

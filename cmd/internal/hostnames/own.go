@@ -67,7 +67,8 @@ func (b *Book) towards(ctx context.Context, nodes []string) (ip string, failure 
 			continue
 		}
 		ip, _, _ = net.SplitHostPort(conn.LocalAddr().String())
-		if _ = conn.Close(); !isLoopback(ip) {
+		_ = conn.Close()
+		if !isLoopback(ip) {
 			return ip, nil
 		}
 	}

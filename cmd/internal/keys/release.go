@@ -95,7 +95,8 @@ func (k *Keeper) sweep(ctx context.Context, all []release) (waiting []release) {
 func (k *Keeper) delete(ctx context.Context, token, id string) bool {
 	err := k.Delete(ctx, token, id)
 	refusal, refused := errors.AsType[*api.BarbicanRefusal](err)
-	if refused = refused || openstack.Status(err) == http.StatusUnauthorized; refused && (refusal == nil || refusal.Status != http.StatusNotFound) {
+	refused = refused || openstack.Status(err) == http.StatusUnauthorized
+	if refused && (refusal == nil || refusal.Status != http.StatusNotFound) {
 		k.logger.Warn("needless key not deleted, its owner can delete it", "key", id, "error", err)
 	}
 	return err == nil || refused

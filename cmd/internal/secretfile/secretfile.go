@@ -117,7 +117,8 @@ func resolve(path string) (string, error) {
 		case filepath.IsAbs(target):
 			at = "/"
 		}
-		if links++; links > maxLinks {
+		links++
+		if links > maxLinks {
 			return "", fmt.Errorf("%s: more than %d symbolic links", path, maxLinks)
 		}
 		steps = append(split(target), steps...)

@@ -98,7 +98,8 @@ func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, addresses []st
 	}
 	shown, err := n.checkServed(ctx, address)
 	if errors.Is(err, errEarlier) {
-		if err = c.RenewCertificate(ctx, tlsfiles.PEM(n.cert)); err == nil {
+		err = c.RenewCertificate(ctx, tlsfiles.PEM(n.cert))
+		if err == nil {
 			shown, err = n.checkServed(ctx, address)
 		}
 	}

@@ -30,7 +30,8 @@ func OpenAuthority(dir string) (*Authority, error) {
 		return nil, err
 	}
 	var ok bool
-	if a.Deployment, ok = deploymentOf(a.pair.Leaf); !ok || !a.pair.Leaf.IsCA {
+	a.Deployment, ok = deploymentOf(a.pair.Leaf)
+	if !ok || !a.pair.Leaf.IsCA {
 		return nil, fmt.Errorf("%s is not the certificate of a deployment's CA", a.path)
 	}
 	return a, nil

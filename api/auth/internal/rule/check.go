@@ -39,7 +39,8 @@ func parseCheck(word string) (*Rule, error) {
 	case kind == "role":
 		r.op = opRole
 	case constant.MatchString(kind):
-		if r.op = opConstant; quoted(kind) {
+		r.op = opConstant
+		if quoted(kind) {
 			r.name = kind[1 : len(kind)-1]
 		}
 	case identifier.MatchString(kind) && credential(first) == nil:

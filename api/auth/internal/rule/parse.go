@@ -97,10 +97,13 @@ func (p *parser) alternatives(depth int) (*Rule, error) {
 		if err != nil {
 			return nil, err
 		}
-		if conditions = append(conditions, term); p.take("and") {
+		conditions = append(conditions, term)
+		if p.take("and") {
 			continue
 		}
-		if alternatives, conditions = append(alternatives, All(conditions...)), nil; !p.take("or") {
+		alternatives = append(alternatives, All(conditions...))
+		conditions = nil
+		if !p.take("or") {
 			return Any(alternatives...), nil
 		}
 	}

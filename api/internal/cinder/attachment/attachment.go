@@ -195,7 +195,10 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	}
 	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
-		valid := map[bool]string{false: "available", true: "available or in-use"}[v.Multiattach]
+		valid := "available"
+		if v.Multiattach {
+			valid = "available or in-use"
+		}
 		return web.BadRequest("Invalid volume: Volume %s status must be %s or downloading to reserve, but the current status is %s.", v.ID, valid, r.Value)
 	}
 	if err != nil {

@@ -57,7 +57,8 @@ func backendsOf(db *database) map[string]backend {
 		b.cluster, b.sample = clusters[b.service.Text("cluster_name")], samples[name]
 		_, b.section, _ = strings.Cut(b.service.Text("host"), "@")
 		_, b.pool, _ = strings.Cut(b.sample.Text("host"), "#")
-		if b.rbd = strings.HasSuffix(db.backendOption(b.section, "volume_driver"), ".RBDDriver"); b.rbd {
+		b.rbd = strings.HasSuffix(db.backendOption(b.section, "volume_driver"), ".RBDDriver")
+		if b.rbd {
 			b.pool = cmp.Or(b.pool, db.backendOption(b.section, "volume_backend_name"), "RBD")
 		}
 		all[name] = b

@@ -74,7 +74,8 @@ func fitText(text string, characters int) string {
 		if r > lastRune {
 			r = utf8.RuneError
 		}
-		if characters--; characters < 0 || out.Len()+utf8.RuneLen(r) > maxBytes {
+		characters--
+		if characters < 0 || out.Len()+utf8.RuneLen(r) > maxBytes {
 			break
 		}
 		out.WriteRune(r)

@@ -54,7 +54,8 @@ func (c *converter) backupOf(row dump.Row) *fsm.VolumeBackup {
 		Status: fsm.StatusAvailable, Stored: true, Whole: true, Size: row.Int("size"), Objects: int(row.Int("object_count")),
 		DataAt: timeOf(row, "data_timestamp"), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 	}
-	if b.KeyID = row.Text("encryption_key_id"); b.KeyID != "" && c.volumes[b.VolumeID] != nil {
+	b.KeyID = row.Text("encryption_key_id")
+	if b.KeyID != "" && c.volumes[b.VolumeID] != nil {
 		b.TypeID = c.volumes[b.VolumeID].typeID
 	}
 	if failed(statusOf(row)) {
