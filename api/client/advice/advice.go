@@ -57,9 +57,6 @@ type Step struct {
 // String returns the remedy in one line, or "" for a problem without a remedy.
 func (s Step) String() string { return join(", ", join(": ", s.Action, s.Command), s.Note) }
 
-// Continues reports whether the step is an alternative to the one before, or follows from it.
-func (s Step) Continues() bool { return s.Continuation }
-
 // followUp returns a step that continues the previous one.
 func followUp(action, command string) Step {
 	return Step{Level: Warn, Action: action, Command: command, Continuation: true}

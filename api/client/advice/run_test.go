@@ -90,7 +90,7 @@ func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
 	}}
 	var got strings.Builder
 	for i, s := range advice.RunSteps(r) {
-		if got.WriteString(s.Command + ";"); s.Continues() != (i > 0) {
+		if got.WriteString(s.Command + ";"); s.Continuation != (i > 0) {
 			t.Errorf("the steps are not one paragraph: %+v", s)
 		}
 	}

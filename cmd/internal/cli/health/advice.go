@@ -52,7 +52,7 @@ func PrintSteps(w *term.Screen, steps []advice.Step) {
 // printAgenda prints a paragraph for each problem.
 func printAgenda(w *term.Screen, steps []advice.Step) {
 	for i, s := range steps {
-		if !s.Continues() {
+		if !s.Continuation {
 			w.Blank()
 		}
 		PrintSteps(w, steps[i:i+1])

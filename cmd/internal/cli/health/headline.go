@@ -30,7 +30,7 @@ func headline(h health, steps []advice.Step) string {
 	problems := 0
 	for _, s := range steps {
 		isProblem := s.Level == advice.Warn || s.Level == advice.Bad
-		if isProblem && !s.Continues() {
+		if isProblem && !s.Continuation {
 			problems++
 		}
 		if s.Level != advice.Unknown && advice.CompareUrgency(s.Level, summary.Level) < 0 {
