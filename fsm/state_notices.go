@@ -166,7 +166,11 @@ func groupStory(s *State, cmd Command) (st story) {
 		st = span(ofGroup, c.ID, "update")
 		st.members = len(c.Add)+len(c.Remove) > 0
 	case SetGroupReplication:
-		st = span(ofGroup, c.ID, map[bool]string{true: "enable_replication", false: "disable_replication"}[c.Enabled])
+		action := "disable_replication"
+		if c.Enabled {
+			action = "enable_replication"
+		}
+		st = span(ofGroup, c.ID, action)
 		st.members = true
 	case DeleteGroup:
 		return story{kind: ofGroup, id: c.ID, start: "delete.start"}
@@ -220,7 +224,10 @@ func typeStory(s *State, cmd Command) story {
 		t, _ := s.TypeNamed(c.ID)
 		return specsStory(story{kind: ofVolumeType, id: c.ID, prefix: "volume_type_extra_specs", specs: c.Set, related: c.Drop}, t.ExtraSpecs)
 	case SetTypeAccess:
-		end := map[bool]string{true: "access.add", false: "access.remove"}[c.Granted]
+		end := "access.remove"
+		if c.Granted {
+			end = "access.add"
+		}
 		return story{kind: ofVolumeType, id: c.TypeID, prefix: "volume_type_project", end: end, related: c.ProjectID}
 	case CreateGroupType:
 		return story{kind: ofGroupType, id: c.Type.ID, end: "create"}

@@ -64,7 +64,11 @@ func setFrozen(x *kit.Exchange, body web.Object, cmd fsm.SetFrozen) error {
 		return err
 	}
 	if cl.Frozen == cmd.Frozen && !x.Repeated {
-		return web.BadRequest("%sfrozen in %s must be %s to failover.", kit.PrefixInvalid, cl.Name, map[bool]string{true: "False", false: "True"}[cmd.Frozen])
+		wanted := "True"
+		if cmd.Frozen {
+			wanted = "False"
+		}
+		return web.BadRequest("%sfrozen in %s must be %s to failover.", kit.PrefixInvalid, cl.Name, wanted)
 	}
 	cmd.Cluster, cmd.Owner = cl.Name, x.Local(cl.Name)
 	if err := x.Commit(cl.Name, cmd); err != nil {

@@ -128,7 +128,12 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 		t.Add("notifications", fmt.Sprintf("%d waiting, %d lost", n.Waiting, n.Lost))
 	}
 	if r := h.Recovered; r.Incarnation > 0 {
-		t.Add(map[bool]string{false: "recovered", true: "restored"}[r.Backup], term.WithReason(strings.TrimSpace(fmt.Sprintf("%s on %s by %s", term.Clock(r.At), r.Node, cmp.Or(r.By, "an unknown user"))), r.Reason))
+		event := "recovered"
+		if r.Backup {
+			event = "restored"
+		}
+		details := fmt.Sprintf("%s on %s by %s", term.Clock(r.At), r.Node, cmp.Or(r.By, "an unknown user"))
+		t.Add(event, term.WithReason(strings.TrimSpace(details), r.Reason))
 	}
 	w.Table(t)
 }

@@ -108,7 +108,11 @@ is not modified. The new volume counts toward the project's quota, and may excee
 				return err
 			}
 			a.Err.Printf("copying %d GiB from site %s into volume %s\n", lost.Size, lost.BackendID, id)
-			v, err := awaitVolume(ctx, c, client.Volume{ID: id}, map[bool]string{true: "creating"}[wait])
+			waitWhile := ""
+			if wait {
+				waitWhile = "creating"
+			}
+			v, err := awaitVolume(ctx, c, client.Volume{ID: id}, waitWhile)
 			if err != nil {
 				return err
 			}
