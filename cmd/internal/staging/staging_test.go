@@ -41,7 +41,7 @@ func TestADriverGetsOnlyTheImageThatWasAskedFor(t *testing.T) {
 		{"Glance is away", "again", func(w *world) { w.refuses = 503 }},
 		{"broken off", "again", func(w *world) { w.breaks = true }},
 		{"small folder", "staging.size", func(w *world) { w.cfg.Size = 3 }},
-		{"full disk", "make room", func(w *world) { w.cfg.Spare = 1 << 60 }},
+		{"full disk", "free space", func(w *world) { w.cfg.Spare = 1 << 60 }},
 	} {
 		g := &glance{status: "active", data: []byte("boot")}
 		w := world{g, g.image("raw"), g.config(t)}
