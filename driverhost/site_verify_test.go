@@ -242,7 +242,7 @@ func TestStorageAheadOfTheLog(t *testing.T) {
 				t.Errorf("%q lacks the epochs and claims", text)
 			}
 		}
-		if strings.Count(lines.String(), "ahead of the log") != 2 { // the event and its reason
+		if strings.Count(lines.String(), "storage is ahead of the log") != 1 {
 			t.Errorf("the host logged the event more than once: %s", lines)
 		}
 		if d.count("completed") > 0 || n.serves() || n.proposed("ReportSites") > 2 {
