@@ -87,7 +87,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	replica := d.fill(d.replicated(at), "ledger")
 
 	d.Run(at, "promise", "set", cluster, "--max-loss", "5m", "--drill-every", "24h")
-	d.AwaitOutput(at, 0, "No copy and no snapshot of it is left", "drills", "show", "latest")
+	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "drills", "show", "latest")
 	d.refused(at, 0, "it begins with ledger", "drills", "show", "latest")
 	d.refused(at, 0, "drill passed on", "status")
 	d.Write("report.md", d.Run(at, "drills", "export", "latest"))
@@ -110,7 +110,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	d.fill(kept, "mended")
 	d.refused(at, 0, d.Path("site-b", "drills"), "drill", cluster, "--yes", "--wait", "--keep", "2d")
 	d.Run(at, "failover", cluster, "--yes", "--wait")
-	d.AwaitOutput(at, 0, "No copy and no snapshot of it is left", "drills", "show", "latest")
+	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "drills", "show", "latest")
 	if left := d.copies(); len(left) > 0 {
 		t.Errorf("the failover has left %q", left)
 	}

@@ -71,7 +71,7 @@ async function drill(page) {
   await page.getByText("a sample of 5").waitFor();
   await press(page, "Start the drill");
   await headline(page, "has passed with 1 volume");
-  await page.getByText("No copy and no snapshot of it is left").waitFor();
+  await page.getByText("All test copies and snapshots were removed").waitFor();
   await follow(page, "Show the cluster");
   await follow(page, "All reports");
   const [report] = await Promise.all([page.waitForEvent("download"), follow(page, "Export")]);

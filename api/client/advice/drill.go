@@ -148,9 +148,9 @@ func Leftovers(r client.Run) Sentence {
 	clean := r.Steps[len(r.Steps)-1] // the clean-up is always last
 	switch {
 	case clean.State == client.StepDone && r.Drill.Boot != nil:
-		return say(Good, "No test instance, no copy and no snapshot of it is left.")
+		return say(Good, "All test instances, copies and snapshots were removed.")
 	case clean.State == client.StepDone:
-		return say(Good, "No copy and no snapshot of it is left.")
+		return say(Good, "All test copies and snapshots were removed.")
 	case clean.State == client.StepSkipped:
 		return say(Warn, "Its clean-up was abandoned by %s: %s and snapshots may be left until the next drill.",
 			clean.SkippedBy, things)

@@ -60,6 +60,7 @@ func rescueFallbacks(ctx context.Context, w *jobWatch, cluster string, all []cli
 func printFallbacks(w *term.Screen, all []client.Fallback) {
 	if len(all) == 0 {
 		w.Say("No volume was left behind, or the deployment has no backups.")
+		w.Say("If the active site is lost, fail over first, and then repeat this command.")
 		return
 	}
 	t := term.Table{Header: []string{"VOLUME", "WAS", "BACKUP", "DATA OF", "NEW VOLUME"}}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -31,7 +32,7 @@ func quotaCommand(a *term.App) *cobra.Command {
 			Use: "set PROJECT RESOURCE=LIMIT...", Short: "Set limits of a project",
 			Long: `Set limits of a project. Other resources keep their limits. LIMIT is a whole number, or
 "` + unlimited + `". A resource with the name of a volume type, such as volumes_gold, limits what
-the project has of that type.`,
+the project has of that type. With Keystone, PROJECT is the project's ID, not its name.`,
 			Example: "  lockstep quota set shop volumes=50 gigabytes=" + unlimited,
 			Args: func(cmd *cobra.Command, args []string) error {
 				return term.Arguments("PROJECT", "RESOURCE=LIMIT")(cmd, args[:min(len(args), 2)])
@@ -85,6 +86,10 @@ type quotas struct {
 }
 
 func showQuotas(ctx context.Context, a *term.App, c *client.Client, project string) error {
+	if term.UsesKeystone() && uuid.Validate(project) != nil {
+		a.Err.Printf("warning: %q is not a project ID, so these limits apply to no Keystone project; "+
+			"'openstack project list' shows the IDs\n", project)
+	}
 	resources, err := c.Quotas(ctx, project)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -109,6 +110,9 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 	cluster := cmp.Or(refused.Subject, refused.Value, "NAME")
 	switch cmp.Or(refused.Cause, refused.Code) {
 	case client.CodeUnauthorized:
+		if UsesKeystone() && a.tokenFile == "" && os.Getenv(tokenVariable) != "" {
+			return "the token is unknown, revoked or expired; to log in to Keystone instead, unset " + tokenVariable
+		}
 		if a.Token != "" {
 			return "the token is unknown, revoked or expired; 'lockstep token create' creates a new one"
 		}

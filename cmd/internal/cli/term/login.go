@@ -59,6 +59,9 @@ func (a *App) Credentials(ctx context.Context) error {
 	return err
 }
 
+// UsesKeystone reports whether the caller's environment has a Keystone login.
+func UsesKeystone() bool { return os.Getenv("OS_CLOUD") != "" || os.Getenv("OS_AUTH_URL") != "" }
+
 // keystoneTimeout bounds a login at Keystone.
 const keystoneTimeout = 10 * time.Second
 
