@@ -142,7 +142,7 @@ func showsEffect(s *Server, action Action) bool {
 		return s.State == Offloaded
 	case Migrate:
 		return s.State == Resized
-	case Confirm, Evacuate, verify:
+	case Confirm, Evacuate, verify, noAction:
 	}
 	return s.State != Resized
 }

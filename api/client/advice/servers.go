@@ -91,16 +91,17 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	}
 	n := countByReadiness(p)
 	level := Good
-	text := fmt.Sprintf("%d of %s would be recovered", n[client.ServerFollows], explain.Count(len(p.Servers), "instance"))
+	total := explain.Count(len(p.Servers), "instance")
+	parts := []string{fmt.Sprintf("%d of %s would be recovered", n[client.ServerFollows], total)}
 	for _, other := range []string{client.ServerCurrent, client.ServerUnknown, client.ServerLeft, client.ServerBlocked} {
 		if n[other] > 0 {
-			text += fmt.Sprintf(", %d %s", n[other], other)
+			parts = append(parts, fmt.Sprintf("%d %s", n[other], other))
 		}
 	}
 	if n[client.ServerUnknown]+n[client.ServerLeft]+n[client.ServerBlocked]+len(p.Warnings) > 0 {
 		level = Warn
 	}
-	return Sentence{Level: level, Text: text + ".", More: describeAssumptions(p)}
+	return Sentence{Level: level, Text: strings.Join(parts, ", ") + ".", More: describeAssumptions(p)}
 }
 
 // describeAssumptions says what a plan takes for granted, and which command does just that.

@@ -23,7 +23,9 @@ func TestARefusalCarriesItsCauseInHeaders(t *testing.T) {
 		"missing volume": {nil, http.MethodGet, "/v3/volumes/v", nil, client.CodeNotFound, client.SubjectVolume},
 		"disabled": {
 			fsm.SetClusterDisabled{Cluster: cluster, Disabled: true},
-			http.MethodPost, action, obj{"os-extend": obj{"new_size": 9}}, client.CodeDisabled, cluster,
+			http.MethodPost, action,
+			obj{"os-extend": obj{"new_size": 9}},
+			client.CodeDisabled, cluster,
 		},
 		"frozen, which names no cluster to a user": {
 			fsm.SetFrozen{Cluster: cluster, Frozen: true},
@@ -31,7 +33,9 @@ func TestARefusalCarriesItsCauseInHeaders(t *testing.T) {
 		},
 		"failing over": {
 			fsm.RequestFailover{ID: "f", Cluster: cluster, Target: "site-b", Mode: fsm.Forced},
-			http.MethodPost, "/v1/failovers", obj{"cluster": cluster, "backend_id": "site-b"}, client.CodeFailingOver, "f",
+			http.MethodPost, "/v1/failovers",
+			obj{"cluster": cluster, "backend_id": "site-b"},
+			client.CodeFailingOver, "f",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
