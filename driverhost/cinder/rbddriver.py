@@ -258,7 +258,7 @@ class RBD(CinderDriver):
         with self.pool() as pool:
             pool.admit(request)
             rbdimages.drop_incoming(pool, request.volume)
-            if pool.is_incomplete_replica(image_of(request.volume)):
+            if pool.is_unpromoted_replica(image_of(request.volume)):
                 pool.remove([image_of(request.volume)])
             rbdclones.separate(pool, request.volume)
             try:

@@ -191,15 +191,14 @@ class Pool:
                 rbd.RBD().remove(self.io, name)
                 report_progress()
 
-    def is_incomplete_replica(self, name: str) -> bool:
-        """Report whether an image is a partial copy, which no failover promotes and RBDDriver cannot delete."""
+    def is_unpromoted_replica(self, name: str) -> bool:
+        """Report whether a failover has left an image read-only. One that was demoted by hand is still in the roster."""
         try:
-            with contextlib.suppress(rbd.ImageNotFound), rbd.Image(self.io, name, read_only=True) as image:
-                if image.mirror_image_get_info()["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED:
-                    whole(image)
-        except Incomplete:
-            return True
-        return False
+            with rbd.Image(self.io, name, read_only=True) as image:
+                info = image.mirror_image_get_info()
+        except rbd.ImageNotFound:
+            return False
+        return info["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED and not info["primary"] and name not in rbdroster.read(self)
 
     def seal(self, volume):
         """Set the metadata by which the other site knows that its first copy is complete."""

@@ -4,7 +4,6 @@ package rbd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
-	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 const gib = 1 << 30
@@ -152,7 +150,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 // image has clones, Ceph keeps it in the trash until the last of them is gone.
 func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume) error {
 	name := d.imageOf(v)
-	if p.isIncompleteReplica(name) {
+	if p.isUnpromotedReplica(name) {
 		return p.removeWhole(ctx, name)
 	}
 
@@ -179,17 +177,17 @@ func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume)
 	return nil
 }
 
-// isIncompleteReplica reports whether an image is a partial copy, which no failover promotes.
-// Ceph refuses the ordinary deletion of an image that is not primary.
-func (p *pool) isIncompleteReplica(name string) bool {
-	err := p.view(name, func(i *rbd.Image) error {
-		info, err := i.GetMirrorImageInfo()
-		if err != nil || info.Primary || info.State != rbd.MirrorImageEnabled {
-			return err
-		}
-		return whole(i, false)
-	})
-	return errors.Is(err, replica.ErrIncomplete)
+// isUnpromotedReplica reports whether a failover has left an image read-only, as it does with an
+// incomplete copy. Ceph refuses the ordinary deletion of such an image. One that was demoted by hand
+// is still in the roster, and must be settled first.
+func (p *pool) isUnpromotedReplica(name string) bool {
+	info, err := p.mirroring(name)
+	if err != nil || info.Primary || info.State != rbd.MirrorImageEnabled {
+		return false
+	}
+	open, err := p.roster()
+	_, wasOpen := open[name]
+	return err == nil && !wasOpen
 }
 
 // remove removes an image. It tries again while a client uses the image, until the time is up.
