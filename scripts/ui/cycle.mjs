@@ -117,7 +117,7 @@ async function changePolicy(page, method, data) {
 
 // Only one of the two clusters has a promise, so the policy must refuse when the site is lost.
 async function advise(page) {
-  await policy(page, "No auto-failover policy is in use", "auto-none");
+  await policy(page, named("No auto-failover policy is in use"), "auto-none");
   await changePolicy(page, "PUT", { clusters: ["prod@db", "prod@web"], target: "site-b", mode: "advise", after: "30s" });
   await policy(page, "Policy berlin could not fail over now.", "auto-unready");
   await page.getByRole("listitem").filter({ hasText: /^\s*failed\s+loss/ }).getByText("prod@web").waitFor();
