@@ -230,12 +230,18 @@ help-all:
 		END { printf "\nVariables, as in make fuzz FUZZ=1m\n%s", vars }' $(MAKEFILE_LIST)
 
 ##@ Parts of check
+# cgo's output names the checkout that built it, and the linter reads the source from there. With
+# -trimpath, checkouts share that output. This flag has no effect but to give each its own.
+CGO_PACKAGES := ./driverhost/rbd/internal/native ./cmd/internal/backups/ceph/images
+OWN_CGO       = $(foreach package,$(CGO_PACKAGES),-gcflags=$(package)=-D=$(firstword $(shell pwd | cksum)))
+
 # Only the Ceph driver needs cgo, so the linter must be built without it.
 .PHONY: lint-tags
 lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
 	$(INSTALL) $(NEEDS_tags)
 	go vet -tags=earlierformat ./fsm/...
-	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd/... ./cmd/lockstep-driver-rbd ./cmd/internal/backups/ceph/images
+	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) $(OWN_CGO)' $$lint run --build-tags=ceph \
+		./driverhost/rbd/... ./cmd/lockstep-driver-rbd ./cmd/internal/backups/ceph/images
 
 .PHONY: lint-scripts
 lint-scripts: ## Lint JavaScript, new Python and shell files, and check the types of new Python source
