@@ -184,7 +184,7 @@ func (p *pool) mark(ctx context.Context, image *rbd.Image, failover string) erro
 	if p.hasSentMark(image, failover) {
 		return nil
 	}
-	if err := p.sendMark(image, failover); err != nil {
+	if err := p.sendMark(ctx, image, failover); err != nil {
 		return err
 	}
 	driverhost.ReportProgress(ctx)
@@ -201,25 +201,25 @@ func (p *pool) hasSentMark(image *rbd.Image, mark string) bool {
 	return sent == mark
 }
 
-func (p *pool) sendMark(image *rbd.Image, mark string) error {
+func (p *pool) sendMark(ctx context.Context, image *rbd.Image, mark string) error {
 	id, err := image.GetId()
 	if err != nil {
 		return err
 	}
-	if err := p.send(image, markKey, mark); err != nil {
+	if err := p.send(ctx, image, markKey, mark); err != nil {
 		return err
 	}
 	return p.io.SetXattr(cls.Header(id), sentAttribute, []byte(mark))
 }
 
 // send sets metadata of an image, which reach the replica after all earlier writes.
-func (p *pool) send(image *rbd.Image, key, value string) error {
+func (p *pool) send(ctx context.Context, image *rbd.Image, key, value string) error {
 	mode, err := modeOf(image)
 	if err == nil {
 		err = image.SetMetadata(key, value)
 	}
 	if err == nil && mode == Snapshot {
-		err = p.createMirrorSnapshot(image) // or the mark waits for the next one on the schedule
+		err = p.createMirrorSnapshot(ctx, image) // or the mark waits for the next one on the schedule
 	}
 	return err
 }

@@ -142,7 +142,7 @@ func (o *drilling) mark(ctx context.Context, m *marked) error {
 			err = i.SetMetadata(drillKey, o.snapshot)
 		}
 		if err == nil && mode == Snapshot {
-			err = o.from.createMirrorSnapshot(i)
+			err = o.from.createMirrorSnapshot(ctx, i)
 		}
 		return err
 	})

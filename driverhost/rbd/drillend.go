@@ -214,7 +214,7 @@ func (p *pool) unmark(ctx context.Context, name string, own ledger) error {
 		}
 		mode, err := modeOf(i)
 		if mode == Snapshot {
-			err = p.createMirrorSnapshot(i) // or the replica keeps them until the next one on the schedule
+			err = p.createMirrorSnapshot(ctx, i) // or the replica keeps them until the next one on the schedule
 		}
 		return err
 	})

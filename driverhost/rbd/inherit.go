@@ -179,7 +179,7 @@ func (in *inheritance) original(ctx context.Context, p *pool, name string, hasTa
 	if err == nil && v.Replicated && in.preview {
 		err = p.view(name, p.refuseSilentOwner)
 	} else if err == nil && v.Replicated {
-		err = p.with(name, func(i *rbd.Image) error { return p.seal(i, in.markOf(name)) })
+		err = p.with(name, func(i *rbd.Image) error { return p.seal(ctx, i, in.markOf(name)) })
 	}
 	switch {
 	case code(err) == codeNotFound:
@@ -213,7 +213,7 @@ func mirroredAsRecorded(image *rbd.Image, v driverhost.Volume, hasTarget bool) e
 
 // seal sets wholeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
 // because librbd would blocklist that client.
-func (p *pool) seal(image *rbd.Image, proof string) error {
+func (p *pool) seal(ctx context.Context, image *rbd.Image, proof string) error {
 	if p.hasSentMark(image, proof) {
 		return nil
 	}
@@ -222,7 +222,7 @@ func (p *pool) seal(image *rbd.Image, proof string) error {
 	}
 	err := image.SetMetadata(wholeKey, "true")
 	if err == nil {
-		err = p.sendMark(image, proof)
+		err = p.sendMark(ctx, image, proof)
 	}
 	if code(err) == codeReadOnly || code(err) == codeUnsupported {
 		return errRefused

@@ -131,7 +131,7 @@ func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 	}
 	switch {
 	case err == nil && req.Write:
-		return p.with(name, p.endWrites)
+		return p.with(name, func(i *rbd.Image) error { return p.endWrites(ctx, i) })
 	case err == nil && slices.ContainsFunc(h.snapshots, h.obsolete(req)):
 		return p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsolete(req)) })
 	}
@@ -139,7 +139,7 @@ func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 }
 
 // endWrites breaks the lock that a killed writer has left, and sends the writes on their way.
-func (p *pool) endWrites(image *rbd.Image) error {
+func (p *pool) endWrites(ctx context.Context, image *rbd.Image) error {
 	_, owners, err := image.ListLockers()
 	if err == nil && len(owners) > 0 {
 		err = prove(image)
@@ -149,7 +149,7 @@ func (p *pool) endWrites(image *rbd.Image) error {
 	}
 	mode, err := modeOf(image)
 	if mode == Snapshot {
-		err = p.createMirrorSnapshot(image)
+		err = p.createMirrorSnapshot(ctx, image)
 	}
 	return err
 }

@@ -31,7 +31,7 @@ func (d *Driver) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (d
 	name := d.imageOf(req.Volume)
 	return driverhost.VolumeUpdate{ProviderID: &name}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if d.forgetJob(req.Job); !p.mayHave(name) {
-			if err := p.finishIncoming(ctx, req.Volume, p.endWrites); err != nil {
+			if err := p.finishIncoming(ctx, req.Volume, func(i *rbd.Image) error { return p.endWrites(ctx, i) }); err != nil {
 				return err
 			}
 		}

@@ -69,7 +69,7 @@ func (d *Driver) replicate(ctx context.Context, p *pool, image *rbd.Image, has, 
 	case err == nil && has == "":
 		err = startMirroring(ctx, image, wanted)
 	case err == nil && has == Snapshot:
-		err = p.createMirrorSnapshot(image) // or the key waits for the next one on the schedule
+		err = p.createMirrorSnapshot(ctx, image) // or the key waits for the next one on the schedule
 	}
 	return err
 }

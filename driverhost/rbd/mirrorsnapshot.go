@@ -3,12 +3,14 @@
 package rbd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
 
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
@@ -25,8 +27,8 @@ const (
 // Two mirror snapshots of one image must not overlap. The librbd that takes the first one unlinks the
 // second from its peer, and then crashes in an endless recursion. That kills this driver or ceph-mgr,
 // which runs the schedule. So the driver refuses new snapshots, and waits for a running one to end.
-func (p *pool) createMirrorSnapshot(image *rbd.Image) error {
-	err := native.CreateMirrorSnapshotAlone(p.io, image, func() error { return p.awaitOtherSnapshots(image) })
+func (p *pool) createMirrorSnapshot(ctx context.Context, image *rbd.Image) error {
+	err := native.CreateMirrorSnapshotAlone(p.io, image, func() error { return p.awaitOtherSnapshots(ctx, image) })
 	if err != nil {
 		return fmt.Errorf("take a mirror snapshot of %s: %w", image.GetName(), err)
 	}
@@ -35,7 +37,7 @@ func (p *pool) createMirrorSnapshot(image *rbd.Image) error {
 
 // awaitOtherSnapshots returns when no other client has the image open, or its snapshots have stopped
 // changing. Ceph does not tell whether a client is ceph-mgr or an instance.
-func (p *pool) awaitOtherSnapshots(image *rbd.Image) error {
+func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error {
 	daemons, err := p.daemonsWatching(cls.MirroringObject)
 	if err != nil {
 		return err
@@ -63,7 +65,9 @@ func (p *pool) awaitOtherSnapshots(image *rbd.Image) error {
 		if time.Since(changed) >= snapshotQuiet {
 			return nil
 		}
-		time.Sleep(snapshotPoll)
+		if err := sleep.For(ctx, snapshotPoll); err != nil {
+			return err
+		}
 	}
 	return fmt.Errorf("another client has kept changing the snapshots for %v", operationTimeout)
 }

@@ -121,7 +121,7 @@ var errDiverged = errors.New("the two sites have diverged")
 // catchUp waits until a replica has all that its source has now.
 func catchUp(ctx context.Context, source, replica *pool, name string) error {
 	probe := rand.Text()
-	if err := source.onPrimary(ctx, []string{name}, func(i *rbd.Image) error { return source.send(i, probeKey, probe) }); err != nil {
+	if err := source.onPrimary(ctx, []string{name}, func(i *rbd.Image) error { return source.send(ctx, i, probeKey, probe) }); err != nil {
 		return err
 	}
 	var wait dataWait
