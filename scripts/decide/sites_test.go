@@ -172,7 +172,7 @@ func TestOnlyALostSiteFailsOver(t *testing.T) {
 	s.nothingHasMoved()
 	s.must(os.WriteFile(s.path("bmc-password"), []byte("secret\n"), 0o600))
 	s.await("run retry --wait "+strings.Fields(run)[0], "")
-	if s.await("failovers export latest", "has had an answer"); s.hostIsOn() {
+	if s.await("failovers export latest", "has been unreachable from every member"); s.hostIsOn() {
 		t.Error("the host is on")
 	}
 	s.await("auto show", "is disarmed")
