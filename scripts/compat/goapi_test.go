@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -43,7 +44,7 @@ func TestExportedGoNamesStay(t *testing.T) {
 // incompatible returns the changes that may keep a program from compiling.
 func incompatible(before, now *apidiff.Module) (changes []string) {
 	for _, change := range apidiff.ModuleChanges(before, now).Changes {
-		if !change.Compatible {
+		if !change.Compatible && !onlyRenames(change.Message, exportedTypes(now)) {
 			changes = append(changes, strings.ReplaceAll(change.Message, module+"/", ""))
 		}
 	}
@@ -60,6 +61,39 @@ func incompatible(before, now *apidiff.Module) (changes []string) {
 		}
 	}
 	return changes
+}
+
+// onlyRenames reports whether a changed signature is the old one, once today's aliases are resolved.
+// Apidiff follows an alias only within its own package, where it also compares the two types.
+func onlyRenames(message string, current map[string]types.Type) bool {
+	_, signatures, _ := strings.Cut(message, ": changed from ")
+	before, after, _ := strings.Cut(signatures, " to ")
+	typeName := regexp.MustCompile(regexp.QuoteMeta(module) + `[\w/]*\.\w+`)
+	resolved := typeName.ReplaceAllStringFunc(before, func(name string) string {
+		if target, ok := current["."+strings.TrimPrefix(name, module)].(*types.Named); ok {
+			return target.String()
+		}
+		return name
+	})
+	return resolved != before && resolved == after
+}
+
+func TestOnlyAnAliasExcusesAnotherTypeName(t *testing.T) {
+	t.Parallel()
+	renamed := types.NewNamed(types.NewTypeName(0, types.NewPackage(module+"/p", "p"), "New", nil), types.Typ[types.Int], nil)
+	current := map[string]types.Type{"./p.Old": renamed, "./p.New": renamed}
+	for change, want := range map[string]bool{
+		"changed from func(p.Old) to func(p.New)":      true,
+		"changed from func(p.Older) to func(p.New)":    false,
+		"changed from func(p.Old) to func(*p.New)":     false,
+		"changed from func(p.Old) to func(p.New, int)": false,
+		"removed": false,
+	} {
+		message := "./q.F: " + strings.ReplaceAll(change, "p.", module+"/p.")
+		if got := onlyRenames(message, current); got != want {
+			t.Errorf("%s: got %v, want %v", change, got, want)
+		}
+	}
 }
 
 // exportedTypes returns the types of a module by the names that apidiff uses, as in ./api.Status.
