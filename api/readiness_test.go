@@ -87,6 +87,12 @@ var readinessScenarios = map[string]readinessScenario{
 	"manual_promotion": {arrange: func(d *deployment) {
 		d.target.Strays = []preflight.Stray{{VolumeID: "v1", Site: fsm.DefaultBackendID, OpenAt: "site-b"}}
 	}},
+	"no_surviving_member": {arrange: func(d *deployment) {
+		d.do(fsm.RegisterNode{Node: fsm.Node{ID: "witness", Site: "site-c"}})
+		for svc := range d.node.Known().Members(apitest.ClusterAA) {
+			d.do(fsm.RegisterNode{Node: fsm.Node{ID: svc.Node, Site: fsm.DefaultBackendID}})
+		}
+	}},
 	"not_measured": {arrange: func(d *deployment) { d.target.Recalled = true }},
 	"broken_replicas": {arrange: func(d *deployment) {
 		d.target.Replicas = &preflight.ReplicaReport{

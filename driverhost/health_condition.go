@@ -122,6 +122,8 @@ func (w *worker) ready() error {
 	switch {
 	case errors.Is(err, fsm.ErrFailingOver), errors.Is(err, fsm.ErrHeld), errors.Is(err, fsm.ErrMoving):
 		return nil
+	case w.role() == fsm.RoleStandby && !errors.Is(err, errNoLease):
+		return nil
 	case refused != "" && (err == nil || errors.Is(err, fsm.ErrBehind)):
 		return errors.New(refused)
 	case err == nil && behind:

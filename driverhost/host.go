@@ -69,6 +69,9 @@ type Service struct {
 	Preview Previewer // may be nil
 	Lease   Lease
 
+	// DriverEnded reports whether no process of a driver is left. It may be nil.
+	DriverEnded func() bool
+
 	// ContactFile keeps the last measurement in which the active site worked over a restart. Empty
 	// keeps it in memory only.
 	ContactFile string
@@ -167,7 +170,7 @@ func (h *Host) Run(ctx context.Context) {
 
 // Ready returns an error unless every service of this node has reported that it works at
 // the committed site. A service whose gate a failover or a move keeps closed counts as ready,
-// because the service cannot change that.
+// because the service cannot change that. So does a standby with a lease.
 func (h *Host) Ready() error {
 	for _, w := range h.workers {
 		if err := w.ready(); err != nil {

@@ -216,6 +216,10 @@ func TestImportCheckClaimsOnlyWhatItsDriverCanTell(t *testing.T) {
 		if n.finishImport().Done {
 			t.Error("the driver works beside another member")
 		}
+		n.takeOver(otherHost, hostName)
+		if !n.importCheck().Done {
+			t.Errorf("after a takeover: got %+v", n.self())
+		}
 	})
 }
 

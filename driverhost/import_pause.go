@@ -29,7 +29,7 @@ func (w *worker) resting() (err error) {
 	return err
 }
 
-// openUntilRest is [worker.runDriver], and ends without an error when the member must rest. Each check
+// openUntilRest is [worker.runInRole], and ends without an error when the member must rest. Each check
 // of an import gets a new driver, because the records and the site may have changed.
 func (w *worker) openUntilRest(ctx context.Context) error {
 	var round uint64
@@ -37,7 +37,7 @@ func (w *worker) openUntilRest(ctx context.Context) error {
 	w.round.Store(round)
 	awake, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool { return !s.Resting() && s.Move().Round == round }) //mutant:driver-outlives-the-export
 	defer stop()
-	if err := w.runDriver(awake); awake.Err() == nil && !errors.Is(err, fsm.ErrMoving) {
+	if err := w.runInRole(awake); awake.Err() == nil && !errors.Is(err, fsm.ErrMoving) {
 		return err
 	}
 	return nil

@@ -40,8 +40,9 @@ func (h *Host) PreviewImport(ctx context.Context, cluster, after string) (fsm.Re
 	var flaws []Flaw
 	err = errors.ErrUnsupported
 	if w.svc.Preview != nil {
+		shared := len(slices.Collect(d.Members(cluster))) > 1 && !w.allowsStandbys(d.State)
 		flaws, err = w.svc.Preview(ctx, PreviewRequest{
-			ActiveBackendID: batch.Site, Shared: len(slices.Collect(d.Members(cluster))) > 1, Volumes: records.Volumes, Snapshots: records.Snapshots,
+			ActiveBackendID: batch.Site, Shared: shared, Volumes: records.Volumes, Snapshots: records.Snapshots,
 		})
 	}
 	if errors.Is(err, errors.ErrUnsupported) {

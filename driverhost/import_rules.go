@@ -10,10 +10,11 @@ import (
 // imported reports whether records have come from Cinder.
 func imported(s *fsm.State) bool { return s.Move().Imported || s.Move().Phase == fsm.MoveChecking }
 
-// sharedCluster returns the cluster as the driver must see it. An import puts every backend into
-// one, even if its driver must be alone. Such a driver refuses to open for a second member.
+// sharedCluster returns the cluster as the driver must see it, which is none if no other member opens
+// the driver. An import puts every backend into a cluster, even if its driver is exclusive.
 func (w *worker) sharedCluster(s *fsm.State) string {
-	if imported(s) && len(slices.Collect(s.Members(w.clusterName(s)))) == 1 {
+	isSoleMember := imported(s) && len(slices.Collect(s.Members(w.clusterName(s)))) == 1
+	if isSoleMember || w.roleIn(s) == fsm.RoleActive {
 		return ""
 	}
 	return w.svc.Cluster

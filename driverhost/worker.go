@@ -157,14 +157,20 @@ func (w *worker) runSession(ctx context.Context) {
 }
 
 // runDriver opens the driver and serves it until it is lost.
-func (w *worker) runDriver(ctx context.Context) error {
-	driver, err := w.startDriver(ctx)
+func (w *worker) runDriver(ctx context.Context, role fsm.Role, lease Deadline) error {
+	driver, err := w.startDriver(ctx, role, lease)
 	if err != nil {
 		return err
 	}
+	has := driver.Capabilities()
+	if w.needsOtherRole(role, has) {
+		if err := driver.Close(); err != nil {
+			return err
+		}
+		return w.leaveRole(ctx, role)
+	}
 
 	// Reject a driver that does not fit the configuration or the existing volumes.
-	has := driver.Capabilities()
 	err = errors.Join(w.checkCapabilities(has), w.checkNames(has), w.checkTargets(driver.About().Targets))
 	if err != nil {
 		w.noteProblem(err.Error())
@@ -184,8 +190,8 @@ func (w *worker) runDriver(ctx context.Context) error {
 }
 
 // startDriver starts a driver. It first waits for a lease, which proves that this node has caught
-// up and so knows the committed site.
-func (w *worker) startDriver(ctx context.Context) (Process, error) {
+// up and so knows the committed site and the member's role.
+func (w *worker) startDriver(ctx context.Context, role fsm.Role, lease Deadline) (Process, error) {
 	if _, err := w.awaitLease(ctx); err != nil {
 		return nil, err
 	}
@@ -194,11 +200,17 @@ func (w *worker) startDriver(ctx context.Context) (Process, error) {
 	if _, err := w.awaitLease(ctx); err != nil {
 		return nil, err
 	}
-	req := w.openRequest()
+	if w.role() != role { //mutant:standby-opens-its-driver
+		return nil, errRoleChanged
+	}
+	req := w.openRequest(lease)
 	if err := cmp.Or(w.foreign(), w.resting()); err != nil {
 		return nil, err
 	}
 	driver, err := w.openDriver(ctx, req)
+	if w.refusesCluster(req, err) {
+		return nil, w.leaveRole(ctx, role)
+	}
 	if err != nil {
 		err = fmt.Errorf("open driver: %w", err)
 		if ctx.Err() == nil {
@@ -208,9 +220,9 @@ func (w *worker) startDriver(ctx context.Context) (Process, error) {
 	return driver, err
 }
 
-func (w *worker) openRequest() OpenRequest {
+func (w *worker) openRequest(lease Deadline) OpenRequest {
 	req := OpenRequest{
-		Node: w.svc.Node, Host: w.svc.Host, Logger: w.logger.Named("driver"), Lease: w.svc.Lease,
+		Node: w.svc.Node, Host: w.svc.Host, Logger: w.logger.Named("driver"), Lease: lease,
 		OnStuck: w.noteStuck, Lock: w.acquireLock, Save: w.save, Identities: map[string]string{},
 	}
 	if w.cfg.OnCall != nil {

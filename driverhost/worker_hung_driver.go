@@ -20,11 +20,12 @@ const hungCallTimeout = 2 * time.Second
 // service reports an error. The call continues, and its success clears the error.
 const responseTimeout = 10 * time.Second //mutant:hung-start-shown-as-current
 
-// loadTimeout is how long a driver may take to load on a busy node. It applies in three cases:
+// loadTimeout is how long a driver may take to load on a busy node. It applies in four cases:
 //
 //   - A forced failover does not cancel an Open sooner, if the member can drain meanwhile.
 //   - A migration from Cinder reports no error sooner, because all drivers load at once and no user waits.
 //   - A switch reports no error sooner, because the failover would then finish without this member.
+//   - An exclusive driver reports no error sooner, because a standby would then take over.
 const loadTimeout = time.Minute
 
 // errNoAnswer means that a driver does not return from a call to its storage.
@@ -35,7 +36,8 @@ var errNoAnswer = errors.New("the storage does not answer")
 func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, error) {
 	timeout := responseTimeout
 	s := w.cfg.State.Applied()
-	if f, _ := s.Unfinished(w.clusterName(s)); s.Moving() != nil || f.Phase == fsm.Switching {
+	f, _ := s.Unfinished(w.clusterName(s))
+	if s.Moving() != nil || f.Phase == fsm.Switching || w.roleIn(s) == fsm.RoleActive {
 		timeout = loadTimeout
 	}
 	stopTimer := afterRunTime(timeout, func() { w.noteProblem(errNoAnswer.Error()) })

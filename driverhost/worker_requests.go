@@ -39,6 +39,11 @@ func (w *worker) submitRequest(ctx context.Context, kind fsm.Call, call requestF
 	if err := w.resting(); err != nil {
 		return nil, err
 	}
+	var svc fsm.Service
+	w.state.View(func(s *fsm.State) { svc, _ = s.Service(w.svc.Host) })
+	if svc.IsStandby() {
+		return nil, svc.Broken() // the caller asks another member
+	}
 	done := make(chan error, 1)
 	select {
 	case w.requests <- request{ctx: ctx, kind: kind, call: call, done: done}:

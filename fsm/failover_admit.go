@@ -35,6 +35,8 @@ func (s *State) Admit(host string, told uint64, call Call) error {
 		return ErrMoving
 	case cl.Held:
 		return ErrHeld
+	case svc.IsStandby():
+		return svc.standbyReason()
 	case told != cl.Epoch: //mutant:epoch-not-compared
 		return ErrBehind
 	case cl.Survey.AskedIn != 0:

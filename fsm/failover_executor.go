@@ -82,8 +82,15 @@ func (s *State) eligibleExecutors(cl *Cluster, f *Failover, o Observation) []Ser
 	return eligible
 }
 
-// CanExecute reports whether a live member could execute a failover of a cluster to a site.
+// CanExecute reports whether a live member could execute a failover of a cluster to a site,
+// if need be after it has taken over as a standby.
 func (s *State) CanExecute(cluster, target string, live map[string]bool) bool {
+	for svc := range s.Members(cluster) {
+		canTakeOver := svc.IsStandby() && live[svc.Host] && svc.Error == "" && s.Foreign(svc.Host) == nil
+		if canTakeOver && svc.hasTarget(target) {
+			return true
+		}
+	}
 	cl, ok := s.clusters.Get(cluster)
 	return ok && len(s.eligibleExecutors(cl, &Failover{Target: target}, Observation{Live: live})) > 0
 }

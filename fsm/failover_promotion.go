@@ -129,6 +129,9 @@ func (c Claim) apply(s *State, m Meta) error {
 	if problem := s.Foreign(c.Host); problem != nil { //mutant:foreign-claims
 		return problem
 	}
+	if svc, _ := s.Service(c.Host); svc.IsStandby() {
+		return svc.standbyReason()
+	}
 
 	next, cl := s.editFailover(f)
 	if f.ClaimIndex == 0 {

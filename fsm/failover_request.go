@@ -121,9 +121,11 @@ func (s *State) beginFailover(f *Failover, cl *Cluster, m Meta) {
 
 	s.finishPreviousFailover(cl, f.ID, m) //mutant:switching-failover-left-unfinished
 
-	// Every current member must drain. A member that registers later finds its gate closed.
+	// Every member that may have a driver must drain. One that registers or takes over later finds its gate closed.
 	for svc := range s.Members(cl.Name) {
-		f.Members = append(f.Members, Member{Host: svc.Host, State: MemberStateWaiting, At: m.At})
+		if !svc.IsStandby() {
+			f.Members = append(f.Members, Member{Host: svc.Host, State: MemberStateWaiting, At: m.At})
+		}
 	}
 
 	// Linking the failover to the cluster is what closes the gates, see [State.Admit].

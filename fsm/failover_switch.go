@@ -216,6 +216,9 @@ func (s *State) finishFailover(f *Failover, hosts []string, problem *Refusal, m 
 		if !ok || svc.ClusterName() != f.Cluster || svc.Reported.Epoch == f.Epoch {
 			continue // the member has left or reported since the leader looked
 		}
+		if svc.IsStandby() {
+			continue // it has no driver to tell
+		}
 		reason := problem
 		if s.has(namesBrokenDriver) {
 			reason = cmp.Or(svc.Broken(), problem)

@@ -56,6 +56,8 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 	switch {
 	case cl.Held, ahead: // the active site is not certain //mutant:ahead-told
 		return Task{}, false
+	case svc.IsStandby():
+		return Task{}, false
 	case told != cl.Epoch || !switchReported: //mutant:not-told-after-restart
 		t.Kind = TaskSwitch
 	case cl.Survey.AskedIn != 0: // the switch task includes a pending survey of the storage

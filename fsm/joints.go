@@ -155,7 +155,7 @@ func (s *State) refuseMoving(cmd Command) error {
 	switch cmd.(type) {
 	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
 		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
-		RegisterService, DeleteService, RemoveCluster, ForgetSite, ofService,
+		RegisterService, DeleteService, RemoveCluster, ForgetSite, TakeOver, ofService,
 		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents, SetNotifying, StrikeNotices:
 		return nil
 	}

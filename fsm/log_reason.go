@@ -31,6 +31,7 @@ const (
 	ServiceRegisteredAgain    Reason = "service_registered_again"
 	ServiceIsLast             Reason = "service_is_last"
 	ServiceStuck              Reason = "service_stuck"
+	ServiceIsStandby          Reason = "service_is_standby"
 	ServiceErrorInvalid       Reason = "service_error_invalid"
 	DriverError               Reason = "driver_error"
 	FreezeNotOwed             Reason = "freeze_not_owed"

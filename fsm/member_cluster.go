@@ -307,18 +307,21 @@ func (s *State) owesFreeze(cl *Cluster, host string) bool {
 	return cl.FreezeOwner != "" && s.memberOr(cl.Name, cl.FreezeOwner) == host
 }
 
-// memberOr returns host if it is a member of cluster, else the first member.
+// memberOr returns host if it is a member of cluster, else the first member. It passes over
+// standbys, unless the cluster has no other member.
 func (s *State) memberOr(cluster, host string) string {
-	first := ""
+	var first, firstStandby string
 	for svc := range s.Members(cluster) {
-		if svc.Host == host {
+		switch {
+		case svc.IsStandby():
+			firstStandby = cmp.Or(firstStandby, svc.Host)
+		case svc.Host == host:
 			return host
-		}
-		if first == "" {
-			first = svc.Host
+		default:
+			first = cmp.Or(first, svc.Host)
 		}
 	}
-	return first
+	return cmp.Or(first, firstStandby)
 }
 
 func (s *State) touchCluster(cluster string, m Meta) {

@@ -32,6 +32,8 @@ type Service struct {
 	Offer Offer `cbor:"17,keyasint,omitzero" json:",omitzero" since:"3"` // see [AnnounceSteps]
 
 	Space *Space `cbor:"18,keyasint,omitempty" json:",omitempty" since:"4"` // nil until it has measured
+
+	Role Role `cbor:"19,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Report records which site a member's driver was last told, and its error.
@@ -143,6 +145,9 @@ func (c RegisterService) apply(s *State, m Meta) error {
 	} else {
 		svc.Disabled, svc.DisabledReason = cl.disablesMembers()
 		svc.Registered = m.Index
+		if s.HasMemberInRole(cl.Name, RoleActive) {
+			svc.Role = RoleStandby
+		}
 	}
 	svc.Node = intern(c.Node)
 	svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets))) //mutant:registration-rewrites-the-cluster
@@ -245,7 +250,7 @@ func (s *State) restoreService(v *Service) {
 }
 
 // setMembers calls change with a copy of every member of a cluster, and stores the copies
-// whose availability changed.
+// whose availability or role changed.
 func (s *State) setMembers(cluster string, m Meta, change func(*Service)) {
 	var hosts []string
 	for v := range s.Members(cluster) {
@@ -255,7 +260,7 @@ func (s *State) setMembers(cluster string, m Meta, change func(*Service)) {
 		old, _ := s.services.Get(host)
 		svc := new(*old)
 		change(svc)
-		if svc.Disabled != old.Disabled || svc.DisabledReason != old.DisabledReason {
+		if svc.Disabled != old.Disabled || svc.DisabledReason != old.DisabledReason || svc.Role != old.Role {
 			s.putService(svc, m)
 		}
 	}

@@ -37,10 +37,12 @@ func (c ReportServiceError) apply(s *State, m Meta) error {
 	return nil
 }
 
-// Broken returns why the service has no working driver: it cannot be opened, or the
-// remains of an old one cannot be killed. The result is nil for a service that may
-// execute a failover.
-func (v *Service) Broken() *Refusal { return cmp.Or(v.StuckReason(), driverError(v.Error)) }
+// Broken returns why the service has no working driver: it cannot be opened, the
+// remains of an old one cannot be killed, or the service is a standby. The result is nil
+// for a service that may execute a failover.
+func (v *Service) Broken() *Refusal {
+	return cmp.Or(v.StuckReason(), driverError(v.Error), v.standbyReason())
+}
 
 // CannotWork returns why the service cannot work with its cluster's active site: it is
 // broken, or its driver refuses that site. The result is nil for a service that may get

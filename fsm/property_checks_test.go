@@ -141,6 +141,7 @@ func (h *history) checkGroups(cmd fsm.Command) {
 		case v.Site != old.Site && (!v.Replicated && !v.Uncreated && v.BackendID == old.BackendID && old.BackendID != "" || !about && v.Replicated):
 			h.Errorf("site of %s changed from %q to %q", v.ID, old.Site, v.Site)
 		case old.Missed() && v.Site == old.Site && v.BackendID == old.BackendID && old.BackendID != f.Target: // its newest data stay
+		case about && !old.Missed() && v.Missed() && v.Site == old.Site: // the driver has failed to promote it
 		case f.Epoch == h.epoch(f.Cluster) && f.Epoch > h.before[f.Cluster].Epoch && about && v.Replicated && v.Site != f.Target:
 			h.Errorf("%s is at %q after the switch to %q", v.ID, v.Site, f.Target)
 		case !about && v.Replicated && f.ID != "" && v.Status != old.Status:

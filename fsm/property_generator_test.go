@@ -127,6 +127,11 @@ func (g *generator) admin(s *fsm.State) fsm.Command {
 	case 12, 13:
 		return g.oldSite(s)
 	case 11:
+		if g.odds(3) {
+			return pick[fsm.Command](g,
+				fsm.ReportDriverMode{Host: g.host(), Exclusive: !g.odds(4)},
+				fsm.TakeOver{From: g.host(), To: g.host(), Term: g.term})
+		}
 		return fsm.ReportServiceError{Host: g.host(), Error: pick(g, "", "", "no such directory")}
 	case 10:
 		if g.odds(2) {

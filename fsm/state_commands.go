@@ -172,6 +172,8 @@ var commands = [...]declaration{
 	151: bounded(aUser[ArmAuto]).since(4),
 	152: bounded(theLeader[JudgeAuto]).since(4),
 	153: bounded(theExecutor[PromotionProgressed]).since(5),
+	154: bounded(theService[ReportDriverMode]).since(5),
+	155: bounded(theLeader[TakeOver]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -58,6 +58,9 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 	if cmd := s.planExpiry(cl, o); cmd != nil {
 		return cmd
 	}
+	if cmd := s.planTakeOver(cl, o); cmd != nil {
+		return cmd
+	}
 	if f, ok := s.unfinished(cl.Name); ok {
 		if cmd := s.planFailover(cl, f, o); cmd != nil {
 			return cmd

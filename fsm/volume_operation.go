@@ -100,6 +100,9 @@ func (s *State) Untried(op Operation, index uint64) bool {
 // oweNth records the nth operation that one entry requests, with an id of its own.
 func (s *State) oweNth(op *Operation, n int, m Meta) {
 	op.ID = m.Index | uint64(n)<<maxIndexBits //nolint:gosec // not negative
+	if svc, ok := s.services.Get(op.Host); ok && svc.IsStandby() {
+		op.Host = s.memberOr(op.Cluster, "")
+	}
 	s.putOperation(op)
 	s.tellBegun(op)
 }

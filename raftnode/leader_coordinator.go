@@ -166,7 +166,7 @@ func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
 // of a site, they share their writes to the disk.
 const decisionsAtOnce = 64
 
-// decide commits one command of the plan. It takes a member's operations or locks away only
+// decide commits one command of the plan. It takes a member's operations, locks or role away only
 // while the member cannot get a lease. Otherwise two members could make the same calls,
 // until the first one has applied the decision.
 //
@@ -179,6 +179,8 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 		from = c.From //mutant:moved-from-a-member-that-has-come-back
 	case fsm.FreeLocks:
 		from = c.Host //mutant:locks-freed-of-a-member-that-has-come-back
+	case fsm.TakeOver:
+		from = c.From //mutant:takeover-during-a-lease
 	}
 	if from == "" {
 		return lead.node.propose(ctx, cmd)

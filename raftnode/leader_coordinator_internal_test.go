@@ -274,6 +274,28 @@ func TestWaitCountsFromTheTermThatIsLed(t *testing.T) {
 	})
 }
 
+func TestG23_AStandbyTakesOverOnlyAfterTheLease(t *testing.T) {
+	t.Parallel()
+	story(t, "the active member has renewed since the leader looked", 3, 3, func(t *testing.T, f *fleet) {
+		leader := f.leader()
+		n := f.follower()
+		active := f.service(n)
+		<-time.After(2 * fleetLease().Grace)
+		f.propose(n, fsm.ReportDriverMode{Host: active, Exclusive: true})
+		takeOver := fsm.TakeOver{From: active, To: f.service(leader), Term: leader.leadership.term()}
+		if _, err := leader.grant(t.Context(), f.question(active, n.id)); err != nil {
+			t.Fatal(err)
+		}
+		if err := leader.leadership.decide(t.Context(), takeOver); !errors.Is(err, fsm.ErrConflict) {
+			t.Errorf("during the lease: decide = %v", err)
+		}
+		<-time.After(2 * fleetLease().Grace)
+		if err := leader.leadership.decide(t.Context(), takeOver); err != nil {
+			t.Errorf("after the lease: decide = %v", err)
+		}
+	})
+}
+
 func TestLocksAreFreedOnlyWithoutALease(t *testing.T) {
 	t.Parallel()
 	story(t, "the member has renewed since the leader looked", 3, 3, func(t *testing.T, f *fleet) {

@@ -9,14 +9,17 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
-// withhold stops granting leases to members that cannot work and whose operations the
+// withhold stops granting leases to members that cannot work and whose operations or role the
 // plan moves to another member. Their current leases then expire, which the move waits
 // for. It lasts until the plan no longer contains the move.
 func (lead *leadership) withhold(plan []fsm.Command) {
 	moved := map[string]bool{}
 	for _, cmd := range plan {
-		if move, ok := cmd.(fsm.MoveOperations); ok {
-			moved[move.From] = move.Unable
+		switch c := cmd.(type) {
+		case fsm.MoveOperations:
+			moved[c.From] = c.Unable
+		case fsm.TakeOver:
+			moved[c.From] = c.Unable
 		}
 	}
 	lead.leases.Withhold(moved)

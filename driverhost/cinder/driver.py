@@ -155,9 +155,15 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         nfschains.guard_nova()
         hiding.in_logs()
         self._site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
-        self.driver = importutils.import_object(
-            own["volume_driver"], configuration=configuration, db=surroundings.Database(), host=request.host,
-            cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
+        try:
+            self.driver = importutils.import_object(
+                own["volume_driver"], configuration=configuration, db=surroundings.Database(), host=request.host,
+                cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
+        except exception.Invalid as error:
+            # Cinder's base class refuses a cluster in these words. The code tells the agent to use standby members.
+            if "clustered replication" in str(error):
+                raise Failed(preview.ALONE, pb.CODE_UNSUPPORTED) from error
+            raise
         self.context = context.get_admin_context()
         self._groups = groups.Groups(self.driver, self.context, self.volume)
         self._chains = nfschains.of(self.driver, self.snapshot)

@@ -36,6 +36,12 @@ class Alone(testdriver.TestDriver):
     SUPPORTS_ACTIVE_ACTIVE = False
 
 
+class ReplicatesAlone(Alone):
+    @classmethod
+    def supports_replication_feature(cls, feature: str) -> bool:
+        return feature != "a/a"
+
+
 class Inheritance(unittest.TestCase):
     def setUp(self) -> None:
         lease.begin()
@@ -123,6 +129,13 @@ class Surroundings(unittest.TestCase):
     def test_a_driver_that_expects_to_be_alone_does_not_serve_a_cluster(self):
         with self.assertRaisesRegex(Failed, "cannot serve a cluster"):
             driver.CinderDriver(pb.OpenRequest(host="node@backend", cluster="prod@backend"), {"volume_driver": "driver_test.Alone"})
+
+    def test_a_replicating_driver_without_active_active_asks_for_standbys(self) -> None:
+        cfg.CONF.clear()  # another test has configured Cinder already
+        options = {"volume_driver": "driver_test.ReplicatesAlone", "replication_device": [{"backend_id": "site-b"}]}
+        with self.assertRaises(Failed) as refusal:
+            driver.CinderDriver(pb.OpenRequest(host="node@backend", cluster="prod@backend"), options)
+        self.assertIn(pb.CODE_UNSUPPORTED, refusal.exception.codes)
 
     def test_options_are_written_as_in_cinder_conf(self):
         options = {"replication_device": [{"backend_id": "b", "conf": "/b"}, {"backend_id": "c"}], "ports": [1, 2], "thin": True}

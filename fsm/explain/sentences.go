@@ -38,6 +38,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ServiceOwesOperations:     `service "{value}" still owes volume operations: wait for them to end`,
 	fsm.ServiceRegisteredAgain:    `service "{value}" has been registered again since its removal was requested`,
 	fsm.ServiceIsLast:             `service "{value}" is the last one of its cluster`,
+	fsm.ServiceIsStandby:          "{value} is a standby, which opens its driver only if the active member fails",
 	fsm.ServiceStuck:              "processes of the driver of {value} cannot be ended and may still work on the storage: power off {1}, then remove it from the deployment (lockstep node remove {1}) and fail over again",
 	fsm.ServiceErrorInvalid:       "the error of a service must be UTF-8 of at most {1} bytes",
 	fsm.DriverError:               "{1}",

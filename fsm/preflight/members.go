@@ -19,6 +19,7 @@ const (
 	Down    Condition = "down"    // it has no lease
 	Unknown Condition = "unknown" // no leader can say whether it has a lease
 	Stuck   Condition = "stuck"   // its driver's processes cannot be killed
+	Standby Condition = "standby" // up, and opens its driver only if the active member fails
 )
 
 // ConditionOf returns the condition of a member. Live is as in [Evidence]. Without a leader the
@@ -31,6 +32,10 @@ func ConditionOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service, live map[s
 		return Failing
 	case live != nil && !live[svc.Host]:
 		return Down
+	case svc.IsStandby() && live == nil:
+		return Unknown
+	case svc.IsStandby():
+		return Standby
 	case state.Resting() && live != nil: // it owes nothing, and has no driver to tell
 		return Current
 	case ProblemOf(state, cl, svc) != nil:
@@ -44,9 +49,14 @@ func ConditionOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service, live map[s
 }
 
 // ProblemOf returns why a member cannot work on the committed site, or nil. It may have found
-// a different storage, the storage may be ahead of the log, or its driver may have failed.
+// a different storage, the storage may be ahead of the log, or its driver may have failed. Being
+// a standby is not a problem.
 func ProblemOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service) *fsm.Refusal {
-	return cmp.Or(svc.CannotWork(cl), state.Foreign(svc.Host), state.AheadReason(cl.Name))
+	problem := svc.CannotWork(cl)
+	if problem != nil && problem.Reason == fsm.ServiceIsStandby {
+		problem = nil
+	}
+	return cmp.Or(problem, state.Foreign(svc.Host), state.AheadReason(cl.Name))
 }
 
 // hasWorkingDriver reports whether a member has a driver, and that works on the cluster's own storage.
@@ -89,7 +99,7 @@ func (s subject) checkMembers() Finding {
 		found.All++
 		is := ConditionOf(s.state, &cl, &svc, s.Live)
 		recovers := is == Failing && s.To != cl.ActiveBackendID && hasWorkingDriver(s.state, &svc)
-		if is != Current && !recovers {
+		if is != Current && is != Standby && !recovers {
 			found.Absent = append(found.Absent, Absentee{svc.Host, is})
 		}
 	}

@@ -163,6 +163,14 @@ var readinessConditions = []ReadinessCondition{
 		Protection: Degraded,
 		planCheck:  "replicas",
 	},
+
+	// The failover works now, and would not after the loss of the whole site.
+	{
+		Code:       "no_surviving_member",
+		find:       subject.findNoSurvivor,
+		Forced:     Warns,
+		Protection: Unprotected,
+	},
 }
 
 // when makes the predicate of a condition whose reason is always the same.

@@ -353,6 +353,12 @@
   new: 'if false {'
   tests: [./driverhost TestGroupSnapshots]
 
+- name: standby-opens-its-driver
+  guarantee: G23
+  rule: a member checks its role under each new lease, before it opens its driver
+  new: 'if false {'
+  tests: [./driverhost G23]
+
 - name: driver-outlives-the-export
   guarantee: G7
   rule: no driver is open while Cinder may use the storage

@@ -764,6 +764,12 @@
   new: 'if _, ok := s.services.Get(c.Host); !ok || c.Term != m.Term {'
   tests: [./fsm Lock]
 
+- name: two-active-members
+  guarantee: G23
+  rule: a standby becomes active only if all members are standbys
+  new: 'if member.Stuck {'
+  tests: [./fsm G23]
+
 - name: locks-freed-during-a-lease
   guarantee: locks
   rule: the leader plans to free locks only after their member's lease has ended for certain

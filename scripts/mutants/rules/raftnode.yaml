@@ -269,6 +269,12 @@
   new: 'if !n.reads.holds(lead.term(), n.cfg.Clock()) { _, err = n.prover.get(ctx, lead.term()) }'
   tests: [./raftnode G8_ReadLease]
 
+- name: takeover-during-a-lease
+  guarantee: G23
+  rule: a standby takes over only while the active member can get no lease
+  new: 'from = c.From[:0]'
+  tests: [./raftnode G23]
+
 - name: locks-freed-of-a-member-that-has-come-back
   guarantee: locks
   rule: locks of a lost member are freed only while that member can get no lease
