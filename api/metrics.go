@@ -177,6 +177,9 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 		for _, m := range []preflight.Condition{preflight.Current, preflight.Behind, preflight.Failing, preflight.Down, preflight.Stuck} {
 			gauge(out, "lockstep_cluster_members", "Members of a cluster by state.", float64(counts[m]), "cluster", cl.Name, "state", string(m))
 		}
+		// This is no state of the metric above, because installed alert rules take every other state for a fault.
+		gauge(out, "lockstep_cluster_standby_members", "Members that are ready to take over the driver of a cluster.",
+			float64(counts[preflight.Standby]), "cluster", cl.Name)
 	}
 }
 

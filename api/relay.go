@@ -70,7 +70,7 @@ func (c *PeerClient) relay(ctx context.Context, to fsm.Node, x *web.Exchange, bo
 	req.Header = withoutHops(x.Request.Header)
 	req.Header.Del("Authorization")
 	req.Header.Del("Cookie")
-	req.Header.Set("X-Auth-Token", x.Credential())
+	req.Header.Set("X-Auth-Token", x.RelayCredential())
 	req.Header.Set(headerRelayed, c.node)
 	req.Header.Set(headerNode, c.node)
 	x.Forward(req.Header)

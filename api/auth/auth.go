@@ -32,6 +32,9 @@ type Caller struct {
 	Name string // of the user, for people; empty unless User is an id
 
 	claims *rule.Credentials // what Keystone says, if a [Request] asks for it
+
+	// insteadOfRules, if set, replaces policies that have rules of oslo.policy.
+	insteadOfRules *Policies
 }
 
 // Authenticator identifies callers by their tokens.

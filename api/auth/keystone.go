@@ -43,9 +43,10 @@ type Keystone struct {
 	cfg  KeystoneConfig
 	asks *turnstile
 
-	mu      sync.Mutex
-	service *gophercloud.ServiceClient // nil until the service account has logged in
-	cache   map[[sha256.Size]byte]answer
+	mu         sync.Mutex
+	service    *gophercloud.ServiceClient // nil until the service account has logged in
+	cache      map[[sha256.Size]byte]answer
+	accountErr error // see [Keystone.AccountError]
 }
 
 // question asks Keystone about a token.
@@ -127,6 +128,7 @@ func (k *Keystone) fetch(ctx context.Context, q question, sum [sha256.Size]byte)
 	if err != nil {
 		return answer{err: fmt.Errorf("%w: %w", ErrUnavailable, err)}
 	}
+	k.setAccountError(nil)
 	k.remember(sum, a)
 	return a
 }
@@ -148,7 +150,7 @@ func (k *Keystone) ask(ctx context.Context, q question) (answer, error) {
 		if _, unheard := errors.AsType[*url.Error](result.Err); !unheard && !tooLong {
 			k.logout(service) // the password or the server may have changed: log in again next time
 		}
-		return answer{}, fmt.Errorf("validate a token: %w", unsaid(result.Err))
+		return answer{}, fmt.Errorf("validate a token: %w", k.classifyFailure(result.Err))
 	}
 	return k.read(q, result)
 }
@@ -256,7 +258,7 @@ func (k *Keystone) login(ctx context.Context) (*gophercloud.ServiceClient, error
 	}
 	password, err := k.cfg.Password()
 	if err != nil {
-		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), err)
+		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), k.accountFailed(err))
 	}
 	provider, err := openstack.NewClient(k.cfg.AuthURL)
 	if err != nil {
@@ -265,7 +267,7 @@ func (k *Keystone) login(ctx context.Context) (*gophercloud.ServiceClient, error
 	provider.HTTPClient = *k.cfg.HTTP
 	err = openstack.Authenticate(ctx, provider, k.cfg.login(password))
 	if err != nil {
-		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), unsaid(err))
+		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), k.classifyFailure(err))
 	}
 	service, err = openstack.NewIdentityV3(provider, gophercloud.EndpointOpts{})
 	if err != nil {
@@ -276,6 +278,7 @@ func (k *Keystone) login(ctx context.Context) (*gophercloud.ServiceClient, error
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.service = service
+	k.accountErr = nil
 	return service, nil
 }
 

@@ -40,6 +40,9 @@ type KeystoneConfig struct {
 	// "service". Letter case counts in none of Keystone's roles.
 	ServiceRoles []string
 
+	// EmergencyTokens are valid beside those of Keystone, whether it is up or not. The default is none.
+	EmergencyTokens *Tokens
+
 	TTL  time.Duration // how long to cache an answer; 0 disables the cache
 	Size int           // maximum number of cached answers; default 4096
 	HTTP *http.Client  // default: a plain client, which uses the proxy of the environment

@@ -34,6 +34,13 @@ func Identify(ctx context.Context, a Authenticator, r Request) (Caller, error) {
 // identify checks both tokens of a request within one time limit. A second token must be
 // valid, and grants nothing unless it has the role of a service.
 func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
+	if IsLocalToken(r.Token) {
+		return k.identifyLocally(ctx, r.Token)
+	}
+	if IsLocalToken(r.ServiceToken) {
+		return Caller{}, ErrUnauthorized
+	}
+
 	limit := keystoneTimeout
 	if r.Hurried {
 		limit = hurriedTimeout

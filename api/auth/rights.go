@@ -20,6 +20,9 @@ type Rights struct {
 
 // RightsOf returns what a caller may do.
 func (p *Policies) RightsOf(c Caller) *Rights {
+	if c.insteadOfRules != nil && p.HasRules() {
+		return c.insteadOfRules.RightsOf(c)
+	}
 	r := &Rights{policies: p}
 	if c.claims != nil {
 		r.caller = *c.claims

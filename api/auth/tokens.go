@@ -106,6 +106,11 @@ func (e Entry) until() (time.Time, error) {
 	return time.Parse(time.RFC3339, typed)
 }
 
+func (e Entry) isValidAt(now time.Time) bool {
+	until, err := e.until()
+	return err == nil && (until.IsZero() || now.Before(until))
+}
+
 // ParseTokens parses a file of tokens. Errors mention path but never contain a hash.
 func ParseTokens(path string, content []byte) ([]Entry, error) {
 	var file struct {
@@ -186,16 +191,13 @@ func (t *Tokens) Authenticate(ctx context.Context, token string) (Caller, error)
 	set := t.current.Load()
 	id, ok := idOf(token)
 	e, known := set.byID[id]
-	if !ok || !known {
-		return Caller{}, ErrUnauthorized
-	}
-	until, err := e.until()
-	if err != nil || !until.IsZero() && !time.Now().Before(until) {
+	if !ok || !known || !e.isValidAt(time.Now()) {
 		return Caller{}, ErrUnauthorized
 	}
 	if err := t.check(ctx, set, e, token); err != nil {
 		return Caller{}, err
 	}
+	until, _ := e.until() // isValidAt has parsed it
 	return Caller{User: e.User, Project: e.Project, Roles: e.Roles, Until: until}, nil
 }
 

@@ -268,11 +268,11 @@ func (c Cluster) Unrecorded() bool {
 	return c.Shown != "" && c.Volumes == 0 && slices.ContainsFunc(c.Sites, func(s StorageSite) bool { return s.Volumes > 0 })
 }
 
-// Settled reports whether every member follows the committed site and no failover is in
-// progress.
+// Settled reports whether every member follows the committed site or is a standby, and no
+// failover is in progress.
 func (c Cluster) Settled() bool {
 	for _, m := range c.Members {
-		if m.State != StateCurrent {
+		if m.State != StateCurrent && m.State != StateStandby {
 			return false
 		}
 	}
@@ -332,6 +332,7 @@ const (
 	StateError   = "error"   // its driver fails to open or rejects the committed site
 	StateDown    = "down"    // it has no lease
 	StateUnknown = "unknown" // no leader can say whether it has a lease
+	StateStandby = "standby" // up, and opens its driver only if the active member fails
 	StateStuck   = "stuck"   // its driver's processes cannot be killed: power off its node, then remove it
 )
 

@@ -59,6 +59,8 @@ const (
 	CauseNoVolumes     = "no_volumes"
 	CauseOldConnection = "old_connection"
 	CauseNoForecast    = "no_forecast"
+
+	CauseComputeHostDown = "compute_host_down"
 )
 
 // CauseEmptyProject says that the project of a query has neither a volume nor a server.

@@ -6,11 +6,22 @@ import (
 	"time"
 )
 
-// Upkeep is what a node last said of its backups, certificates and policies.
+// Upkeep is what a node last said of its backups, certificates and policies, and of OpenStack.
 type Upkeep struct {
 	Backups      Backups       `json:"backups"`
 	Certificates []Certificate `json:"certificates,omitempty"` // none without TLS
 	Policies     Policies      `json:"policies,omitzero"`
+	Access       Access        `json:"access,omitzero"`
+
+	// DownComputeHosts are down according to Nova, and neither disabled nor forced down. The list is
+	// also empty if Nova does not answer.
+	DownComputeHosts []string `json:"down_compute_hosts,omitempty"`
+}
+
+// Access is what is wrong with the access to a node that uses Keystone.
+type Access struct {
+	NoEmergencyToken bool   `json:"no_emergency_token,omitempty"` // no operator could act while Keystone is down
+	AccountError     string `json:"account_error,omitempty"`      // why the service account has last failed
 }
 
 // Policies is the condition of a node's policy files.

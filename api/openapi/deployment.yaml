@@ -297,7 +297,7 @@ components:
         recovered?:
           description: The last time an operator continued the deployment from one copy of its state. Absent if that never happened.
           record: {incarnation: {is: number, description: Grows with each recovery.}, node: text, at: {type: string, format: date-time}, by: text, reason: text, backup: {is: boolean, description: The copy was a backup.}}
-    member_state: {type: string, enum: [current, behind, error, down, stuck, unknown]}
+    member_state: {type: string, enum: [current, behind, error, down, stuck, standby, unknown]}
     member:
       record:
         host: text
@@ -491,6 +491,11 @@ components:
               record:
                 digest?: {is: text, description: The same for the same rules. Absent for the defaults.}
                 error?: {is: text, description: Why the node keeps its previous rules. Absent if it has taken its files.}
+            access?:
+              record:
+                no_emergency_token?: {is: boolean, description: "The node uses Keystone, and has no valid emergency token of an operator or administrator."}
+                account_error?: {is: text, description: Why its Keystone service account has last failed. Absent if it has worked since.}
+            down_compute_hosts?: {type: array, items: {type: string}, description: "Up to 1,000 compute hosts that Nova reports down, and that are neither disabled nor forced down."}
         last_term: {is: number, description: Term of the last entry in the node's log.}
         last_index: {is: number, description: Index of that entry. It may be uncommitted.}
         version: text

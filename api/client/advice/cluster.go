@@ -11,6 +11,7 @@ import (
 // Cluster says whether a cluster works. It presumes a leader, and no running failover.
 func Cluster(cl client.Cluster) Sentence {
 	serving := len(servingMembers(cl))
+	standbys := len(standbyMembers(cl))
 	all := len(cl.Members)
 	switch {
 	case cl.Move != "":
@@ -28,9 +29,11 @@ func Cluster(cl client.Cluster) Sentence {
 			cl.Name, explain.Count(cl.Strays.Count, "volume"))
 	case len(cl.Stranded()) > 0:
 		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Problem)
+	case standbys > 0 && serving+standbys == all:
+		return say(Good, "%s works on %s, with %s.", cl.Name, cl.ActiveBackendID, explain.Count(standbys, "standby member"))
 	case serving < all:
 		return say(Warn, "%s works on %s, with %d of %s.",
-			cl.Name, cl.ActiveBackendID, serving, explain.Count(all, "member"))
+			cl.Name, cl.ActiveBackendID, serving+standbys, explain.Count(all, "member"))
 	case all == 1:
 		return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
 	}
@@ -41,9 +44,23 @@ func servingMembers(cl client.Cluster) []client.ClusterMember {
 	return filter(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateCurrent })
 }
 
+func standbyMembers(cl client.Cluster) []client.ClusterMember {
+	return filter(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateStandby })
+}
+
+// awaitsTakeOver reports whether a cluster is down only until a standby replaces a lost member.
+func awaitsTakeOver(cl client.Cluster) bool {
+	standbys := standbyMembers(cl)
+	down := filter(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateDown })
+	return len(standbys) > 0 && len(standbys)+len(down) == len(cl.Members)
+}
+
 func whyDown(cl client.Cluster) string {
 	if isActiveSiteLost(cl) {
 		return fmt.Sprintf("%s is down: site %s is lost", cl.Name, cl.ActiveBackendID)
+	}
+	if awaitsTakeOver(cl) {
+		return cl.Name + " is down until a standby member has taken over"
 	}
 	return fmt.Sprintf("%s is down: none of its %s works at %s",
 		cl.Name, explain.Count(len(cl.Members), "member"), cl.ActiveBackendID)
@@ -54,6 +71,8 @@ func Member(m client.ClusterMember) Sentence {
 	switch m.State {
 	case client.StateCurrent:
 		return say(Good, "works")
+	case client.StateStandby:
+		return say(Good, "standby")
 	case client.StateBehind:
 		return say(Busy, "has not switched yet")
 	case client.StateDown:

@@ -129,7 +129,7 @@ func (q Quorum) explainsMissingVoters(n need) bool {
 
 func byRank(a, b need) int { return cmp.Compare(a.rank, b.rank) }
 
-// maintenanceNeeds ranks the steps of [Upkeep].
+// maintenanceNeeds ranks the steps of [Upkeep], and the one for dead compute hosts.
 func (q Quorum) maintenanceNeeds() (needs []need) {
 	mayHaveCostQuorum := !q.Holds() && hasExpiredCertificate(q.peers)
 	for _, step := range Upkeep(q.peers) {
@@ -140,6 +140,9 @@ func (q Quorum) maintenanceNeeds() (needs []need) {
 			urgency = rankNodes
 		}
 		needs = append(needs, urgency.together(step)...)
+	}
+	if q.Holds() {
+		needs = append(needs, rankFault.each(computeHostSteps(q.peers)...)...)
 	}
 	return needs
 }

@@ -164,6 +164,7 @@ func serverRemedy(c client.Cause) Step {
 			Action:  "recover the instances",
 			Command: "lockstep servers follow " + c.Cluster + " --wait",
 		},
-		client.CauseNoForecast: {Action: "bring the group and its cluster to the same site"},
+		client.CauseComputeHostDown: computeHostRemedy(),
+		client.CauseNoForecast:      {Action: "bring the group and its cluster to the same site"},
 	}[c.Code]
 }

@@ -120,6 +120,8 @@ func outageSteps(cl client.Cluster) []Step {
 		return nil
 	case cl.Held:
 		return []Step{heldClusterStep(cl)}
+	case awaitsTakeOver(cl):
+		return []Step{{Level: Bad, Problem: whyDown(cl), Action: "wait for that, and check again", Command: "lockstep status"}}
 	case cl.Down() || isActiveSiteLost(cl):
 		return withHostsOffAlternative(cl, failoverStep(cl))
 	}

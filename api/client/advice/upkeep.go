@@ -18,10 +18,10 @@ const (
 	firstFormatWithUpkeep = 4 // the log format of the first release that reports its upkeep
 )
 
-// Upkeep returns the steps for expiring certificates, missing state backups, and access policies that differ
-// between nodes. Without a quorum, it returns only what may be the cause.
+// Upkeep returns the steps for expiring certificates, missing state backups, access policies that differ
+// between nodes, and problems with Keystone. Without a quorum, it returns only what may be the cause.
 func Upkeep(peers []client.Peer) []Step {
-	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers))
+	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers), accessSteps(peers))
 	if !votesOf(peers).Quorum() {
 		return slices.DeleteFunc(steps, func(s Step) bool { return s.Level != Bad })
 	}

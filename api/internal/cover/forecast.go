@@ -7,15 +7,17 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
 // forecast is what would become of Nova's servers in the forced failover of each site.
 type forecast struct {
-	servers  map[string]*servers.Server // by id
-	verdicts map[trip]*servers.Verdict
-	warnings []string
-	missing  client.Cause // why there is no forecast
+	servers    map[string]*servers.Server // by id
+	verdicts   map[trip]*servers.Verdict
+	isHostDown func(name string) bool // set together with servers
+	warnings   []string
+	missing    client.Cause // why there is no forecast
 }
 
 // trip is the way of one server to a target of a cluster.
@@ -56,6 +58,10 @@ func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error
 		}
 	}
 	f.servers = survey.Servers()
+	f.isHostDown = survey.IsHostDown
+	if down := survey.DownHosts(); len(down) > 0 {
+		f.warnings = append(f.warnings, advice.DownComputeHosts(down))
+	}
 	return f, nil
 }
 

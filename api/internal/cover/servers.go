@@ -91,6 +91,14 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 			}
 		}
 	}
+	if known := f.servers[id]; known != nil && f.isHostDown(known.Host) {
+		s.Causes = append(s.Causes, client.Cause{
+			Code:    client.CauseComputeHostDown,
+			Verdict: client.Unprotected,
+			Message: "the compute host is down, which alone starts no failover",
+			Detail:  "host " + known.Host,
+		})
+	}
 	s.Verdict = worst(s.Causes)
 	return s
 }

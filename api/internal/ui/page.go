@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
@@ -138,6 +139,9 @@ func (h *Handlers) Refuse(x *web.Exchange, f *web.Fault) {
 		r.Next, r.Failed = own(x.Query.Get("next")), true
 	case x.Request.Method == http.MethodGet:
 		r.Next = x.Request.URL.RequestURI()
+	}
+	if f.Code == client.CodeIdentity { // the session is of no use now, but an emergency token would be
+		r.Failed = true
 	}
 	r.LogIn = r.Failed || f.Status == http.StatusUnauthorized || f.Status == http.StatusForbidden
 	if err := h.render(x, f.Status, "refused", r); err != nil {

@@ -218,7 +218,7 @@ func TestLogInWithKeystone(t *testing.T) {
 	t.Parallel()
 	keystone, _ := apitest.FakeKeystone(t, apitest.EveryRole())
 	b := newBrowser(t, apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.Authenticator = keystone }).Handler())
-	wantText(t, b.open("/ui", nil), `name="password"`, `name="project"`, "Use a token of Keystone")
+	wantText(t, b.open("/ui", nil), `name="password"`, `name="project"`, "or a Keystone token")
 	form := url.Values{"user": {"reader"}, "password": {"wrong"}, "project": {"storage"}, "domain": {"Default"}}
 	if page := b.open("/ui/login", form); page.Status != http.StatusUnauthorized || b.cookies != nil {
 		t.Errorf("a wrong password: %d, cookies %v", page.Status, b.cookies)

@@ -96,7 +96,7 @@ func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 			return x.Unauthorized()
 		}
 		if err != nil {
-			return web.NewFault(http.StatusServiceUnavailable, "Keystone does not answer.")
+			return web.NewFault(http.StatusServiceUnavailable, "Keystone does not answer. Log in with an emergency token.")
 		}
 	}
 	switch {

@@ -92,6 +92,21 @@ func TestProtectionJoinsTheVerdictsOnVolumesAndServers(t *testing.T) {
 	wantServers(t, must(c.Protection(t.Context(), client.ProtectionQuery{Search: "web"}, time.Minute)), map[string]string{"web": "unprotected not_measured old_connection"})
 }
 
+func TestAnInstanceOnADeadComputeHostIsAtRisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, nova := mixedCloud(t)
+		nova.Kill("c1")
+		<-time.After(5 * time.Minute)
+		c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) { cfg.Compute = nova }))
+		p := must(c.Protection(t.Context(), client.ProtectionQuery{Search: "web"}, time.Minute))
+		wantServers(t, p, map[string]string{"web": "unprotected host_down compute_host_down"})
+		if !strings.Contains(fmt.Sprint(p.Warnings), "1 compute host down: c1") {
+			t.Errorf("got the warnings %q", p.Warnings)
+		}
+	})
+}
+
 func TestAServerThatWasNotCheckedIsNeverProtected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -128,8 +128,17 @@ func (x *Exchange) callerOf(shown auth.Request) (auth.Caller, error) {
 	return auth.Caller{}, errors.New("there is no token")
 }
 
-// Credential returns what authenticated the caller, as the value of X-Auth-Token.
+// Credential returns the X-Auth-Token with which other OpenStack services are asked for the caller. They
+// get an invalid one in place of an emergency token, because an empty one selects the node's own account.
 func (x *Exchange) Credential() string {
+	if auth.IsLocalToken(x.shown.Token) {
+		return "none"
+	}
+	return x.RelayCredential()
+}
+
+// RelayCredential returns what authenticated the caller, as the X-Auth-Token for another node.
+func (x *Exchange) RelayCredential() string {
 	if x.TrustsClients() && x.User != "" {
 		return x.User + ":" + x.Project
 	}
@@ -210,6 +219,10 @@ func unavailable(why error) error {
 	message := "Keystone is temporarily unavailable." // scripts match these words of keystonemiddleware
 	if errors.Is(why, auth.ErrBusy) {                 // the request never reached Keystone
 		message = "Too many tokens are being checked. Repeat the request in a few seconds."
+	}
+	if errors.Is(why, auth.ErrServiceAccount) {
+		message = "Keystone does not accept Lockstep's service account, so no token can be checked. " +
+			"An operator must correct its password, its roles or auth.keystone: see the node's log."
 	}
 	return &Fault{Status: http.StatusServiceUnavailable, Code: codeIdentity, Message: message}
 }

@@ -65,7 +65,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return errors.Join(err, process.Close())
 	}
 	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
-	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept.snapshots, known))
+	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
@@ -163,6 +163,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
 			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
+			DriverEnded: driverEnded(cfg, backend.Name),
 			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
 			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
 			ContactFile: driverFile(cfg, backend.Name, ".contact"), ImageCache: fsm.ImageCache{Images: backend.ImageCache.Images, GiB: int64(backend.ImageCache.Size)},
@@ -183,6 +184,7 @@ type records struct {
 	traces    *tracing.Tracing
 	keys      *seal.Ring
 	servers   *serverCheck
+	compute   *computeHostMonitor
 	notices   *notify.Sender
 }
 
@@ -192,6 +194,7 @@ func (r records) addTo(parts *lifecycle, secure *security) {
 	parts.add("traces", r.traces.Run)
 	parts.add("keys", r.keys.Run)
 	parts.add("servers", r.servers.Run)
+	parts.add("compute hosts", r.compute.Run)
 	parts.add("notifications", r.notices.Run)
 }
 
@@ -201,6 +204,7 @@ func newRecords(cfg config.Config, release string, process *raftnode.Process, pe
 		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
 		seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
 		&serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
+		&computeHostMonitor{nova: around.compute(), logger: logger.Named("nova")},
 		notify.New(cfg, process, logger.Named("notifications")),
 	}
 }

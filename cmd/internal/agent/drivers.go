@@ -106,6 +106,11 @@ func withCause(path string, err error) error {
 // lockOf returns the file that the processes of a backend's driver hold.
 func lockOf(cfg config.Config, backend string) string { return driverFile(cfg, backend, ".lock") }
 
+// driverEnded returns the check that no process of a backend's driver is left.
+func driverEnded(cfg config.Config, backend string) func() bool {
+	return func() bool { return process.Ended(lockOf(cfg, backend)) }
+}
+
 // driverFile returns the path of a backend's file in the data directory.
 func driverFile(cfg config.Config, backend, suffix string) string {
 	return filepath.Join(cfg.DataDir, "drivers", url.PathEscape(backend)+suffix)

@@ -39,7 +39,7 @@ func readPolicies(files auth.PolicyFiles) (policies *auth.Policies, empty bool, 
 
 // FileWarnings returns what the agent would warn of in the files that [CheckFiles] accepts.
 func FileWarnings(cfg config.Config) []string {
-	warnings := stagingWarnings(cfg)
+	warnings := append(stagingWarnings(cfg), ignoredTokenWarnings(cfg.Auth)...)
 	policies, empty, err := readPolicies(cfg.Auth.PolicyFiles())
 	if err != nil {
 		return warnings

@@ -11,10 +11,15 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
 )
 
-// ownUpkeep returns the function that tells of this node's backups, certificates and policies.
-func ownUpkeep(secure *security, saved *snapshots, known *users) func() client.Upkeep {
+// ownUpkeep returns the function that builds this node's report for the status.
+func ownUpkeep(secure *security, kept records, known *users) func() client.Upkeep {
 	return func() client.Upkeep {
-		u := client.Upkeep{Backups: saved.condition(time.Now()), Policies: known.policyCondition()}
+		u := client.Upkeep{
+			Backups:          kept.snapshots.condition(time.Now()),
+			Policies:         known.policyCondition(),
+			Access:           known.accessCondition(),
+			DownComputeHosts: kept.compute.downHosts(),
+		}
 		if secure.certificates != nil {
 			for _, e := range secure.certificates.Expiries() {
 				u.Certificates = append(u.Certificates, e.Reported())

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
@@ -42,6 +43,9 @@ func openUsers(node config.Config, logger hclog.Logger) (*users, error) {
 	if len(cfg.Admins) > 0 {
 		u.admin = func(user string) bool { return slices.Contains(cfg.Admins, user) }
 	}
+	for _, warning := range ignoredTokenWarnings(cfg) {
+		logger.Warn("no emergency access", "reason", warning)
+	}
 	errAuthenticator := u.openAuthenticator(cfg)
 	u.cloud, errCloud = openCloud(node, u.authenticator)
 	return u, errors.Join(errPolicies, errAuthenticator, errCloud)
@@ -50,14 +54,21 @@ func openUsers(node config.Config, logger hclog.Logger) (*users, error) {
 func (u *users) openAuthenticator(cfg config.Auth) error {
 	switch cfg.Mode {
 	case config.ModeTokens:
-		tokens, err := auth.OpenTokens(cfg.Tokens, secretfile.Read)
+		tokens, err := u.openTokens(cfg.Tokens)
 		if err != nil {
 			return fmt.Errorf("auth.tokens: %w", err)
 		}
 		u.authenticator = tokens
-		u.sources = append(u.sources, reload.Source{Name: "tokens", Files: []string{cfg.Tokens}, Load: tokens.Load})
 	case config.ModeKeystone:
-		keystone, err := openKeystone(cfg.Keystone)
+		var emergency *auth.Tokens
+		if cfg.EmergencyTokens != "" {
+			var err error
+			emergency, err = u.openTokens(cfg.EmergencyTokens)
+			if err != nil {
+				return fmt.Errorf("auth.emergency_tokens: %w", err)
+			}
+		}
+		keystone, err := openKeystone(cfg.Keystone, emergency)
 		if err != nil {
 			return fmt.Errorf("auth.keystone.%w", err)
 		}
@@ -66,7 +77,38 @@ func (u *users) openAuthenticator(cfg config.Auth) error {
 	return nil
 }
 
-func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
+// openTokens reads a token file, and has it reloaded when it changes.
+func (u *users) openTokens(path string) (*auth.Tokens, error) {
+	tokens, err := auth.OpenTokens(path, secretfile.Read)
+	if err != nil {
+		return nil, err
+	}
+	u.sources = append(u.sources, reload.Source{Name: "tokens", Files: []string{path}, Load: tokens.Load})
+	return tokens, nil
+}
+
+// accessCondition returns what is wrong with the access to a node that uses Keystone.
+func (u *users) accessCondition() client.Access {
+	keystone, ok := u.authenticator.(*auth.Keystone)
+	if !ok {
+		return client.Access{}
+	}
+	access := client.Access{NoEmergencyToken: !keystone.HasEmergencyAccess()}
+	if err := keystone.AccountError(); err != nil {
+		access.AccountError = err.Error()
+	}
+	return access
+}
+
+// ignoredTokenWarnings warns of a token file that an operator may take for emergency access.
+func ignoredTokenWarnings(cfg config.Auth) []string {
+	if cfg.Mode != config.ModeKeystone || cfg.Tokens == "" || cfg.EmergencyTokens != "" {
+		return nil
+	}
+	return []string{"auth.tokens has no effect with Keystone: review the file, and name it in auth.emergency_tokens"}
+}
+
+func openKeystone(cfg config.Keystone, emergency *auth.Tokens) (*auth.Keystone, error) {
 	key, path := "password_file", cfg.PasswordFile
 	if cfg.CredentialSecretFile != "" {
 		key, path = "application_credential_secret_file", cfg.CredentialSecretFile
@@ -89,5 +131,6 @@ func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
 		UserID: cfg.UserID, UserDomainID: cfg.UserDomainID, ProjectID: cfg.ProjectID, ProjectDomainID: cfg.ProjectDomainID,
 		CredentialID: cfg.CredentialID, CredentialName: cfg.CredentialName, ServiceRoles: cfg.ServiceRoles,
 		Roles: roles, SystemRoles: cfg.SystemRoles, TTL: cfg.CacheTTL, Size: cfg.CacheSize, HTTP: &http.Client{Transport: transport},
+		EmergencyTokens: emergency,
 	})
 }

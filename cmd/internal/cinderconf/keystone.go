@@ -10,8 +10,9 @@ import (
 
 // Auth authenticates users at the Keystone that Cinder uses, and has its policy.
 type Auth struct {
-	Mode     string   `yaml:"mode,omitempty"`
-	Keystone Keystone `yaml:"keystone,omitempty"`
+	Mode            string   `yaml:"mode,omitempty"`
+	EmergencyTokens string   `yaml:"emergency_tokens,omitempty"` // Cinder has none, so the caller sets it
+	Keystone        Keystone `yaml:"keystone,omitempty"`
 
 	Policies           string   `yaml:"policies,omitempty"`
 	PolicyDirs         []string `yaml:"policy_dirs,omitempty"`

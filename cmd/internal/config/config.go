@@ -123,6 +123,10 @@ type Auth struct {
 	Tokens   string   `yaml:"tokens"`   // file of tokens
 	Policies string   `yaml:"policies"` // file of policies; empty: the default ones
 
+	// EmergencyTokens is the file of the tokens that are valid beside Keystone's. It is not Tokens,
+	// because a configuration may still name a file there that Keystone mode has always ignored.
+	EmergencyTokens string `yaml:"emergency_tokens"`
+
 	PolicyDirs         []string `yaml:"policy_dirs"`          // directories of further files of policies, which are read later
 	EnforceNewDefaults bool     `yaml:"enforce_new_defaults"` // false also allows what Cinder's deprecated defaults do
 

@@ -32,6 +32,7 @@ func (c *Config) takeEnvironment(path string) []error {
 	e.path("tls.ca", &c.TLS.CA)
 	e.path("gossip.key_file", &c.Gossip.KeyFile)
 	e.path("auth.tokens", &c.Auth.Tokens)
+	e.path("auth.emergency_tokens", &c.Auth.EmergencyTokens)
 	e.path("tls.cert", &c.TLS.Cert)
 	e.path("tls.key", &c.TLS.Key)
 	e.path("api.cert", &c.API.Cert)

@@ -48,6 +48,7 @@ auth:
   # users have admin.
   admins: []
   tokens: ""                # token file, as in /etc/lockstep/tokens.yaml
+  emergency_tokens: ""      # with keystone: token file that also works while Keystone is down
   policies: ""              # file of policies that replace some of 'lockstep policy list'
   # That may be Cinder's policy.yaml or policy.json. The files of these directories follow it.
   policy_dirs: []           # as in [/etc/lockstep/policy.d]

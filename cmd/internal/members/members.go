@@ -113,6 +113,16 @@ func (m *Members) serves(node, cluster string) (serves bool) {
 	return serves
 }
 
+// isStandby reports whether a node's service in the cluster is a standby.
+func (m *Members) isStandby(node, cluster string) bool {
+	for svc := range m.process.Applied().Members(cluster) {
+		if svc.Node == node {
+			return svc.IsStandby()
+		}
+	}
+	return false
+}
+
 // Space returns the size and the free space of the site in use, in GiB, as this node's
 // service in a cluster last measured them. A value below zero is unknown.
 func (m *Members) Space(cluster string) (total, free float64) {

@@ -82,6 +82,9 @@ func (q question[Q, A]) askAny(ctx context.Context, cluster string, about Q) (A,
 		return answer, unknown
 	}
 	for _, p := range others {
+		if q.members.isStandby(p.ID, cluster) {
+			continue // its refusal would hide the error of the active member
+		}
 		answer, err = q.ask(ctx, p, about)
 		if err == nil {
 			break

@@ -46,7 +46,8 @@ func (u *Upkeep) Of(node string) *client.Upkeep {
 	if !ok {
 		return nil
 	}
-	now := &client.Upkeep{Backups: told.Backups, Policies: told.Policies}
+	now := new(told)
+	now.Certificates = nil
 	for _, c := range told.Certificates {
 		now.Certificates = append(now.Certificates, tlsfiles.Expiry{Use: c.Use, Until: c.Until}.Reported())
 	}

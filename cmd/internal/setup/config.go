@@ -14,6 +14,9 @@ import (
 // cephDriver is where its package installs the driver for Ceph.
 const cephDriver = "/usr/libexec/lockstep/lockstep-driver-rbd"
 
+// InstalledTokens is the token file of a node whose folder has been installed.
+const InstalledTokens = ConfigDir + "/" + tokensFile
+
 // installed returns the path under which a node finds a file of its folder.
 func (d *Deployment) installed(n Node, name string) string {
 	if d.Local {
@@ -49,7 +52,7 @@ func (d *Deployment) configuration(n Node) []byte {
 		line("bootstrap_expect: %d", len(founders))
 	}
 	line("tls: {ca: %q, cert: %q, key: %q}", in(caFile), in(n.Name+".pem"), in(n.Name+"-key.pem"))
-	line("auth: {mode: tokens, tokens: %q}", in(tokensFile))
+	line("auth: {mode: tokens, tokens: %[1]q, emergency_tokens: %[1]q}", in(tokensFile))
 	line("api: {listen: %q}", n.api())
 	line("raft: {listen: %q}", n.raft())
 	line("gossip: {listen: %q, key_file: %q, join: [%s]}", n.gossip(), in("gossip.key"), strings.Join(join, ", "))

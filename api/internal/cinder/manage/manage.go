@@ -42,6 +42,9 @@ func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error)
 	} else {
 		svc, known = memberUp(x.State, kit.WithoutPool(cluster), x.Local(kit.WithoutPool(cluster)), up)
 	}
+	if svc.IsStandby() {
+		svc, known = memberUp(x.State, svc.Cluster, "", up)
+	}
 	cl, _ := x.State.Cluster(svc.ClusterName())
 	disabled := svc.Disabled && (svc.Cluster == "" || cl.Disabled)
 	switch {
@@ -61,8 +64,8 @@ func memberUp(state *fsm.State, cluster, local string, up map[string]web.Presenc
 	cl, _ := state.Cluster(cluster)
 	best := 0
 	for svc := range state.Members(cluster) {
-		if svc.Cluster != cluster {
-			continue // a standalone service
+		if svc.Cluster != cluster || svc.IsStandby() {
+			continue // a standalone service, or one without a driver
 		}
 		fit := 1
 		for i, good := range []bool{svc.Host == local, web.ProblemOf(state, &cl, &svc) == "", up[svc.Host].Up} { //mutant:adopted-by-the-broken

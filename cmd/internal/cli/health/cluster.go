@@ -114,7 +114,7 @@ func printMembers(w *term.Screen, cl client.Cluster) {
 		if m.Age != "" {
 			since = m.Age + " ago"
 		}
-		if m.Reported.Epoch > 0 {
+		if m.Reported.ActiveBackendID != "" {
 			reported = term.EpochAt(m.Reported.Epoch, m.Reported.ActiveBackendID)
 		}
 		status := "enabled"

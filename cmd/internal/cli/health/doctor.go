@@ -211,7 +211,7 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 			}
 			f := doctor.Finding{Check: "service", Result: doctor.Sound, Message: fmt.Sprintf("%s is %s", m.Host, m.State)}
 			switch m.State {
-			case client.StateCurrent:
+			case client.StateCurrent, client.StateStandby:
 			case client.StateUnknown:
 				f.Result, f.Message = doctor.Broken, f.Message+", because no leader answers"
 			case client.StateError:

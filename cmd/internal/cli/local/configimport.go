@@ -12,7 +12,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -84,6 +86,11 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 	if err != nil {
 		return err
 	}
+	if converted.Auth != nil && converted.Auth.Mode == config.ModeKeystone {
+		path, note := emergencyTokenFile(secrets, converted.Files)
+		converted.Auth.EmergencyTokens = path
+		notes = append(notes, note)
+	}
 	out, err := converted.YAML()
 	if err != nil {
 		return err
@@ -106,6 +113,23 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 		return errors.Join(removeFiles(created), fmt.Errorf("print: %w: send the output elsewhere, and import again", err))
 	}
 	return nil
+}
+
+// emergencyTokenFile returns the file for auth.emergency_tokens, and what the operator must know about it.
+// It prefers the installed file from 'lockstep init'. If there is no file yet, it adds an empty one to files.
+func emergencyTokenFile(secrets string, files map[string]string) (path, note string) {
+	own := filepath.Join(secrets, "emergency-tokens.yaml")
+	candidates := []string{own}
+	if filepath.Dir(secrets) == setup.ConfigDir {
+		candidates = []string{setup.InstalledTokens, own}
+	}
+	for _, candidate := range candidates {
+		if _, err := os.Stat(candidate); err == nil {
+			return candidate, "the tokens in " + candidate + " work beside Keystone: review them with 'lockstep token list'"
+		}
+	}
+	files[own] = "tokens:\n"
+	return own, "operators need an emergency token while Keystone is down: add one from 'lockstep token create' to " + own
 }
 
 // writeSecrets creates the files of secrets. It replaces none, and accepts an equal one. It returns those that it has

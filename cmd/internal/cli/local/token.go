@@ -37,7 +37,8 @@ func tokenCreateCommand(a *term.App) *cobra.Command {
 		Use: "create --user NAME --role ROLES", Short: "Create a token, and its entry for the token file", Args: cobra.NoArgs,
 		Long: `Create a token and print it once, with its entry for the token file. Add the entry
 below "tokens:" in the file that auth.tokens names, on every node. Nodes reload the
-file by themselves. The entry holds only a hash; the token cannot be recovered from it.`,
+file by themselves. The entry holds only a hash; the token cannot be recovered from it.
+With Keystone, the file is the one that auth.emergency_tokens names.`,
 		RunE: func(*cobra.Command, []string) error {
 			var expires time.Time
 			if days < 0 {

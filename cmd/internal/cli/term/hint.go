@@ -14,6 +14,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
@@ -65,6 +66,9 @@ func (a *App) advice(err error, command string) string {
 	if errors.Is(err, context.Canceled) {
 		return ""
 	}
+	if a.failedAtKeystone(err) {
+		return "an emergency token works without Keystone: pass it with --token-file or " + tokenVariable
+	}
 	if without, ok := errors.AsType[*Leaderless](err); ok && without.refused {
 		return "the other nodes may have a leader: ask another node with --addr or " + AddressVariable
 	}
@@ -78,6 +82,14 @@ func (a *App) advice(err error, command string) string {
 		return a.adviceOn(refused, command)
 	}
 	return ""
+}
+
+// failedAtKeystone reports whether the caller got no Keystone token, or a node could not check it.
+func (a *App) failedAtKeystone(err error) bool {
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		return cmp.Or(refused.Cause, refused.Code) == client.CodeIdentity && !auth.IsLocalToken(a.Token)
+	}
+	return errors.Is(err, errKeystoneLogin)
 }
 
 // adviceOnReaching returns the hint for a request that no node answered. A node that is up

@@ -62,6 +62,8 @@ func (a *App) Credentials(ctx context.Context) error {
 // UsesKeystone reports whether the caller's environment has a Keystone login.
 func UsesKeystone() bool { return os.Getenv("OS_CLOUD") != "" || os.Getenv("OS_AUTH_URL") != "" }
 
+var errKeystoneLogin = errors.New("log in to Keystone")
+
 // keystoneTimeout bounds a login at Keystone.
 const keystoneTimeout = 10 * time.Second
 
@@ -75,7 +77,7 @@ func (a *App) logIn(ctx context.Context) (token string, err error) {
 		token, err = settings.LogIn(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("log in to Keystone: %w", err)
+		return "", fmt.Errorf("%w: %w", errKeystoneLogin, err)
 	}
 	return token, nil
 }

@@ -167,7 +167,7 @@ func chooseIn(x *kit.Exchange, cluster string, up map[string]web.Presence) strin
 func ServingIn(state *fsm.State, cl *fsm.Cluster, up map[string]web.Presence) []string {
 	var hosts []string
 	for svc := range state.Members(cl.Name) {
-		if up[svc.Host].Up && !svc.Disabled && web.ProblemOf(state, cl, &svc) == "" {
+		if up[svc.Host].Up && !svc.Disabled && !svc.IsStandby() && web.ProblemOf(state, cl, &svc) == "" {
 			hosts = append(hosts, svc.Host)
 		}
 	}

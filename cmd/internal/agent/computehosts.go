@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+)
+
+const (
+	computeHostInterval = 15 * time.Second // between two requests to Nova, and for an answer
+	maxDownHosts        = 1000             // bounds the report that nodes exchange
+)
+
+// computeHostMonitor polls Nova for dead compute hosts, so that no status request waits for Nova.
+type computeHostMonitor struct {
+	nova   servers.Compute // nil without Nova
+	logger hclog.Logger
+
+	mu   sync.Mutex
+	down []string
+}
+
+// Run polls until ctx ends.
+func (m *computeHostMonitor) Run(ctx context.Context) error {
+	for range ticks.Every(ctx, computeHostInterval) {
+		if m.nova != nil {
+			m.pollNova(ctx)
+		}
+	}
+	return nil
+}
+
+// pollNova keeps no earlier result after an error, because those hosts may be back.
+func (m *computeHostMonitor) pollNova(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, computeHostInterval)
+	defer cancel()
+	hosts, err := m.nova.Hosts(ctx)
+	if err != nil {
+		m.logger.Debug("compute hosts not listed", "error", err)
+	}
+	down := servers.DownHosts(hosts)
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.down = down[:min(len(down), maxDownHosts)]
+}
+
+func (m *computeHostMonitor) downHosts() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.down
+}
