@@ -38,20 +38,14 @@ func TestTheOpenStackGuideWorksAsWritten(t *testing.T) {
 		edited := regexp.MustCompile(`(?m)^auth:.*\n`).ReplaceAllLiteralString(original[n.Name], settings)
 		r.reconfigure(n, edited, r.commands("openstack.md", "2. Configure the nodes"))
 	}
-	out, err := r.try(". prod/operator.env; lockstep status")
-	if err == nil {
-		t.Errorf("the guide says that the token of operator.env stops working:\n%s", out)
-	}
 
-	out = r.shell(r.commands("openstack.md", "3. Log in with Keystone") + r.commands("openstack.md", "Verify"))
+	out := r.shell(r.commands("openstack.md", "3. Log in with Keystone") + r.commands("openstack.md", "Verify"))
 	if want := r.snippet("openstack.md", "Verify"); !strings.Contains(out, want) {
 		t.Errorf("got:\n%s\nthe guide shows:\n%s", out, want)
 	}
 
-	// The token that the script issues for Prometheus can read the metrics.
-	r.shell(session + r.commands("monitoring.md", "With Keystone"))
-	r.shell(r.snippet("monitoring.md", "With Keystone"))
-	r.shell(`curl --fail -H "Authorization: Bearer $(cat lockstep.token)" https://` + r.Nodes[0].API + "/metrics")
+	r.checkWrongPassword()
+	r.checkOutage()
 
 	// The zone settings are valid within a backend, which is the last entry of the file.
 	zones := regexp.MustCompile(`(?m)^\b`).ReplaceAllString(r.snippet("openstack.md", "Availability zones"), "    ")
@@ -92,7 +86,6 @@ func newReader(t *testing.T) *reader {
 		"volumes.example.org", balancer,
 		":443", balancer,
 		"/etc/haproxy", r.Dir,
-		"/etc/prometheus", r.Dir,
 		"user haproxy", "",
 		"group haproxy", "",
 		"sudo install -o lockstep", "install",
@@ -190,6 +183,7 @@ func (r *reader) try(script string) (string, error) {
 		"PATH=" + filepath.Dir(r.Program) + ":" + os.Getenv("PATH"),
 		"CURL_CA_BUNDLE=" + r.Path("prod/tls/ca.pem"),
 		"KEYSTONE_URL=" + os.Getenv("KEYSTONE_URL"),
+		"KEYSTONE_PID=" + os.Getenv("KEYSTONE_PID"),
 		"KEYSTONE_PASSWORD=" + os.Getenv("KEYSTONE_PASSWORD"),
 	}
 	out, err := cmd.CombinedOutput()

@@ -67,7 +67,7 @@ argument_specs:
         description: The command lockstep on the controller.
         type: str
       lockstep_login:
-        description: Shell file on the controller that exports an administrator's credentials. With Keystone, an openrc.
+        description: Shell file on the controller that exports an administrator's credentials. May be an openrc.
         type: str
       lockstep_api_ca:
         description: Authority of the API's certificate, on the controller.
