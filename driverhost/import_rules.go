@@ -10,7 +10,7 @@ import (
 // imported reports whether records have come from Cinder.
 func imported(s *fsm.State) bool { return s.Move().Imported || s.Move().Phase == fsm.MoveChecking }
 
-// sharedCluster returns the cluster as the driver must see it, which is none if no other member opens
+// sharedCluster returns the cluster as the driver must see it, which is empty if no other member opens
 // the driver. An import puts every backend into a cluster, even if its driver is exclusive.
 func (w *worker) sharedCluster(s *fsm.State) string {
 	isSoleMember := imported(s) && len(slices.Collect(s.Members(w.clusterName(s)))) == 1

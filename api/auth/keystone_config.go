@@ -40,7 +40,7 @@ type KeystoneConfig struct {
 	// "service". Letter case counts in none of Keystone's roles.
 	ServiceRoles []string
 
-	// EmergencyTokens are valid beside those of Keystone, whether it is up or not. The default is none.
+	// EmergencyTokens are valid beside those of Keystone, whether it is up or not. They may be nil.
 	EmergencyTokens *Tokens
 
 	TTL  time.Duration // how long to cache an answer; 0 disables the cache

@@ -11,7 +11,7 @@ import (
 // Auth authenticates users at the Keystone that Cinder uses, and has its policy.
 type Auth struct {
 	Mode            string   `yaml:"mode,omitempty"`
-	EmergencyTokens string   `yaml:"emergency_tokens,omitempty"` // Cinder has none, so the caller sets it
+	EmergencyTokens string   `yaml:"emergency_tokens,omitempty"` // set by the caller, not from cinder.conf
 	Keystone        Keystone `yaml:"keystone,omitempty"`
 
 	Policies           string   `yaml:"policies,omitempty"`
