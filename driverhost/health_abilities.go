@@ -25,7 +25,7 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 	w.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
 			now.Ancestry, now.Owners, now.ComputeHosts, now.Pools = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts), settingsOf(pools)
-			now.Blocks, now.Stores, now.NameID, now.ImageCache = can.Blocks, w.cfg.Backups.Offered, can.NameID, w.imageCache(can)
+			now.Blocks, now.Stores, now.NameID, now.ImageCache = can.Blocks, w.offeredStores(s), can.NameID, w.imageCache(can)
 			now.Testify = can.Testify
 		}
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
@@ -33,6 +33,17 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 		}
 	})
 	w.note(func(c *condition) { c.abilities = now })
+}
+
+// offeredStores returns the backup stores, without their zones while the log format lacks those.
+func (w *worker) offeredStores(s *fsm.State) []fsm.BackupStore {
+	stores := slices.Clone(w.cfg.Backups.Offered)
+	if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Stores: stores}}) != nil {
+		for i := range stores {
+			stores[i].Zone = ""
+		}
+	}
+	return stores
 }
 
 func (w *worker) imageCache(can Capabilities) (cache fsm.ImageCache) {

@@ -66,6 +66,11 @@ func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
 			known = append(known, d.snapshot(sn.ID))
 		}
 	}
+	for v := range d.RetainedVolumes() {
+		if cmp.Or(v.Cluster, v.Host) == cluster {
+			known = append(known, d.snapshots(d.VolumeSnapshots(v.ID))...)
+		}
+	}
 	return known
 }
 
@@ -73,7 +78,7 @@ func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
 // adopted.
 func (w *worker) knownVolumes(cluster string) (known []Volume) {
 	s := w.cfg.State.Applied()
-	for _, volumes := range [...]iter.Seq[fsm.Volume]{s.Volumes(0), s.InternalVolumes()} {
+	for _, volumes := range [...]iter.Seq[fsm.Volume]{s.Volumes(0), s.InternalVolumes(), s.RetainedVolumes()} {
 		for v := range volumes {
 			if (v.Cluster == cluster || v.Cluster == "" && v.Host == cluster) && v.Size > 0 {
 				known = append(known, volumeOf(v))

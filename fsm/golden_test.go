@@ -70,6 +70,7 @@ func (l *log) everything(format uint8) {
 	if format > 4 {
 		l.takesOver()
 		l.reportsRecovery()
+		l.retainsVolumes()
 		l.recordsRescueSource()
 	}
 	l.leavesUnfinished(format)

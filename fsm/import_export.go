@@ -90,6 +90,7 @@ func (c CancelExport) apply(s *State, m Meta) error {
 		s.askSurvey(&cl, "", m.Index) // the epoch stays, so a deployment that has moved in since keeps the storage
 		s.putCluster(&cl, m)
 	}
+	s.suspendExpiry(m)
 	s.enter("", c.By, m)
 	return nil
 }

@@ -205,7 +205,9 @@ func volumeKind() recordKind {
 		},
 		ascend: func(s *State, from string, yield func(Record) bool) {
 			s.volumes.Ascend(from, func(_ string, r *record) bool {
-				return r.coldest().role != "" || yield(Record{Volume: new(s.merged(new(r.unpack())))})
+				role := r.coldest().role
+				isInternal := role != "" && role != RoleRetained
+				return isInternal || yield(Record{Volume: new(s.merged(new(r.unpack())))})
 			})
 		},
 		put: func(s *State, r Record) {

@@ -73,6 +73,8 @@ func (r Record) checkValues() error {
 		return r.QoS.check()
 	case r.Group != nil && (r.Group.busy() || r.Group.Status == GroupDeleting):
 		return unfit("status", r.Group.Status)
+	case r.Group != nil && r.Group.Retained:
+		return unfit("retained", true)
 	case r.GroupSnapshot != nil && r.GroupSnapshot.busy():
 		return unfit("status", r.GroupSnapshot.Status)
 	case r.Volume != nil:

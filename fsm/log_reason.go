@@ -441,6 +441,11 @@ const (
 	TwinCopyTaken       Reason = "twin_copy_taken"
 	SampleWithoutDrills Reason = "sample_without_drills"
 
+	// Retention of deleted volumes.
+	VolumeNotRetained      Reason = "volume_not_retained"
+	VolumeBeingPurged      Reason = "volume_being_purged"
+	RetentionPeriodInvalid Reason = "retention_period_invalid"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

@@ -53,6 +53,9 @@ const (
 	archivesDrills   rule = 4 // an old drill stays on record, abridged
 	migratesVolumes  rule = 4 // a restore keeps the storage, the key and the encryption that a volume has now
 	endsGroupRemoval rule = 4 // a restore leaves no group deleting for ever
+
+	retainsVolumes     rule = 5 // a deleted volume may stay recoverable; see volume_retention.go
+	dismissesFailovers rule = 5 // a volume records which failovers its owner has no message about
 )
 
 // has reports whether a rule applies.

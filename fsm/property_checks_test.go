@@ -43,6 +43,7 @@ func (h *history) check(cmd fsm.Command) {
 	h.checkGroups(cmd)
 	h.checkAttached()
 	h.checkCopies()
+	h.checkRetained()
 }
 
 // checkCopies checks that no half-copied volume looks usable, that lists lose no record, and that
@@ -237,7 +238,7 @@ func (h *history) checkOperations() {
 				h.Errorf("%s owes %+v", svc.Host, op)
 			}
 			for _, id := range op.Snapshots {
-				if op.Kind != fsm.OpRetypeVolume {
+				if v, _ := h.s.Volume(op.VolumeID); op.Kind != fsm.OpRetypeVolume && !v.Retained() {
 					owed["snapshot "+id]++
 				}
 			}
@@ -257,7 +258,7 @@ func (h *history) checkOperations() {
 			}
 		}
 	}
-	for _, v := range slices.AppendSeq(slices.Collect(h.s.Volumes(0)), h.s.InternalVolumes()) {
+	for _, v := range everyVolume(h.s) {
 		if n := owed["volume "+v.ID]; (n == 1) != (busy(v.Status, v.Nominal) || v.Copying) || n > 1 {
 			h.Errorf("volume %s is %s with %d unfinished operations", v.ID, v.Status, n)
 		}

@@ -63,6 +63,9 @@ func runHistory(t *testing.T, seed uint64) {
 		l = importedAt(t, "default")
 	}
 	l.replicationGroup("g0", "v0", "v1")
+	if seed%4 == 3 && l.s.Supports(retainAll()) == nil {
+		l.do(retainAll())
+	}
 	if seed%12 == 1 {
 		l.keepsGroups()
 	}

@@ -21,6 +21,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 		s.dropOperation(&op)
 	}
 	r.dropInternalVolumes()
+	r.updateRetained()
 	r.keepGroups()
 	copyOf(s.volumes).Scan(func(_ string, saved *record) bool {
 		v := saved.unpack()
@@ -31,6 +32,8 @@ func (s *State) restoreUsers(from *State, m Meta) {
 		r.keepSnapshot(&sn)
 	}
 	r.keepInternalVolumes()
+	r.keepRetained()
+	r.reconcileRetainedGroups()
 	r.keepGroupSnapshots()
 	r.keepTransfers()
 	r.keepOperations()

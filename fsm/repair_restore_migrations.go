@@ -55,6 +55,7 @@ func (r *restoration) keepHome(v, is *Volume) {
 		return
 	}
 	v.setHome(is.home()) //mutant:restore-undoes-a-migration
+	v.CreatedZone = is.CreatedZone
 	v.MigrationStatus, v.Reference, v.AdminMetadata = is.MigrationStatus, is.Reference, is.AdminMetadata
 	if !is.busy() {
 		v.Status, v.Nominal = is.Status, is.Nominal

@@ -47,6 +47,7 @@ type State struct {
 	backupTable
 	migrationTable
 	autoTable
+	retentionTable
 	operationTable
 	outboxTable
 	requests requests
@@ -96,6 +97,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.moveTable, stays},
 		{&s.runTable, stays},
 		{&s.autoTable, stays},
+		{&s.retentionTable, stays},
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},

@@ -174,6 +174,11 @@ var commands = [...]declaration{
 	153: bounded(theExecutor[PromotionProgressed]).since(5),
 	154: bounded(theService[ReportDriverMode]).since(5),
 	155: bounded(theLeader[TakeOver]).since(5),
+	156: bounded(aUser[SetRetention]).since(5),
+	157: bounded(aUser[UndeleteVolume]).since(5),
+	158: bounded(aUser[PurgeVolume]).since(5),
+	159: bounded(theLeader[PurgeExpired]).since(5),
+	160: bounded(aUser[DismissFailoverMessages]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

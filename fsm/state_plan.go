@@ -75,7 +75,10 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 	if cmd := s.planRuns(cl, o); cmd != nil {
 		return cmd
 	}
-	return s.planMove(cl, o)
+	if cmd := s.planMove(cl, o); cmd != nil {
+		return cmd
+	}
+	return s.planPurge(cl, o.Date)
 }
 
 // planFree frees the locks of a lost member.

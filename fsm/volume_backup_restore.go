@@ -26,6 +26,7 @@ func (c RestoreVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	op := &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}, KeyID: c.KeyID}
+	v.InitialStatus = ""
 	return s.beginOverwrite(v, op, m)
 }
 
@@ -78,6 +79,15 @@ func (s *State) restoreIntoNewVolume(created *Operation, m Meta) {
 	}
 }
 
+// ShownStatus returns the status on which Cinder's clients wait.
+func (v *Volume) ShownStatus() VolumeStatus {
+	isBeingFilled := v.busy() && (v.Status == StatusCreating || v.Status == StatusRestoringBackup)
+	if isBeingFilled && v.InitialStatus != "" {
+		return v.InitialStatus
+	}
+	return v.Status
+}
+
 // BackedUpVolume is what a backup keeps of a volume beside its bytes.
 type BackedUpVolume struct {
 	Name          string     `cbor:"1,keyasint,omitempty"`
@@ -96,6 +106,7 @@ const SourceBackupKey = "src_backup_id"
 // endRestore gives a volume what its backup has kept, by Cinder's rules.
 func endRestore(e *ending) {
 	endOverwrite(e)
+	e.v.InitialStatus = ""
 	if e.why != nil {
 		return
 	}

@@ -60,11 +60,15 @@ func (s *State) storesOf(cluster string) ([]BackupStore, error) {
 }
 
 // storeFor returns the store for a new backup of a volume. It prefers one that names its site, and
-// then one that names any.
-func (s *State) storeFor(v *Volume) (BackupStore, error) {
+// then one that names any. If some stores are in the requested zone, it chooses among those.
+func (s *State) storeFor(v *Volume, zone string) (BackupStore, error) {
 	stores, err := s.storesOf(v.clusterName())
 	if err != nil {
 		return BackupStore{}, err
+	}
+	inZone := slices.DeleteFunc(slices.Clone(stores), func(st BackupStore) bool { return st.Zone != zone })
+	if zone != "" && len(inZone) > 0 {
+		stores = inZone
 	}
 	i := slices.IndexFunc(stores, func(st BackupStore) bool { return slices.Contains(st.For, v.Site) })
 	if i < 0 {

@@ -3,7 +3,6 @@ package fsm_test
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -93,7 +92,7 @@ func (h *history) checkAllocation() {
 			want[[2]string{cl.Name, pool}] = fsm.Allocation{}
 		}
 	}
-	for _, v := range slices.AppendSeq(slices.Collect(h.s.Volumes(0)), h.s.InternalVolumes()) {
+	for _, v := range everyVolume(h.s) {
 		for key, sum := range want {
 			if !v.Uncreated && key[0] == cmp.Or(v.Cluster, v.Host) && (key[1] == "" || key[1] == v.PoolName()) {
 				want[key] = fsm.Allocation{Volumes: sum.Volumes + 1, GiB: sum.GiB + v.Size + growth[v.ID]}

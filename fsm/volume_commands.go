@@ -121,6 +121,9 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
 	v.NameID, v.Origin, v.Role, v.Cached = "", VolumeOrigin{}, "", ""
 	v.RescuedFrom = ""
+	v.Retention = VolumeRetention{}
+	v.MessagesAfter = 0
+	s.recordZones(v, cl)
 	return s.checkKey(v)
 }
 
@@ -150,7 +153,7 @@ func endCreate(e *ending) {
 
 // DeleteVolume requests the deletion of a volume. Host is the member that should do it.
 // The state rejects it for a volume that is reserved or has snapshots, unless Force or
-// Cascade allows that.
+// Cascade allows that. The [RetentionPolicy] may postpone the deletion of its data.
 type DeleteVolume struct {
 	ID      string `cbor:"1,keyasint"`
 	Host    string `cbor:"2,keyasint,omitempty"`
@@ -185,7 +188,16 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	return s.beginAs(v, StatusDeleting, &Operation{Kind: v.deletion(), Host: s.ownerFor(v, c.Host), Snapshots: snapshots}, m)
+	op := &Operation{Kind: v.deletion(), Host: s.ownerFor(v, c.Host), Snapshots: snapshots}
+	if err := s.admitOperation(v, op); err != nil {
+		return err
+	}
+	if s.shouldRetain(v.ID) { //mutant:retention-skipped
+		s.retainVolume(v.ID, m)
+	} else {
+		s.oweAs(v, StatusDeleting, op, m)
+	}
+	return nil
 }
 
 // deletable reports whether a volume of this status can be deleted.

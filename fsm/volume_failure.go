@@ -112,3 +112,10 @@ func (f *Failure) Refusal() *Refusal {
 	}
 	return refuse(ErrConflict, cmp.Or(f.Kind.rules().failure, OperationFailed)).because(f.Why)
 }
+
+// skipFailoverMessages ends a volume's messages about the failovers up to a time. The caller stores the volume.
+func (s *State) skipFailoverMessages(v *Volume, until Time) {
+	if s.has(dismissesFailovers) {
+		v.MessagesAfter = max(v.MessagesAfter, until)
+	}
+}

@@ -54,6 +54,7 @@ type Group struct {
 	Nominal         bool   `cbor:"20,keyasint,omitempty" json:",omitempty" since:"3"` // an administrator set its status: no operation is behind it
 
 	WarningDismissed bool `cbor:"21,keyasint,omitempty" json:",omitempty" since:"5"` // a user has deleted the message of its [GroupWarning]
+	Retained         bool `cbor:"25,keyasint,omitempty" json:",omitempty" since:"5"` // it is deleted, and its volumes have [RoleRetained]
 }
 
 // maxGroupVolumes is how many volumes a group may have. One command deletes all of them,
@@ -91,7 +92,7 @@ func (s *State) Group(id string) (Group, bool) {
 // Groups yields the groups created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Groups(before uint64) iter.Seq[Group] {
-	return newestFirst(s.groupOrder, s.Group, before)
+	return newestFirst(s.groupOrder, s.VisibleGroup, before)
 }
 
 // GroupVolumes returns the ids of the volumes of a group, in order.
@@ -107,7 +108,7 @@ func (s *State) GroupVolumes(id string) []string {
 func (s *State) addGroup(g *Group) {
 	s.groups.Set(g.ID, g)
 	s.groupOrder.Set(g.Index, g.ID)
-	s.count(g.ProjectID, Usage{Groups: 1})
+	s.count(g.chargedProject(), Usage{Groups: 1})
 }
 
 func (s *State) putGroup(g *Group, m Meta) {
@@ -117,7 +118,7 @@ func (s *State) putGroup(g *Group, m Meta) {
 
 func (s *State) dropGroup(g *Group) {
 	s.tellGone(ofGroup, g.ID)
-	s.count(g.ProjectID, Usage{Groups: -1})
+	s.count(g.chargedProject(), Usage{Groups: -1})
 	s.groups.Delete(g.ID)
 	s.groupOrder.Delete(g.Index)
 }
@@ -148,6 +149,15 @@ func (s *State) editGroup(id string) (*Group, error) {
 		return nil, noGroup(id)
 	}
 	return new(*g), nil
+}
+
+// editVisibleGroup is editGroup for the commands of users.
+func (s *State) editVisibleGroup(id string) (*Group, error) {
+	g, err := s.editGroup(id)
+	if err == nil && g.Retained {
+		return nil, noGroup(id)
+	}
+	return g, err
 }
 
 // CreateGroup adds a group to a cluster. Unless the driver keeps groups, the storage learns
@@ -208,6 +218,7 @@ func (s *State) admitGroup(g *Group, m Meta) error {
 	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, s.place(m)
 	g.ProviderData, g.Stored, g.Nominal = "", false, false
 	g.WarningDismissed = false
+	g.Retained = false
 	return nil
 }
 
@@ -238,7 +249,7 @@ type EditGroup struct {
 }
 
 func (c EditGroup) apply(s *State, m Meta) error {
-	g, err := s.editGroup(c.ID)
+	g, err := s.editVisibleGroup(c.ID)
 	if err != nil {
 		return err
 	}
@@ -324,7 +335,7 @@ func (s *State) joinGroup(v *Volume) error {
 	}
 	g, ok := s.groups.Get(v.GroupID)
 	switch {
-	case !ok:
+	case !ok || g.Retained:
 		return noGroup(v.GroupID)
 	case g.Status == GroupDeleting || g.Status == GroupErrorDeleting || g.Status.changing():
 		return groupRefusal(g, GroupTakesNoVolumes, g.Status)
@@ -350,7 +361,7 @@ type ResetGroup struct {
 }
 
 func (c ResetGroup) apply(s *State, m Meta) error {
-	g, err := s.editGroup(c.ID)
+	g, err := s.editVisibleGroup(c.ID)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func (s *State) lacksConsistency(g *Group) bool {
 func (s *State) InconsistentGroups(cluster, group string) []Group {
 	var found []Group
 	for g := range values(s.groups) {
-		if g.Cluster == cluster && (group == "" || g.ID == group) && s.lacksConsistency(&g) {
+		if g.Cluster == cluster && !g.Retained && (group == "" || g.ID == group) && s.lacksConsistency(&g) {
 			found = append(found, g)
 		}
 	}

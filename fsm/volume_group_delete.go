@@ -13,7 +13,7 @@ type DeleteGroup struct {
 }
 
 func (c DeleteGroup) apply(s *State, m Meta) error {
-	g, err := s.editGroup(c.ID)
+	g, err := s.editVisibleGroup(c.ID)
 	if err != nil {
 		return err
 	}
@@ -23,6 +23,10 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 	}
 	if len(volumes) == 0 {
 		s.deleteEmpty(g)
+		return nil
+	}
+	if s.shouldRetainGroup(volumes) {
+		s.retainGroup(g, m)
 		return nil
 	}
 	for i, id := range volumes {
@@ -82,7 +86,7 @@ func (s *State) volumeGone(v *Volume) {
 	}
 	s.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
 	g, ok := s.groups.Get(v.GroupID)
-	if ok && g.Status == GroupDeleting && len(s.GroupVolumes(g.ID)) == 0 {
+	if ok && (g.Status == GroupDeleting || g.Retained) && len(s.GroupVolumes(g.ID)) == 0 {
 		s.deleteEmpty(new(*g))
 	}
 }

@@ -108,7 +108,7 @@ type SetGroupReplication struct {
 }
 
 func (c SetGroupReplication) apply(s *State, m Meta) error {
-	g, err := s.editGroup(c.ID)
+	g, err := s.editVisibleGroup(c.ID)
 	if err != nil {
 		return err
 	}

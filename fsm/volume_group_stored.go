@@ -50,6 +50,7 @@ func (c EndOperation) endGroup(s *State, op *Operation, cl *Cluster, m Meta) {
 		return
 	case c.Error != "":
 		g.Status = GroupError
+		s.undeleteGroup(g) // if its purge has failed, so that somebody can repeat the deletion
 		s.undoMoves(op, m)
 		c.failCopies(s, op, cl, m)
 	case op.hasFlag(removesRecord):

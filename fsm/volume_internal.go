@@ -15,12 +15,15 @@ const (
 	RoleCopy    VolumeRole = "copy"    // at the destination of a [Migration]
 	RoleCache   VolumeRole = "cache"   // holds an image, see [ImageCache]
 	RoleRemains VolumeRole = "remains" // the leader has it deleted as soon as it is within reach
+
+	// RoleRetained marks a deleted volume that is still recoverable. Unlike the others, it keeps its project.
+	RoleRetained VolumeRole = "retained"
 )
 
 // retryDiscard is the pause after a driver has failed to delete remains.
 const retryDiscard = Time(time.Minute / time.Microsecond)
 
-// InternalVolumes yields the volumes that have a role, by id.
+// InternalVolumes yields the volumes that have a role, by id, except [State.RetainedVolumes].
 func (s *State) InternalVolumes() iter.Seq[Volume] {
 	return func(yield func(Volume) bool) {
 		s.internal.Scan(func(id string, _ struct{}) bool {

@@ -98,6 +98,9 @@ func (s *State) dropMigration(volume string) {
 
 // refuseMigrating rejects work on a volume that is about to leave its storage, or that is internal.
 func (s *State) refuseMigrating(v *Volume) error {
+	if v.Retained() {
+		return noVolume(v.ID)
+	}
 	if mg, ok := s.migrations.Get(v.ID); (ok && !mg.Switched) || v.Role != "" { //mutant:volume-changed-while-it-migrates
 		return refuseField(ErrConflict, VolumeMigrating, "volume_id", v.ID)
 	}

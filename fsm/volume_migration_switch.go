@@ -13,6 +13,10 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	source := *v
 	v.takeStorage(other)
 	other.takeStorage(&source)
+	s.setCreationZone(v, s.creationZone(&source))
+	if v.clusterName() != source.clusterName() || !source.Replicated {
+		s.skipFailoverMessages(v, m.At)
+	}
 	v.MigrationStatus = migrated
 	s.swapAttachments(v, other)
 	s.replaceVolume(v, m)

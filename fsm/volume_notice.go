@@ -50,12 +50,12 @@ func (s *State) notice(kind, id string) (n Notice) {
 			s.describeVolume(&n)
 		}
 	case ofSnapshot:
-		if n.Snapshot, ok = pointTo(s.Snapshot(id)); ok {
+		if n.Snapshot, ok = pointTo(s.VisibleSnapshot(id)); ok {
 			v, _ := s.Volume(n.Snapshot.VolumeID)
 			n.Zone, n.Snapshot.ProviderLocation, n.Snapshot.ImageMetadata = s.ZoneOf(&v), "", nil
 		}
 	case ofGroup:
-		if n.Group, ok = pointTo(s.Group(id)); ok {
+		if n.Group, ok = pointTo(s.VisibleGroup(id)); ok {
 			n.Zone, n.Group.ProviderData = s.ZoneOfGroup(n.Group), ""
 		}
 	case ofGroupSnapshot:

@@ -193,14 +193,10 @@ const maxMoved = 1000
 
 // begin records an operation that a member now owes, and gives its volume the status that announces it.
 func (s *State) begin(v *Volume, op *Operation, m Meta) error {
-	return s.beginAs(v, op.Kind.rules().status, op, m)
-}
-
-func (s *State) beginAs(v *Volume, status VolumeStatus, op *Operation, m Meta) error {
 	if err := s.admitOperation(v, op); err != nil {
 		return err
 	}
-	s.oweAs(v, status, op, m)
+	s.oweAs(v, op.Kind.rules().status, op, m)
 	return nil
 }
 

@@ -63,12 +63,13 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 	}
 	site, lost := s.lostAt(v)
 	snapshots, busy := s.snapshotsIn(v.ID)
+	isMigrating := v.Role != RoleRemains && !v.Retained() && s.refuseMigrating(v) != nil
 	switch {
 	case !lost:
 		return refuseField(ErrConflict, VolumeWithinReach, "volume_id", v.ID)
 	case c.Site != site: //mutant:forgotten-within-reach
 		return refuseField(ErrConflict, VolumeLeftElsewhere, "site", c.Site, v.ID, site).allowing(site)
-	case seen.busy() || busy || v.Role != RoleRemains && s.refuseMigrating(v) != nil || s.refuseHeld("", append(snapshots, v.ID)...) != nil:
+	case seen.busy() || busy || isMigrating || s.refuseHeld("", append(snapshots, v.ID)...) != nil:
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
 	case s.attached(v.ID):
 		return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)

@@ -77,17 +77,19 @@ type owner struct{ project, user string }
 // giveVolume gives a volume another owner, and moves its usage there. The caller stores the volume.
 func (s *State) giveVolume(v *Volume, to owner) {
 	u := Usage{Volumes: 1, Gigabytes: v.Size}
-	s.use(v.ProjectID, v.VolumeType, u.negative())
-	s.use(to.project, v.VolumeType, u)
-	v.ProjectID, v.UserID = intern(to.project), intern(to.user)
+	s.use(v.chargedProject(), v.VolumeType, u.negative())
+	v.ProjectID = intern(to.project)
+	v.UserID = intern(to.user)
+	s.use(v.chargedProject(), v.VolumeType, u)
 }
 
 func (s *State) giveSnapshot(id string, to owner, m Meta) {
 	sn, _ := deref(s.snapshots.Get(id))
 	u := Usage{Snapshots: 1, Gigabytes: sn.Size}
-	s.use(sn.ProjectID, s.typeOf(&sn), u.negative())
-	s.use(to.project, s.typeOf(&sn), u)
-	sn.ProjectID, sn.UserID = intern(to.project), intern(to.user)
+	s.chargeSnapshot(&sn, u.negative())
+	sn.ProjectID = intern(to.project)
+	sn.UserID = intern(to.user)
+	s.chargeSnapshot(&sn, u)
 	s.putSnapshot(&sn, m)
 }
 

@@ -40,15 +40,45 @@ type coldestFields struct {
 	providerAuth, providerData string
 	keyID, cached              string
 	rescuedFrom                string
+	lifecycle                  *lifecycleFields // nil if all its fields are empty
 	role                       VolumeRole
 	bootable, multiattach      bool
 	nominal, uncreated         bool
 	copying, partial           bool
 }
 
+// lifecycleFields holds the fields that a volume gets only from a failover, a backup or its deletion.
+type lifecycleFields struct {
+	createdZone, requestedZone string
+	retention                  VolumeRetention
+	messagesAfter              Time
+	initialStatus              VolumeStatus
+}
+
+func packLifecycle(v *Volume) *lifecycleFields {
+	fields := lifecycleFields{v.CreatedZone, v.RequestedZone, v.Retention, v.MessagesAfter, v.InitialStatus}
+	if fields == (lifecycleFields{}) {
+		return nil
+	}
+	return new(fields)
+}
+
+func (f *lifecycleFields) unpackInto(v *Volume) {
+	if f == nil {
+		return
+	}
+	v.CreatedZone = f.createdZone
+	v.RequestedZone = f.requestedZone
+	v.Retention = f.retention
+	v.MessagesAfter = f.messagesAfter
+	v.InitialStatus = f.initialStatus
+}
+
 // packColdest returns the coldest part of v, or nil if all its fields are empty.
 func packColdest(v *Volume) *coldestFields {
-	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
+	lifecycle := packLifecycle(v)
+	if lifecycle == nil &&
+		v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
 		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial &&
 		v.NameID == "" && v.Pool == "" && v.KeyID == "" && v.Role == "" && v.Cached == "" && v.RescuedFrom == "" && v.Origin == (VolumeOrigin{}) {
 		return nil
@@ -58,7 +88,7 @@ func packColdest(v *Volume) *coldestFields {
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
 		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
 		nameID: v.NameID, pool: v.Pool, origin: unique.Make(v.Origin), keyID: v.KeyID, role: v.Role, cached: v.Cached,
-		rescuedFrom: v.RescuedFrom,
+		rescuedFrom: v.RescuedFrom, lifecycle: lifecycle,
 	}
 }
 
@@ -108,6 +138,7 @@ func (r *record) unpack() Volume {
 		v.NameID, v.Pool, v.Origin = more.nameID, more.pool, more.origin.Value()
 		v.KeyID, v.Role, v.Cached = more.keyID, more.role, more.cached
 		v.RescuedFrom = more.rescuedFrom
+		more.lifecycle.unpackInto(&v)
 	}
 	return v
 }

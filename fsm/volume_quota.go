@@ -212,11 +212,11 @@ func (s *State) typeOf(sn *Snapshot) string {
 // eachUse calls fn with the usage of a volume and of each of its snapshots, and with the
 // project that each counts for.
 func (s *State) eachUse(v *Volume, fn func(project string, u Usage)) {
-	fn(v.ProjectID, Usage{Volumes: 1, Gigabytes: v.Size})
+	fn(v.chargedProject(), Usage{Volumes: 1, Gigabytes: v.Size})
 	ids, _ := s.snapshotsIn(v.ID)
 	for _, id := range ids {
 		if sn, ok := s.snapshots.Get(id); ok {
-			fn(sn.ProjectID, Usage{Snapshots: 1, Gigabytes: sn.Size})
+			fn(s.chargedForSnapshot(sn), Usage{Snapshots: 1, Gigabytes: sn.Size})
 		}
 	}
 }

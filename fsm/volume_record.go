@@ -105,6 +105,21 @@ type Volume struct {
 	// RescuedFrom identifies the data from which [RescueVolume] created the volume. The proposer chooses
 	// the value, and no user can change it.
 	RescuedFrom string `cbor:"45,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	// CreatedZone is the zone in which the volume was created. Empty stands for its cluster's home zone.
+	// RequestedZone is the zone that the request named, if the cluster had failed over from that zone.
+	CreatedZone   string `cbor:"50,keyasint,omitempty" json:",omitempty" since:"5"`
+	RequestedZone string `cbor:"51,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	Retention VolumeRetention `cbor:"52,keyasint,omitzero" json:",omitzero" since:"5"` // with [RoleRetained]
+
+	// MessagesAfter hides the messages about failovers that switched up to this time. The owner has
+	// deleted them, or they concern storage that the volume did not use then.
+	MessagesAfter Time `cbor:"53,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	// InitialStatus is what clients see while the volume is created and filled from a backup. Those are
+	// two operations here, and one status in Cinder. See [Volume.ShownStatus].
+	InitialStatus VolumeStatus `cbor:"54,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
@@ -201,7 +216,7 @@ func (s *State) Volumes(before uint64) iter.Seq[Volume] {
 }
 
 // VolumeCount returns the number of the volumes of users.
-func (s *State) VolumeCount() int { return s.volumes.Len() - s.internal.Len() }
+func (s *State) VolumeCount() int { return s.volumes.Len() - s.internal.Len() - s.retained.Len() }
 
 // ReplicatedVolumes yields the volumes of a cluster that a failover promotes, by
 // id.
@@ -239,7 +254,7 @@ func (s *State) addVolume(v *Volume) {
 	r := pack(v)
 	s.store(r)
 	s.indexVolume(v, r)
-	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: 1, Gigabytes: v.Size})
+	s.use(v.chargedProject(), v.VolumeType, Usage{Volumes: 1, Gigabytes: v.Size})
 }
 
 // indexVolume notes a new volume with its group and its cluster.
@@ -250,7 +265,9 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	if v.NameID != "" {
 		s.renamed.Set(childKey(v.NameID, v.ID), v.ID)
 	}
-	if v.Role != "" {
+	if v.Retained() {
+		s.retained.Set(v.expiryKey(), v.ID)
+	} else if v.Role != "" {
 		s.internal.Set(v.ID, struct{}{})
 	}
 	add(s.volumesIn, v.clusterName(), 1)
@@ -268,7 +285,7 @@ func (s *State) putVolume(v *Volume, m Meta) {
 	r := pack(v)
 	if old, ok := s.store(r); ok {
 		if old.size != r.size {
-			s.use(v.ProjectID, v.VolumeType, Usage{Gigabytes: r.size - old.size})
+			s.use(v.chargedProject(), v.VolumeType, Usage{Gigabytes: r.size - old.size})
 		}
 		s.boundVolumes.Delete(old.bound(v.ID))
 		s.noteBound(v.ID, r)
@@ -293,7 +310,7 @@ func (s *State) removeVolume(v *Volume) {
 	if v.NameID != "" {
 		s.renamed.Delete(childKey(v.NameID, v.ID))
 	}
-	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
+	s.use(v.chargedProject(), v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)
 		s.allocate(-1, s.portionOf(old))
@@ -303,6 +320,9 @@ func (s *State) removeVolume(v *Volume) {
 	}
 	s.volumeOrder.Delete(v.Index)
 	s.internal.Delete(v.ID)
+	if v.Retained() {
+		s.retained.Delete(v.expiryKey())
+	}
 	add(s.volumesIn, v.clusterName(), -1)
 }
 

@@ -79,6 +79,9 @@ func (s *State) retype(v *Volume, name string) {
 func endRetype(e *ending) {
 	if e.why == nil {
 		e.retype(e.v, e.op.VolumeType)
+		if !e.v.Replicated {
+			e.skipFailoverMessages(e.v, e.m.At)
+		}
 		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
 		e.storedHere()
 	}

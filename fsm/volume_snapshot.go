@@ -90,7 +90,7 @@ func noSnapshot(id string) error {
 // Snapshots yields the snapshots created before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) Snapshots(before uint64) iter.Seq[Snapshot] {
-	return newestFirst(s.snapshotOrder, s.Snapshot, before)
+	return newestFirst(s.snapshotOrder, s.VisibleSnapshot, before)
 }
 
 // SnapshotsIn yields the snapshots of a cluster that are on its storage or should be, by id.
@@ -166,7 +166,7 @@ func (c DeleteSnapshot) apply(s *State, m Meta) error { return c.begin(s, OpDele
 
 // begin owes the deletion or the release of the snapshot.
 func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
-	seen, ok := s.Snapshot(c.ID)
+	seen, ok := s.VisibleSnapshot(c.ID)
 	if !ok {
 		return noSnapshot(c.ID)
 	}
@@ -217,7 +217,7 @@ func (s *State) addSnapshot(sn *Snapshot) {
 	s.snapshots.Set(sn.ID, sn)
 	s.snapshotOrder.Set(sn.Index, sn.ID)
 	s.snapshotsOf.Set(childKey(sn.VolumeID, sn.ID), struct{}{})
-	s.use(sn.ProjectID, s.typeOf(sn), Usage{Snapshots: 1, Gigabytes: sn.Size})
+	s.chargeSnapshot(sn, Usage{Snapshots: 1, Gigabytes: sn.Size})
 }
 
 func (s *State) putSnapshot(sn *Snapshot, m Meta) {
@@ -233,7 +233,7 @@ func (s *State) dropSnapshot(sn *Snapshot) {
 
 // removeSnapshot drops a snapshot, and leaves its group snapshot as it is.
 func (s *State) removeSnapshot(sn *Snapshot) {
-	s.use(sn.ProjectID, s.typeOf(sn), Usage{Snapshots: -1, Gigabytes: -sn.Size})
+	s.chargeSnapshot(sn, Usage{Snapshots: -1, Gigabytes: -sn.Size})
 	s.forgetFailure(sn.VolumeID, sn.ID)
 	s.snapshots.Delete(sn.ID)
 	s.snapshotOrder.Delete(sn.Index)

@@ -56,7 +56,7 @@ func (c EndOperation) adoptSnapshot(s *State, sn *Snapshot) *Refusal {
 
 // resizeSnapshot changes the size of a snapshot and its usage. The caller stores the snapshot.
 func (s *State) resizeSnapshot(sn *Snapshot, size int64) {
-	s.use(sn.ProjectID, s.typeOf(sn), Usage{Gigabytes: size - sn.Size})
+	s.chargeSnapshot(sn, Usage{Gigabytes: size - sn.Size})
 	sn.Size = size
 }
 

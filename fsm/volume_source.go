@@ -7,7 +7,7 @@ import "cmp"
 func (s *State) checkSource(v *Volume) error {
 	from := v.SourceVolumeID
 	if v.SnapshotID != "" {
-		sn, ok := s.Snapshot(v.SnapshotID)
+		sn, ok := s.VisibleSnapshot(v.SnapshotID)
 		if !ok {
 			return noSnapshot(v.SnapshotID)
 		}

@@ -18,7 +18,8 @@ type volumeTable struct {
 	missed       tree[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
 	adopting     tree[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
 	renamed      tree[string, string]     // name id/volume id -> volume id
-	internal     tree[string, struct{}]   // the ids of the volumes with a role
+	internal     tree[string, struct{}]   // the ids of the volumes with a role, except retained ones
+	retained     tree[string, string]     // cluster/expiry/volume id -> volume id
 	allocated    tree[string, Allocation] // by cluster/pool
 	growing      tree[string, int64]      // volume id -> GiB by which it is being extended
 }
@@ -53,6 +54,7 @@ func (t *volumeTable) copyFrom(s *State) {
 	t.adopting = copyOf(s.adopting)
 	t.renamed = copyOf(s.renamed)
 	t.internal = copyOf(s.internal)
+	t.retained = copyOf(s.retained)
 	t.allocated = copyOf(s.allocated)
 	t.growing = copyOf(s.growing)
 }
@@ -86,7 +88,7 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		s.volumes.Load(r.id, r)
 		s.indexVolume(&v, r)
 		order = append(order, aged{v.Index, r})
-		records, used := clusters.of(r.clusterName()), usage.of([2]string{v.ProjectID, v.VolumeType})
+		records, used := clusters.of(r.clusterName()), usage.of([2]string{v.chargedProject(), v.VolumeType})
 		*records, *used = append(*records, r), used.plus(Usage{Volumes: 1, Gigabytes: v.Size})
 		p := s.portionOf(r)
 		sum := portions.of([2]string{p.cluster, p.pool})

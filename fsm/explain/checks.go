@@ -43,6 +43,8 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return setup(f)
 	case preflight.Consistency:
 		return consistency(f, mode)
+	case preflight.ZoneChange:
+		return zoneChangeWords(f)
 	case preflight.Copies:
 		return copies(f, mode)
 	case preflight.Problems:

@@ -14,6 +14,11 @@ func withJobs(all map[fsm.Reason]string) map[fsm.Reason]string {
 
 //nolint:gochecknoglobals // as sentences
 var jobSentences = map[fsm.Reason]string{
+	// Retention of deleted volumes.
+	fsm.VolumeNotRetained:      "volume {value} is not among the deleted volumes that are retained. List them with: lockstep volume deleted list",
+	fsm.VolumeBeingPurged:      "volume {value} is being purged, and cannot be restored. Other volumes of its group can be restored once it is gone",
+	fsm.RetentionPeriodInvalid: "period must be between 1 second and 365 days, not {value}",
+
 	// Backups of volumes.
 	fsm.VolumeBackupNotFound:      "Backup {value} could not be found.",
 	fsm.VolumeBackupExists:        "backup {value} exists already",

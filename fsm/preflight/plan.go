@@ -76,6 +76,7 @@ func (s subject) planChecks() []planCheck {
 		{name: "replicas", find: subject.checkReplicas, needsTarget: true},
 		{name: "setup", find: subject.checkSetup, needsTarget: true},
 		{name: "consistency", find: subject.checkConsistency, needsTarget: true},
+		{name: "zone", find: subject.checkZone, needsTarget: true},
 	}
 	if s.Idle {
 		return all[:1]

@@ -856,7 +856,7 @@
 - name: release-deletes
   guarantee: data
   rule: the data of a released volume stays on the storage
-  new: 'return s.beginAs(v, StatusUnmanaging, &Operation{Kind: OpDeleteVolume, Host: s.ownerFor(v, c.Host)}, m)'
+  new: 'return s.begin(v, &Operation{Kind: OpDeleteVolume, Host: s.ownerFor(v, c.Host)}, m)'
   tests: [./scripts/sim Histories]
 
 - name: new-leader-trusts-a-demoted-node
@@ -1590,6 +1590,36 @@
   rule: a snapshot keeps its key
   new: '_ = s.snapshots'
   tests: [./fsm EncryptionOfItsType|KeyFollows]
+
+- name: retention-skipped
+  guarantee: G17
+  rule: a deleted volume is retained if the policy says so
+  new: 'if false {'
+  tests: [./fsm RetainedByDefault]
+
+- name: deleted-volume-still-served
+  guarantee: G17
+  rule: a retained volume does not exist for users
+  new: 'if false {'
+  tests: [./fsm GoneForUsers]
+
+- name: live-volume-purged
+  guarantee: G17
+  rule: only a retained volume can be purged
+  new: 'if err != nil {'
+  tests: [./fsm GoneForUsers]
+
+- name: restore-deletes-again
+  guarantee: G17
+  rule: a state restore does not undo an undelete
+  new: '_ = v'
+  tests: [./fsm FateOfRetained]
+
+- name: recovery-purges-an-undeleted-volume
+  guarantee: G17
+  rule: a retained volume does not expire after a recovery
+  new: '_ = r'
+  tests: [./fsm UnknownHistory]
 
 - name: cache-skips-the-signature
   guarantee: access

@@ -1,0 +1,118 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// maxPurges bounds the expired volumes that a cluster deletes at once, so that users' operations need not wait.
+const maxPurges = 16
+
+// PurgeVolume deletes a retained volume and its snapshots from the storage, before the volume expires.
+// Repeating the command while the deletion is under way is harmless.
+type PurgeVolume struct {
+	ID string `cbor:"1,keyasint"`
+}
+
+func (c PurgeVolume) apply(s *State, m Meta) error {
+	v, err := s.editRetained(c.ID)
+	if err != nil || v.busy() {
+		return err
+	}
+	if err := s.checkPurge(v); err != nil {
+		return err
+	}
+	s.setExpiry(v, m.At, m) // so the leader repeats a deletion that fails
+	s.beginPurge(v, 0, m)
+	return nil
+}
+
+// PurgeExpired deletes retained volumes whose retention period has ended. It skips a volume that was
+// undeleted since the leader looked.
+type PurgeExpired struct {
+	IDs []string `cbor:"1,keyasint"`
+}
+
+func (c PurgeExpired) apply(s *State, m Meta) error {
+	begun := 0
+	for _, id := range c.IDs {
+		if v, err := s.editRetained(id); err == nil && s.purgeIsDue(v, m.At) {
+			s.beginPurge(v, begun, m)
+			begun++
+		}
+	}
+	if begun == 0 {
+		return overtaken()
+	}
+	return nil
+}
+
+func (r VolumeRetention) expired(now Time) bool { return r.ExpiresAt != 0 && r.ExpiresAt <= now }
+
+func (s *State) purgeIsDue(v *Volume, now Time) bool {
+	justFailed := v.Status == StatusErrorDeleting && now-v.UpdatedAt <= retryDiscard
+	return v.Retention.expired(now) && !v.busy() && !justFailed && s.checkPurge(v) == nil
+}
+
+// checkPurge returns why no member can delete a retained volume now.
+func (s *State) checkPurge(v *Volume) error {
+	if err := s.refuseLost(v); err != nil {
+		return err
+	}
+	cl, ok := s.clusters.Get(v.clusterName())
+	if !ok || s.ownerFor(v, "") == "" {
+		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
+	}
+	snapshots, err := s.cascade(DeleteVolume{ID: v.ID, Cascade: true})
+	return cmp.Or(err, s.serves(cl), s.refuseHeld("volume_id", append(snapshots, v.ID)...))
+}
+
+// beginPurge owes the deletion of a volume, as the nth operation of this entry.
+func (s *State) beginPurge(v *Volume, n int, m Meta) {
+	v.PreviousStatus = v.Status
+	v.Status = StatusDeleting
+	v.Nominal = false
+	s.putVolume(v, m)
+	s.oweNth(&Operation{
+		Kind:      v.deletion(),
+		VolumeID:  v.ID,
+		Snapshots: s.VolumeSnapshots(v.ID),
+		Cluster:   v.clusterName(),
+		Host:      s.ownerFor(v, ""),
+	}, n, m)
+}
+
+// planPurge returns the purge that is due in a cluster, or nil. It looks only at expired volumes.
+func (s *State) planPurge(cl *Cluster, now Time) Command {
+	if s.retained.Len() == 0 || s.move.Phase != "" || s.serves(cl) != nil {
+		return nil
+	}
+	var due []string
+	underWay := 0
+	eachChild(s.retained, cl.Name, func(_, id string) bool {
+		v, _ := s.stored(id)
+		if v.busy() {
+			underWay++
+		} else if s.purgeIsDue(&v, now) {
+			due = append(due, id)
+		}
+		return v.Retention.expired(now) && len(due)+underWay < maxPurges
+	})
+	if len(due) == 0 {
+		return nil
+	}
+	return PurgeExpired{IDs: due}
+}
+
+func (s *State) setExpiry(v *Volume, at Time, m Meta) {
+	s.putRetention(v, RoleRetained, VolumeRetention{DeletedAt: v.Retention.DeletedAt, ExpiresAt: at}, m)
+}
+
+// suspendExpiry leaves all retained volumes to an operator. The state has missed a part of their
+// history, in which any of them may have been undeleted and put to use again.
+func (s *State) suspendExpiry(m Meta) {
+	for _, seen := range slices.Collect(s.RetainedVolumes()) {
+		v, _, _ := s.editVolume(seen.ID)
+		s.setExpiry(v, 0, m)
+	}
+}
