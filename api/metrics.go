@@ -109,12 +109,24 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	c.votes(out)
 	state := c.server.node.Known() // a view would delay commits, and the drivers' locks could block it
 	gauge(out, "lockstep_volumes", "Volumes in the deployment.", float64(state.VolumeCount()))
+	collectRetained(out, state)
 	for _, phase := range []fsm.MovePhase{fsm.MoveImporting, fsm.MoveChecking, fsm.MoveExporting, fsm.MoveExported} {
 		gauge(out, "lockstep_move", "1 during that phase of a move from Cinder or back, in which users cannot write.", oneIf(state.Move().Phase == phase), "phase", string(phase))
 	}
 	c.clusters(out, state)
 	c.sites(out, state)
 	c.failovers(out, state)
+}
+
+func collectRetained(out chan<- prometheus.Metric, state *fsm.State) {
+	const bytesPerGiB = 1 << 30
+	var volumes, gib float64
+	for v := range state.RetainedVolumes() {
+		volumes++
+		gib += float64(v.Size)
+	}
+	gauge(out, "lockstep_retained_volumes", "Deleted volumes whose data is still kept.", volumes)
+	gauge(out, "lockstep_retained_bytes", "Provisioned size of the deleted volumes whose data is still kept.", gib*bytesPerGiB)
 }
 
 func (c *snapshotCollector) votes(out chan<- prometheus.Metric) {

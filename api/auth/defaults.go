@@ -47,6 +47,7 @@ func operation() []string {
 		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update", "lockstep:drills:create", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
 		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue", "lockstep:jobs:get", "lockstep:jobs:update", "lockstep:auto:arm",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
+		"lockstep:deleted_volumes:get", "lockstep:deleted_volumes:restore", "lockstep:deleted_volumes:purge", "lockstep:retention:set",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
 		"clusters:update",
 		"group:enable_replication", "group:disable_replication", "group:failover_replication",
@@ -141,13 +142,13 @@ func counterparts(policy string) []string {
 		return []string{admin, "clusters:update"}
 	case "lockstep:services:remove":
 		return []string{admin, update}
-	case "lockstep:attachments:get", "lockstep:snapshot", "lockstep:move":
+	case "lockstep:attachments:get", "lockstep:snapshot", "lockstep:move", "lockstep:deleted_volumes:get":
 		return []string{admin, PolicyAllProjects, "volume:get_all"}
-	case "lockstep:lost_writes:rescue":
+	case "lockstep:lost_writes:rescue", "lockstep:deleted_volumes:restore":
 		return []string{admin, "volume_extension:volume_manage"}
 	case "lockstep:backups:forget":
 		return []string{admin, "volume_extension:backup_admin_actions:force_delete"}
-	case "lockstep:volumes:forget", "lockstep:sites:forget":
+	case "lockstep:volumes:forget", "lockstep:sites:forget", "lockstep:deleted_volumes:purge":
 		return []string{admin, "volume:force_delete"}
 	}
 	return []string{admin}

@@ -11,6 +11,7 @@ paths:
   /v1/protection/volumes:
     get:
       summary: List volumes with their protection
+      description: An owner gets the volumes of its own project, without the cluster's name and the driver's words.
       query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, consistency]
       answers: {200: volume_protections}
   /v1/clusters/{name}/lag:

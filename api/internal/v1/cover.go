@@ -40,11 +40,40 @@ func (h *Handlers) listProtection(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, web.FieldFault("marker", text, fmt.Sprintf("marker %q must be the next_volumes of the previous page", web.Cut(text)))
 	}
+	if x.Allowed("lockstep:clusters:get") != nil {
+		return h.listOwnProtection(x, marker)
+	}
 	c, err := h.census(x)
 	if err != nil {
 		return nil, err
 	}
 	return c.Volumes(marker), nil
+}
+
+// listOwnProtection serves a caller who may not see the clusters. It leaves out their names, and the
+// details of causes, which may quote a driver.
+func (h *Handlers) listOwnProtection(x *web.Exchange, marker uint64) (any, error) {
+	if cluster := x.Query.Get("cluster"); cluster != "" {
+		return nil, web.FieldFault("cluster", cluster, "cluster is a filter for operators: omit it")
+	}
+	select {
+	case h.ownersTurn <- struct{}{}:
+		defer func() { <-h.ownersTurn }()
+	case <-x.Context().Done():
+		return nil, fmt.Errorf("wait for other protection queries: %w", x.Context().Err())
+	}
+	c, err := h.census(x)
+	if err != nil {
+		return nil, err
+	}
+	page := c.Volumes(marker)
+	for i := range page.Volumes {
+		v := &page.Volumes[i]
+		v.Cluster = ""
+		v.Cause.Cluster = ""
+		v.Cause.Detail = ""
+	}
+	return page, nil
 }
 
 // census reads the query, and gathers the evidence about its clusters.

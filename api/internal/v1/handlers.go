@@ -103,6 +103,9 @@ type Handlers struct {
 
 	schemas *web.Schemas
 	streams atomic.Int64
+
+	// ownersTurn admits one owner's protection query at a time, because each can look at all volumes.
+	ownersTurn chan struct{}
 }
 
 // compiledSchemas compiles the schemas once for all servers of a process.
@@ -116,7 +119,7 @@ func New(cfg Config) (*Handlers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schemas of /v1: %w", err)
 	}
-	return &Handlers{Config: cfg, schemas: schemas}, nil
+	return &Handlers{Config: cfg, schemas: schemas, ownersTurn: make(chan struct{}, 1)}, nil
 }
 
 // Schemas returns the JSON Schemas of the request bodies.
@@ -144,7 +147,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.namedCluster)},
 		{Method: get, Path: "/v1/clusters/:name/lag", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.showLag)},
 		{Method: get, Path: "/v1/protection", Access: web.Needs("lockstep:clusters:get", "volume:get_all", "lockstep:servers:get"), Waits: true, Handle: shown(h.showProtection)},
-		{Method: get, Path: "/v1/protection/volumes", Access: web.Needs("lockstep:clusters:get", "volume:get_all"), Handle: shown(h.listProtection)},
+		{Method: get, Path: "/v1/protection/volumes", Access: web.Needs("volume:get_all"), Handle: shown(h.listProtection)},
 		{Method: post, Path: "/v1/clusters/:name/adopt", Access: web.Needs("lockstep:clusters:adopt"), Handle: h.adoptCluster},
 		{Method: post, Path: "/v1/clusters/:name/reprotect", Access: web.Needs("lockstep:clusters:reprotect"), Handle: h.reprotect},
 		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},
@@ -179,7 +182,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id/parts", Access: web.Needs("lockstep:restore"), Done: gone, Handle: h.takeBackupPart},
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
-	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.moveRoutes())
+	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.moveRoutes(), h.retentionRoutes())
 }
 
 // viewContext is what views show: the replicated state, and the data beside it.

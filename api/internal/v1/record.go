@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -92,7 +93,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
-		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: recoveryOf(f),
+		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f),
 	}
 	if r, ok := t.Run(f.ID); ok {
 		v.Run = r.ID

@@ -18,10 +18,9 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		return err
 	}
 	id := x.Param("id")
-	v, ok := x.State.Volume(id)
+	v, ok := x.State.VisibleVolume(id)
 	if !ok || !x.Sees(v.ProjectID) {
-		fault := notFound("id", id, fmt.Sprintf("volume %q could not be found", web.Cut(id)))
-		return web.WithCause(fault, web.Cause{Subject: client.SubjectVolume})
+		return noVolume(id)
 	}
 	if err := x.Also("volume:get", &auth.Target{Project: v.ProjectID, User: v.UserID}); err != nil {
 		return err
@@ -37,6 +36,11 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		})
 	}
 	return x.JSON(http.StatusOK, view)
+}
+
+func noVolume(id string) error {
+	fault := notFound("id", id, fmt.Sprintf("volume %q could not be found", web.Cut(id)))
+	return web.WithCause(fault, web.Cause{Subject: client.SubjectVolume})
 }
 
 // tell returns the sentence for a problem. What a driver said may name hosts, paths or

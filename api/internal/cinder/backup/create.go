@@ -92,7 +92,14 @@ func checkSnapshot(x *kit.Exchange, b *fsm.VolumeBackup) error {
 
 // checkZone refuses an unknown zone, which would become a part of the names in the store.
 func checkZone(state *fsm.State, zone string, v *fsm.Volume) error {
-	valid := slices.Sorted(maps.Keys(placement.Zones(state)))
+	zones := placement.Zones(state)
+	offered, _ := state.Abilities(cmp.Or(v.Cluster, v.Host))
+	for _, store := range offered.Stores {
+		if store.Zone != "" {
+			zones[store.Zone] = true
+		}
+	}
+	valid := slices.Sorted(maps.Keys(zones))
 	if zone == "" || zone == state.ZoneOf(v) || slices.Contains(valid, zone) {
 		return nil
 	}

@@ -34,7 +34,7 @@ func groupList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Group) map[string]a
 	}
 	delete(p.Filters, "list_volume")
 	return kit.List(x, p, kit.Lister[fsm.Group]{
-		Noun: "groups", Links: "group_links", Rows: x.State.Groups, Get: x.State.Group, Missing: kit.NoGroup,
+		Noun: "groups", Links: "group_links", Rows: x.State.Groups, Get: x.State.VisibleGroup, Missing: kit.NoGroup,
 		ID: func(g fsm.Group) string { return g.ID }, Index: func(g fsm.Group) uint64 { return g.Index },
 		Row:  func(g *fsm.Group) any { return row(x, g) },
 		Open: kit.OpenFilters("group"), Filters: groupFilters(x.State),

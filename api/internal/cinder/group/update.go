@@ -67,14 +67,14 @@ func checkGroupVolumes(x *kit.Exchange, g *fsm.Group, cmd *fsm.EditGroup) error 
 	if both != nil {
 		return web.BadRequest("Invalid volume: UUIDs [%s] are in both add and remove volume list.", web.PyQuoteAll(both))
 	}
-	cmd.Add = slices.DeleteFunc(cmd.Add, func(id string) bool { v, ok := x.State.Volume(id); return ok && v.GroupID == g.ID })
+	cmd.Add = slices.DeleteFunc(cmd.Add, func(id string) bool { v, ok := x.State.VisibleVolume(id); return ok && v.GroupID == g.ID })
 	for _, id := range cmd.Add {
 		if why := whyNotAdded(x, g, id); why != "" {
 			return web.BadRequest("Invalid volume: Cannot add volume %s to group %s %s", id, g.ID, why)
 		}
 	}
 	for _, id := range cmd.Remove {
-		v, ok := x.State.Volume(id)
+		v, ok := x.State.VisibleVolume(id)
 		valid := []string{"available", "in-use", "error", "error_deleting"}
 		if !ok || v.GroupID != g.ID {
 			return web.BadRequest("Invalid volume: Cannot remove volume %s from group %s because it is not in the group.", id, g.ID)
@@ -88,7 +88,7 @@ func checkGroupVolumes(x *kit.Exchange, g *fsm.Group, cmd *fsm.EditGroup) error 
 }
 
 func whyNotAdded(x *kit.Exchange, g *fsm.Group, id string) string {
-	v, ok := x.State.Volume(id)
+	v, ok := x.State.VisibleVolume(id)
 	t, _ := kit.VolumeType(x.State, v.VolumeType)
 	valid := []string{"available", "in-use"}
 	switch {

@@ -77,7 +77,7 @@ func List[V any](x *Exchange, p Page, l Lister[V]) error {
 // reveal that another project's record exists.
 func (l Lister[V]) visible(x *Exchange, v V) bool {
 	project, owned := l.Filters["project_id"]
-	if !owned {
+	if !owned || x.Admin {
 		return true
 	}
 	of, ok := project(v).(string)
@@ -187,7 +187,11 @@ func (l Lister[V]) comparison(orders []Order) func(a, b V) int {
 				return directed(o.Desc, c)
 			}
 		}
-		return directed(len(orders) == 0 || orders[0].Desc, cmp.Compare(l.Index(a), l.Index(b)))
+		byAge := cmp.Compare(l.Index(a), l.Index(b))
+		if byAge == 0 { // the messages about one failover
+			byAge = cmp.Compare(l.ID(a), l.ID(b))
+		}
+		return directed(len(orders) == 0 || orders[0].Desc, byAge)
 	}
 }
 

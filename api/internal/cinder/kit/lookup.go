@@ -38,12 +38,12 @@ func (x *Exchange) Backup(id string) (fsm.VolumeBackup, error) {
 
 // Group returns a group if the caller may see it.
 func (x *Exchange) Group(id string) (fsm.Group, error) {
-	return Find(x, id, (*fsm.State).Group, func(g fsm.Group) string { return g.ProjectID }, NoGroup)
+	return Find(x, id, (*fsm.State).VisibleGroup, func(g fsm.Group) string { return g.ProjectID }, NoGroup)
 }
 
 // Snapshot returns a snapshot if the caller may see it.
 func (x *Exchange) Snapshot(id string) (fsm.Snapshot, error) {
-	return Find(x, id, (*fsm.State).Snapshot, func(sn fsm.Snapshot) string { return sn.ProjectID }, NoSnapshot)
+	return Find(x, id, (*fsm.State).VisibleSnapshot, func(sn fsm.Snapshot) string { return sn.ProjectID }, NoSnapshot)
 }
 
 func defaultType() fsm.VolumeType {
@@ -94,7 +94,7 @@ func (x *Exchange) WantedType(idOrName string) (fsm.VolumeType, error) {
 
 // Volume returns a volume if the caller may see it.
 func (x *Exchange) Volume(id string) (fsm.Volume, error) {
-	return Find(x, id, (*fsm.State).Volume, func(v fsm.Volume) string { return v.ProjectID }, NoVolume)
+	return Find(x, id, (*fsm.State).VisibleVolume, func(v fsm.Volume) string { return v.ProjectID }, NoVolume)
 }
 
 // TwinCopy finds the disk of a drill's twin in State. Only administrators see one, such as the

@@ -26,16 +26,16 @@ func (x *Exchange) owner(kind Kind, id string) *auth.Target {
 	var t auth.Target
 	switch kind {
 	case KindVolume:
-		r, _ := x.State.Volume(id)
+		r, _ := x.State.VisibleVolume(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindSnapshot:
-		r, _ := x.State.Snapshot(id)
+		r, _ := x.State.VisibleSnapshot(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindBackup:
 		r, _ := x.State.VolumeBackup(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindGroup:
-		r, _ := x.State.Group(id)
+		r, _ := x.State.VisibleGroup(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindGroupSnapshot:
 		r, _ := x.State.GroupSnapshot(id)

@@ -1,9 +1,6 @@
 package message
 
 import (
-	"iter"
-	"slices"
-
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -22,24 +19,4 @@ func groupMessages(state *fsm.State) []message {
 		all = append(all, message{Failure: fsm.Failure{Number: w.Number, At: w.Group.CreatedAt}, project: w.Group.ProjectID, group: w.Group.ID})
 	}
 	return all
-}
-
-// messagesBefore merges the failures and the warnings before a number, newest first. A before of zero
-// starts with the newest.
-func messagesBefore(state *fsm.State, before uint64) iter.Seq[message] {
-	return func(yield func(message) bool) {
-		warnings := slices.DeleteFunc(groupMessages(state), func(m message) bool { return before != 0 && m.Number >= before })
-		for f := range state.Failures(before) {
-			for len(warnings) > 0 && warnings[0].Number > f.Number {
-				if !yield(warnings[0]) {
-					return
-				}
-				warnings = warnings[1:]
-			}
-			if !f.Dismissed && !yield(messageOf(state, f)) {
-				return
-			}
-		}
-		slices.Values(warnings)(yield)
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"iter"
 	"maps"
 	"net/http"
 	"slices"
@@ -26,10 +25,12 @@ type message struct {
 
 	project string
 	group   string // set for a warning about a group, whose Failure has only a number and a time
+
+	outcome *failoverOutcome // set for a message about a failover, whose Failure also has the volume
 }
 
 func (m message) level() string {
-	if m.group != "" {
+	if m.group != "" || (m.outcome != nil && !m.outcome.leftBehind) {
 		return "WARNING"
 	}
 	return "ERROR"
@@ -40,6 +41,9 @@ func (m message) dismissal() fsm.Command {
 	if m.group != "" {
 		return fsm.EditGroup{ID: m.group, DismissWarning: true}
 	}
+	if m.outcome != nil {
+		return fsm.DismissFailoverMessages{VolumeID: m.VolumeID, SwitchedAt: m.At}
+	}
 	return fsm.DismissFailure{Number: m.Number}
 }
 
@@ -48,6 +52,9 @@ func (m message) dismissal() fsm.Command {
 func (m message) event() (id, text string) {
 	if m.group != "" {
 		return inconsistentEvent, inconsistentText
+	}
+	if m.outcome != nil {
+		return m.outcome.event(m.VolumeID)
 	}
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
@@ -130,10 +137,15 @@ func (m message) resource() (kind, id string) {
 // state finds it at once. The first half makes IDs of two deployments differ.
 func (m message) id() string {
 	_, about := m.resource()
+	key := m.Number
+	if m.outcome != nil { // it is found by its volume instead
+		key = m.outcome.volumeIndex
+		about += m.outcome.failover.ID
+	}
 	sum := sha256.Sum256([]byte(about))
 	id := uuid.UUID(sum[:16])
 	if m.group == "" { // the number of a warning can change
-		binary.BigEndian.PutUint64(id[8:], m.Number)
+		binary.BigEndian.PutUint64(id[8:], key)
 	}
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // a UUID of version 8, see RFC 9562
 	return id.String()
@@ -155,16 +167,17 @@ func messageWith(state *fsm.State, id string) (message, bool) {
 	if err != nil {
 		return message{}, false
 	}
-	f, ok := state.Failure(binary.BigEndian.Uint64(parsed[8:]) & (1<<62 - 1))
+	key := binary.BigEndian.Uint64(parsed[8:]) & (1<<62 - 1)
+	f, ok := state.Failure(key)
 	if m := messageOf(state, f); ok && m.id() == id {
-		return m, !f.Dismissed
+		return m, isShown(state, &f)
 	}
 	for _, m := range groupMessages(state) {
 		if m.id() == id {
 			return m, true
 		}
 	}
-	return message{}, false
+	return newSwitchHistory(state).find(id, key)
 }
 
 func noMessage(id string) error {
@@ -204,7 +217,7 @@ func listMessages(x *kit.Exchange) error {
 	}
 	return kit.List(x, p, kit.Lister[message]{
 		Noun: "messages", Missing: noMessage, Row: func(m *message) any { return messageRow(x, *m) }, ID: message.id,
-		Rows:  func(before uint64) iter.Seq[message] { return messagesBefore(x.State, before) },
+		Rows:  listedMessages(x, p),
 		Get:   func(id string) (message, bool) { return messageWith(x.State, id) },
 		Index: func(m message) uint64 { return m.Number },
 		Open:  kit.OpenFilters("message"),

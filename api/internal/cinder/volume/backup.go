@@ -28,10 +28,22 @@ func (o *order) resolveBackup(x *kit.Exchange) error {
 	return nil
 }
 
+// initialStatus returns the status that Cinder shows until a new volume has the data of its backup.
+// Clients such as Terraform fail on any other.
+func (o *order) initialStatus() fsm.VolumeStatus {
+	switch {
+	case o.backupID == "":
+		return ""
+	case o.restores:
+		return fsm.StatusRestoringBackup
+	}
+	return fsm.StatusCreating
+}
+
 // CreateForRestore begins a volume of the default type from a backup, and returns it as it was
 // requested. With an empty name, it takes the name in the backup when the restore ends.
 func CreateForRestore(x *kit.Exchange, backup, name string) (fsm.Volume, error) {
-	o := order{backupID: backup, Volume: fsm.Volume{
+	o := order{backupID: backup, restores: true, Volume: fsm.Volume{
 		ID: x.NewID("volume"), ProjectID: x.Project, UserID: x.User, Status: fsm.StatusCreating,
 		Name: cmp.Or(name, fsm.RestoredNamePrefix+backup), Description: "auto-created_from_restore_from_backup",
 	}}

@@ -23,6 +23,7 @@ type order struct {
 	image    kit.Image // the one to copy; zero without one
 	facts    fsm.Image
 	backupID string
+	restores bool // the request is a restore of the backup, which names no volume
 	hints    web.Object
 	choices  []fsm.Choice
 }
@@ -84,6 +85,10 @@ func (o *order) command(x *kit.Exchange) fsm.Command {
 	cmd := fsm.CreateVolume{Volume: o.Volume, Image: o.facts, Choices: o.choices, BackupID: o.backupID}
 	if o.image.ID != "" && x.State.Supports(fsm.ClearImageCache{}) == nil {
 		cmd.CacheID = x.NewID("cache")
+	}
+	if x.State.Supports(fsm.SetRetention{}) == nil { // the same log format has added these fields
+		cmd.Volume.RequestedZone = o.zone
+		cmd.Volume.InitialStatus = o.initialStatus()
 	}
 	return cmd
 }

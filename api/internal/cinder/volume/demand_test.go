@@ -140,9 +140,25 @@ func TestZonesPlaceVolumesAndFollowAFailover(t *testing.T) {
 		{"services", c.get("os-services"), 200, `"zone":"west"`},
 		{"volumes", c.get("volumes?with_count=1&availability_zone=west"), 200, `"count":1,`},
 		{"snapshots", c.get("snapshots?availability_zone=west"), 200, snapshot},
-		{"the zone that was left", c.create(obj{"size": 1, zone: "east"}), 400, "has failed over: use the zone 'west'"},
+		{"the zone that was left", c.create(obj{"size": 1, zone: "east"}), 400, "is disabled"},
+		{"the home zone", c.get("os-availability-zone"), 200, `"zoneName":"east"`},
 		{"while the default is disabled", c.create(obj{"size": 1}), 400, "which is not the default"},
 	})
 	c.node.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA}, fsm.SetServiceDisabled{Host: "vol2@aa"})
 	c.want(c.volume(obj{"size": 1}), "west", zone)
+
+	// The cluster still answers to its home zone, unless another one is really there.
+	c.node.Do(t, fsm.SetQuota{ProjectID: fsm.DefaultQuota, Limits: []fsm.Limit{{Resource: fsm.ResourceVolumes, Max: -1}}})
+	ofHome := c.typed(obj{"RESKEY:availability_zones": "east"})
+	for _, request := range []obj{
+		{"size": 1, zone: "east"},
+		{"size": 1, "volume_type": ofHome},
+		{"size": 1, "volume_type": ofHome, zone: "west"},
+		{"source_volid": moves, zone: "east"},
+		{"snapshot_id": snapshot, zone: "east"},
+	} {
+		c.want(c.volume(request), "west", zone)
+	}
+	c.node.Report(t, "solo@bb", fsm.Abilities{Zones: pairs("default", "east")})
+	c.want(c.volume(obj{"size": 1, zone: "east"}), "east", zone)
 }

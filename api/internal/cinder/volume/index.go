@@ -2,6 +2,7 @@ package volume
 
 import (
 	"iter"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -24,6 +25,9 @@ func useIndexes(l *kit.Lister[fsm.Volume], state *fsm.State, filters map[string]
 		}
 	}
 	status, byStatus := filters["status"]
+	if strings.EqualFold(status, string(fsm.StatusCreating)) || strings.EqualFold(status, string(fsm.StatusRestoringBackup)) {
+		byStatus = false // the index may have the other one, see [fsm.Volume.ShownStatus]
+	}
 	if byStatus && status != string(fsm.StatusAvailable) && status != string(fsm.StatusInUse) { // any other is rare
 		with(fsm.ByStatus, status)
 		return

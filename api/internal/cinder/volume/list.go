@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +17,7 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 	return map[string]func(fsm.Volume) any{
 		"id":     func(v fsm.Volume) any { return v.ID },
 		"name":   func(v fsm.Volume) any { return kit.OrNull(v.Name) },
-		"status": func(v fsm.Volume) any { return string(v.Status) },
+		"status": func(v fsm.Volume) any { return string(v.ShownStatus()) },
 		"size":   func(v fsm.Volume) any { return strconv.FormatInt(v.Size, 10) },
 		"host": func(v fsm.Volume) any {
 			return func(want string) bool { return web.MatchesHost(v.Host, kit.WithoutPool(want)) && inPool(&v, want) }
@@ -35,7 +34,7 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 			}
 		},
 		"migration_status": func(v fsm.Volume) any {
-			return func(want string) bool { return want == cmp.Or(v.MigrationStatus, "None") } // null differs from an empty string
+			return cmp.Or(v.MigrationStatus, "None") // null differs from an empty string
 		},
 		"multiattach": func(v fsm.Volume) any { return func(want string) bool { return kit.IsTrue(want) == v.Multiattach } },
 		"volume_type_id": func(v fsm.Volume) any {
@@ -82,7 +81,7 @@ func volumeSorts(state *fsm.State) map[string]func(a, b fsm.Volume) int {
 		"id":                func(a, b fsm.Volume) int { return cmp.Compare(a.ID, b.ID) },
 		"name":              func(a, b fsm.Volume) int { return fsm.CompareText(a.Name, b.Name) },
 		"display_name":      func(a, b fsm.Volume) int { return fsm.CompareText(a.Name, b.Name) },
-		"status":            func(a, b fsm.Volume) int { return cmp.Compare(a.Status, b.Status) },
+		"status":            func(a, b fsm.Volume) int { return cmp.Compare(a.ShownStatus(), b.ShownStatus()) },
 		"size":              func(a, b fsm.Volume) int { return cmp.Compare(a.Size, b.Size) },
 		"volume_type_id":    func(a, b fsm.Volume) int { return cmp.Compare(a.VolumeType, b.VolumeType) },
 		"cluster_name":      func(a, b fsm.Volume) int { return cmp.Compare(a.Cluster, b.Cluster) },
@@ -130,15 +129,12 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	filters[kit.CreatedAt] = func(v fsm.Volume) any { return times[kit.CreatedAt].Of(v.CreatedAt) }
 	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
 	indexed := maps.Clone(p.Filters)
-	if statuses, _ := kit.PyList(p.Filters["status"]); statuses != nil {
-		filters["status"] = func(v fsm.Volume) any {
-			return func(string) bool { return slices.Contains(statuses, string(v.Status)) }
-		}
-		delete(indexed, "status")
+	for _, name := range matchLists(x, p.Filters, filters) {
+		delete(indexed, name)
 	}
 	l := kit.Lister[fsm.Volume]{
 		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(x.State),
-		Open: kit.OpenFilters("volume"), Get: x.State.Volume, Missing: kit.NoVolume,
+		Open: kit.OpenFilters("volume"), Get: x.State.VisibleVolume, Missing: kit.NoVolume,
 		ID:    func(v fsm.Volume) string { return v.ID },
 		Index: func(v fsm.Volume) uint64 { return v.Index },
 		Row:   func(v *fsm.Volume) any { return row(x, v) },

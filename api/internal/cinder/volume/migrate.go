@@ -128,8 +128,8 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 		return web.BadRequest("Invalid volume: Only Nova can copy an attached volume. Detach it, or set openstack.nova in the configuration of the nodes.")
 	}
 	demand, made := placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v, GiB: v.Size, Migration: true}, fsm.Volume{}
-	if to.Cluster == "" && placement.Allows(t, x.State.ZoneOf(v)) {
-		demand.Zone = x.State.ZoneOf(v)
+	if to.Cluster == "" {
+		demand.Zone = placement.OfVolume(x.State, v).ZoneFor(t)
 	}
 	if cmd.Choices, err = placement.Volume(x, &made, to, up, demand); err != nil {
 		return err

@@ -52,7 +52,7 @@ type volumeRow struct {
 // legacyVolumeRow returns a volume in Cinder's format from before microversions.
 func legacyVolumeRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 	row := &volumeRow{
-		ID: v.ID, Status: shownStatus(v.Status), Size: v.Size, Zone: x.State.ShownZone(v), CreatedAt: kit.Stamp(v.CreatedAt), UpdatedAt: kit.Stamp(v.UpdatedAt),
+		ID: v.ID, Status: shownStatus(v.ShownStatus()), Size: v.Size, Zone: x.State.ShownZone(v), CreatedAt: kit.Stamp(v.CreatedAt), UpdatedAt: kit.Stamp(v.UpdatedAt),
 		Name: kit.OrNull(v.Name), Description: kit.OrNull(v.Description), Type: kit.OrNull(v.VolumeType),
 		SnapshotID: kit.OrNull(v.SnapshotID), SourceID: kit.OrNull(v.SourceVolumeID), Metadata: kit.Metadata(v.Metadata), Links: x.Links("volumes", v.ID),
 		UserID: v.UserID, Bootable: v.Bootable, ReplicationStatus: kit.OrNull(string(v.ReplicationStatus)),

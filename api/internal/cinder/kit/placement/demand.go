@@ -33,21 +33,23 @@ type Place struct {
 	Cluster, Zone string
 	Site          string // empty: the active one
 	Pool          string // empty: any
+	HomeZone      string // of the cluster's primary site
 }
 
 // OfCluster returns the place of a cluster's new volumes.
 func OfCluster(state *fsm.State, name string) Place {
-	return Place{Cluster: name, Zone: state.Zone(name, "")}
+	return Place{Cluster: name, Zone: state.Zone(name, ""), HomeZone: state.HomeZone(name)}
 }
 
 // OfGroup returns the place of a group.
 func OfGroup(state *fsm.State, g *fsm.Group) Place {
-	return Place{Cluster: g.Cluster, Zone: state.ZoneOfGroup(g), Site: state.SiteOfGroup(g)}
+	return Place{Cluster: g.Cluster, Zone: state.ZoneOfGroup(g), Site: state.SiteOfGroup(g), HomeZone: state.HomeZone(g.Cluster)}
 }
 
 // OfVolume returns the place of a volume.
 func OfVolume(state *fsm.State, v *fsm.Volume) Place {
-	return Place{cmp.Or(v.Cluster, v.Host), state.ZoneOf(v), v.Site, v.PoolName()}
+	cluster := cmp.Or(v.Cluster, v.Host)
+	return Place{Cluster: cluster, Zone: state.ZoneOf(v), Site: v.Site, Pool: v.PoolName(), HomeZone: state.HomeZone(cluster)}
 }
 
 // Check refuses a demand that no pool of a place meets. It leaves it to the log whether the
@@ -59,7 +61,7 @@ func Check(x *kit.Exchange, p Place, d Demand) error {
 
 // Fitting is like [Check], and returns the pools that meet the demand.
 func Fitting(x *kit.Exchange, p Place, d Demand) ([]*Pool, error) {
-	d, err := d.decidable(x.State).zoneChecked(x, p.Zone)
+	d, err := d.decidable(x.State).zoneChecked(x, p)
 	if err != nil {
 		return nil, err
 	}

@@ -95,7 +95,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 	slices.Sort(reasons)
 	switch {
 	case open != nil:
-		return d.rank(x, open, hosts), nil
+		return d.rank(x, d.preferNamedZone(x, open), hosts), nil
 	case filtered && !fits:
 		return nil, &UnmetError{strings.Join(reasons, "; ")}
 	}

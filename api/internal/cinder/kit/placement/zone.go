@@ -2,7 +2,6 @@ package placement
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,16 +11,23 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Zones returns the availability zones in which clusters are now, and whether each has a
+// Zones returns the availability zones to which clusters answer, and whether each has a
 // service that is enabled.
 func Zones(state *fsm.State) map[string]bool {
 	zones := map[string]bool{}
 	for svc := range state.Services() {
-		zone := state.Zone(svc.ClusterName(), "")
-		zones[zone] = zones[zone] || !svc.Disabled
+		for _, zone := range OfCluster(state, svc.ClusterName()).zones() {
+			zones[zone] = zones[zone] || !svc.Disabled
+		}
 	}
 	return zones
 }
+
+// zones returns the zones to which a place answers. After a failover that includes its home zone,
+// because volume types, templates and storage classes have saved that name.
+func (p Place) zones() []string { return []string{p.Zone, p.HomeZone} }
+
+func (p Place) answersTo(zone string) bool { return slices.Contains(p.zones(), zone) }
 
 // zonesOf returns the zones to which a type limits its volumes, or nil.
 func zonesOf(t *fsm.VolumeType) (zones []string) {
@@ -38,48 +44,60 @@ func zonesOf(t *fsm.VolumeType) (zones []string) {
 	return zones
 }
 
-// Allows reports whether volumes of a type may be in a zone.
-func Allows(t *fsm.VolumeType, zone string) bool {
+// admits reports whether the zones of a type allow its volumes at the place.
+func (p Place) admits(t *fsm.VolumeType) bool {
 	limit := zonesOf(t)
-	return limit == nil || slices.Contains(limit, zone)
+	return limit == nil || slices.ContainsFunc(limit, p.answersTo)
+}
+
+// ZoneFor returns the zone that a volume at the place keeps when it migrates to a type, or "" if the
+// type demands another one.
+func (p Place) ZoneFor(t *fsm.VolumeType) string {
+	if limit := zonesOf(t); limit == nil || slices.Contains(limit, p.Zone) {
+		return p.Zone
+	}
+	return ""
 }
 
 // zoneChecked refuses a demand that no zone can meet, or with the fallback returns it without its zone.
-// A group may have failed over to one more zone than those of the clusters.
-func (d Demand) zoneChecked(x *kit.Exchange, more ...string) (Demand, error) {
+// Places adds to those of the clusters, because a group may have failed over to a further zone.
+func (d Demand) zoneChecked(x *kit.Exchange, places ...Place) (Demand, error) {
 	if !d.zoned() {
 		return d, nil
 	}
-	valid := slices.AppendSeq(more, maps.Keys(Zones(x.State)))
-	slices.Sort(valid)
+	for svc := range x.State.Services() {
+		places = append(places, OfCluster(x.State, svc.ClusterName()))
+	}
 	for _, t := range d.Types {
-		limit := zonesOf(t)
-		if limit == nil {
-			continue
-		}
-		if valid = slices.DeleteFunc(valid, func(zone string) bool { return !slices.Contains(limit, zone) }); len(valid) == 0 {
+		places = slices.DeleteFunc(places, func(p Place) bool { return !p.admits(t) })
+		if limit := zonesOf(t); limit != nil && len(places) == 0 {
 			return d, web.BadRequest("Volume type is only supported in these availability zones: [%s]", web.PyQuoteAll(limit))
 		}
 	}
+	var valid []string
+	for _, p := range places {
+		valid = append(valid, p.zones()...)
+	}
+	slices.Sort(valid)
 	switch {
 	case d.Zone == "" || slices.Contains(valid, d.Zone):
 	case x.ZoneFallback:
 		d.Zone = ""
 	default:
-		message := fmt.Sprintf("Availability zone '%s' is invalid.%s", web.Cut(d.Zone), movedFrom(x.State, d.Zone))
+		message := fmt.Sprintf("Availability zone '%s' is invalid.", web.Cut(d.Zone))
 		return d, web.FieldFault("availability_zone", d.Zone, message, slices.Compact(valid)...)
 	}
 	return d, nil
 }
 
-// movedFrom returns a sentence to append if a cluster has failed over from a zone.
-func movedFrom(state *fsm.State, zone string) string {
-	for svc := range state.Services() {
-		if now := state.Zone(svc.ClusterName(), ""); now != zone && state.Zone(svc.ClusterName(), fsm.DefaultBackendID) == zone {
-			return fmt.Sprintf(" Its storage has failed over: use the zone '%s'.", now)
-		}
+// preferNamedZone drops the pools that have failed over from the requested zone, if others are still
+// in it. With cross_az_attach = false, a server in that zone can attach only volumes of the latter.
+func (d Demand) preferNamedZone(x *kit.Exchange, pools []*Pool) []*Pool {
+	inZone := slices.DeleteFunc(slices.Clone(pools), func(p *Pool) bool { return p.Zone != d.Zone })
+	if len(inZone) == 0 || !x.Placement.Has(scheduler.ZoneFilter) {
+		return pools
 	}
-	return ""
+	return inZone
 }
 
 // zoned reports whether the request or a type names a zone.
@@ -89,7 +107,8 @@ func (d Demand) zoned() bool {
 
 // outside returns a reason if the request or a type asks for another zone, or "".
 func (d Demand) outside(p Place) string {
-	if d.Zone != "" && d.Zone != p.Zone || slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool { return !Allows(t, p.Zone) }) {
+	requestsAnother := d.Zone != "" && !p.answersTo(d.Zone)
+	if requestsAnother || slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool { return !p.admits(t) }) {
 		return fmt.Sprintf("is in availability zone %q", p.Zone)
 	}
 	return ""
@@ -109,5 +128,5 @@ func (d Demand) outOfZone(x *kit.Exchange, p Place) string {
 // servesByDefault reports whether a place belongs to the default zone. A cluster that has failed
 // over from there still does, or requests without a zone would find no backend.
 func (p Place) servesByDefault(state *fsm.State, zone string) bool {
-	return zone == "" || !takesReports(state) || zone == p.Zone || zone == state.Zone(p.Cluster, fsm.DefaultBackendID)
+	return zone == "" || !takesReports(state) || p.answersTo(zone)
 }

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Retention says which deleted volumes stay recoverable. In a change, an empty field keeps its value.
+type Retention struct {
+	Scope  string `json:"scope,omitempty"`  // zone-changed, all or none
+	Period string `json:"period,omitempty"` // a duration from 1s to 8760h
+}
+
+// DeletedVolume is a volume that a user has deleted, and whose data is still on the storage.
+type DeletedVolume struct {
+	ID        string    `json:"id"`
+	Name      string    `json:"name"`
+	Project   string    `json:"project_id"`
+	Cluster   string    `json:"cluster"`
+	Site      string    `json:"site"`
+	Type      string    `json:"volume_type"`
+	Group     string    `json:"group_id,omitempty"` // the deleted group that is restored with the volume
+	KeyID     string    `json:"encryption_key_id,omitempty"`
+	Size      int64     `json:"size"` // provisioned GiB, without snapshots and replicas
+	Snapshots int       `json:"snapshots"`
+	State     string    `json:"state"`            // retained, purging, purge-failed or out-of-reach
+	Reason    string    `json:"reason,omitempty"` // for the last two states
+	DeletedAt time.Time `json:"deleted_at"`
+	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: it stays until an operator purges it
+}
+
+// DeletedVolumes is a page of deleted volumes, by id. The totals cover all pages.
+type DeletedVolumes struct {
+	Volumes    []DeletedVolume `json:"volumes"`
+	TotalCount int             `json:"total_count"`
+	TotalSize  int64           `json:"total_size"`            // GiB
+	NextMarker string          `json:"next_marker,omitempty"` // empty on the last page
+}
+
+// Retention returns the policy for deleted volumes.
+func (c *Client) Retention(ctx context.Context) (Retention, error) {
+	return ask[Retention](ctx, c, request{method: http.MethodGet, path: "/v1/retention"})
+}
+
+// SetRetention changes the policy for later deletions, and returns the result.
+func (c *Client) SetRetention(ctx context.Context, change Retention) (Retention, error) {
+	return ask[Retention](ctx, c, request{method: http.MethodPut, path: "/v1/retention", body: change})
+}
+
+// DeletedVolumes returns all retained volumes of a project, or of all projects if project is empty.
+func (c *Client) DeletedVolumes(ctx context.Context, project string) (DeletedVolumes, error) {
+	query := url.Values{}
+	if project != "" {
+		query.Set("project_id", project)
+	}
+	volumes := []DeletedVolume{}
+	for {
+		page, err := ask[DeletedVolumes](ctx, c, request{method: http.MethodGet, path: "/v1/deleted-volumes", query: query})
+		if err != nil {
+			return DeletedVolumes{}, err
+		}
+		volumes = append(volumes, page.Volumes...)
+		if page.NextMarker <= query.Get("marker") {
+			page.Volumes = volumes
+			return page, nil
+		}
+		query.Set("marker", page.NextMarker)
+	}
+}
+
+// RestoreDeletedVolume gives a retained volume back to its owner, under the same id.
+func (c *Client) RestoreDeletedVolume(ctx context.Context, id string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/deleted-volumes/" + url.PathEscape(id) + "/restore"}, nil)
+}
+
+// PurgeDeletedVolume begins to destroy the data of a retained volume.
+func (c *Client) PurgeDeletedVolume(ctx context.Context, id string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/deleted-volumes/" + url.PathEscape(id)}, nil)
+}

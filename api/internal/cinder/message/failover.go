@@ -1,0 +1,193 @@
+package message
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// The events of the messages about a failover.
+const (
+	recoveredEvent  = "VOLUME_VOLUME_FAILOVER_FORCED"
+	leftBehindEvent = "VOLUME_VOLUME_FAILOVER_LEFT_BEHIND"
+)
+
+// recoveredLifetime is how long a message about lost writes lasts. It is Cinder's default message_ttl.
+const recoveredLifetime = 30 * 24 * time.Hour
+
+// failoverOutcome is what one failover has meant for one volume.
+type failoverOutcome struct {
+	failover    *fsm.Failover
+	volumeIndex uint64
+	replicated  bool
+	leftBehind  bool
+}
+
+func (o *failoverOutcome) event(volume string) (id, text string) {
+	const (
+		action = "fail over volume:"
+		remedy = " Its data stays at the former site, and it is unusable until the storage returns there." +
+			" Restore a backup, or ask an operator."
+	)
+	switch {
+	case o.leftBehind && o.replicated:
+		return leftBehindEvent, action + "The volume did not fail over, because its replica could not be promoted." + remedy
+	case o.leftBehind:
+		return leftBehindEvent, action + "The volume did not fail over, because its type is not replicated." + remedy
+	}
+	loss := "Its recovery point is unknown, so earlier writes may be lost."
+	if point, known := recoveryPoint(o.failover, volume); known {
+		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
+	}
+	return recoveredEvent, fmt.Sprintf("%sThe volume was recovered from its replica in a forced failover at %s. %s Check your data.",
+		action, o.failover.SwitchedAt.Time().Format(time.RFC3339), loss)
+}
+
+// recoveryPoint returns the same time that operators are shown.
+func recoveryPoint(f *fsm.Failover, volume string) (point time.Time, known bool) {
+	measured := fsm.Failover{Contact: f.Contact, Recovery: cmp.Or(f.Recovery, &fsm.FailoverRecovery{})}
+	return client.Failover{Recovery: web.RecoveryOf(&measured)}.RecoveryPointOf(volume)
+}
+
+// switchHistory derives the messages about failovers, which the state does not store.
+type switchHistory struct {
+	state    *fsm.State
+	switches []*fsm.Failover // newest first
+	now      time.Time
+}
+
+func newSwitchHistory(state *fsm.State) switchHistory {
+	h := switchHistory{state: state, now: time.Now()}
+	for f := range state.Failovers(0) {
+		if f.SwitchedAt != 0 {
+			h.switches = append(h.switches, &f)
+		}
+	}
+	return h
+}
+
+// covers reports whether a volume is within the scope of a failover.
+func covers(f *fsm.Failover, v *fsm.Volume) bool {
+	return f.Cluster == cmp.Or(v.Cluster, v.Host) && (f.Group == "" || f.Group == v.ReplicaGroup)
+}
+
+// lastSwitchOf returns the newest switch that covers a volume, from a position in the history on, or nil.
+func (h switchHistory) lastSwitchOf(v *fsm.Volume, from int) *fsm.Failover {
+	for _, f := range h.switches[from:] {
+		if covers(f, v) {
+			return f
+		}
+	}
+	return nil
+}
+
+// lostWritesRecently reports whether a failover can have messages about lost writes.
+func (h switchHistory) lostWritesRecently(f *fsm.Failover) bool {
+	return f.Mode == fsm.Forced && h.now.Sub(f.SwitchedAt.Time()) < recoveredLifetime
+}
+
+// mayHaveMessages spares a list from looking at the volumes for each switch of a long history.
+func (h switchHistory) mayHaveMessages(i int) bool {
+	f := h.switches[i]
+	if h.lostWritesRecently(f) {
+		return true
+	}
+	for _, later := range h.switches[:i] {
+		if later.Cluster == f.Cluster && (later.Group == "" || later.Group == f.Group) {
+			return false
+		}
+	}
+	return f.FailedCount+f.Unreplicated > 0
+}
+
+// promotedReplica reports whether the ith switch may have replaced a volume by its replica.
+func (h switchHistory) promotedReplica(i int, v *fsm.Volume) bool {
+	f := h.switches[i]
+	if !v.Replicated || v.Uncreated || stayedBehind(f, v) {
+		return false
+	}
+	previous := h.lastSwitchOf(v, i+1)
+	switch {
+	case previous == nil:
+		return f.From != f.Target
+	case stayedBehind(previous, v): // it can only have returned with its own data
+		return false
+	case previous.Group != "": // its group had a site of its own
+		return previous.Target != f.Target
+	}
+	return f.From != f.Target
+}
+
+// stayedBehind reports whether the record of a failover names a volume as not promoted.
+func stayedBehind(f *fsm.Failover, v *fsm.Volume) bool {
+	for _, named := range f.NamedFailed {
+		if named.ID == v.ID {
+			return true
+		}
+	}
+	return false
+}
+
+// messageAbout returns the message of a volume about the ith switch, if it has one.
+func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
+	f := h.switches[i]
+	if !covers(f, v) || f.SwitchedAt <= max(v.CreatedAt, v.MessagesAfter) {
+		return message{}, false
+	}
+	_, lost := h.state.LostAt(v.ID)
+	leftBehind := lost && h.lastSwitchOf(v, 0) == f
+	recovered := h.lostWritesRecently(f) && h.promotedReplica(i, v)
+	if !leftBehind && !recovered {
+		return message{}, false
+	}
+	return message{
+		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},
+		project: v.ProjectID,
+		outcome: &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind},
+	}, true
+}
+
+// volumeSource yields the volumes that were created before an index, like [fsm.State.Volumes].
+type volumeSource = func(before uint64) iter.Seq[fsm.Volume]
+
+// messagesAfter yields the messages that follow a marker, by failover and then by volume, newest
+// first. The zero marker precedes all.
+func (h switchHistory) messagesAfter(marker message, volumes volumeSource) iter.Seq[message] {
+	return func(yield func(message) bool) {
+		for i, f := range h.switches {
+			alreadyListed := marker.Number != 0 && f.MessageNumber() > marker.Number
+			if alreadyListed || !h.mayHaveMessages(i) {
+				continue
+			}
+			var before uint64
+			if marker.outcome != nil && marker.Number == f.MessageNumber() {
+				before = marker.outcome.volumeIndex
+			}
+			for v := range volumes(before) {
+				if m, ok := h.messageAbout(i, &v); ok && !yield(m) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// find returns the message with an ID, which contains the index of its volume.
+func (h switchHistory) find(id string, volumeIndex uint64) (message, bool) {
+	for v := range h.state.Volumes(volumeIndex + 1) {
+		if v.Index != volumeIndex {
+			break
+		}
+		for i := range h.switches {
+			if m, ok := h.messageAbout(i, &v); ok && m.id() == id {
+				return m, true
+			}
+		}
+	}
+	return message{}, false
+}

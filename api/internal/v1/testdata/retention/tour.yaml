@@ -1,0 +1,8 @@
+- {request: "GET /v1/retention", then: upgrade}
+- {request: "PUT /v1/retention", body: '{"scope": "all", "period": "48h"}'}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: volume, then: work}
+- {request: "DELETE /v3/volumes/{volume}"}
+- {request: "GET /v1/deleted-volumes"}
+- {request: "POST /v1/deleted-volumes/{volume}/restore"}
+- {request: "DELETE /v3/volumes/{volume}"}
+- {request: "DELETE /v1/deleted-volumes/{volume}"}

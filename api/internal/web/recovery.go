@@ -1,0 +1,36 @@
+package web
+
+import (
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// RecoveryOf returns nil for a failover whose executor has reported no recovery points.
+func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
+	r := f.Recovery
+	if r == nil {
+		return nil
+	}
+	v := &client.FailoverRecovery{
+		MeasuredAt:          r.MeasuredAt.Time(),
+		RecoveryPoint:       r.RecoveryPoint.Time(),
+		ExceptionCount:      r.ExceptionCount,
+		Unmeasured:          r.Unmeasured,
+		InconsistentServers: r.InconsistentServers,
+		InconsistentGroups:  r.InconsistentGroups,
+	}
+	if r.RecoveryPoint == 0 && f.Contact.LagKnown {
+		v.MeasuredAt = f.Contact.At.Time()
+		v.RecoveryPoint = v.MeasuredAt.Add(-time.Duration(f.Contact.LagMS) * time.Millisecond)
+	}
+	if !v.RecoveryPoint.IsZero() {
+		v.Lag = explain.LagBound(v.MeasuredAt.Sub(v.RecoveryPoint))
+	}
+	for _, e := range r.Exceptions {
+		v.Exceptions = append(v.Exceptions, client.RecoveryException{ID: e.VolumeID, Cause: string(e.Cause), RecoveryPoint: e.RecoveryPoint.Time()})
+	}
+	return v
+}
