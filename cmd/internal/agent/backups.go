@@ -16,7 +16,7 @@ func openStores(cfg config.VolumeBackups) (all driverhost.Backups, err error) {
 		if all.Stores[store.Name], err = backups.Open(store); err != nil {
 			return all, fmt.Errorf("backup store %s: %w", store.Name, err)
 		}
-		all.Offered = append(all.Offered, fsm.BackupStore{Name: store.Name, Service: store.Service(), Site: store.Site, For: store.For})
+		all.Offered = append(all.Offered, fsm.BackupStore{Name: store.Name, Service: store.Service(), Site: store.Site, For: store.For, Zone: store.Zone})
 	}
 	return all, nil
 }

@@ -28,6 +28,8 @@ type Config struct {
 	For         []string `yaml:"for"`         // the sites whose volumes use this store
 	Compression string   `yaml:"compression"` // zlib, zstd or none; empty: zlib
 
+	Zone string `yaml:"availability_zone"` // by which a request can choose this store
+
 	Directory string       `yaml:"directory"`
 	NFS       bool         `yaml:"nfs"` // the directory is the share of Cinder's NFS driver
 	S3        s3.Config    `yaml:"s3"`

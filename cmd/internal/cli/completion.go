@@ -120,6 +120,7 @@ func argumentNames() map[string]names {
 	return map[string]names{
 		"CLUSTER": {ask: clusterNames}, "CLUSTER|MEMBER": {ask: subjectNames}, "MEMBER": {ask: serviceNames}, "NODE": {ask: nodeNames},
 		"SITE": {ask: storageNames}, "VOLUME": {ask: volumeNames}, "LEVEL": {words: config.LogLevels()},
+		"DELETED": {ask: deletedVolumeIDs},
 		"show ID": {ask: failoverNames}, "watch ID": {ask: failoverNames}, "export ID": {ask: failoverNames},
 		"abort ID": {ask: openFailovers}, "delete ID": {ask: snapshotNames}, "RUN": {ask: runNames((*client.Client).Runs)},
 		"DRILL": {ask: runNames((*client.Client).Drills)},
@@ -178,6 +179,14 @@ func storageNames(ctx context.Context, c *client.Client, args []string) (all []s
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+func deletedVolumeIDs(ctx context.Context, c *client.Client, _ []string) (ids []string) {
+	all, _ := c.DeletedVolumes(ctx, "") // a completion shows no errors
+	for _, v := range all.Volumes {
+		ids = append(ids, v.ID+"\t"+visible.Text(v.Name))
+	}
+	return ids
 }
 
 func volumeNames(ctx context.Context, c *client.Client, _ []string) []string {

@@ -67,6 +67,9 @@ func (v *validation) volumeBackups(b VolumeBackups) {
 		for j, site := range s.For {
 			v.name(fmt.Sprintf("%s.for[%d]", field, j), site, "the backend id of a site")
 		}
+		if s.Zone != "" {
+			v.zone(field+".availability_zone", s.Zone)
+		}
 		v.store(field, s)
 	}
 }

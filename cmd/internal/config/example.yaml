@@ -276,6 +276,7 @@ backends:
 #       site: default       # backend id of the site where the store stands
 #       # Sites whose volumes it takes; default: its own site.
 #       for: [default]
+#       availability_zone: offsite # a backup that names this zone goes to this store; default: none
 #       compression: zlib   # zlib, zstd or none; omit it with ceph
 #       # Keep exactly one of directory, s3, swift and ceph.
 #       directory: /srv/lockstep/backups # must exist, and be shared by all nodes

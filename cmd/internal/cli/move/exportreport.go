@@ -17,12 +17,15 @@ type exportReport struct {
 	SQL     string       `json:"sql,omitempty"` // the file that was written
 	Tables  []back.Table `json:"tables"`
 	Losses  []back.Loss  `json:"losses"`
+
+	Retained int `json:"retained_volumes,omitempty"`
 }
 
 // report prints the last comparison. It fails if something keeps Cinder from taking over.
 func (e *export) report(written string) error {
 	r := exportReport{
 		Phase: client.MoveServing, CanMove: !e.changes.Blocked(), SQL: written, Tables: term.NotNil(e.changes.Tables), Losses: term.NotNil(e.changes.Losses),
+		Retained: e.changes.Retained,
 	}
 	if e.paused {
 		r.Phase = client.MovePaused
@@ -42,6 +45,11 @@ func (r exportReport) print(w *term.Screen) {
 		w.Line("No row of Cinder differs.")
 	} else {
 		w.Table(t)
+	}
+	if r.Retained > 0 {
+		w.Blank()
+		w.Say(fmt.Sprintf("Deleted volumes that are still retained (%d) go to the project %s, and do not expire in Cinder. "+
+			"'lockstep volume deleted list' shows them.", r.Retained, back.RetainedProject))
 	}
 	for _, loss := range r.Losses {
 		w.Blank()

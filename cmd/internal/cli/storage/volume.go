@@ -29,6 +29,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		}),
 		volumeDeleteCommand(a),
 		volumeForgetCommand(a),
+		deletedCommand(a), retentionCommand(a),
 		volumeExtendCommand(a),
 		volumeRenameCommand(a),
 		volumeRetypeCommand(a), volumeMigrateCommand(a),
@@ -107,11 +108,15 @@ func volumeForgetCommand(a *term.App) *cobra.Command {
 			if err := a.Confirm(ok, args[0], "forgetting a volume", warning); err != nil {
 				return err
 			}
-			return onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
-				if err := c.ForgetVolume(ctx, v.ID, args[1]); err != nil {
+			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
+				id, err := findLiveOrDeleted(ctx, c, args[0])
+				if err != nil {
 					return err
 				}
-				return a.Done("forgot %s, which is left at %s", v.ID, args[1])
+				if err := c.ForgetVolume(ctx, id, args[1]); err != nil {
+					return err
+				}
+				return a.Done("forgot %s, which is left at %s", id, args[1])
 			})(cmd, args)
 		},
 	}

@@ -35,6 +35,8 @@ type Changes struct {
 	Tables []Table // by name, if they change
 	Losses []Loss
 
+	Retained int // deleted volumes that go to [RetainedProject]
+
 	transaction transaction
 }
 
@@ -67,6 +69,8 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 			return nil, fmt.Errorf("cannot drop %q: choose among %s", name, strings.Join(Droppable(), ", "))
 		}
 	}
+	var retained int
+	d.Records, retained = reassignRetained(d.Records)
 	cloud, db, err := read(file, d)
 	switch {
 	case err != nil:
@@ -91,6 +95,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	e.changeUsage(before, after)
 
 	c := &Changes{Losses: append(stillUp(cloud.Plan), e.losses.list(drop)...), transaction: transaction{e.sql, db.At, e.sql.conditions(db), e.statements}}
+	c.Retained = retained
 	for _, name := range slices.Sorted(maps.Keys(e.tables)) {
 		c.Tables = append(c.Tables, *e.tables[name])
 	}

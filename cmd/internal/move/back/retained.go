@@ -1,0 +1,46 @@
+package back
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// RetainedProject owns the deleted volumes that Lockstep still retained at an export. Cinder cannot
+// retain a volume. Under this project the data stays recoverable, and out of its owner's list and quota.
+const RetainedProject = "lockstep-retained"
+
+// reassignRetained returns the records with each retained volume, its snapshots and its group in
+// [RetainedProject], and the number of such volumes. Their metadata name the owner.
+func reassignRetained(records []fsm.Record) (reassigned []fsm.Record, volumes int) {
+	reassigned = slices.Clone(records)
+	retained := map[string]bool{}
+	for i := range reassigned { // a volume precedes its snapshots
+		r := &reassigned[i]
+		switch {
+		case r.Group != nil && r.Group.Retained:
+			r.Group = new(*r.Group)
+			r.Group.ProjectID = RetainedProject
+		case r.Volume != nil && r.Volume.Retained():
+			retained[r.Volume.ID] = true
+			r.Volume = reassignVolume(*r.Volume)
+		case r.Snapshot != nil && retained[r.Snapshot.VolumeID]:
+			r.Snapshot = new(*r.Snapshot)
+			r.Snapshot.ProjectID = RetainedProject
+		}
+	}
+	return reassigned, len(retained)
+}
+
+func reassignVolume(v fsm.Volume) *fsm.Volume {
+	notes := map[string]string{
+		"lockstep_project_id": v.ProjectID,
+		"lockstep_deleted_at": v.Retention.DeletedAt.Time().Format(time.RFC3339),
+	}
+	// An operator acts on these keys, so a user's keys of the same name must not win.
+	users := slices.DeleteFunc(slices.Clone(v.Metadata), func(pair fsm.KeyValue) bool { return notes[pair.Key] != "" })
+	v.Metadata = overlay(users, notes)
+	v.ProjectID = RetainedProject
+	return &v
+}

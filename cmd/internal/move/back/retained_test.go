@@ -1,0 +1,24 @@
+package back_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/back"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func TestRetainedVolumeGoesToAProjectOfItsOwn(t *testing.T) {
+	d := moveIn(t, dumpWith(t, volumeRow("deleted")))
+	d.volume("deleted").Role = fsm.RoleRetained
+	changes := d.compare(t)
+	if changes.Retained != 1 || changes.Blocked() {
+		t.Fatalf("got %d retained volumes, and the losses %+v", changes.Retained, changes.Losses)
+	}
+	sql := d.sql(t)
+	for _, want := range []string{back.RetainedProject, "lockstep_project_id", "quota_usages"} {
+		if !strings.Contains(sql, want) {
+			t.Errorf("the SQL lacks %q:\n%s", want, sql)
+		}
+	}
+}
