@@ -57,6 +57,7 @@ type history struct {
 	told    []string
 	backups []backup
 	stalled bool // the calls of the driver wait
+	retains bool // deleted volumes are retained
 
 	writes    int
 	volumes   map[string]*volume
@@ -154,7 +155,7 @@ func (h *history) moves() (weighted []func()) {
 	for _, m := range moves {
 		weighted = append(weighted, slices.Repeat([]func(){m.make}, m.weight)...)
 	}
-	return weighted
+	return append(weighted, h.retentionMoves()...)
 }
 
 func (h *history) settleAndCheck() {

@@ -49,6 +49,9 @@ func TestReal(t *testing.T) {
 			defer a.kill()
 			h := newHistory(t, seed, a, sites)
 			h.full = a.driver == "file"
+			if seed%2 == 0 {
+				h.retainAll()
+			}
 			h.run()
 		})
 	}
@@ -230,6 +233,15 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 		return "", a.client.ExtendVolume(ctx, c.ID, c.Size)
 	case fsm.DeleteVolume:
 		return a.send(http.MethodDelete, "volumes/"+c.ID+"?cascade=true", "")
+	case fsm.DeleteGroup:
+		return a.post("groups/"+c.ID+"/action", `{"delete": {"delete-volumes": true}}`)
+	case fsm.SetRetention:
+		_, err = a.client.SetRetention(ctx, client.Retention{Scope: string(c.Policy.Scope)})
+		return "", err
+	case fsm.UndeleteVolume:
+		return "", a.client.RestoreDeletedVolume(ctx, c.ID)
+	case fsm.PurgeVolume:
+		return "", a.client.PurgeDeletedVolume(ctx, c.ID)
 	case fsm.SetClusterDisabled:
 		return "", a.client.EnableCluster(ctx, cluster)
 	case fsm.AdoptCluster:

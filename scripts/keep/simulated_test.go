@@ -40,6 +40,9 @@ func TestSimulated(t *testing.T) {
 				defer d.stop()
 				h := newHistory(t, seed, d, sites)
 				h.full, h.images, h.backedUp = true, d.images, map[string]int{}
+				if seed%2 == 0 {
+					h.retainAll()
+				}
 				h.run()
 			})
 		})

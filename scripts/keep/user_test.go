@@ -62,7 +62,7 @@ func (h *history) create() string {
 func (h *history) group(s *fsm.State) string {
 	groups := slices.Collect(s.Moves(cluster, ""))
 	if g, ok := pick(h, groups); ok && (len(groups) > 1 || h.rng.IntN(2) == 0) {
-		if h.lost[g.From] {
+		if _, visible := s.VisibleGroup(g.ID); !visible || h.lost[g.From] {
 			return ""
 		}
 		return g.ID
@@ -125,7 +125,7 @@ func (h *history) remove() {
 
 func (h *history) removeVolume(id string) {
 	_, err := h.do(fsm.DeleteVolume{ID: id, Cascade: true})
-	if err == nil {
+	if err == nil && !h.retains {
 		*h.volumes[id] = volume{deleted: true}
 	}
 	h.tell("delete %s: %v", id, err)
