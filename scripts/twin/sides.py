@@ -37,6 +37,7 @@ class World:
     told: dict[str, str] = dataclasses.field(default_factory=dict)  # placeholders that only an answer has
     users: set[str] = dataclasses.field(default_factory=set)  # callers who may have records
     facts: Facts = dataclasses.field(default_factory=dict)
+    statuses: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # each name and status that a look has found
 
 
 class Side:
@@ -100,6 +101,7 @@ class Side:
             for one in sorted(self.records(kind), key=self.rank):
                 world.names.setdefault(one["id"], kind + str(sum(name[0] == kind for name in world.names.values())))
                 found.append(one)
+                world.statuses.add((world.names[one["id"]], one.get("status", "")))
         world.live = sorted((one["id"] for one in found), key=lambda id: int(world.names[id][1:]))
         facts = {f"{world.names[one['id']]}.{'project' if ':' in field else field}": self.words(one[field])
                  for one in found for field in KINDS[world.names[one["id"]][0]].fields.split() if one.get(field)}
@@ -180,6 +182,19 @@ class Cinder(Side):
     def writes(self) -> int:
         """Return a number that changes whenever Cinder writes to its database."""
         return self.database.execute("PRAGMA data_version").fetchone()[0]
+
+    def record_statuses(self) -> None:
+        """Make the database note each status, until the next restore. Cinder answers only when its work is done."""
+        self.database.execute("CREATE TABLE twin_statuses (id, status)")
+        for table in "volumes", "snapshots", "backups":
+            self.database.execute(f"INSERT INTO twin_statuses SELECT id, status FROM {table}")
+            for event in "INSERT", "UPDATE":
+                self.database.execute(f"CREATE TRIGGER twin_{table}_{event} AFTER {event} ON {table}"
+                                      " BEGIN INSERT INTO twin_statuses VALUES (NEW.id, NEW.status); END")
+        self.database.commit()
+
+    def recorded_statuses(self) -> set[tuple[str, str]]:
+        return {(self.world.names.get(id, "?"), status) for id, status in self.database.execute("SELECT * FROM twin_statuses")}
 
     def files(self) -> set[Path]:
         return set(self.storage.glob("*/*/*"))

@@ -94,6 +94,10 @@ SHORT = "foreign-.*|given-bare|reserved-ro|sized|renamed-type"  # where a fault 
 # A walk prefers the steps that build something up.
 WALK = [name for name in [*ALL, *SETUP] if "show" not in name for _ in range(1 if re.search("delete|reset|unmanage|os-", name) else 3)]
 
+# Clients poll after these actions, and fail on a status that Cinder never shows.
+BEFORE_WAITS = "create snapshot backup"
+WAITS = "create clone from-snapshot from-backup restore restore-new extend retype revert snapshot backup s-delete b-delete delete-cascade".split()
+
 FILLED = f"{USED} rename metadata bootable image-metadata snapshot group g-add g-snapshot !create clone backup-in-use"
 LISTS = {"volumes": (0, 70), "snapshots": (0, 70), "attachments": (27, 70), "groups": (13, 70), "backups": (0, 70)}  # with the microversions to ask in
 FILTERS = ("project_id=$o project_id=$p all_tenants=1 all_tenants=1&project_id=$o all_tenants=False all_tenants=1&tenant_id=$o status=available"
@@ -101,6 +105,8 @@ FILTERS = ("project_id=$o project_id=$p all_tenants=1 all_tenants=1&project_id=$
            " with_count=true&limit=1 colour=red").split()
 VOLUME_FILTERS = ("bootable=true size=2 group_id=$g availability_zone=nova metadata={'a':'b'} marker=$V created_at=gt:2020-01-01T00:00:00"
                   " sort=bootable:asc,size:desc user_id=owner volume_type=plain status=['available','in-use'] consumes_quota=true").split()
+VOLUME_FILTERS += ("id=['$v','$V'] id=('$v',) id=[] source_volid=['$v'] snapshot_id=['$s'] group_id=['$g'] size=[2,3] name=['new']"
+                   " availability_zone=['nova','mars'] user_id=['owner'] all_tenants=1&project_id=['$o','$p']").split()
 PAGES = ("volumes/$v snapshots/$s attachments/$a attachments/detail groups/$g?list_volume=true group_snapshots/$k volumes/summary limits backups/$b"
          " os-quota-sets/$o?usage=true os-quota-sets/$p os-quota-sets/$o/defaults types/default types?is_public=None types?colour=red"
          " group_types scheduler-stats/get_pools os-services?binary=cinder-volume").split()

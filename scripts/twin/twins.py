@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from actions import ACTIONS, Action, get
 from differences import Difference
 from sides import Answer, Cinder, Facts, Lockstep, Side, World
-from states import CALLERS, FILLED, MARKS, READS, WALK, usual_caller
+from states import BEFORE_WAITS, CALLERS, FILLED, MARKS, READS, WAITS, WALK, usual_caller
 
 STEPS = 40  # of a walk
 
@@ -116,6 +116,21 @@ class Twins:
                 self.keep(name, who)
             elif changed:
                 self.undo()
+
+    def waits(self, chosen: Callable[[str], object]) -> None:
+        """Compare the statuses on the way. A client that polls Lockstep may see only those that the record has in Cinder."""
+        self.go(BEFORE_WAITS)
+        for name in filter(chosen, WAITS):
+            self.real.record_statuses()
+            self.ours.world.statuses.clear()
+            mine = self.ours.do(ACTIONS[name], "owner")
+            self.ours.settle(ACTIONS[name], {}, "vsb")
+            theirs = self.real.do(ACTIONS[name], "owner")
+            self.real.look()
+            unknown = sorted(self.ours.world.statuses - self.real.recorded_statuses())
+            self.agree(name, "owner", theirs, mine, [f"{record}.passes=None/{status}" for record, status in unknown], {})
+            self.strayed = True
+            self.undo()
 
     def reads(self, chosen: Callable[[str], object]) -> None:
         """Compare which records are listed, and the fields that Cinder has. Lockstep must have no earlier records."""
