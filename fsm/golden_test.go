@@ -68,6 +68,7 @@ func (l *log) everything(format uint8) {
 		l.setsAPolicy()
 	}
 	if format > 4 {
+		l.tracksStores()
 		l.takesOver()
 		l.reportsRecovery()
 		l.retainsVolumes()

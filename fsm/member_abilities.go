@@ -54,13 +54,16 @@ type BackupStore struct {
 	Site    string   `cbor:"3,keyasint,omitempty"` // with which it is lost; need not be a site of a cluster
 	For     []string `cbor:"4,keyasint,omitempty"` // the sites whose volumes it takes
 
+	// Location is its path or URL, which only operators may see.
+	Location string `cbor:"5,keyasint,omitempty" json:",omitempty" since:"5"`
+
 	// Zone is the availability zone by which a request can choose the store. No cluster need be in it.
 	Zone string `cbor:"9,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 func (st BackupStore) equal(other BackupStore) bool {
 	return st.Name == other.Name && st.Service == other.Service && st.Site == other.Site && slices.Equal(st.For, other.For) &&
-		st.Zone == other.Zone
+		st.Zone == other.Zone && st.Location == other.Location
 }
 
 // Equal reports whether two reports say the same. Either may be nil.

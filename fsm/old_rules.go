@@ -56,6 +56,7 @@ const (
 
 	retainsVolumes     rule = 5 // a deleted volume may stay recoverable; see volume_retention.go
 	dismissesFailovers rule = 5 // a volume records which failovers its owner has no message about
+	tracksStores       rule = 5 // an imported backup is marked as such, and queued jobs move between members
 )
 
 // has reports whether a rule applies.

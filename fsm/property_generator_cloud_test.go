@@ -44,6 +44,7 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.DeleteAttachments{VolumeID: id, Force: true},
 		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2), Owners: s.Format() > 3}},
 		rescueAs(g.volume()),
+		fsm.SaveRecord{Host: host, Epoch: 1, VolumeID: id, Metadata: setting("file", image)},
 		fsm.SaveRecord{Host: host, Epoch: 1, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},
 		fsm.SettleVolumes{Cluster: dev, Volumes: []string{id}},
 		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
@@ -73,6 +74,15 @@ func (g *generator) backups(s *fsm.State) fsm.Command {
 	}
 	id, b := fmt.Sprint("b", g.rng.IntN(9)), pick(g, append(slices.Collect(s.VolumeBackups(0)), fsm.VolumeBackup{})...).ID
 	job := pick(g, append(slices.Collect(s.Jobs()), fsm.Operation{})...)
+	if g.odds(6) {
+		return pick[fsm.Command](g,
+			outageOf("near", g.host()), foreignMarkerOf("near"), foreignMarkerOf("near"),
+			fsm.AdoptBackupStore{Store: "near"}, fsm.ResetBackupStore{Store: "far"},
+		)
+	}
+	if job.ID != 0 && g.odds(4) {
+		return fsm.MoveJob{Operation: job.ID, To: g.host(), Term: g.observe(s).Term}
+	}
 	if job.ID != 0 && g.odds(2) {
 		return pick[fsm.Command](g, progressOf(s, job), fsm.SteerJob{Operation: job.ID, Cancel: g.odds(2)})
 	}

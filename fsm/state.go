@@ -44,6 +44,7 @@ type State struct {
 	archiveTable
 	ownerTable
 	suspectTable
+	storeTable
 	backupTable
 	migrationTable
 	autoTable
@@ -101,6 +102,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},
+		{&s.storeTable, stays},
 		{&s.backupTable, stays},
 		{&s.migrationTable, fromBackup},
 		{&s.operationTable, fromBackup},

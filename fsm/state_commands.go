@@ -179,6 +179,10 @@ var commands = [...]declaration{
 	158: bounded(aUser[PurgeVolume]).since(5),
 	159: bounded(theLeader[PurgeExpired]).since(5),
 	160: bounded(aUser[DismissFailoverMessages]).since(5),
+	161: bounded(theService[ReportBackupStore]).since(5),
+	162: bounded(aUser[AdoptBackupStore]).since(5),
+	163: bounded(aUser[ResetBackupStore]).since(5),
+	164: bounded(theLeader[MoveJob]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

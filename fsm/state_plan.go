@@ -78,7 +78,10 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 	if cmd := s.planMove(cl, o); cmd != nil {
 		return cmd
 	}
-	return s.planPurge(cl, o.Date)
+	if cmd := s.planPurge(cl, o.Date); cmd != nil {
+		return cmd
+	}
+	return s.planJobBalance(cl, o)
 }
 
 // planFree frees the locks of a lost member.

@@ -36,6 +36,9 @@ type VolumeBackup struct {
 	Stored    bool   `cbor:"24,keyasint,omitempty"` // the store may have a part of it, which its deletion removes
 	Whole     bool   `cbor:"25,keyasint,omitempty"` // the store has all of it; required for the status available
 
+	// Imported says that the record comes from [ImportVolumeBackup], so another deployment may have it too.
+	Imported bool `cbor:"30,keyasint,omitempty" json:",omitempty" since:"5"`
+
 	// Remains is the driver's note of a job that was not closed. The backup's deletion closes it.
 	Remains string `cbor:"26,keyasint,omitempty" bytes:"16384"`
 

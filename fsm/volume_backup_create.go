@@ -103,7 +103,7 @@ func (s *State) refuseConcurrentBackup(volume string) error {
 
 // setStoreAndParent chooses the store of a backup, and the parent of an incremental one.
 func (c CreateVolumeBackup) setStoreAndParent(s *State, b *VolumeBackup, v *Volume) error {
-	store, err := s.storeFor(v, c.Backup.Zone)
+	store, err := s.storeFor(v, c.Backup.Zone, s.ownerFor(v, c.Host))
 	if err != nil {
 		return err
 	}

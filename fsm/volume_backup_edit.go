@@ -84,6 +84,10 @@ func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 		return nil
 	}
 
+	if err := s.refuseForeignDeletion(&b); err != nil {
+		return err
+	}
+
 	// A member deletes the data. It also closes a leftover job, which could disconnect another job on the volume.
 	if b.Remains != "" && s.workedOn(b.VolumeID) {
 		return refuseField(ErrConflict, SourceBeingCopied, "volume_id", b.VolumeID)

@@ -10,6 +10,27 @@ import (
 type ImportVolumeBackup struct {
 	Backup VolumeBackup `cbor:"1,keyasint"`           // as for [CreateVolumeBackup], and with its size, times, parent and place
 	Others bool         `cbor:"2,keyasint,omitempty"` // it may lead to the data of other projects
+
+	// FromCatalog says that the record is a [CatalogEntry]. No quota applies, because the backup may be the
+	// last copy of its volume. The record replaces that of a failed import.
+	FromCatalog bool `cbor:"9,keyasint,omitempty" json:",omitempty" since:"5"`
+}
+
+// CatalogEntry is what a store keeps beside each backup, so that a deployment without any record can
+// restore the backup for its owner.
+type CatalogEntry struct {
+	Backup VolumeBackup // as for [ImportVolumeBackup]
+
+	// These describe the volume at the time when the entry was written.
+	VolumeName    string
+	VolumeType    string // by name, because a new deployment has other ids
+	VolumeProject string
+	VolumeUser    string
+}
+
+// IsFailedImport reports whether the record was imported, and no member has found its data.
+func (b *VolumeBackup) IsFailedImport() bool {
+	return b.Imported && b.Status == StatusError && !b.Stored
 }
 
 // maxBackupSize bounds the size in a record, in GiB, so that its bytes fit into an integer.
@@ -29,12 +50,13 @@ func (c ImportVolumeBackup) apply(s *State, m Meta) error {
 	b.Store = store.Name
 	b.Service = given.Service
 	b.Account = given.Account
+	b.Imported = s.has(tracksStores)
 	b.Key = given.Key
 	b.Objects = max(given.Objects, 0)
 	b.Size = given.Size
 	b.ParentID = given.ParentID
 	b.DataAt = min(cmp.Or(given.DataAt, given.CreatedAt, m.At), m.At) // never in the future
-	err := cmp.Or(checkName("volume_id", b.VolumeID), s.admitBackup(b), c.checkParent(s, b), c.checkOwner(s, b))
+	err := cmp.Or(checkName("volume_id", b.VolumeID), c.admitRecord(s, b), c.checkParent(s, b), c.checkOwner(s, b))
 	if err != nil {
 		return err
 	}
@@ -44,9 +66,26 @@ func (c ImportVolumeBackup) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+	if failed, exists := s.backups.Get(b.ID); exists {
+		s.removeBackup(failed)
+	}
 	s.addBackup(b)
 	s.owe(op, m)
 	return nil
+}
+
+// admitRecord is [State.admitBackup] with the exceptions for a catalog entry.
+func (c ImportVolumeBackup) admitRecord(s *State, b *VolumeBackup) error {
+	if !c.FromCatalog {
+		return s.admitBackup(b)
+	}
+
+	// A replacement keeps its parent, so that no chain becomes a cycle.
+	old, exists := s.backups.Get(b.ID)
+	if exists && (!old.IsFailedImport() || old.ParentID != b.ParentID) {
+		return refuseField(ErrExists, VolumeBackupExists, "id", b.ID)
+	}
+	return checkName("id", b.ID)
 }
 
 // checkParent rejects an incremental backup unless the user may read its parent in the same store.

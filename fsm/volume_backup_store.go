@@ -18,6 +18,16 @@ func (s *State) BackupStores() (all []BackupStore) {
 	return all
 }
 
+// BackupStoreNamed returns a store that a member has, or [ErrNotFound].
+func (s *State) BackupStoreNamed(name string) (BackupStore, error) {
+	for _, st := range s.BackupStores() {
+		if st.Name == name {
+			return st, nil
+		}
+	}
+	return BackupStore{}, refuseField(ErrNotFound, BackupStoreNotFound, "store", name)
+}
+
 // StoreOf returns the store of a backup, if a member has it.
 func (s *State) StoreOf(b *VolumeBackup) (BackupStore, bool) { return b.StoreAmong(s.BackupStores()) }
 
@@ -59,9 +69,10 @@ func (s *State) storesOf(cluster string) ([]BackupStore, error) {
 	}
 }
 
-// storeFor returns the store for a new backup of a volume. It prefers one that names its site, and
-// then one that names any. If some stores are in the requested zone, it chooses among those.
-func (s *State) storeFor(v *Volume, zone string) (BackupStore, error) {
+// storeFor returns the store for a new backup of a volume: the most preferred one that the member can use.
+// If the member can use none, the backup waits for the most preferred one. If some stores are in the
+// requested zone, it chooses only among those.
+func (s *State) storeFor(v *Volume, zone, host string) (BackupStore, error) {
 	stores, err := s.storesOf(v.clusterName())
 	if err != nil {
 		return BackupStore{}, err
@@ -70,11 +81,41 @@ func (s *State) storeFor(v *Volume, zone string) (BackupStore, error) {
 	if zone != "" && len(inZone) > 0 {
 		stores = inZone
 	}
-	i := slices.IndexFunc(stores, func(st BackupStore) bool { return slices.Contains(st.For, v.Site) })
-	if i < 0 {
-		i = slices.IndexFunc(stores, func(st BackupStore) bool { return len(st.For) > 0 })
+	candidates := StoresForSite(stores, v.Site)
+	if _, isDown := s.StoreOutage(candidates[0].Name, host); !isDown {
+		return candidates[0], nil
 	}
-	return stores[max(0, i)], nil
+
+	// A store at the volume's own site is the last resort, because one disaster would take both.
+	var offSite, onSite []BackupStore
+	for _, st := range candidates {
+		_, isDown := s.StoreOutage(st.Name, host)
+		switch {
+		case isDown:
+		case st.Site == v.Site:
+			onSite = append(onSite, st)
+		default:
+			offSite = append(offSite, st)
+		}
+	}
+	return slices.Concat(offSite, onSite, candidates)[0], nil
+}
+
+// StoresForSite returns the stores that take new backups from a site, in the order of preference: those that
+// name the site, and then those that name another. If none names any, it returns the first store.
+func StoresForSite(stores []BackupStore, site string) []BackupStore {
+	var matching, others []BackupStore
+	for _, st := range stores {
+		if slices.Contains(st.For, site) {
+			matching = append(matching, st)
+		} else if len(st.For) > 0 {
+			others = append(others, st)
+		}
+	}
+	if len(matching)+len(others) == 0 {
+		return stores[:min(1, len(stores))]
+	}
+	return append(matching, others...)
 }
 
 // storeOperation returns an operation that needs only the store of a backup. It prefers the cluster

@@ -18,6 +18,9 @@ func backups(b preflight.Backups) Words {
 	for _, store := range b.Stores {
 		parts = append(parts, fmt.Sprintf("store %s stands at %s", store.Name, store.Site))
 	}
+	if b.Jobs > 0 {
+		parts = append(parts, fmt.Sprintf("%s would fail without the stores at %s", Count(b.Jobs, "job"), b.Site))
+	}
 	if b.Without > 0 {
 		parts = append(parts, Count(b.Without, "volume")+" would stay without a reachable backup")
 	}

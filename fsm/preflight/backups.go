@@ -17,6 +17,7 @@ type Backups struct {
 	Fallbacks     []Fallback // for the volumes that stay behind, as far as they have one
 	Without       int        // volumes that stay behind, and have no reachable backup
 	Doubted       int        // fallbacks that are known to have a fault
+	Jobs          int        // unfinished jobs whose store is at Site
 	Stores        []fsm.BackupStore
 }
 
@@ -29,7 +30,7 @@ type Fallback struct {
 	Torn bool
 }
 
-func (b Backups) warns() bool { return b.Lost+b.Without+b.Doubted > 0 }
+func (b Backups) warns() bool { return b.Lost+b.Without+b.Doubted+b.Jobs > 0 }
 
 func (Backups) fingerprint() string { return "" } // a failover destroys no backup
 
@@ -65,6 +66,12 @@ func (s subject) checkBackups() Finding {
 	for _, f := range found.Fallbacks {
 		if s.state.BackupInDoubt(f.Backup.ID) {
 			found.Doubted++
+		}
+	}
+	for op := range s.state.Jobs() {
+		b, hasBackup := s.state.VolumeBackup(op.Job.BackupID)
+		if hasBackup && op.Cluster == s.Cluster && !finder.outlives(&b, s.From) {
+			found.Jobs++
 		}
 	}
 	found.Stores = finder.stores

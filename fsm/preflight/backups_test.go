@@ -42,10 +42,11 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	s.backUp("foreign", "q", "site-b")
 	s.backUp("burnt", "p", "default")
 	s.done(fsm.RestoreVolume{ID: "late", BackupID: "older"})
+	s.do(fsm.RestoreVolume{ID: "logs", BackupID: "burnt"})
 
 	checks := s.plan(fsm.Forced).Checks
 	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
-	for _, want := range []string{"1 of 5 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without"} {
+	for _, want := range []string{"1 of 5 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without", "1 job would fail"} {
 		if said := explain.Finding(c.Finding, fsm.Forced).Message; c.Result != preflight.Warning || !strings.Contains(said, want) {
 			t.Errorf("%s: %q lacks %q", c.Result, said, want)
 		}

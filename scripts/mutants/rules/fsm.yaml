@@ -1495,6 +1495,18 @@
   new: 'case false:'
   tests: [./fsm TestAChainOfBackupsStaysInOneProjectAndStore]
 
+- name: foreign-backup-deleted
+  guarantee: G17
+  rule: the backups of another deployment are deleted only with consent
+  new: 'if false {'
+  tests: [./fsm TestTheBackupOfAnotherDeploymentIsDeletedOnlyWithConsent]
+
+- name: running-job-moved
+  guarantee: G17
+  rule: a live member keeps a job that it has started
+  new: 'if false {'
+  tests: [./fsm TestQueuedJobsSpreadOverTheMembersThatReachTheStore]
+
 - name: backup-of-another-project-imported
   guarantee: G17
   rule: an imported record reaches no other project's data
