@@ -614,6 +614,7 @@ bench-backups: build ## Fail if a backup or a restore is slower than with Cinder
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
 	go test -vet=off -tags=backups -run='^$$' -bench=BesideCinder -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	go test -vet=off -run='^$$' -bench=RefusedRequests -benchtime=1x ./cmd/internal/backups
 
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes

@@ -17,6 +17,7 @@
 //	site_      the storage behind each site, and the sites that a failover has left
 //	volume_    operations on volumes, snapshots and groups, and connections
 //	job        long data transfers: volume backups, restores, image copies and migrations
+//	store_     backup stores: their availability, identity and catalog
 //	health_    measurements, replication lag, and the driver's condition
 //	import_    the move from Cinder
 package driverhost

@@ -35,12 +35,16 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 	w.note(func(c *condition) { c.abilities = now })
 }
 
-// offeredStores returns the backup stores, without their zones while the log format lacks those.
+// offeredStores returns the backup stores, without their zones and locations while the log format lacks those.
 func (w *worker) offeredStores(s *fsm.State) []fsm.BackupStore {
 	stores := slices.Clone(w.cfg.Backups.Offered)
+	for i := range stores {
+		stores[i].Location = sanitizeLabel(stores[i].Location)
+	}
 	if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Stores: stores}}) != nil {
 		for i := range stores {
 			stores[i].Zone = ""
+			stores[i].Location = ""
 		}
 	}
 	return stores

@@ -41,12 +41,12 @@ func (j *job) createBackup(ctx context.Context) error {
 }
 
 // discardFailedBackup tries only once, because an unavailable store may be why the backup failed.
+// The volume stays locked meanwhile, so an outage of the store ends the attempt.
 func (j *job) discardFailedBackup(ctx context.Context) {
-	store, backup, err := j.lookUpBackup()
-	if err == nil {
-		err = store.Delete(ctx, backup)
-	}
-	if err != nil {
+	monitor := j.storeMonitor()
+	ctx, stop := j.env.state.contextWhile(ctx, func(s *fsm.State) bool { return !monitor.isDown(s) })
+	defer stop()
+	if err := j.deleteFromStore(ctx); err != nil {
 		j.env.logger.Warn("failed backup still uses capacity in its store, delete the backup",
 			"backup", j.op.Job.BackupID, "error", err)
 	}
@@ -83,7 +83,10 @@ func (j *job) copyToStore(ctx context.Context) error {
 	var objectCount int
 	err = j.callWithRetry(ctx, func(ctx context.Context) (err error) {
 		objectCount, err = store.Save(ctx, backup, disk, j.transfer.resumePoint())
-		return err
+		if err != nil {
+			return err
+		}
+		return j.storeMonitor().addEntry(ctx, backup.ID, objectCount)
 	})
 	if err != nil {
 		return err
@@ -94,10 +97,9 @@ func (j *job) copyToStore(ctx context.Context) error {
 // startBackup commits the backup's location before the store gets any data. A restarted backup gets a new
 // location, where no delayed write of an earlier attempt can corrupt it.
 func (j *job) startBackup(ctx context.Context) error {
-	if j.startedBeforeFailover() {
-		if err := j.deleteBackup(ctx); err != nil {
-			return err
-		}
+	// Until the start is committed, the job can move to another member, and its record needs no cleanup.
+	if err := j.awaitStore(ctx); err != nil {
+		return err
 	}
 	store, backup, err := j.lookUpBackup()
 	if err != nil {
@@ -110,6 +112,13 @@ func (j *job) startBackup(ctx context.Context) error {
 	location, err := store.Locate(backup)
 	if err != nil {
 		return err
+	}
+	if j.startedBeforeFailover() {
+		// An append-only store keeps the earlier attempt. That harms the new one only at the same location.
+		err := j.deleteBackup(ctx)
+		if err != nil && (isRetryable(err) || location.Key == j.progress.Key) {
+			return err
+		}
 	}
 	next.Container = location.Container
 	next.Key = location.Key
@@ -192,12 +201,29 @@ func (j *job) readBackupMetadata(ctx context.Context) (*fsm.BackedUpVolume, erro
 
 // deleteBackup removes what the backup has left on the volume's storage, and then its data in the store.
 func (j *job) deleteBackup(ctx context.Context) error {
+	j.closeDisk(ctx)
+	return j.callWithRetry(ctx, j.deleteFromStore)
+}
+
+// deleteFromStore removes the catalog entry last, so that a store which refuses the deletion still lists
+// the backup.
+func (j *job) deleteFromStore(ctx context.Context) error {
 	store, backup, err := j.lookUpBackup()
 	if err != nil {
 		return err
 	}
-	j.closeDisk(ctx)
-	return j.callWithRetry(ctx, func(ctx context.Context) error { return store.Delete(ctx, backup) })
+
+	// The log refuses such a deletion, unless no member had read the marker at the time.
+	monitor := j.storeMonitor()
+	s := j.env.state.Applied()
+	if record, _ := s.VolumeBackup(backup.ID); monitor.isForeignBackup(s, &record) {
+		return fmt.Errorf("backup store %s belongs to another deployment; to drop only the record, type: "+
+			"lockstep volume backup forget %s", monitor.name, backup.ID)
+	}
+	if err := store.Delete(ctx, backup); err != nil {
+		return err
+	}
+	return monitor.removeEntry(ctx, backup.ID)
 }
 
 // lookUpBackup returns the job's backup and its store, according to the current state.

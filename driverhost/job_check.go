@@ -13,13 +13,18 @@ func (h *Host) CheckBackup(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	err = backup.loadStoredSize(ctx, store)
-	if err == nil {
-		err = store.Restore(ctx, backup, nullDisk{}, Progress{Reached: func(int64, int64) {}})
+	readBackup := func(ctx context.Context) error {
+		if err := backup.loadStoredSize(ctx, store); err != nil {
+			return err
+		}
+		return store.Restore(ctx, backup, nullDisk{}, Progress{Reached: func(int64, int64) {}})
 	}
-	if len(h.workers) > 0 { // only a member may report, and any member will do
-		h.workers[0].jobEnv.reportBackupHealth(ctx, id, err)
+	if len(h.workers) == 0 {
+		return readBackup(ctx)
 	}
+	env := &h.workers[0].jobEnv // only a member may report, and any member will do
+	err = env.monitorOfBackup(id).guardCall(ctx, readBackup)
+	env.reportBackupHealth(ctx, id, err)
 	return err
 }
 

@@ -14,6 +14,10 @@ type Backups struct {
 	Offered   []fsm.BackupStore      // in the order of preference
 	Stores    map[string]BackupStore // by name
 	Bandwidth int64                  // of each job, in MiB a second; 0: unlimited
+
+	// Catalogs has the catalog of each store, by name. A store without one is neither probed nor identified.
+	Catalogs   map[string]StoreCatalog
+	Deployment string // its name, for the markers of stores
 }
 
 // BackupStores returns the stores that the node is configured with.

@@ -41,7 +41,7 @@ func (j *job) callWithRetry(ctx context.Context, call func(context.Context) erro
 	wg.Go(func() {
 		logger := j.env.logger.With("job", j.op.ID, "volume", j.op.VolumeID)
 		finished <- retryWhileUnavailable(ctx, logger, "store", j.transfer.done.Load, func() error {
-			err := call(ctx)
+			err := j.callGuarded(ctx, call)
 			if isRetryable(err) {
 				j.transfer.waitReason.Store(new(sanitizeText(err.Error())))
 			}

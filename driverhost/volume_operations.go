@@ -16,7 +16,7 @@ import (
 func (w *worker) operate(ctx context.Context, driver Process) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ended := make(chan uint64, w.cfg.Concurrency+maxCopies*int(lanes)) // one slot for each running operation, so that a send never blocks
+	ended := make(chan uint64)
 	running := newSlots(w.cfg.Concurrency)
 	tried, opened := map[uint64]bool{}, w.cfg.State.Applied().Index() // an earlier driver may have tried what is older
 	for {
@@ -27,7 +27,10 @@ func (w *worker) operate(ctx context.Context, driver Process) {
 			tried[op.ID] = true
 			wg.Go(func() {
 				w.operation(ctx, driver, op, first)
-				ended <- op.ID
+				select {
+				case ended <- op.ID:
+				case <-ctx.Done():
+				}
 			})
 		}
 		if running.full() {

@@ -2,6 +2,7 @@ package driverhost
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,6 +34,9 @@ func (b *backoff) wait(ctx context.Context) {
 // outageTimeout is how long an outside service may be unavailable before a copy fails.
 const outageTimeout = 10 * time.Minute
 
+// errGaveUp ends the retries, although the error that it comes with is retryable.
+var errGaveUp = errors.New("gave up")
+
 // retryWhileUnavailable retries a call until it succeeds, fails permanently, or has made no progress for
 // outageTimeout. It logs each outage once.
 func retryWhileUnavailable(
@@ -44,7 +48,7 @@ func retryWhileUnavailable(
 	for ctx.Err() == nil {
 		err := call()
 		minDelay, retryable := RetryDelay(err)
-		if !retryable || ctx.Err() != nil {
+		if !retryable || errors.Is(err, errGaveUp) || ctx.Err() != nil {
 			return err
 		}
 
@@ -52,9 +56,10 @@ func retryWhileUnavailable(
 		if done := bytesDone(); done > furthest {
 			furthest = done
 			outageStart = time.Now()
+			retry.reset()
 			logger.Warn(service+" unavailable, retrying", "error", err)
 		} else if time.Since(outageStart) >= outageTimeout {
-			return fmt.Errorf("gave up after %v: %w", outageTimeout, err)
+			return fmt.Errorf("%w after %v: %w", errGaveUp, outageTimeout, err)
 		}
 		_ = sleep.For(ctx, max(minDelay, retry.next()))
 	}

@@ -1,7 +1,8 @@
 // Package backups opens the stores that keep volume backups, each in Cinder's own format.
 //
 // Package chunked has the format that directory, s3 and swift share, and objects says what it needs
-// of them. Package ceph has a format of its own. Both formats use blocks and record.
+// of them. Package ceph has a format of its own. Both formats use blocks and record. Package catalog
+// adds what Cinder's formats lack: the identity of the store, and the record and owner of each backup.
 package backups
 
 import (
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/catalog"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/directory"
@@ -19,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Config configures one store. Exactly one of Directory, S3, Swift and Ceph is set.
@@ -71,30 +74,72 @@ func (c Config) Service() string {
 	}[c.Kind()]
 }
 
+// Offer returns the store as a member reports it to the Raft log.
+func (c Config) Offer() fsm.BackupStore {
+	return fsm.BackupStore{
+		Name: c.Name, Service: c.Service(), Site: c.Site, For: c.For, Zone: c.Zone, Location: c.location(),
+	}
+}
+
+// location returns the path or URL of the store. It contains no secret.
+func (c Config) location() string {
+	switch c.Kind() {
+	case S3:
+		return strings.TrimSuffix(c.S3.URL, "/") + "/" + cmp.Or(c.S3.Bucket, s3.DefaultBucket)
+	case Swift:
+		return c.Swift.URL
+	case Ceph:
+		return fmt.Sprintf("pool %s of %s", cmp.Or(c.Ceph.Pool, ceph.DefaultPool), c.Ceph.Conf)
+	default:
+		return c.Directory
+	}
+}
+
 // stallTimeout is how long a store may leave a request without progress.
 const stallTimeout = time.Minute
 
 // Open returns a store, which needs no closing. It reads the files with secrets and CAs, but does
 // not touch the store, which may be down.
 func Open(c Config) (driverhost.BackupStore, error) {
-	format := chunked.Format{Compression: cmp.Or(c.Compression, chunked.Zlib), ChunkSize: chunked.ChunkSize}
-	var store objects.Store
-	var err error
+	if c.Kind() == Ceph {
+		return ceph.New(c.Ceph, stallTimeout), nil
+	}
+	store, err := openObjects(c)
+	if err != nil {
+		return nil, err
+	}
+	return chunked.New(store, chunked.Format{
+		Compression: cmp.Or(c.Compression, chunked.Zlib),
+		ChunkSize:   chunked.ChunkSize,
+		Flat:        c.Kind() == Directory,
+	}), nil
+}
+
+// OpenCatalog is like [Open], for the catalog of the store.
+func OpenCatalog(c Config) (driverhost.StoreCatalog, error) {
+	if c.Kind() == Ceph {
+		return catalog.New(ceph.New(c.Ceph, stallTimeout).Documents()), nil
+	}
+	store, err := openObjects(c)
+	if err != nil {
+		return nil, err
+	}
+	return catalog.New(catalog.InContainer(store.Catalog())), nil
+}
+
+func openObjects(c Config) (store objects.Store, err error) {
 	switch kind := c.Kind(); kind {
 	case Directory:
 		store = directory.New(c.Directory, stallTimeout)
-		format.Flat = true
 	case S3:
 		store, err = s3.New(c.S3, stallTimeout)
 	case Swift:
 		store, err = swift.New(c.Swift, stallTimeout)
-	case Ceph:
-		return ceph.New(c.Ceph, stallTimeout), nil
 	default:
 		err = fmt.Errorf("kind %q is not allowed: need exactly one of directory, s3, swift and ceph", kind)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("backup store %s: %w", c.Name, err)
 	}
-	return chunked.New(store, format), nil
+	return store, nil
 }

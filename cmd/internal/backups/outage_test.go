@@ -33,7 +33,7 @@ const secret = "hush-hush"
 
 var small = chunked.Format{Compression: chunked.None, ChunkSize: 64 * kib}
 
-func secretFile(t *testing.T) string {
+func secretFile(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
 	must(t, os.Chmod(dir, 0o700))
@@ -149,9 +149,11 @@ func TestSwiftKeepsItsTokenUntilThatIsRejected(t *testing.T) {
 	must(t, err)
 	s := store{opened, t, ""}
 	b := s.locate(describe(1, newDisk(kib), nil))
-	away(t, s.tryDescribe(b), "rejected Keystone's token")
 	for range 2 {
 		refused(t, s.tryDescribe(b), "missing")
+	}
+	if got := logins.Load(); got != 2 {
+		t.Errorf("got %d logins, want 2", got)
 	}
 }
 

@@ -473,6 +473,12 @@
   new: 'if target.Healthy && storageID != "" {'
   tests: [./scripts/keep WaitsForItsReplica]
 
+- name: backup-onto-a-bare-mount-point
+  guarantee: data
+  rule: a store without its marker takes no backup
+  new: 'case found.IsZero(): return found, nil; case false:'
+  tests: [./driverhost TestABareMountPointTakesNoBackup]
+
 - name: written-in-the-clear
   guarantee: data
   rule: an encrypted volume gets only ciphertext

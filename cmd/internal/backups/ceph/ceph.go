@@ -24,6 +24,9 @@ type Config struct {
 	Program string `yaml:"program"` // empty: [DefaultProgram]
 }
 
+// DefaultPool is the pool that Cinder uses by default.
+const DefaultPool = "backups"
+
 // DefaultProgram is where the package of the RBD driver has its program.
 const DefaultProgram = "/usr/libexec/lockstep/lockstep-driver-rbd"
 
@@ -35,7 +38,7 @@ type Store struct {
 
 // New returns a store whose calls end after stallTimeout without progress.
 func New(c Config, stallTimeout time.Duration) *Store {
-	c.Pool = cmp.Or(c.Pool, "backups")
+	c.Pool = cmp.Or(c.Pool, DefaultPool)
 	c.Program = cmp.Or(c.Program, DefaultProgram)
 	return &Store{cfg: c, stallTimeout: stallTimeout}
 }

@@ -25,6 +25,14 @@ const (
 	Delete   Verb = "delete"
 )
 
+// The methods of [Documents]. They answer in place of the metadata. The program of 0.4.0 refuses them.
+const (
+	ReadDocument   Verb = "read-document"
+	WriteDocument  Verb = "write-document"
+	RemoveDocument Verb = "remove-document"
+	ListDocuments  Verb = "list-documents"
+)
+
 // Call is the agent's first message. The program then sends requests, and waits for the answer to each.
 // Messages are in gob, and the bytes of a disk follow them raw. Gob matches fields by name, so the field
 // names of all messages are part of the protocol.
@@ -36,6 +44,8 @@ type Call struct {
 	Size, From    int64
 	Time          time.Time
 	Volume        []byte // its metadata, for Save
+	Document      string // its name
+	Content       []byte // for WriteDocument
 }
 
 // The kinds of requests. The first five are the methods of a disk.

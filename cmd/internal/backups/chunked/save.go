@@ -46,7 +46,12 @@ func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.D
 	if err != nil {
 		return 0, err
 	}
-	return found.chunks, p.removeByPrefix(ctx, objects.TempPrefix+p.Key)
+
+	// The backup is complete. An append-only store keeps the checkpoints, which no reader looks at.
+	if err := p.removeByPrefix(ctx, objects.TempPrefix+p.Key); objects.IsUnavailable(err) {
+		return 0, err
+	}
+	return found.chunks, context.Cause(ctx)
 }
 
 // saveJob is one call of Save.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 )
 
 // objectReader reads an object, and continues after a lost connection. Servers drop a slow reader, and
@@ -39,7 +39,7 @@ func (d *objectReader) Read(p []byte) (int, error) {
 	d.offset += int64(n)
 
 	// Reconnect at the next read, but only if this connection has delivered data. Otherwise the job backs off.
-	if _, retryable := driverhost.RetryDelay(err); retryable && d.offset > d.opened {
+	if objects.IsUnavailable(err) && d.offset > d.opened {
 		d.close()
 		return n, nil
 	}
@@ -64,8 +64,12 @@ func (d *objectReader) decodeError(err error) error {
 	return cmp.Or(d.storeErr, fmt.Errorf("damaged: %.300s", err.Error()))
 }
 
-// upload stores the output of write, unless that fails.
+// upload stores the output of write, unless that fails. It calls write again for each retry.
 func (p location) upload(ctx context.Context, name string, write func(io.Writer) error) error {
+	return objects.Retry(ctx, func() error { return p.uploadOnce(ctx, name, write) })
+}
+
+func (p location) uploadOnce(ctx context.Context, name string, write func(io.Writer) error) error {
 	out, in := io.Pipe()
 	var writer errgroup.Group
 	writer.Go(func() error {

@@ -43,8 +43,14 @@ func (s *Store) Container(_, name string) (objects.Container, error) {
 				"need a relative path of at most 255 bytes, without . and .. in it", name)
 		}
 	}
+	if top, _, _ := strings.Cut(name, "/"); strings.EqualFold(top, objects.CatalogName) {
+		return nil, fmt.Errorf("container %.255q is not allowed: %s is reserved", name, objects.CatalogName)
+	}
 	return container{s, path.Clean(name)}, nil
 }
+
+// Catalog implements [objects.Store].
+func (s *Store) Catalog() (objects.Container, string) { return container{s, objects.CatalogName}, "" }
 
 type container struct {
 	*Store

@@ -22,7 +22,7 @@ func NewTransport(caFile string, stallTimeout time.Duration) (*http.Transport, e
 		CAFile:             caFile,
 		ConnectTimeout:     stallTimeout,
 		StallTimeout:       stallTimeout,
-		IdleTimeout:        2 * time.Second, // servers close idle connections, and a PUT is not repeated
+		IdleTimeout:        2 * time.Second, // servers close idle connections, and repeating a PUT is costly
 		DisableCompression: true,
 	})
 }

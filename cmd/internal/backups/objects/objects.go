@@ -23,10 +23,17 @@ type Store interface {
 
 	// Container returns a container, or says why its name or the account is not allowed.
 	Container(account, name string) (Container, error)
+
+	// Catalog returns the container and the name prefix of the store's catalog. No backup can have these names.
+	Catalog() (container Container, prefix string)
 }
+
+// CatalogName is the folder, name prefix or object that holds a store's catalog.
+const CatalogName = "lockstep-catalog"
 
 // Container is a set of objects, safe for concurrent use. It trusts their names. A missing object
 // or container is [ErrMissing]. A call without progress ends with an error of [Unavailable].
+// A remote container sends each request through [Retry], but cannot repeat a whole Stream.
 type Container interface {
 	// Create makes the container unless it exists.
 	Create(ctx context.Context) error

@@ -2,6 +2,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -21,11 +22,12 @@ const (
 )
 
 // CheckIDs returns an error unless the ids of a backup are safe as parts of names.
-func CheckIDs(b driverhost.Backup) error {
-	for _, id := range []string{b.ID, b.VolumeID} {
-		if !validID.MatchString(id) {
-			return fmt.Errorf("id %.64q is not allowed: need a UUID", id)
-		}
+func CheckIDs(b driverhost.Backup) error { return cmp.Or(CheckID(b.ID), CheckID(b.VolumeID)) }
+
+// CheckID returns an error unless an id is safe as a part of a name.
+func CheckID(id string) error {
+	if !validID.MatchString(id) {
+		return fmt.Errorf("id %.64q is not allowed: need a UUID", id)
 	}
 	return nil
 }

@@ -68,8 +68,21 @@ func (s *Store) Container(account, name string) (objects.Container, error) {
 	if !objects.IsSafeSegment(name) {
 		return nil, fmt.Errorf("container %.255q is not allowed: %s", name, need)
 	}
+	return s.containerIn(account, name), nil
+}
+
+// catalogProject has the catalog if each project has its own account. It is not a project of Keystone,
+// so no user can change the catalog.
+const catalogProject = "lockstep"
+
+// Catalog implements [objects.Store].
+func (s *Store) Catalog() (objects.Container, string) {
+	return s.containerIn(catalogProject, s.DefaultContainer("")), objects.CatalogName + "/"
+}
+
+func (s *Store) containerIn(account, name string) container {
 	base := strings.ReplaceAll(strings.TrimSuffix(s.cfg.URL, "/"), Project, url.PathEscape(account))
-	return container{s, base + "/" + url.PathEscape(name)}, nil
+	return container{s, base + "/" + url.PathEscape(name)}
 }
 
 type container struct {
@@ -80,9 +93,19 @@ type container struct {
 
 func objectPath(name string) string { return (&url.URL{Path: "/" + name}).EscapedPath() }
 
-// request sends a request to the container's address with a suffix. It returns a body only with
-// KeepResponseBody.
+// request is like [container.send] for a request without a body, and retries it after a temporary failure.
 func (c container) request(ctx context.Context, method, suffix string, o gophercloud.RequestOpts) (io.ReadCloser, error) {
+	var body io.ReadCloser
+	err := objects.Retry(ctx, func() (err error) {
+		body, err = c.send(ctx, method, suffix, o)
+		return err
+	})
+	return body, err
+}
+
+// send sends a request to the container's address with a suffix. It returns a body only with
+// KeepResponseBody.
+func (c container) send(ctx context.Context, method, suffix string, o gophercloud.RequestOpts) (io.ReadCloser, error) {
 	headers := map[string]string{}
 	maps.Copy(headers, o.MoreHeaders)
 	if c.login != nil {
@@ -126,15 +149,17 @@ func (c container) Create(ctx context.Context) error {
 
 // Put implements [objects.Container].
 func (c container) Put(ctx context.Context, name string, data []byte) error {
-	_, err := c.request(ctx, http.MethodPut, objectPath(name), gophercloud.RequestOpts{
-		RawBody: bytes.NewReader(data), MoreHeaders: map[string]string{"ETag": fmt.Sprintf("%x", md5.Sum(data))},
+	o := gophercloud.RequestOpts{MoreHeaders: map[string]string{"ETag": fmt.Sprintf("%x", md5.Sum(data))}}
+	return objects.Retry(ctx, func() error {
+		o.RawBody = bytes.NewReader(data)
+		_, err := c.send(ctx, http.MethodPut, objectPath(name), o)
+		return err
 	})
-	return err
 }
 
 // Stream implements [objects.Container].
 func (c container) Stream(ctx context.Context, name string, data io.Reader) error {
-	_, err := c.request(ctx, http.MethodPut, objectPath(name), gophercloud.RequestOpts{RawBody: data})
+	_, err := c.send(ctx, http.MethodPut, objectPath(name), gophercloud.RequestOpts{RawBody: data})
 	return err
 }
 
