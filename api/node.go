@@ -71,6 +71,9 @@ type (
 	// Replication is a member's last measurement of one replication target.
 	Replication = v1.Replication
 
+	// BackupCatalogs reads the catalogs of backup stores.
+	BackupCatalogs = v1.BackupCatalogs
+
 	// LostCopy is a copy with data that only one site has.
 	LostCopy = v1.LostCopy
 

@@ -105,6 +105,9 @@ type Config struct {
 	// after one, and changes nothing. If nil, the storage counts as not checked.
 	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
 
+	// BackupCatalogs reads the catalogs of the node's backup stores. If nil, such requests are refused.
+	BackupCatalogs BackupCatalogs
+
 	// LostWrites is like Manageable, for the copies that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 
@@ -279,6 +282,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
+		BackupCatalogs: s.cfg.BackupCatalogs,
 	}); err != nil {
 		return err
 	}

@@ -105,6 +105,8 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.Upgraded(t)
 	case "offer": // a member has Nova
 		n.Offer(t)
+	case "mark": // the backup store belongs to another deployment, and fails
+		n.Do(t, fsm.ReportBackupStore{Host: "vol2@aa", Store: "backups", Marker: fsm.StoreMarker{Origin: 7}, Error: "no answer"})
 	case "drillable":
 		n.Drillable(t)
 	case "test": // the drill gets to its clean-up

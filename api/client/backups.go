@@ -83,6 +83,9 @@ type BackupChain struct {
 	Store   string   `json:"store"`   // empty if no member is configured with it
 	Site    string   `json:"site"`    // of the store
 	Parents []string `json:"parents"` // the newest first
+
+	Location string `json:"location,omitempty"`  // the path or URL of the store
+	SameSite bool   `json:"same_site,omitempty"` // the volume is at the store's site
 }
 
 // BackupChain returns the chain of a backup of any project.

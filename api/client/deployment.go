@@ -46,6 +46,8 @@ type Status struct {
 	Notifications *Notifications `json:"notifications,omitempty"` // nil while they are off
 	Auto          []AutoPolicy   `json:"auto,omitempty"`          // without checks and history
 	StalledJobs   int            `json:"stalled_jobs,omitempty"`  // see [Job].Waits
+
+	UnavailableStores []string `json:"unavailable_stores,omitempty"` // backup stores that some member cannot use
 }
 
 // Quorum counts the voters, as one node sees them. It needs no leader.

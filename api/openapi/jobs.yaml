@@ -24,7 +24,7 @@ paths:
       summary: Show the store and the parents of a backup
       description: The store is empty if no member is configured with it. The newest parent comes first.
       query: [consistency]
-      answers: {200: {record: {chain: {record: {store: text, site: text, parents: [text]}}}}}
+      answers: {200: {record: {chain: {record: {store: text, site: text, parents: [text], location?: text, same_site?: boolean}}}}}
     delete:
       summary: Forget a backup whose store is lost
       description: It removes only the record. `DELETE /v3/backups/{id}` also deletes the data.

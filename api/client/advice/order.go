@@ -80,6 +80,7 @@ func (r rank) effectOf(c cause, steps ...Step) need {
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
 	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
+	needs = append(needs, rankUpkeep.each(BackupStores(q.status.UnavailableStores)...)...)
 	needs = append(needs, autoNeeds(q.status.Auto)...)
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)

@@ -68,6 +68,7 @@ func NewServer(t testing.TB, n *Node, opts ...func(*api.Config)) *api.Server {
 		LostWrites: func(context.Context, string, string, string, int) ([]api.LostCopy, error) {
 			return []api.LostCopy{{Reference: "lost", StorageID: "deleted", SizeGiB: 1}}, nil
 		},
+		BackupCatalogs:   catalogs{},
 		RenewCertificate: func([]byte) error { return nil },
 		Local: func(cluster string) string {
 			if cluster == ClusterAA {

@@ -25,7 +25,10 @@ func showChain(x *web.Exchange) (any, error) {
 		return nil, web.WithCause(fault, web.Cause{Subject: client.SubjectBackup})
 	}
 	store, _ := x.State.StoreOf(&b)
-	chain := client.BackupChain{Store: store.Name, Site: store.Site, Parents: []string{}}
+	chain := client.BackupChain{
+		Store: store.Name, Site: store.Site, Location: store.Location, SameSite: isAtVolumeSite(x.State, &b, store),
+		Parents: []string{},
+	}
 	for _, parent := range x.State.BackupChain(b.ParentID) {
 		chain.Parents = append(chain.Parents, parent.ID)
 	}

@@ -93,6 +93,9 @@ type Config struct {
 	// PreviewImport returns what the check of an import would report about the volumes after one.
 	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
 
+	// BackupCatalogs is nil for a node without stores.
+	BackupCatalogs BackupCatalogs
+
 	// LostWrites returns the first copies after a reference that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 }
@@ -182,7 +185,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id/parts", Access: web.Needs("lockstep:restore"), Done: gone, Handle: h.takeBackupPart},
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
-	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.moveRoutes(), h.retentionRoutes())
+	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.moveRoutes(), h.retentionRoutes(), h.backupStoreRoutes())
 }
 
 // viewContext is what views show: the replicated state, and the data beside it.

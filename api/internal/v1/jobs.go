@@ -51,6 +51,9 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 		view.State = "ending"
 	case j.Waits != "" || j.Epoch == 0 && op.VolumeID != "":
 		view.State, view.Waits = "waiting", j.Waits
+		if outage, isDown := state.StoreOutage(store.Name, op.Host); isDown {
+			view.Waits = describeStore(store) + ": " + outage.Error
+		}
 	}
 	return view
 }

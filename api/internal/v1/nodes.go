@@ -38,6 +38,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 		"not_started": st.NotStarted, "clusters": clusters, "services": services, "volumes": state.VolumeCount(), "unfinished_failovers": unfinished,
 		"stalled_jobs": stalledJobs(state), "auto": autoSummaries(state, st.Leader),
 	}
+	if stores := unavailableStores(state); len(stores) > 0 {
+		answer["unavailable_stores"] = stores
+	}
 	if st.NotStarted != "" {
 		answer["awaited_nodes"] = st.AwaitedNodes
 	}

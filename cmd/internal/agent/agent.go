@@ -149,7 +149,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
 func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, around driverhost.Config, kept records, logger hclog.Logger) (*driverhost.Host, error) {
-	stores, err := openStores(cfg.VolumeBackups)
+	stores, err := openStores(cfg.Deployment, cfg.VolumeBackups)
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +229,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
-		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback,
+		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
 		PreviewImport: ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
 	})

@@ -55,6 +55,13 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:
 	newest := idOf("volume backup create logs --name tuesday --incremental --wait")
 	holds("site-a", idOf("volume backup restore monday --over logs --yes --wait"), "monday\x00")
 
+	if list := says("VOLUME NAME", "volume backup list"); !strings.Contains(strings.Join(strings.Fields(list), " "), "logs vault site-b") {
+		t.Errorf("the list lacks the volume's name, the store or its site:\n%s", list)
+	}
+	says(filepath.Join(dir, "vault"), "volume backup store list")
+	says(newest, "volume backup store import vault")
+	says("No volume to restore", "volume backup store restore vault prod@files")
+
 	says("", "type create replicated --replicated")
 	holds("site-a", idOf("volume backup restore tuesday --type replicated --name copy --wait"), "tuesday")
 	says("checked 1 backup of 1 GiB: "+newest, "drill prod@files --backups 3 --yes --wait")

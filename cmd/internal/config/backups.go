@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // VolumeBackups configures the backups of volumes.
@@ -51,7 +52,21 @@ func (c Config) storeWarnings() (warnings []string) {
 			}
 		}
 	}
-	return warnings
+	return append(warnings, c.sameSiteWarnings(known)...)
+}
+
+// sameSiteWarnings warns if a replicated deployment stores the primary's backups at the primary.
+func (c Config) sameSiteWarnings(sites []string) []string {
+	var offered []fsm.BackupStore
+	for _, s := range c.VolumeBackups.Stores {
+		offered = append(offered, s.Offer())
+	}
+	candidates := fsm.StoresForSite(offered, fsm.DefaultBackendID)
+	if len(sites) < 2 || len(candidates) == 0 || candidates[0].Site != fsm.DefaultBackendID {
+		return nil
+	}
+	return []string{fmt.Sprintf("backup store %q is at the primary site, so its backups would be lost with their volumes: "+
+		"correct its site, or list a store at another site first, with for: [default]", candidates[0].Name)}
 }
 
 func (v *validation) volumeBackups(b VolumeBackups) {

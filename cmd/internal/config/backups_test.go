@@ -57,10 +57,10 @@ func TestMistakesInStoresAreNamedWithoutSecrets(t *testing.T) {
 	}
 }
 
-func TestAStoreForAnUnknownSiteIsAWarning(t *testing.T) {
+func TestAStoreForAnUnknownOrItsOwnSiteIsAWarning(t *testing.T) {
 	t.Parallel()
 	const backends = "backends: [{name: f, driver: file, options: {sites: {default: /a, site-b: /b}}}]\n"
-	for keys, want := range map[string]int{"site: site-b": 0, "site: third, for: [default]": 0, "site: siteb": 1, "for: [default, siteb]": 1} {
+	for keys, want := range map[string]int{"site: site-b": 0, "site: third, for: [default]": 0, "site: siteb": 1, "for: [default, siteb]": 2, "site: default": 1} {
 		cfg, err := config.Parse("/etc/n.yaml", []byte(minimal+backends+"volume_backups: {stores: [{name: a, directory: /d, "+keys+"}]}"))
 		if err != nil || len(cfg.Warnings()) != want {
 			t.Errorf("%s: got %q, %v", keys, cfg.Warnings(), err)

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 const (
@@ -134,6 +135,11 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 	if cmd.Choices, err = placement.Volume(x, &made, to, up, demand); err != nil {
 		return err
 	}
+	if t.Replicated() && v.Status != fsm.StatusInUse { // an attached volume does not wait for its replica
+		if err := refuseUnreachableTargets(x, made.Host); err != nil {
+			return err
+		}
+	}
 	if cmd.Host, cmd.Pool = made.Host, made.Pool; !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
 		if err := x.Keys().Lend(v.KeyID); err != nil {
 			return err
@@ -146,6 +152,19 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 		}
 	}
 	return x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID, cmd.KeyID)
+}
+
+// refuseUnreachableTargets refuses a migration to a member that is known to reach no replication target.
+// The volume would stay locked until a target returns.
+func refuseUnreachableTargets(x *kit.Exchange, host string) error {
+	svc, _ := x.State.Service(host)
+	targets := x.Evidence(svc.ClusterName(), nil).Measured
+	isReachable := func(target preflight.Measurement) bool { return target.Reachable }
+	if len(targets) == 0 || slices.ContainsFunc(targets, isReachable) {
+		return nil
+	}
+	return web.BadRequest("Invalid volume: The destination cannot reach its replication target, " +
+		"so the migration could not finish. Try again when replication works.")
 }
 
 // copyID returns a new name for a volume on the storage. It ends like the volume's id, so an operator

@@ -162,7 +162,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
 	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
-		warnings("jobs", advice.Jobs(h.StalledJobs)))
+		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)))
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})

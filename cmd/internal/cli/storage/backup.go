@@ -29,6 +29,7 @@ func backupCommand(a *term.App) *cobra.Command {
 		}),
 		a.Removal("forget BACKUP", "Forget a backup whose store will not come back", "forgetting a backup",
 			"This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.", forgetBackup),
+		backupStoreCommand(a),
 	)
 }
 
@@ -63,7 +64,7 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 		}
 		b, err := w.backup(ctx, id, "creating")
 		if err != nil {
-			return err
+			return withStoreLocation(ctx, w.Client, id, err)
 		}
 		return showBackup(ctx, a, w.Client, b)
 	})
@@ -177,7 +178,11 @@ func backupListCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Show(list, func(w *term.Screen) { printBackups(w, list) })
+			rows, err := withPlacements(ctx, c, list)
+			if err != nil {
+				return err
+			}
+			return a.Show(rows, func(w *term.Screen) { printBackups(w, rows) })
 		}),
 	}
 	cmd.Flags().StringVar(&filter.VolumeID, "volume", "", "list only the backups of this volume, by id or name")
@@ -185,12 +190,15 @@ func backupListCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(cmd)
 }
 
-func printBackups(w *term.Screen, list []client.VolumeBackup) {
-	t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "INCREMENTAL", "DATA OF", "VOLUME", "PROJECT"}}
+func printBackups(w *term.Screen, list []listedBackup) {
+	t := term.Table{Header: []string{
+		"ID", "NAME", "STATUS", "GIB", "INCREMENTAL", "DATA OF", "VOLUME", "PROJECT", "VOLUME NAME", "STORE", "SITE",
+	}}
 	for _, b := range list {
-		t.Add(b.ID, b.Name, b.Status, strconv.FormatInt(b.Size, 10), term.YesNo(b.Incremental), fmt.Sprintf("%.19s", b.DataAt), b.VolumeID, b.Project)
+		t.Add(b.ID, b.Name, b.Status, strconv.FormatInt(b.Size, 10), term.YesNo(b.Incremental), fmt.Sprintf("%.19s", b.DataAt),
+			b.VolumeID, b.Project, b.VolumeName, b.Store, b.Site)
 	}
-	term.PrintWithErrors(w, t, list, func(b client.VolumeBackup) (string, string) { return strconv.Quote(cmp.Or(b.Name, b.ID)), b.FailReason })
+	term.PrintWithErrors(w, t, list, func(b listedBackup) (string, string) { return strconv.Quote(cmp.Or(b.Name, b.ID)), b.FailReason })
 }
 
 func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.VolumeBackup) error {
@@ -219,6 +227,7 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 			{"builds on", cmp.Or(chain.Parents...)},
 			{"store", chain.Store},
 			{"site", chain.Site},
+			{"location", chain.Location},
 			{"container", b.Container},
 			{"data of", b.DataAt},
 		} {
@@ -227,6 +236,9 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 			}
 		}
 		w.Table(t)
+		if chain.SameSite {
+			w.Say(fmt.Sprintf("The backup is stored at its volume's own site: losing site %s would lose both.", chain.Site))
+		}
 		if b.Status != "available" {
 			printJobs(ctx, w, c, b.ID)
 		}

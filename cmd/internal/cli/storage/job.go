@@ -100,12 +100,18 @@ type jobWatch struct {
 func jobCommand(a *term.App, cmd *cobra.Command, run func(context.Context, *jobWatch, []string) error) *cobra.Command {
 	w := &jobWatch{app: a}
 	cmd.Flags().BoolVar(&w.wait, "wait", false, "wait for the end, and show the progress")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = w.commandRunner(run)
+	return a.TakesReason(cmd)
+}
+
+// commandRunner returns a command's RunE, which connects the watch and calls run.
+func (w *jobWatch) commandRunner(run func(context.Context, *jobWatch, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
 		limit := term.CallTimeout
 		if w.wait {
 			limit = jobTimeout
 		}
-		c, ctx, cancel, err := a.ClientFor(cmd, limit)
+		c, ctx, cancel, err := w.app.ClientFor(cmd, limit)
 		if err != nil {
 			return err
 		}
@@ -113,7 +119,6 @@ func jobCommand(a *term.App, cmd *cobra.Command, run func(context.Context, *jobW
 		w.Client, w.askedAt = c, time.Now()
 		return run(ctx, w, args)
 	}
-	return a.TakesReason(cmd)
 }
 
 // backup returns a backup once it has left a status.

@@ -169,6 +169,9 @@ func adviceOnMissing(kind, command string) string {
 	if list, ok := listCommands[kind]; ok {
 		return fmt.Sprintf("'%s' shows the valid ids", list)
 	}
+	if strings.HasPrefix(command, "lockstep volume backup store ") {
+		return "" // the message has the next step
+	}
 	if strings.HasPrefix(command, "lockstep site ") {
 		return "'lockstep site list' shows the valid names"
 	}

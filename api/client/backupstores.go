@@ -1,0 +1,120 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// BackupStore is a place for volume backups.
+type BackupStore struct {
+	Name     string        `json:"name"`
+	Site     string        `json:"site"`
+	For      []string      `json:"for"`      // the sites whose volumes use it
+	Location string        `json:"location"` // its path or URL; empty before log format 5
+	Owner    string        `json:"owner"`    // the deployment in its marker; empty without a marker
+	Foreign  bool          `json:"foreign"`  // another deployment owns it, so imported backups cannot be deleted
+	Outages  []StoreOutage `json:"outages"`
+
+	Backups         int `json:"backups"`           // that are available
+	SameSiteBackups int `json:"same_site_backups"` // those of them whose volume is at the store's site
+}
+
+// StoreOutage says that a member cannot use a backup store.
+type StoreOutage struct {
+	Member string    `json:"member"`
+	Error  string    `json:"error"`
+	Since  time.Time `json:"since"`
+}
+
+// BackupStores returns the stores that the members are configured with.
+func (c *Client) BackupStores(ctx context.Context) ([]BackupStore, error) {
+	return askField[[]BackupStore](ctx, c, "stores", request{method: http.MethodGet, path: "/v1/backup-stores"})
+}
+
+func backupStorePath(store string) string { return "/v1/backup-stores/" + segment(store) }
+
+// AdoptBackupStore allows the deletion of imported backups in the store of another deployment.
+func (c *Client) AdoptBackupStore(ctx context.Context, store string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: backupStorePath(store) + "/adopt"}, nil)
+}
+
+// ResetBackupStore accepts a store that has been replaced, and so lacks its marker.
+func (c *Client) ResetBackupStore(ctx context.Context, store string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: backupStorePath(store) + "/reset"}, nil)
+}
+
+// CatalogEntry is a backup as its store describes it, and what this deployment knows of it.
+type CatalogEntry struct {
+	ID         string    `json:"id"`
+	Error      string    `json:"error"` // why the entry cannot be read; the other fields are then empty
+	Name       string    `json:"name"`
+	ParentID   string    `json:"parent_id"`
+	Size       int64     `json:"size"` // GiB
+	DataAt     time.Time `json:"data_at,omitzero"`
+	VolumeID   string    `json:"volume_id"`
+	VolumeName string    `json:"volume_name"`
+	VolumeType string    `json:"volume_type"`
+	ProjectID  string    `json:"project_id"` // of the volume
+
+	Status       string `json:"status"`        // of the backup's record; empty without one
+	NeedsImport  bool   `json:"needs_import"`  // there is no record, or that of a failed import
+	VolumeExists bool   `json:"volume_exists"` // this deployment has the original volume
+	RestoredID   string `json:"restored_id"`   // the volume that [Client.RestoreCatalogEntry] has created, if any
+}
+
+// CatalogTime is how long a request waits for a store's catalog.
+const CatalogTime = 5 * time.Minute
+
+// Catalog returns all entries in the catalog of a store, by id.
+func (c *Client) Catalog(ctx context.Context, store string) ([]CatalogEntry, error) {
+	r := request{method: http.MethodGet, path: backupStorePath(store) + "/catalog", wait: CatalogTime}
+	return collectBackupPages[CatalogEntry](ctx, c, r)
+}
+
+// ImportCatalogEntry starts to import a backup for its original owner. Its parent must have a record.
+func (c *Client) ImportCatalogEntry(ctx context.Context, store, backup string) error {
+	path := backupStorePath(store) + "/catalog/" + segment(backup) + "/import"
+	return c.do(ctx, request{method: http.MethodPost, path: path, wait: CatalogTime}, nil)
+}
+
+// RestoreCatalogEntry starts to restore an available backup into a new volume with the project and the type
+// that the catalog names. It returns the id of that volume.
+func (c *Client) RestoreCatalogEntry(ctx context.Context, store, backup, cluster string) (volume string, err error) {
+	path := backupStorePath(store) + "/catalog/" + segment(backup) + "/restore"
+	return askField[string](ctx, c, "volume_id", request{
+		method: http.MethodPost, path: path, body: map[string]string{"cluster": cluster}, wait: CatalogTime,
+	})
+}
+
+// BackupPlacement has what Cinder's list of backups omits.
+type BackupPlacement struct {
+	ID         string `json:"id"`
+	Store      string `json:"store"`
+	Site       string `json:"site"`        // of the store; empty if no member is configured with it
+	VolumeName string `json:"volume_name"` // empty if the volume is gone
+}
+
+// BackupPlacements returns those of the backups of all projects, newest first.
+func (c *Client) BackupPlacements(ctx context.Context) ([]BackupPlacement, error) {
+	return collectBackupPages[BackupPlacement](ctx, c, request{method: http.MethodGet, path: "/v1/volume-backups"})
+}
+
+type backupPage[T any] struct {
+	Backups []T    `json:"backups"`
+	Next    string `json:"next"`
+}
+
+func collectBackupPages[T any](ctx context.Context, c *Client, r request) ([]T, error) {
+	all := []T{}
+	for marker := ""; ; {
+		r.query = url.Values{"marker": {marker}}
+		page, err := ask[backupPage[T]](ctx, c, r)
+		all = append(all, page.Backups...)
+		if err != nil || page.Next == "" || page.Next == marker {
+			return all, err
+		}
+		marker = page.Next
+	}
+}

@@ -1,0 +1,206 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// BackupCatalogs reads the catalogs of the node's backup stores.
+type BackupCatalogs interface {
+	// ListCatalog returns the sorted ids of the backups in a store.
+	ListCatalog(ctx context.Context, store string) ([]string, error)
+	ReadCatalog(ctx context.Context, store, id string) (fsm.CatalogEntry, error)
+}
+
+const (
+	entriesPerPage = 500
+	entriesAtOnce  = 8 // concurrent reads of one request
+)
+
+// storeInPath returns the store of a request, if this node can read catalogs.
+func (h *Handlers) storeInPath(x *web.Exchange) (fsm.BackupStore, error) {
+	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
+		return fsm.BackupStore{}, err
+	}
+	store, err := x.State.BackupStoreNamed(x.Param("name"))
+	if err == nil && h.BackupCatalogs == nil {
+		err = storeFault(store, errors.New("this node has no stores: ask another node"))
+	}
+	return store, err
+}
+
+func storeFault(store fsm.BackupStore, cause error) error {
+	return &web.Fault{
+		Status: http.StatusConflict, Code: fsm.ErrConflict, Field: "store", Value: store.Name,
+		Message: describeStore(store) + ": " + cause.Error(),
+	}
+}
+
+// listCatalog answers GET /v1/backup-stores/{name}/catalog.
+func (h *Handlers) listCatalog(x *web.Exchange) (any, error) {
+	store, err := h.storeInPath(x)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), client.CatalogTime)
+	defer cancel()
+	ids, err := h.BackupCatalogs.ListCatalog(ctx, store.Name)
+	if err != nil {
+		return nil, storeFault(store, err)
+	}
+	marker := x.Request.URL.Query().Get("marker")
+	ids = slices.DeleteFunc(ids, func(id string) bool { return id <= marker })
+	next := ""
+	if len(ids) > entriesPerPage {
+		ids = ids[:entriesPerPage]
+		next = ids[len(ids)-1]
+	}
+
+	// One damaged entry must not hide the others.
+	restored := indexCatalogRestores(x.State)
+	page := make([]client.CatalogEntry, len(ids))
+	var readers errgroup.Group
+	readers.SetLimit(entriesAtOnce)
+	for i, id := range ids {
+		readers.Go(func() error {
+			if entry, err := h.BackupCatalogs.ReadCatalog(ctx, store.Name, id); err != nil {
+				page[i] = client.CatalogEntry{ID: id, Error: err.Error()}
+			} else {
+				page[i] = catalogEntryView(x.State, &entry)
+				page[i].RestoredID = restored[catalogSource(id)]
+			}
+			return ctx.Err()
+		})
+	}
+	if err := readers.Wait(); err != nil {
+		return nil, storeFault(store, err)
+	}
+	return map[string]any{"backups": page, "next": next}, nil
+}
+
+func catalogEntryView(state *fsm.State, entry *fsm.CatalogEntry) client.CatalogEntry {
+	b := &entry.Backup
+	record, hasRecord := state.VolumeBackup(b.ID)
+	_, hasVolume := state.Volume(b.VolumeID)
+	return client.CatalogEntry{
+		ID: b.ID, Name: b.Name, ParentID: b.ParentID, Size: b.Size, DataAt: b.DataAt.Time(),
+		VolumeID: b.VolumeID, VolumeName: entry.VolumeName, VolumeType: entry.VolumeType, ProjectID: entry.VolumeProject,
+		Status: string(record.Status), NeedsImport: !hasRecord || record.IsFailedImport(), VolumeExists: hasVolume,
+	}
+}
+
+// catalogSource is the [fsm.Volume].RescuedFrom of a volume that was restored from a catalog entry.
+func catalogSource(backup string) string { return "catalog/" + backup }
+
+// indexCatalogRestores returns the ids of the rescued volumes that have not failed, by their source.
+func indexCatalogRestores(state *fsm.State) map[string]string {
+	bySource := map[string]string{}
+	for v := range state.Volumes(0) {
+		if v.RescuedFrom != "" && isViable(&v) {
+			bySource[v.RescuedFrom] = v.ID
+		}
+	}
+	return bySource
+}
+
+// commitForEntry reads the catalog entry of a request, and commits the command that build makes of it.
+// The store may take longer than the request timeout.
+func (h *Handlers) commitForEntry(x *web.Exchange, build func(*fsm.CatalogEntry) (fsm.Command, error)) error {
+	if x.Repeated {
+		return nil
+	}
+	store, err := h.storeInPath(x)
+	if err != nil {
+		return err
+	}
+	return x.Outlast(client.CatalogTime, func(clientLeft func() bool) error {
+		entry, err := h.BackupCatalogs.ReadCatalog(x.Context(), store.Name, x.Param("id"))
+		if err != nil {
+			return storeFault(store, err)
+		}
+		entry.Backup.Store = store.Name
+		cmd, err := build(&entry)
+		if err != nil {
+			return err
+		}
+		if clientLeft() {
+			return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was changed.")
+		}
+		return x.Within(h.Timeout, func() error { return x.Commit(entry.Backup.ID, cmd) })
+	})
+}
+
+// importCatalogEntry answers POST /v1/backup-stores/{name}/catalog/{id}/import.
+func (h *Handlers) importCatalogEntry(x *web.Exchange) error {
+	err := h.commitForEntry(x, func(entry *fsm.CatalogEntry) (fsm.Command, error) {
+		// An encrypted backup names its type by id, and a type that was created again has a new one.
+		b := entry.Backup
+		if _, isKnown := x.State.VolumeType(b.TypeID); b.KeyID != "" && !isKnown {
+			recreated, _ := x.State.TypeNamed(entry.VolumeType)
+			b.TypeID = cmp.Or(recreated.ID, b.TypeID)
+		}
+		return fsm.ImportVolumeBackup{Backup: b, Others: true, FromCatalog: true}, nil
+	})
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusAccepted, map[string]string{"backup_id": x.Param("id")})
+}
+
+// restoreCatalogEntry answers POST /v1/backup-stores/{name}/catalog/{id}/restore.
+func (h *Handlers) restoreCatalogEntry(x *web.Exchange) error {
+	var asked struct {
+		Cluster string `json:"cluster"`
+	}
+	if err := x.Decode(h.schemas, "catalog_restore", &asked); err != nil {
+		return err
+	}
+	if err := knownCluster(x, asked.Cluster); err != nil {
+		return err
+	}
+
+	// The volume gets a new id. Under the original one, the storage may still have newer data.
+	id := x.NewID("volume")
+	err := h.commitForEntry(x, func(entry *fsm.CatalogEntry) (fsm.Command, error) {
+		v, err := volumeForEntry(x.State, entry)
+		v.ID = id
+		v.Cluster = asked.Cluster
+		return fsm.RescueVolume{Volume: v, BackupID: entry.Backup.ID}, err
+	})
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+}
+
+// volumeForEntry returns a new volume like the original. The restore adds its name and its metadata.
+func volumeForEntry(state *fsm.State, entry *fsm.CatalogEntry) (fsm.Volume, error) {
+	// An entry in one store must not give away a backup in another.
+	b, _ := state.VolumeBackup(entry.Backup.ID)
+	if store, _ := state.StoreOf(&b); b.ID == "" || store.Name != entry.Backup.Store {
+		return fsm.Volume{}, notFound("backup_id", entry.Backup.ID, fmt.Sprintf(
+			"backup %s is not imported; type: lockstep volume backup store import %s", entry.Backup.ID, entry.Backup.Store))
+	}
+	typeName := cmp.Or(entry.VolumeType, fsm.DefaultTypeName)
+	t, exists := state.TypeNamed(typeName)
+	if !exists && typeName != fsm.DefaultTypeName {
+		return fsm.Volume{}, notFound("volume_type", web.Cut(typeName), fmt.Sprintf(
+			"the volume had the type %q, which does not exist: create that type, and try again", web.Cut(typeName)))
+	}
+	return fsm.Volume{
+		Name: fsm.RestoredNamePrefix + b.ID, ProjectID: entry.VolumeProject, UserID: entry.VolumeUser, Size: b.Size,
+		VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
+		KeyID:       b.KeyID, // an administrator could not copy the key of another project
+		RescuedFrom: catalogSource(b.ID),
+	}, nil
+}

@@ -1,0 +1,9 @@
+- {request: "GET /v1/backup-stores", then: upgrade}
+- {request: "GET /v1/backup-stores/backups/catalog", makes: entry}
+- {request: "POST /v1/backup-stores/backups/catalog/{entry}/import", then: work}
+- {request: "POST /v1/backup-stores/backups/catalog/{entry}/restore", body: '{"cluster": "mycluster@aa"}'}
+- {request: "GET /v1/volume-backups", then: mark}
+- {request: "GET /v1/backup-stores"}
+- {request: "GET /v1/status"}
+- {request: "POST /v1/backup-stores/backups/adopt"}
+- {request: "POST /v1/backup-stores/backups/reset"}

@@ -1,0 +1,151 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+func backupStoreCommand(a *term.App) *cobra.Command {
+	return term.Parent("store", "Check backup stores, and recover from a store alone",
+		storeListCommand(a), storeImportCommand(a), storeRestoreCommand(a), storeAdoptCommand(a), storeResetCommand(a))
+}
+
+func storeListCommand(a *term.App) *cobra.Command {
+	return a.MayBeStale(&cobra.Command{
+		Use: "list", Short: "List the backup stores, and why one is unavailable", Args: cobra.NoArgs,
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+			stores, err := c.BackupStores(ctx)
+			if err != nil {
+				return err
+			}
+			return a.Show(stores, func(w *term.Screen) { printStores(w, stores) })
+		}),
+	})
+}
+
+func printStores(w *term.Screen, stores []client.BackupStore) {
+	if len(stores) == 0 {
+		w.Say("No member has a backup store. Set volume_backups.stores in the configuration of the nodes.")
+		return
+	}
+	t := term.Table{Header: []string{"STORE", "STATUS", "SITE", "FOR", "BACKUPS", "OWNER", "LOCATION"}}
+	var notes []string
+	for _, s := range stores {
+		owner := cmp.Or(s.Owner, "no marker")
+		if s.Foreign {
+			owner += " (foreign)"
+		}
+		t.Add(s.Name, storeStatus(s), s.Site, strings.Join(s.For, ","), strconv.Itoa(s.Backups), owner, s.Location)
+		for _, outage := range s.Outages {
+			notes = append(notes, fmt.Sprintf("%s on %s, since %s: %s",
+				s.Name, outage.Member, term.Clock(outage.Since), outage.Error))
+		}
+		if s.SameSiteBackups > 0 {
+			notes = append(notes, fmt.Sprintf("%s has %s of volumes at its own site: losing site %s would lose both.",
+				s.Name, explain.Count(s.SameSiteBackups, "backup"), s.Site))
+		}
+	}
+	w.Table(t)
+	if len(notes) > 0 {
+		w.Blank()
+	}
+	for _, note := range notes {
+		w.Say(note)
+	}
+}
+
+func storeStatus(s client.BackupStore) string {
+	switch {
+	case len(s.Outages) > 0:
+		return "unavailable"
+	case s.Location == "": // members report neither locations nor outages until the upgrade is finalized
+		return "unknown"
+	default:
+		return "available"
+	}
+}
+
+func storeAdoptCommand(a *term.App) *cobra.Command {
+	return withStoreConsent(a, &cobra.Command{
+		Use: "adopt STORE", Short: "Allow deletions in the store of another deployment",
+		Long: `Allow the deletion of backups that were imported from the store of another deployment.
+Adopt a store only if that deployment is gone. Imports, restores and new backups need no
+adoption.`,
+		RunE: a.Changing("adopted %s", (*client.Client).AdoptBackupStore),
+	}, "adopting a backup store", "Deleting a backup will then destroy data that the other deployment may still need.")
+}
+
+func storeResetCommand(a *term.App) *cobra.Command {
+	return withStoreConsent(a, &cobra.Command{
+		Use: "reset STORE", Short: "Accept a store that was replaced",
+		Long: `Forget the identity of a store, after you have replaced it by an empty or another one.
+This deletes nothing. To drop the records of backups that the new store lacks, use
+'lockstep volume backup forget'.`,
+		RunE: a.Changing("reset %s", (*client.Client).ResetBackupStore),
+	}, "resetting a backup store", "If the store is merely not mounted, new backups will go to the nodes' own disks.")
+}
+
+// withStoreConsent completes a command that asks for confirmation before it changes a store.
+func withStoreConsent(a *term.App, cmd *cobra.Command, action, warning string) *cobra.Command {
+	var consent term.Consent
+	cmd.Args = term.Arguments("STORE")
+	cmd.PreRunE = func(_ *cobra.Command, args []string) error { return a.Confirm(consent, args[0], action, warning) }
+	consent.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+// listedBackup is a row of the list of backups. Only operators see stores.
+type listedBackup struct {
+	client.VolumeBackup
+
+	VolumeName string `json:"volume_name"`
+	Store      string `json:"store,omitempty"`
+	Site       string `json:"site,omitempty"`
+}
+
+// withPlacements adds what Cinder's list of backups omits, as far as the user may see it.
+func withPlacements(ctx context.Context, c *client.Client, backups []client.VolumeBackup) ([]listedBackup, error) {
+	placements, err := c.BackupPlacements(ctx)
+	isHidden := hidesClusters(err) // from a user, or by a node before 0.5.0
+	if err != nil && !isHidden {
+		return nil, err
+	}
+	byBackup := map[string]client.BackupPlacement{}
+	for _, p := range placements {
+		byBackup[p.ID] = p
+	}
+	volumeNames := map[string]string{}
+	if isHidden {
+		volumes, _ := term.Collect(c.Volumes(ctx)) // the backups are listed without the names
+		for _, v := range volumes {
+			volumeNames[v.ID] = v.Name
+		}
+	}
+
+	rows := make([]listedBackup, len(backups))
+	for i, b := range backups {
+		p := byBackup[b.ID]
+		name := cmp.Or(p.VolumeName, volumeNames[b.VolumeID])
+		rows[i] = listedBackup{VolumeBackup: b, VolumeName: name, Store: p.Store, Site: p.Site}
+	}
+	return rows, nil
+}
+
+// withStoreLocation adds the store's location to the failure of a backup, if the user may see stores.
+func withStoreLocation(ctx context.Context, c *client.Client, backup string, failure error) error {
+	chain, _ := c.BackupChain(ctx, backup)
+	if chain.Location == "" {
+		return failure
+	}
+	return fmt.Errorf("%w\nits store is %s at %s; to check the stores, type: lockstep volume backup store list",
+		failure, chain.Store, chain.Location)
+}
