@@ -177,6 +177,7 @@ type Capabilities struct {
 	Blocks          bool // [BlockDriver]
 	Drafts          bool // [Drafter]; needs Blocks
 	Testify         bool // [SiteReport].Silent and Pulse, for automatic failovers
+	ReportsReplicas bool // [VolumeUpdate].HasReplica
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

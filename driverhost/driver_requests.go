@@ -88,6 +88,10 @@ type VolumeUpdate struct {
 	ReplicationDriverData     *string
 	ProviderAuth              *string // credentials of at most 2048 bytes, which the agent encrypts
 	ProviderData              *string // whatever else the driver keeps with the volume
+
+	// HasReplica says whether a failover can promote a volume that the call has created, adopted or retyped.
+	// Nil means that the driver has done as the request asked.
+	HasReplica *bool
 }
 
 // Snapshot describes a snapshot to a driver.

@@ -26,8 +26,9 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
 			now.Ancestry, now.Owners, now.ComputeHosts, now.Pools = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts), settingsOf(pools)
 			now.Blocks, now.Stores, now.NameID, now.ImageCache = can.Blocks, w.offeredStores(s), can.NameID, w.imageCache(can)
-			now.Testify = can.Testify
+			now.Testify = can.Testify || w.svc.Probe != nil
 		}
+		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities, now.Pools = svc.Abilities.Capabilities, svc.Abilities.Pools
 		}

@@ -16,6 +16,7 @@ type Replication struct {
 	Host      string    // of the service
 	At        time.Time // of the measurement
 	Reachable bool      // the driver reaches the target's storage
+	Probed    bool      // a [ReplicationProbe] has measured; with Unknown, Error is the fault of the probe and not of the target
 
 	Contact fsm.Contact // the last measurement in which the active site worked
 
@@ -51,10 +52,12 @@ func (h *Host) Replication(cluster string) []Replication {
 	all := make([]Replication, len(w.stats.Targets))
 	for i, target := range w.stats.Targets {
 		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
+		lost = lost || w.probedUnreachable(target.BackendID)
 		if len(w.switched) > 0 {
 			target.Healthy, target.Unknown, target.Error = false, false, cmp.Or(target.Error, "volumes were switched at the storage")
 		}
 		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
+		all[i].Probed = w.svc.Probe != nil
 		all[i].Replicas = w.replicasAt(target.BackendID)
 		if past := w.past[target.BackendID]; past != nil {
 			all[i].Past, all[i].PastUntil = slices.Clone(past.most), past.minute
@@ -95,7 +98,8 @@ func setupFaultsOf(faults []SetupFault) []preflight.SetupFault {
 // caller holds w.mu.
 func (w *worker) sourceAnswers() bool {
 	return !w.outdated && slices.ContainsFunc(w.sites, func(r SiteReport) bool {
-		return r.Identity != "" && !slices.ContainsFunc(w.stats.Targets, func(t TargetStats) bool { return t.BackendID == r.BackendID })
+		reachable := r.Identity != "" && !w.probedUnreachable(r.BackendID)
+		return reachable && !slices.ContainsFunc(w.stats.Targets, func(t TargetStats) bool { return t.BackendID == r.BackendID })
 	})
 }
 

@@ -81,6 +81,9 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 // the active site.
 func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
 	applied := w.cfg.State.Applied()
+	if w.svc.Probe != nil {
+		stats.Targets = w.probedTargets(applied)
+	}
 	replicas := w.tracker.reports(applied, w.clusterName(applied), stats)
 	var contact *keptContact
 	var switched []Switched

@@ -72,6 +72,9 @@ type Service struct {
 	// DriverEnded reports whether no process of a driver is left. It may be nil.
 	DriverEnded func() bool
 
+	// Probe measures the replication in place of the driver. It may be nil.
+	Probe ReplicationProbe
+
 	// ContactFile keeps the last measurement in which the active site worked over a restart. Empty
 	// keeps it in memory only.
 	ContactFile string

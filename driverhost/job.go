@@ -138,7 +138,11 @@ func (j *job) changeVolume(ctx context.Context, method volumeMethod) error {
 		return err
 	}
 	cmd := fsm.KeepExport{Host: j.env.host, Epoch: j.token.Epoch, VolumeID: volume.ID, Update: update}
-	return j.env.member.report(ctx, cmd)
+	cmd.HasReplica = replicaAnswer(records.State, reported)
+	if err := j.env.member.report(ctx, cmd); err != nil {
+		return err
+	}
+	return checkCopyHasReplica(records.State, volume.ID, reported)
 }
 
 // currentRecord returns the job as the state has it now, including a user's cancellation or bandwidth limit.

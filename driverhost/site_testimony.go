@@ -15,6 +15,9 @@ func (h *Host) Sites(ctx context.Context, cluster string) ([]SiteReport, error) 
 	if err != nil {
 		return nil, err
 	}
+	if w.svc.Probe != nil {
+		return w.takeProbedSites()
+	}
 	if w.driverSites.Load() == nil && time.Since(w.testifiedAt) < unopenedEvery {
 		return nil, ErrDriverLost
 	}

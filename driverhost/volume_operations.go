@@ -210,6 +210,12 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result)
 	}
 	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: did.token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
 	end.Replicating, end.Restored = did.replicating, did.restored
+	if did.failure == nil && did.HasReplica != nil {
+		w.state.View(func(s *fsm.State) {
+			end.HasReplica = replicaAnswer(s, did.VolumeUpdate)
+			did.failure = checkCopyHasReplica(s, op.VolumeID, did.VolumeUpdate)
+		})
+	}
 	if len(did.snapshots) > 0 {
 		end.Snapshots = &did.snapshots
 	}

@@ -75,3 +75,27 @@ func (w *worker) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUp
 	out.ProviderAuth, err = w.seal(ctx, out.ProviderAuth) //mutant:credentials-in-the-log
 	return out, err
 }
+
+// keepsReplicaAnswers reports whether the log's format can hold [VolumeUpdate].HasReplica.
+func keepsReplicaAnswers(s *fsm.State) bool {
+	return s.Supports(fsm.EndOperation{HasReplica: new(true)}) == nil
+}
+
+// replicaAnswer returns a driver's answer for the log. Until an upgrade is finalized, the volume type decides.
+func replicaAnswer(s *fsm.State, u VolumeUpdate) *bool {
+	if !keepsReplicaAnswers(s) {
+		return nil
+	}
+	return u.HasReplica
+}
+
+// checkCopyHasReplica fails the destination of a migration if the driver has not given it the requested replica.
+// Otherwise the migration would delete its source without waiting for a replica (G21).
+func checkCopyHasReplica(s *fsm.State, volumeID string, u VolumeUpdate) error {
+	v, _ := s.Volume(volumeID)
+	denied := u.HasReplica != nil && !*u.HasReplica
+	if denied && v.Role == fsm.RoleCopy && v.Replicated {
+		return WithCause(fsm.ReplicaUnconfirmed, errors.New("the driver has created the destination without a replica"))
+	}
+	return nil
+}

@@ -43,6 +43,7 @@ type worker struct {
 	poolProblem string // as last logged; under mu
 
 	tracker replicaTracker
+	probed  atomic.Pointer[probeResult] // the last one; nil before the first, and without a probe
 
 	contact     *keptContact  // the last stats without an error; under mu, like the next two
 	restored    *keptContact  // those of an earlier agent, until the first measurement
@@ -104,6 +105,9 @@ func (w *worker) run(ctx context.Context) {
 	if w.svc.ContactFile != "" {
 		w.restoreContact()
 		wg.Go(func() { w.writeContacts(ctx) })
+	}
+	if w.svc.Probe != nil {
+		wg.Go(func() { w.probeReplication(ctx) })
 	}
 	wg.Go(func() { w.register(ctx) })
 	wg.Go(func() { w.gate.watch(ctx) })

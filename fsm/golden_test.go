@@ -68,6 +68,7 @@ func (l *log) everything(format uint8) {
 		l.setsAPolicy()
 	}
 	if format > 4 {
+		l.do(fsm.CorrectReplication{ID: "rescued", Replicated: !l.vol("rescued").Replicated})
 		l.tracksStores()
 		l.takesOver()
 		l.reportsRecovery()

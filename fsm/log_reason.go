@@ -212,6 +212,7 @@ const (
 	GroupHasAttachedVolume Reason = "group_has_attached_volume"
 	GroupHasBusyVolume     Reason = "group_has_busy_volume"
 	VolumeInGroup          Reason = "volume_in_group"
+	ReplicatedByGroup      Reason = "replicated_by_group"
 	VolumeInAnotherGroup   Reason = "volume_in_another_group"
 	VolumeNotInGroup       Reason = "volume_not_in_group"
 	VolumeStaysInGroup     Reason = "volume_stays_in_group"

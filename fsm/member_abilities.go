@@ -36,6 +36,8 @@ type Abilities struct {
 	ImageCache ImageCache `cbor:"15,keyasint,omitzero" json:",omitzero" since:"4"`
 
 	Testify bool `cbor:"16,keyasint,omitempty" json:",omitempty" since:"4"` // its driver tells a silent site, and signs of replication
+
+	ReportsReplicas bool `cbor:"17,keyasint,omitempty" json:",omitempty" since:"5"` // its driver says whether a new volume has a replica
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -75,7 +77,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
-		a.NameID == b.NameID && a.Testify == b.Testify && a.ImageCache == b.ImageCache
+		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -123,6 +125,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 // narrow keeps the optional calls that another member has too.
 func (a *Abilities) narrow(other *Abilities) {
 	a.Testify = a.Testify && other.Testify
+	a.ReportsReplicas = a.ReportsReplicas && other.ReportsReplicas
 	a.Images, a.Revert, a.NameID = a.Images && other.Images, a.Revert && other.Revert, a.NameID && other.NameID
 	a.ManageSnapshots, a.GroupSnapshots = a.ManageSnapshots && other.ManageSnapshots, a.GroupSnapshots && other.GroupSnapshots
 	a.Ancestry, a.Owners, a.Blocks = a.Ancestry && other.Ancestry, a.Owners && other.Owners, a.Blocks && other.Blocks

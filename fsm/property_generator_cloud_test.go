@@ -26,6 +26,7 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 	id, host, image := g.volumeOf(s), g.host(), pick(g, "i0", "i1")
 	fresh := fsm.Volume{ID: g.volume(), Size: 1, Host: host, ProjectID: "p", Replicated: g.odds(2), ImageMetadata: metadataOf(image)}
 	sn := fsm.Snapshot{ID: g.snap(), VolumeID: id, ProjectID: "p", Reference: pick(g, "lun", "snapshot-"+g.snap())}
+	cl, _ := s.Cluster(dev)
 	return pick[fsm.Command](g,
 		fsm.CreateVolume{Volume: fresh, Image: fsm.Image{ID: image}},
 		fsm.RecordUnplaced{Volume: fresh},
@@ -45,8 +46,9 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2), Owners: s.Format() > 3}},
 		rescueAs(g.volume()),
 		fsm.SaveRecord{Host: host, Epoch: 1, VolumeID: id, Metadata: setting("file", image)},
-		fsm.SaveRecord{Host: host, Epoch: 1, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},
+		fsm.SaveRecord{Host: host, Epoch: cl.Epoch, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},
 		fsm.SettleVolumes{Cluster: dev, Volumes: []string{id}},
+		fsm.CorrectReplication{ID: id, Replicated: image == "i0"},
 		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
 	)
 }

@@ -183,6 +183,7 @@ var commands = [...]declaration{
 	162: bounded(aUser[AdoptBackupStore]).since(5),
 	163: bounded(aUser[ResetBackupStore]).since(5),
 	164: bounded(theLeader[MoveJob]).since(5),
+	165: bounded(aUser[CorrectReplication]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -58,6 +58,9 @@ type KeepExport struct {
 
 	Initiator     string `cbor:"8,keyasint,omitempty"`
 	InitiatorData string `cbor:"9,keyasint,omitempty" chars:"4096"` // sealed; empty if it is unchanged
+
+	// HasReplica is as in [EndOperation], for a new volume that a job has yet to fill.
+	HasReplica *bool `cbor:"10,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 func (c KeepExport) service() string { return c.Host }
@@ -79,6 +82,10 @@ func (c KeepExport) apply(s *State, m Meta) error {
 			return refuseField(ErrTooLarge, TooManyItems, "initiators", maxInitiators+1, maxInitiators)
 		}
 		s.putInitiator(&Initiator{Cluster: cluster, Name: c.Initiator, Data: c.InitiatorData})
+	}
+	if c.HasReplica != nil && v.Status == StatusCreating && v.busy() {
+		s.applyReplicaAnswer(v, c.HasReplica)
+		s.putVolume(v, m)
 	}
 	if c.Update != (VolumeUpdate{}) {
 		v.update(c.Update)

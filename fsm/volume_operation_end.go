@@ -22,6 +22,9 @@ type EndOperation struct {
 	Restored *BackedUpVolume `cbor:"9,keyasint,omitempty" json:",omitempty" since:"4"`
 
 	Cause Reason `cbor:"10,keyasint,omitempty" json:",omitempty" since:"4"` // of Error, if it is one of [Causes]
+
+	// HasReplica is the driver's answer about a volume that it has created, adopted or retyped. Nil lets the type decide.
+	HasReplica *bool `cbor:"11,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 func (c EndOperation) service() string { return c.Host }
@@ -117,9 +120,13 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 	s.settleCopy(v.GroupID, m)
 }
 
-// storedHere records that the active site has the volume's data.
+// storedHere records that the active site has the volume's data, and whether the data are replicated.
 func (e *ending) storedHere() {
-	if e.v.FailedEpoch = 0; !e.v.Replicated {
+	if e.why == nil {
+		e.applyReplicaAnswer(e.v, e.report.HasReplica)
+	}
+	e.v.FailedEpoch = 0
+	if !e.v.Replicated {
 		e.v.BackendID = intern(e.site)
 	}
 }

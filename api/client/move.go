@@ -140,6 +140,17 @@ func (c *Client) OpenImport(ctx context.Context, round uint64, acceptFindings bo
 	return ask[Move](ctx, c, moveStep("open", map[string]any{"round": round, "accept_findings": acceptFindings}))
 }
 
+// ReplicationCorrection says whether the storage replicates a volume.
+type ReplicationCorrection struct {
+	VolumeID   string `json:"volume_id"`
+	Replicated bool   `json:"replicated"`
+}
+
+// CorrectReplication changes whether failovers promote a volume. It does not change the storage.
+func (c *Client) CorrectReplication(ctx context.Context, correction ReplicationCorrection) error {
+	return c.do(ctx, moveStep("corrections", correction), nil)
+}
+
 // PauseForExport ends all changes and failovers, until [Client.CancelExport].
 func (c *Client) PauseForExport(ctx context.Context) (Move, error) {
 	return ask[Move](ctx, c, moveStep("pause", nil))

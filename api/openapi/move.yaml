@@ -45,6 +45,14 @@ paths:
       description: Rejected until every check of the round is done. Findings need `accept_findings`; their volumes then follow no failover.
       body: move_open
       answers: {200: move_state}
+  /v1/move/corrections:
+    post:
+      summary: Correct whether a volume counts as replicated
+      description: >-
+        Changes only the record, and so whether failovers promote the volume. Needs log format 5. Rejected during a failover, and for a volume
+        that is busy, is in a replication group, or was left at another site.
+      body: move_correction
+      answers: {204: }
   /v1/move/pause:
     post:
       summary: Pause the deployment for an export

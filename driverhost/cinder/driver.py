@@ -12,6 +12,7 @@ import os
 import pathlib
 import sys
 import time
+from typing import Any
 
 # The library may also be installed beside this file, which comes first.
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
@@ -48,6 +49,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
     unqueued = ("write_image", "read_image", "failover", "failover_completed")  # _scheduled makes them take turns with the others
     unqueued += blocks.RANGE_CALLS  # they run no code of the driver
     failover_restores_sizes = False  # a subclass whose failover grows the promoted volumes needs no check of sizes.py
+    reports_replicas = True  # a subclass that sets up replication itself must not pass on what the driver reports
 
     @classmethod
     def sites(cls, options):
@@ -210,6 +212,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
             has |= {"manage_snapshots", "known"}
         if self.overrides("manage_existing") and self.overrides("get_manageable_volumes"):
             has |= {"manage", "known"}
+        if self.reports_replicas:
+            has.add("reports_replicas")
         if blockdevices.possible(self):
             has.add("blocks")
         if self.overrides("create_group"):
@@ -270,10 +274,18 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
             log.warning("creation of volume %s failed, removing what an earlier call may have left: %s", message.id, error)
             looked_up(lambda: self.driver.delete_volume(volume))
             made = make(volume)
+        replica = self._replica_answer(made, volume)
         update = records.update(self._placed(made, pool), volume, message)
         if size < message.size_gib:
             self.driver.extend_volume(self.volume(message, pool, size=size, **update), message.size_gib)
-        return {"update": update}
+        return {"update": {**update, **replica}}
+
+    def _replica_answer(self, reported: dict | None, volume: Any) -> dict[str, bool]:
+        """Return has_replica if the driver has reported or set a replication status. Cinder fails over all statuses but two."""
+        status = (reported or {}).get("replication_status")
+        if not status and volume.replication_status != volume.lockstep_values["replication_status"]:
+            status = volume.replication_status
+        return {"has_replica": status not in ("disabled", "not-capable")} if status and self.reports_replicas else {}
 
     def create_volume(self, request):
         message = request.volume
@@ -338,6 +350,10 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
 
     def retype_volume(self, request):
         old = self.volume(request.volume)
+        typed = self.reports_replicas and bool(request.volume.type.id)
+        if typed:  # the driver compares the real specs, even if it replicates the volume without one
+            old.volume_type = records.volume_type(request.volume.type, False)
+            old.obj_reset_changes(["volume_type"])
         new = records.volume_type(request.type, request.replicated)
         specs = {key: (old.volume_type.extra_specs.get(key), new.extra_specs.get(key)) for key in {**old.volume_type.extra_specs, **new.extra_specs}}
         before, after = records.limits(request.volume.type), records.limits(request.type)
@@ -347,7 +363,10 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         done, update = done if isinstance(done, tuple) else (done, None)
         if not done:
             raise Failed("the storage cannot change this type in place", pb.CODE_UNSUPPORTED)
-        return {"update": records.update(update, old, request.volume)}
+        replica = self._replica_answer(update, old)
+        if typed and not replica and "replication_enabled" not in specs:  # as in Cinder, the status stays
+            replica = {"has_replica": request.volume.replicated}
+        return {"update": {**records.update(update, old, request.volume), **replica}}
 
     def manage_volume(self, request):
         names = [request.volume.pool] if request.volume.pool else self._pools.names()
@@ -360,7 +379,9 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         pool = next((pool for pool in others if looked_up(lambda: self.driver.manage_existing_get_size(volumes[pool], reference))), last)
         volume = volumes[pool]
         size = self.driver.manage_existing_get_size(volume, reference)
-        return {"size_gib": size, "update": records.update(self._placed(self.driver.manage_existing(volume, reference), pool), volume, request.volume)}
+        reported = self.driver.manage_existing(volume, reference)
+        update = records.update(self._placed(reported, pool), volume, request.volume)
+        return {"size_gib": size, "update": {**update, **self._replica_answer(reported, volume)}}
 
     def unmanage_volume(self, request):
         if request.volume.size_gib or not self._pools.several:  # else it was never adopted, and has no pool

@@ -257,6 +257,27 @@ class Groups(unittest.TestCase):
         self.assertEqual([one["failed"] for one in answer["volumes"]], [True])
 
 
+class Replicas(unittest.TestCase):
+    def setUp(self) -> None:
+        vars(driver)["records"] = records
+        self.host = object.__new__(driver.CinderDriver)
+        self.vendor = mock.Mock()
+        vars(self.host).update(service="node@backend", _pools=pools.Pools("pool", None), cluster="", driver=self.vendor, context=None)
+
+    def test_a_new_volume_has_a_replica_unless_cinder_would_leave_it_behind(self) -> None:
+        for status, expected in {"enabled": True, "available": True, "disabled": False, "not-capable": False, None: None}.items():
+            self.vendor.create_volume.return_value = {"replication_status": status}
+            request = pb.VolumeRequest(call={"first": True}, volume={"id": records.NIL, "size_gib": 1, "pool": "pool"})
+            self.assertIs(self.host.create_volume(request)["update"].get("has_replica"), expected, status)
+
+    def test_a_retype_keeps_the_replica_unless_the_driver_or_a_type_mentions_replication(self) -> None:
+        for reported, specs, expected in (None, {}, True), ({"replication_status": "disabled"}, {}, False), (None, {"replication_enabled": "<is> False"}, None):
+            self.vendor.retype.return_value = True, reported
+            volume = {"id": records.NIL, "size_gib": 1, "replicated": True, "type": {"id": Groups.GROUP.id}}
+            answer = self.host.retype_volume(pb.RetypeVolumeRequest(volume=volume, type={"extra_specs": specs}))
+            self.assertIs(answer["update"].get("has_replica"), expected, (reported, specs))
+
+
 class Failback(unittest.TestCase):
     def test_rbddriver_returns_to_the_primary(self):
         ceph = object.__new__(rbd.RBDDriver)

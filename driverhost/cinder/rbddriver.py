@@ -47,6 +47,7 @@ def admitted(name):
 class RBD(CinderDriver):
     concurrency = 0  # RBDDriver opens a connection for each call
     failover_restores_sizes = True
+    reports_replicas = False
 
     extend_volume, read_image = map(admitted, ("extend_volume", "read_image"))
     create_snapshot, unmanage_snapshot = map(admitted, ("create_snapshot", "unmanage_snapshot"))

@@ -292,7 +292,7 @@ func updateToWire(u driverhost.VolumeUpdate) *driverpb.VolumeUpdate {
 	return &driverpb.VolumeUpdate{
 		ProviderId: textToWire(u.ProviderID), ProviderLocation: textToWire(u.ProviderLocation),
 		ReplicationExtendedStatus: textToWire(u.ReplicationExtendedStatus), ReplicationDriverData: textToWire(u.ReplicationDriverData),
-		ProviderAuth: textToWire(u.ProviderAuth), ProviderData: textToWire(u.ProviderData),
+		ProviderAuth: textToWire(u.ProviderAuth), ProviderData: textToWire(u.ProviderData), HasReplica: u.HasReplica,
 	}
 }
 
@@ -303,7 +303,7 @@ func updateOf(u *driverpb.VolumeUpdate) driverhost.VolumeUpdate {
 	return driverhost.VolumeUpdate{
 		ProviderID: u.ProviderId, ProviderLocation: u.ProviderLocation,
 		ReplicationExtendedStatus: u.ReplicationExtendedStatus, ReplicationDriverData: u.ReplicationDriverData,
-		ProviderAuth: u.ProviderAuth, ProviderData: u.ProviderData,
+		ProviderAuth: u.ProviderAuth, ProviderData: u.ProviderData, HasReplica: u.HasReplica,
 	}
 }
 
@@ -347,7 +347,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
 		Prepare: c.Prepare, Idles: c.Idles, Ancestry: c.Ancestry, Settle: c.Settle, Rescue: c.Rescue, Owners: c.Owners, Blocks: c.Blocks, Drafts: c.Drafts,
-		Testify: c.Testify,
+		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas,
 	}
 }
 
@@ -360,7 +360,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
 		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
 		Ancestry: c.GetAncestry(), Settle: c.GetSettle(), Rescue: c.GetRescue(), Owners: c.GetOwners(), Blocks: c.GetBlocks(), Drafts: c.GetDrafts(),
-		Testify: c.GetTestify(),
+		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(),
 	}
 }
 

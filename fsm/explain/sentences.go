@@ -230,6 +230,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.GroupHasAttachedVolume: "Volume in group {value} is attached. Need to detach first.",
 	fsm.GroupHasBusyVolume:     "Volume {1} in group {value} is {2}.",
 	fsm.VolumeInGroup:          "volume {value} belongs to group {1}: delete the group with its volumes",
+	fsm.ReplicatedByGroup:      "volume {value} belongs to replication group {1}: enable or disable the replication of the group instead",
 	fsm.VolumeInAnotherGroup:   "volume {value} is in group {1}",
 	fsm.VolumeNotInGroup:       "volume {value} is not in group {1}",
 	fsm.VolumeStaysInGroup:     "volume {value} is replicated: it joins replication group {1} when it is created, and leaves it when it is deleted",

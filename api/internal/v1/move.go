@@ -22,6 +22,7 @@ func (h *Handlers) moveRoutes() []web.Route {
 		{Method: post, Path: "/v1/move/finish", Access: access, Handle: h.finishImport},
 		{Method: get, Path: "/v1/move/findings", Access: access, Handle: listFindings},
 		{Method: post, Path: "/v1/move/open", Access: access, Handle: h.openImport},
+		{Method: post, Path: "/v1/move/corrections", Access: access, Done: http.StatusNoContent, Handle: h.correctReplication},
 		{Method: post, Path: "/v1/move/pause", Access: access, Handle: pauseForExport},
 		{Method: post, Path: "/v1/move/connections", Access: access, Handle: h.exportConnections},
 		{Method: post, Path: "/v1/move/release", Access: access, Handle: h.releaseStorage},

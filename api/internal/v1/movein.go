@@ -176,3 +176,17 @@ func (h *Handlers) openImport(x *web.Exchange) error {
 	}
 	return advanceMove(x, fsm.OpenImport{Round: asked.Round, Accept: asked.Accept, By: x.User})
 }
+
+// correctReplication answers POST /v1/move/corrections.
+func (h *Handlers) correctReplication(x *web.Exchange) error {
+	var asked client.ReplicationCorrection
+	if err := x.Decode(h.schemas, "move_correction", &asked); err != nil {
+		return err
+	}
+	if err := x.Commit(asked.VolumeID, fsm.CorrectReplication{ID: asked.VolumeID, Replicated: asked.Replicated}); err != nil {
+		return err
+	}
+	h.Log.Info("replication of a volume corrected", "volume", asked.VolumeID, "replicated", asked.Replicated, "user", x.User)
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/notify"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
+	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
@@ -167,6 +168,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
 			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
 			ContactFile: driverFile(cfg, backend.Name, ".contact"), ImageCache: fsm.ImageCache{Images: backend.ImageCache.Images, GiB: int64(backend.ImageCache.Size)},
+			Probe: program.ReplicationProbe(backend.ReplicationProbe, backend.Name),
 		})
 	}
 	return driverhost.New(driverhost.Config{

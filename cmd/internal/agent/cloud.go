@@ -99,7 +99,7 @@ func (c *cloud) images(cfg config.Config, logger hclog.Logger) driverhost.ImageS
 	return staging.New(staging.Config{
 		Dir:    filepath.Join(cfg.StagingDir(), "images-"+cfg.Node+"@"+cfg.Deployment), // the directory may hold other files
 		Glance: c.glance, Size: int64(cfg.OpenStack.Staging.Size) << 30, Spare: spareBytes,
-		QemuImg: cfg.OpenStack.Staging.QemuImg, Logger: logger.Named("staging"),
+		QemuImg: cfg.OpenStack.Staging.QemuImg, RawOnly: cfg.OpenStack.Staging.RawOnly, Logger: logger.Named("staging"),
 	})
 }
 
@@ -108,7 +108,7 @@ func stagingWarnings(cfg config.Config) (warnings []string) {
 	if cfg.OpenStack.Glance == "" || len(cfg.Backends) == 0 {
 		return nil
 	}
-	if _, err := exec.LookPath(cfg.OpenStack.Staging.QemuImg); err != nil {
+	if _, err := exec.LookPath(cfg.OpenStack.Staging.QemuImg); err != nil && !cfg.OpenStack.Staging.RawOnly {
 		warnings = append(warnings, fmt.Sprintf("openstack.staging.qemu_img: %v: install qemu-img, unless all images are raw", err))
 	}
 	if info, err := os.Stat(cfg.StagingDir()); err == nil && !info.IsDir() {

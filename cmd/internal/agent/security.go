@@ -115,6 +115,12 @@ func CheckFiles(cfg config.Config) error {
 		if err := program.Startable(backend.Driver); err != nil {
 			errs = append(errs, fmt.Errorf("backend %s: driver: %w", backend.Name, err))
 		}
+		if backend.ReplicationProbe == "" {
+			continue
+		}
+		if err := program.Startable(backend.ReplicationProbe); err != nil {
+			errs = append(errs, fmt.Errorf("backend %s: replication_probe: %w", backend.Name, err))
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
 )
 
 // VolumeBackups has the store of cinder-backup.
@@ -28,7 +30,7 @@ type Store struct {
 // volumeBackups returns nil if the files describe no store that a node can use.
 func (c *converter) volumeBackups() *VolumeBackups {
 	options := c.all.find(commonSection).options
-	o := cmp.Or(options["backup_driver"], options["backup_swift_url"])
+	o := cmp.Or(options["backup_driver"], options["backup_swift_url"], options["swift_catalog_info"], options["backup_swift_container"])
 	driver := BackupDriver(cmp.Or(c.global("backup_driver"), SwiftBackups))
 	if o == nil || driver == "" { // [Losses] names an unknown driver
 		return nil
@@ -127,12 +129,18 @@ func (c *converter) s3() (map[string]any, error) {
 // swift logs in with the nodes' own account. Cinder uses the user's token, which a job would outlive.
 func (c *converter) swift() (map[string]any, error) {
 	address := c.address(c.all.find(commonSection), "backup_swift_url")
-	if address == "" || c.global("backup_swift_auth") == "single_user" {
+	inCatalog := c.global("backup_swift_url") == "" && c.Auth != nil // Cinder's default
+	if (address == "" && !inCatalog) || c.global("backup_swift_auth") == "single_user" {
 		return nil, errors.New("only a login tells the URL of the account at Swift")
 	}
 	keys := map[string]any{
 		"url": address + "{project}", "insecure": plainHTTP(address),
 		"container": c.global("backup_swift_container"), "ca": c.global("backup_swift_ca_cert_file"),
+	}
+	if inCatalog {
+		keys["url"] = swift.FromCatalog
+		keys["interface"] = c.catalogInterface(c.all.find(commonSection).options["swift_catalog_info"])
+		keys["region"] = c.setting(c.all.find("keystone_authtoken"), "region_name")
 	}
 	if c.Auth != nil {
 		k := c.Auth.Keystone

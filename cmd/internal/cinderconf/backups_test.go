@@ -19,6 +19,10 @@ func TestEachBackupDriverBecomesAStore(t *testing.T) {
 		{head + backupDriver + "ceph.CephBackupDriver\nbackup_ceph_pool = p\nbackup_compression_algorithm = zstd", "ceph: conf: /etc/ceph/ceph.conf pool: p user: cinder"},
 		{s3Store, "s3: access_key: id insecure: true secret_key_file: /s/s3-secret-key url: http://s"},
 		{
+			keystone + "username = u\npassword = s3cr3t\nproject_name = p\n" + backupDriver + "swift\nswift_catalog_info = object-store:swift:internalURL",
+			"swift: interface: internal keystone: password_file: /s/keystone-password project: p url: https://k:5000/v3 username: u url: catalog",
+		},
+		{
 			keystone + "username = u\npassword = s3cr3t\nproject_name = p\n[DEFAULT]\nbackup_swift_url = https://s/v1/AUTH_",
 			`swift: keystone: password_file: /s/keystone-password project: p url: https://k:5000/v3 username: u url: "https://s/v1/AUTH_{project}"`,
 		},

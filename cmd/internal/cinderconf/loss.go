@@ -66,7 +66,6 @@ func placementLosses() []Loss {
 func imageLosses() []Loss {
 	return []Loss{
 		{commonSection, "enable_force_upload", "users can upload an attached volume with force, unless a policy forbids uploads", on()},
-		{commonSection, "image_conversion_disable", "nodes convert images that are not raw", off()},
 		{commonSection, "vmdk_allowed_types", "the kinds of images that nodes accept are fixed", []string{"streamoptimized,monolithicsparse"}},
 		{commonSection, "reserved_image_namespaces", "an upload keeps the properties of these namespaces", nil},
 		{commonSection, "allow_compression_on_image_upload", "nodes upload no compressed containers", off()},

@@ -27,7 +27,8 @@ type OpenStack struct {
 
 // Staging is where Cinder converts images.
 type Staging struct {
-	Directory string `yaml:"directory"`
+	Directory string `yaml:"directory,omitempty"`
+	RawOnly   bool   `yaml:"raw_only,omitempty"`
 }
 
 // openStack converts the options about other services. With Keystone, Cinder uses Glance and
@@ -38,6 +39,7 @@ func (c *converter) openStack() OpenStack {
 	if strings.EqualFold(c.setting(common, "verify_glance_signatures"), "disabled") {
 		o.Signatures = new(false)
 	}
+	o.Staging.RawOnly = IsTrue(c.setting(common, "image_conversion_disable"))
 	if c.Auth == nil {
 		return o
 	}

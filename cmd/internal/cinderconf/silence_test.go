@@ -54,6 +54,7 @@ func TestWhatCinderUsesIsKept(t *testing.T) {
 		keystone + "[DEFAULT]\nglance_api_servers = http://u:p@g":                                      "glance: catalog",
 		keystone + "[DEFAULT]\nglance_catalog_info = image:glance:internalURL":                         "interface: internal",
 		keystone + "[DEFAULT]\nimage_conversion_dir = /big":                                            "staging: directory: /big",
+		keystone + "[DEFAULT]\nimage_conversion_disable = true":                                        "staging: raw_only: true",
 		keystone + "[nova]\nregion_name = r\ninterface = admin\ncafile = /n.pem":                       "region: r interface: admin ca: /n.pem",
 		keystone + "service_token_roles = a, b":                                                        "service_token_roles: - a - b",
 		keystone + "cafile = /ca.pem":                                                                  "ca: /ca.pem",

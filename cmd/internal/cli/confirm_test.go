@@ -19,7 +19,7 @@ func TestEveryConfirmationIsSkippedWithYes(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{
 		"cluster adopt", "cluster remove", "cluster settle", "driver verify", "failback", "failover", "node remove", "recover", "reprotect",
-		"member remove", "site forget", "backup restore", "upgrade finalize", "volume forget", "import finish", "export", "export cancel",
+		"member remove", "site forget", "backup restore", "upgrade finalize", "volume forget", "import finish", "import correct", "export", "export cancel",
 	} {
 		cmd, _, err := cli.Commands().Find(strings.Fields(path))
 		if err != nil || cmd.Flags().ShorthandLookup("y") == nil || cmd.Flags().Lookup("yes") == nil {

@@ -63,7 +63,8 @@ func TestExitCodeSaysWhichStepAnObstacleStops(t *testing.T) {
 		says string
 	}{
 		{[]string{whole, "--plan", "--drop", "backups"}, term.ExitDone, "LEFT BEHIND"},
-		{[]string{whole, "--plan", "--drop", "backup"}, term.ExitUsage, "use backups, "},
+		{[]string{whole, "--plan", "--all"}, term.ExitRefused, `backup b "f"`},
+		{[]string{whole, "--plan", "--drop", "backup"}, term.ExitUsage, "use attached-volumes, backups, "},
 		{[]string{dumpWithBackups(t, 9), "--plan"}, term.ExitError, "cut short"},
 		{[]string{whole}, term.ExitRefused, "(backups)"},
 		{[]string{"finish", whole, "--yes", "--drop", "backups"}, term.ExitRefused, "(services-up)"},

@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -28,6 +29,7 @@ type movingCloud struct {
 	dir, addr string
 	host      string // of Cinder's service
 	policy    []dump.PolicyFile
+	status    string                            // of all volumes; empty: available
 	stopped   time.Time                         // when Cinder stopped: hour 0 of the dumps
 	after     atomic.Pointer[func(path string)] // runs between the node's answer and its delivery
 }
@@ -92,7 +94,7 @@ func (c *movingCloud) dump(cloud string, hour int, volumes ...string) string {
 	for _, v := range volumes {
 		id, name, _ := strings.Cut(v, ":")
 		w.Add("volumes", map[string]any{
-			"id": id, "display_name": name, "size": 1, "status": "available", "host": c.host + "#files", "volume_type_id": cloud, "project_id": "admin",
+			"id": id, "display_name": name, "size": 1, "status": cmp.Or(c.status, "available"), "host": c.host + "#files", "volume_type_id": cloud, "project_id": "admin",
 			"created_at": c.stopped, "use_quota": true, "provider_auth": "CHAP user hunter2", "provider_location": c.dir + "/site/volumes/volume-" + id,
 		})
 	}
@@ -139,6 +141,11 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.want("import finish --yes --accept-findings "+last, term.ExitDone, "1 finding at the storage")
 	c.want("import finish "+last, term.ExitDone, "Nothing was changed")
 	c.want("import --replace "+other, term.ExitRefused, "is already in service")
+	c.want("import correct --dump "+last, term.ExitDone, "No volume needs a correction")
+	c.want("import correct --dump "+other, term.ExitRefused, "was not imported from")
+	c.want("import correct --replicated v1 --plan", term.ExitDone, "v1 renamed replicated not changed yet")
+	c.want("import correct --replicated v1 --yes", term.ExitRefused, "has no replication targets")
+	c.want("import correct --replicated v9 --yes", term.ExitRefused, "no volume has the id")
 
 	sql := filepath.Join(c.dir, "back.sql")
 	export := "export " + c.dump("ours", 5, "v1:renamed", "v3:c")
@@ -178,6 +185,16 @@ func TestAnEarlyPassSaysWhatWouldStopTheFinish(t *testing.T) {
 	c.want("import --drop policy "+early, term.ExitDone, "Cinder can continue")
 	c.host, c.policy = "other@files", nil
 	c.want("import "+c.dump("ours", 1, "v1:a"), term.ExitDone, "Do not stop Cinder yet: the finish would fail")
+}
+
+func TestTheFinishPassesWithTheFlagsOfAPassedRehearsal(t *testing.T) {
+	t.Parallel()
+	c := startMovingCloud(t)
+	c.status = "deleting" // for three hours, and the data are gone
+	file := c.dump("ours", 3, "v1:a")
+	c.want("import "+file, term.ExitDone, "Do not stop Cinder yet")
+	c.want("import --drop unfinished-work "+file, term.ExitDone, "Cinder can continue")
+	c.want("import finish --yes --drop unfinished-work "+file, term.ExitDone, "Deployment moved serves")
 }
 
 func TestAnInterruptIsNotBlamedOnTheNodes(t *testing.T) {

@@ -124,7 +124,12 @@ func (v *validation) s3Store(field string, c s3.Config) {
 
 func (v *validation) swiftStore(field string, c swift.Config) {
 	const example = "https://swift.example.org/v1/AUTH_" + swift.Project
-	v.receiver(field+".url", c.URL, example, c.Insecure)
+	if c.URL == swift.FromCatalog {
+		v.check(c.Keystone != swift.Keystone{}, field+".keystone", "", "a login, because url is catalog")
+	} else {
+		v.receiver(field+".url", c.URL, example, c.Insecure)
+	}
+	v.check(slices.Contains([]string{"", "public", "internal", "admin"}, c.Interface), field+".interface", c.Interface, "public, internal or admin")
 	// Cinder's backup_swift_url ends with AUTH_, and Cinder appends the project.
 	v.checkSecret(!strings.HasSuffix(c.URL, "_") && !strings.ContainsAny(strings.Replace(c.URL, swift.Project, "", 1), "?#{}"),
 		field+".url", "the URL of an account, as in "+example)

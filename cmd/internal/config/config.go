@@ -303,6 +303,8 @@ type Backend struct {
 	Goodness string `yaml:"goodness_function"`
 
 	ImageCache ImageCache `yaml:"image_cache"`
+
+	ReplicationProbe string `yaml:"replication_probe"` // absolute path of a program that measures the lag; may be empty
 }
 
 // ReplicationTargets returns the backend ids that the backend can fail over to.

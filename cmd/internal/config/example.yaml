@@ -94,6 +94,7 @@ openstack:
     directory: ""           # of this node alone, best on a disk of its own; default: staging in data_dir
     size: 100               # GiB for all copies together; further copies wait; 1 to 1000000
     qemu_img: qemu-img      # name or path of the program; raw images do not need it
+    raw_only: false         # true refuses to convert images, like Cinder's image_conversion_disable
 
 # How the pool of a new volume is chosen, with the names and defaults of Cinder's scheduler.
 # The node that gets a request decides, so give all nodes the same section.
@@ -236,6 +237,7 @@ backends:
     availability_zone: nova # of its volumes; the same on all nodes of a cluster
     target_zones: {}        # targets that are in another zone, as in site-b: az2; volumes take it in a failover
     compute_hosts: {}       # zones or aggregates of Nova at each site, as in default: [rack1, rack2]; default: the zone of the site
+    replication_probe: ""   # absolute path of a program that measures the lag if the driver cannot
     image_cache:            # images that the backend keeps as volumes, to copy new volumes from
       images: 0             # how many; 0 to 100
       size: 0               # GiB for all together; 0: no limit
@@ -293,6 +295,8 @@ backends:
 #         insecure: false   # true allows http to other machines
 #       swift:
 #         url: "https://swift.example.org/v1/AUTH_{project}" # without {project}, all backups share one account
+#         interface: public # with url: catalog, which endpoint in Keystone's catalog has each project's account
+#         region: ""        # with url: catalog, the region of that endpoint; needed if there are several
 #         container: volumebackups # for a backup that names no container
 #         ca: ""            # CA of Swift's and Keystone's certificates; default: the system's CAs
 #         insecure: false   # true allows http to other machines

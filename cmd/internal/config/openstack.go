@@ -39,6 +39,7 @@ type Staging struct {
 	Directory string `yaml:"directory"` // absolute after loading; empty: staging in DataDir
 	Size      int    `yaml:"size"`      // GiB that all copies may take together
 	QemuImg   string `yaml:"qemu_img"`  // name or path of the program
+	RawOnly   bool   `yaml:"raw_only"`  // refuse images that need a conversion
 }
 
 // ImageCache bounds the images that a backend keeps as volumes, at each site.

@@ -290,6 +290,10 @@ const knownDrivers = DriverFile + ", or the absolute path of a program that is a
 // options.
 func (v *validation) program(field string, b Backend) {
 	v.check(filepath.IsAbs(b.Driver), field+".driver", b.Driver, knownDrivers)
+	if probe := b.ReplicationProbe; probe != "" {
+		v.check(filepath.IsAbs(probe), field+".replication_probe", probe, "the absolute path of a program")
+		v.check(len(b.Targets) > 0, field+".replication_probe", probe, "empty, because the backend has no targets")
+	}
 	for i, target := range b.Targets {
 		at := fmt.Sprintf("%s.targets[%d]", field, i)
 		v.name(at, target, "a backend id")
@@ -315,6 +319,7 @@ func (v *validation) driver(field string, b Backend) {
 	}
 	v.checkSecret(len(b.Secrets) == 0, field+".secrets", "leave it out, since the file driver has no secrets")
 	v.check(len(b.Targets) == 0, field+".targets", strings.Join(b.Targets, ", "), "empty: the file driver's targets are its sites")
+	v.check(b.ReplicationProbe == "", field+".replication_probe", b.ReplicationProbe, "empty: the file driver measures its own lag")
 	cfg, err := b.File()
 	if err == nil {
 		err = cfg.Validate()

@@ -1,4 +1,4 @@
-// Package program runs the operator's own programs: those of webhooks and of steps.
+// Package program runs the operator's own programs: webhooks, hooks and replication probes.
 package program
 
 import (

@@ -24,7 +24,7 @@ import (
 
 // Download implements [driverhost.ImageService].
 func (s *Images) Download(ctx context.Context, image driverhost.Image, size int64, use func(path string) error) error {
-	format, err := formatOf(image)
+	format, err := s.allowedFormat(image)
 	if err != nil {
 		return err
 	}

@@ -35,14 +35,16 @@ type Config struct {
 	Size    int64  // bytes that all copies may take together
 	Spare   int64  // bytes that stay free on the disk of Dir
 	QemuImg string // name or path of the program
+	RawOnly bool   // refuse images that need a conversion
 	Logger  hclog.Logger
 }
 
 // Images stages the images of one node.
 type Images struct {
-	glance *openstack.Glance
-	folder *folder
-	qemu   qemuImg
+	glance  *openstack.Glance
+	folder  *folder
+	qemu    qemuImg
+	rawOnly bool
 }
 
 var _ driverhost.ImageService = (*Images)(nil)
@@ -50,12 +52,21 @@ var _ driverhost.ImageService = (*Images)(nil)
 // New removes what a crash has left in the folder. A folder that cannot be used fails only the
 // copies, since the node must be there for a failover.
 func New(cfg Config) *Images {
-	return &Images{glance: cfg.Glance, folder: newFolder(cfg), qemu: qemuImg(cfg.QemuImg)}
+	return &Images{glance: cfg.Glance, folder: newFolder(cfg), qemu: qemuImg(cfg.QemuImg), rawOnly: cfg.RawOnly}
+}
+
+// allowedFormat returns the format of an image, unless the configuration forbids its conversion.
+func (s *Images) allowedFormat(image driverhost.Image) (string, error) {
+	format, err := formatOf(image)
+	if err == nil && s.rawOnly && format != raw {
+		return "", fmt.Errorf("the disk format %s needs a conversion, which openstack.staging.raw_only forbids: use raw", image.DiskFormat)
+	}
+	return format, err
 }
 
 // Locations implements [driverhost.ImageService].
 func (s *Images) Locations(ctx context.Context, image driverhost.Image) ([]string, error) {
-	if _, err := formatOf(image); err != nil {
+	if _, err := s.allowedFormat(image); err != nil {
 		return nil, err
 	}
 	now, err := s.usable(ctx, image)

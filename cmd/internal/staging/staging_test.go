@@ -36,6 +36,8 @@ func TestADriverGetsOnlyTheImageThatWasAskedFor(t *testing.T) {
 		{"shorter", "image's size", func(w *world) { w.Size++ }},
 		{"too large", "at least 1 GiB", func(w *world) { w.Size = volumeSize + 1 }},
 		{"archive", "use bare", func(w *world) { w.ContainerFormat = "ova" }},
+		{"raw only", success, func(w *world) { w.cfg.RawOnly = true }},
+		{"conversion disabled", "raw_only forbids", func(w *world) { w.cfg.RawOnly = true; w.DiskFormat = "qcow2" }},
 		{"deactivated", "use an active one", func(w *world) { w.status = "deactivated" }},
 		{"deleted", "404", func(w *world) { w.refuses = 404 }},
 		{"Glance is away", "again", func(w *world) { w.refuses = 503 }},

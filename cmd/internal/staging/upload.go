@@ -18,7 +18,7 @@ func packedSize(size int64) int64 { return size + size/100 + 256<<20 }
 
 // Upload implements [driverhost.ImageService].
 func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64, fill func(path string) error) error {
-	format, err := formatOf(image)
+	format, err := s.allowedFormat(image)
 	if err != nil {
 		return err
 	}

@@ -2577,6 +2577,7 @@ type Capabilities struct {
 	Blocks          bool `protobuf:"varint,33,opt,name=blocks,proto3" json:"blocks,omitempty"`                                          // the service Blocks
 	Drafts          bool `protobuf:"varint,34,opt,name=drafts,proto3" json:"drafts,omitempty"`                                          // BlocksJob.draft and PublishBlocks; needs blocks
 	Testify         bool `protobuf:"varint,35,opt,name=testify,proto3" json:"testify,omitempty"`                                        // Site.silent and Site.pulse, for automatic failovers
+	ReportsReplicas bool `protobuf:"varint,36,opt,name=reports_replicas,json=reportsReplicas,proto3" json:"reports_replicas,omitempty"` // VolumeUpdate.has_replica
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2852,6 +2853,13 @@ func (x *Capabilities) GetDrafts() bool {
 func (x *Capabilities) GetTestify() bool {
 	if x != nil {
 		return x.Testify
+	}
+	return false
+}
+
+func (x *Capabilities) GetReportsReplicas() bool {
+	if x != nil {
+		return x.ReportsReplicas
 	}
 	return false
 }
@@ -3651,8 +3659,11 @@ type VolumeUpdate struct {
 	ReplicationDriverData     *string                `protobuf:"bytes,4,opt,name=replication_driver_data,json=replicationDriverData,proto3,oneof" json:"replication_driver_data,omitempty"`
 	ProviderAuth              *string                `protobuf:"bytes,5,opt,name=provider_auth,json=providerAuth,proto3,oneof" json:"provider_auth,omitempty"` // credentials of at most 2048 bytes, which the agent encrypts
 	ProviderData              *string                `protobuf:"bytes,6,opt,name=provider_data,json=providerData,proto3,oneof" json:"provider_data,omitempty"` // whatever else the driver keeps with the volume
-	unknownFields             protoimpl.UnknownFields
-	sizeCache                 protoimpl.SizeCache
+	// Whether a failover can promote a volume that the call has created, adopted or retyped.
+	// If it is absent, the driver has done as the request asked.
+	HasReplica    *bool `protobuf:"varint,7,opt,name=has_replica,json=hasReplica,proto3,oneof" json:"has_replica,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumeUpdate) Reset() {
@@ -3725,6 +3736,13 @@ func (x *VolumeUpdate) GetProviderData() string {
 		return *x.ProviderData
 	}
 	return ""
+}
+
+func (x *VolumeUpdate) GetHasReplica() bool {
+	if x != nil && x.HasReplica != nil {
+		return *x.HasReplica
+	}
+	return false
 }
 
 // Snapshot describes a snapshot to a driver.
@@ -8008,7 +8026,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa6\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd1\a\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -8048,7 +8066,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x05saves\x18  \x01(\bR\x05saves\x12\x16\n" +
 	"\x06blocks\x18! \x01(\bR\x06blocks\x12\x16\n" +
 	"\x06drafts\x18\" \x01(\bR\x06drafts\x12\x18\n" +
-	"\atestify\x18# \x01(\bR\atestify\"3\n" +
+	"\atestify\x18# \x01(\bR\atestify\x12)\n" +
+	"\x10reports_replicas\x18$ \x01(\bR\x0freportsReplicas\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +
@@ -8153,7 +8172,7 @@ const file_driver_proto_rawDesc = "" +
 	"updated_at\x18\n" +
 	" \x01(\x03R\tupdatedAt\x12\x1f\n" +
 	"\vattached_at\x18\v \x01(\x03R\n" +
-	"attachedAt\"\xc2\x03\n" +
+	"attachedAt\"\xf8\x03\n" +
 	"\fVolumeUpdate\x12$\n" +
 	"\vprovider_id\x18\x01 \x01(\tH\x00R\n" +
 	"providerId\x88\x01\x01\x120\n" +
@@ -8161,13 +8180,16 @@ const file_driver_proto_rawDesc = "" +
 	"\x1breplication_extended_status\x18\x03 \x01(\tH\x02R\x19replicationExtendedStatus\x88\x01\x01\x12;\n" +
 	"\x17replication_driver_data\x18\x04 \x01(\tH\x03R\x15replicationDriverData\x88\x01\x01\x12(\n" +
 	"\rprovider_auth\x18\x05 \x01(\tH\x04R\fproviderAuth\x88\x01\x01\x12(\n" +
-	"\rprovider_data\x18\x06 \x01(\tH\x05R\fproviderData\x88\x01\x01B\x0e\n" +
+	"\rprovider_data\x18\x06 \x01(\tH\x05R\fproviderData\x88\x01\x01\x12$\n" +
+	"\vhas_replica\x18\a \x01(\bH\x06R\n" +
+	"hasReplica\x88\x01\x01B\x0e\n" +
 	"\f_provider_idB\x14\n" +
 	"\x12_provider_locationB\x1e\n" +
 	"\x1c_replication_extended_statusB\x1a\n" +
 	"\x18_replication_driver_dataB\x10\n" +
 	"\x0e_provider_authB\x10\n" +
-	"\x0e_provider_data\"\x82\x02\n" +
+	"\x0e_provider_dataB\x0e\n" +
+	"\f_has_replica\"\x82\x02\n" +
 	"\bSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +

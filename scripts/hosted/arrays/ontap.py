@@ -4,6 +4,7 @@ Nothing is replicated unless the driver sets it up, which it does in a periodic 
 """
 import copy
 import fnmatch
+import time
 import uuid
 from typing import Any
 from xml.etree import ElementTree
@@ -169,7 +170,7 @@ class Machine:
             raise Refused(ERROR, f"{self.peer.name} does not answer")
         self.luns = copy.deepcopy(self.peer.luns)
         self.flexvols[mirror["destination-volume"]] = "dp"
-        mirror.update({"mirror-state": "snapmirrored", "relationship-status": "idle"})
+        mirror.update({"mirror-state": "snapmirrored", "relationship-status": "idle", "is-healthy": "true", "last-transfer-end-timestamp": int(time.time())})
 
     def api_snapmirror_create(self, relationship_type: str, schedule: str, policy: str = "DPDefault", **ends: str) -> None:
         flexvol = self.ends(**ends)

@@ -42,6 +42,9 @@ func completeExtension(_ *kit.Exchange, v *fsm.Volume, _ web.Object) error {
 }
 
 func forceDeleteVolume(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
+	if err := refuseStuckMigration(x.State, v); err != nil {
+		return err
+	}
 	err := x.ActOnVolume(v, fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(v), Force: true})
 	return DeletionFault(x, x.Keys().Settle(err, v.ID, v.KeyID), v, msgForcedBusy)
 }

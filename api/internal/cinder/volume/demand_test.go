@@ -100,6 +100,14 @@ func TestATypeThatOnlySeemsReplicatedIsRefused(t *testing.T) {
 	}
 }
 
+func TestADriverThatReportsReplicasMayReadTheScopedSpec(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	c.node.Report(t, apitest.ClusterAA, fsm.Abilities{ReportsReplicas: true})
+	scoped := c.typed(obj{"capabilities:replication_enabled": "<is> True"})
+	apitest.WantStatus(t, c.create(obj{"size": 1, "volume_type": scoped}), http.StatusAccepted)
+}
+
 func TestAVolumeInUseKeepsWhatItsServerCannotFollow(t *testing.T) {
 	t.Parallel()
 	c := twoStorages(t)

@@ -192,3 +192,14 @@ func completeMigration(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	}
 	return x.JSON(http.StatusOK, map[string]any{"save_volume_id": v.ID})
 }
+
+// refuseStuckMigration protects an imported volume whose migration Cinder has never finished, as Cinder does.
+// The destination has stayed in Cinder's database, and may name the same data.
+func refuseStuckMigration(state *fsm.State, v *fsm.Volume) error {
+	_, running := state.Migration(v.ID)
+	imported := v.Origin != fsm.VolumeOrigin{}
+	if running || !imported || !slices.Contains([]string{"starting", "migrating", "completing"}, v.MigrationStatus) {
+		return nil
+	}
+	return web.BadRequest("Invalid volume: Volume %s must not be migrating. Ask an administrator to reset its migration status.", v.ID)
+}

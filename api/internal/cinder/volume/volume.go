@@ -59,6 +59,9 @@ func deleteVolume(x *kit.Exchange) error {
 			return err
 		}
 	}
+	if err := refuseStuckMigration(x.State, &v); err != nil {
+		return err
+	}
 	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force, Others: cascade && x.MayDeleteForOthers()}
 	keys := x.State.KeysOf(v.ID)
 	if err := DeletionFault(x, x.Keys().Settle(x.Commit(v.ID, cmd), v.ID, keys...), &v, busy); err != nil {

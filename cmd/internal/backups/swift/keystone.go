@@ -29,7 +29,13 @@ type Keystone struct {
 type login struct {
 	keystone gophercloud.ServiceClient
 	user     tokens.AuthOptions
-	current  atomic.Pointer[tokens.Token]
+	current  atomic.Pointer[session]
+}
+
+// session is the result of a login.
+type session struct {
+	token      *tokens.Token
+	accountURL string // may hold [Project]
 }
 
 func newLogin(k Keystone, client *gophercloud.ProviderClient) (*login, error) {
@@ -50,18 +56,25 @@ func newLogin(k Keystone, client *gophercloud.ProviderClient) (*login, error) {
 	}, nil
 }
 
-// token renews the token before it expires, because a streamed request cannot be repeated.
-func (l *login) token(ctx context.Context) (string, error) {
-	if t := l.current.Load(); t != nil && time.Until(t.ExpiresAt) > time.Minute {
-		return t.ID, nil
+// session logs in again before the token expires, because a streamed request cannot be repeated.
+func (l *login) session(ctx context.Context, cfg *Config) (*session, error) {
+	if s := l.current.Load(); s != nil && time.Until(s.token.ExpiresAt) > time.Minute {
+		return s, nil
 	}
-	t, err := tokens.Create(ctx, &l.keystone, &l.user).ExtractToken()
+	answer := tokens.Create(ctx, &l.keystone, &l.user)
+	token, err := answer.ExtractToken()
 	if gophercloud.ResponseCodeIs(err, http.StatusNotFound) { // it must not pass for a missing object
-		return "", errors.New("404 Not Found")
+		return nil, errors.New("404 Not Found")
 	}
 	if err != nil {
-		return "", classifyError(ctx, err)
+		return nil, classifyError(ctx, err)
 	}
-	l.current.Store(t)
-	return t.ID, nil
+	s := &session{token: token, accountURL: cfg.URL}
+	if cfg.URL == FromCatalog {
+		if s.accountURL, err = cfg.accountInCatalog(answer); err != nil {
+			return nil, err
+		}
+	}
+	l.current.Store(s)
+	return s, nil
 }

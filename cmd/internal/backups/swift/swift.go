@@ -22,11 +22,15 @@ import (
 
 // Config configures a store in Swift.
 type Config struct {
-	URL       string   `yaml:"url"`       // of the account; may hold [Project]
+	URL       string   `yaml:"url"`       // of the account; may hold [Project], or be [FromCatalog]
 	Container string   `yaml:"container"` // empty: volumebackups
 	Keystone  Keystone `yaml:"keystone"`  // zero: no authentication
 	CA        string   `yaml:"ca"`        // of Swift and Keystone; empty: the system's CAs
 	Insecure  bool     `yaml:"insecure"`  // allow HTTP to other machines
+
+	// These select the endpoint with [FromCatalog].
+	Interface string `yaml:"interface"` // empty: public
+	Region    string `yaml:"region"`    // empty: the only one
 }
 
 // Project stands for the id of a backup's project in a URL.
@@ -62,7 +66,8 @@ func (s *Store) DefaultContainer(string) string { return cmp.Or(s.cfg.Container,
 // Container implements [objects.Store].
 func (s *Store) Container(account, name string) (objects.Container, error) {
 	const need = "need 1 to 255 bytes without a slash, other than . and .. alone"
-	if strings.Contains(s.cfg.URL, Project) && !objects.IsSafeSegment(account) {
+	perProject := s.cfg.URL == FromCatalog || strings.Contains(s.cfg.URL, Project)
+	if perProject && !objects.IsSafeSegment(account) {
 		return nil, fmt.Errorf("project %.255q is not allowed: %s", account, need)
 	}
 	if !objects.IsSafeSegment(name) {
@@ -81,14 +86,19 @@ func (s *Store) Catalog() (objects.Container, string) {
 }
 
 func (s *Store) containerIn(account, name string) container {
-	base := strings.ReplaceAll(strings.TrimSuffix(s.cfg.URL, "/"), Project, url.PathEscape(account))
-	return container{s, base + "/" + url.PathEscape(name)}
+	return container{s, account, name}
 }
 
 type container struct {
 	*Store
 
-	address string
+	account, name string
+}
+
+// address returns the URL of the container in an account, whose URL may hold [Project].
+func (c container) address(accountURL string) string {
+	base := strings.ReplaceAll(strings.TrimSuffix(accountURL, "/"), Project, url.PathEscape(c.account))
+	return base + "/" + url.PathEscape(c.name)
 }
 
 func objectPath(name string) string { return (&url.URL{Path: "/" + name}).EscapedPath() }
@@ -108,18 +118,20 @@ func (c container) request(ctx context.Context, method, suffix string, o gopherc
 func (c container) send(ctx context.Context, method, suffix string, o gophercloud.RequestOpts) (io.ReadCloser, error) {
 	headers := map[string]string{}
 	maps.Copy(headers, o.MoreHeaders)
+	accountURL := c.cfg.URL
 	if c.login != nil {
-		token, err := c.login.token(ctx)
+		current, err := c.login.session(ctx, &c.cfg)
 		if err != nil {
 			return nil, fmt.Errorf("log in at Keystone: %w", err)
 		}
-		headers["X-Auth-Token"] = token
+		headers["X-Auth-Token"] = current.token.ID
+		accountURL = current.accountURL
 	}
 	o.MoreHeaders = headers
 	o.OkCodes = []int{
 		http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent, http.StatusPartialContent,
 	}
-	answer, err := c.client.Request(ctx, method, c.address+suffix, &o) //nolint:bodyclose // the library or the caller closes it
+	answer, err := c.client.Request(ctx, method, c.address(accountURL)+suffix, &o) //nolint:bodyclose // the library or the caller closes it
 	if c.login != nil && gophercloud.ResponseCodeIs(err, http.StatusUnauthorized) {
 		c.login.current.Store(nil) // the retry logs in again
 		return nil, objects.Unavailable(errors.New("the server rejected Keystone's token"))

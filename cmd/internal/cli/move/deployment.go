@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // retryEvery is the pause before a step begins again because no node answered.
@@ -59,6 +60,24 @@ func (d *deployment) persist(ctx context.Context, step func() error) error {
 		}
 		_ = ticks.Sleep(ctx, retryEvery)
 	}
+}
+
+func (d *deployment) readRecords(ctx context.Context) (records []fsm.Record, _ error) {
+	shown, read := newProgress(d.app.Err), bar{label: "Reading records"}
+	for encoded, err := range d.ExportRecords(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		batch, err := fsm.DecodeRecords(encoded)
+		if err != nil {
+			return nil, fmt.Errorf("%w: use the command of the nodes' release, %s", err, d.status.Version)
+		}
+		records = append(records, batch...)
+		read.done = uint64(len(records))
+		shown.update(read)
+	}
+	shown.end(read)
+	return records, nil
 }
 
 func refused(format string, args ...any) error {

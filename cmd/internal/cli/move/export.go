@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/back"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 type exportFlags struct {
@@ -156,24 +155,6 @@ func (e *export) compareAtRest(ctx context.Context) error {
 		return errors.New("somebody has ended or repeated the export meanwhile, so no SQL was written: agree on who exports, and repeat this")
 	}
 	return nil
-}
-
-func (e *export) readRecords(ctx context.Context) (records []fsm.Record, _ error) {
-	shown, read := newProgress(e.app.Err), bar{label: "Reading records"}
-	for encoded, err := range e.ExportRecords(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		batch, err := fsm.DecodeRecords(encoded)
-		if err != nil {
-			return nil, fmt.Errorf("%w: use the command of the nodes' release, %s", err, e.status.Version)
-		}
-		records = append(records, batch...)
-		read.done = uint64(len(records))
-		shown.update(read)
-	}
-	shown.end(read)
-	return records, nil
 }
 
 func (e *export) compare(ctx context.Context, connections map[string]string) error {

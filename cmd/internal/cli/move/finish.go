@@ -114,10 +114,10 @@ func (f finish) advance(ctx context.Context) error {
 		}
 		f.summary.Findings = append(f.summary.Findings, finding)
 	}
-	if f.done(m) || len(f.summary.Findings) > 0 && !f.accept {
+	if f.done(m) || (f.summary.blockingFindings() > 0 && !f.accept) {
 		return nil
 	}
-	m, err = f.OpenImport(ctx, m.Round, f.accept)
+	m, err = f.OpenImport(ctx, m.Round, f.accept || len(f.summary.Findings) > 0)
 	f.summary.Phase = m.Phase
 	return err
 }
@@ -176,5 +176,5 @@ func (f finish) report() error {
 		return err
 	}
 	return fmt.Errorf("the deployment cannot start serving because of %s: fix the storage or Cinder and repeat this with a new dump, add --accept-findings, or stop the nodes and start Cinder",
-		explain.Count(len(f.summary.Findings), "finding"))
+		explain.Count(f.summary.blockingFindings(), "finding"))
 }

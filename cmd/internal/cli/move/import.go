@@ -16,6 +16,7 @@ import (
 type importFlags struct {
 	drop    []string
 	replace bool
+	all     bool // only for a plan
 }
 
 func (f *importFlags) register(cmd *cobra.Command) {
@@ -41,15 +42,19 @@ repeat one that was interrupted.
 Then stop Cinder, and give a new dump to 'lockstep import finish'.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if onlyPlan {
-				return showPlan(a, args[0], flags.drop)
+				return showPlan(a, args[0], flags)
+			}
+			if flags.all {
+				return term.Usage("--all lists the records of a plan: add --plan")
 			}
 			return withDeployment(a, cmd, func(ctx context.Context, d *deployment) error { return d.importDump(ctx, args[0], flags) })
 		},
 	}
 	flags.register(cmd)
 	cmd.Flags().BoolVar(&onlyPlan, "plan", false, "only say whether this cloud can be migrated; needs no node, and also takes -o markdown")
+	cmd.Flags().BoolVar(&flags.all, "all", false, "with --plan, list every affected record")
 	term.MayPrintMarkdown(cmd, "plan")
-	cmd.AddCommand(readerCommand(a), finishCommand(a))
+	cmd.AddCommand(readerCommand(a), finishCommand(a), correctCommand(a))
 	return a.TakesReason(cmd)
 }
 

@@ -59,10 +59,14 @@ func obstructed(obstacles []plan.Finding) error {
 	if len(obstacles) == 0 {
 		return nil
 	}
+	return term.Exit(term.ExitRefused, fmt.Errorf("the migration has %s (%s), and nothing has changed: follow each remedy, then make a new dump",
+		explain.Count(len(obstacles), "blocker"), codesOf(obstacles)))
+}
+
+func codesOf(findings []plan.Finding) string {
 	var codes []string
-	for _, f := range obstacles {
+	for _, f := range findings {
 		codes = append(codes, string(f.Code))
 	}
-	return term.Exit(term.ExitRefused, fmt.Errorf("the migration has %s (%s), and nothing has changed: follow each remedy, then make a new dump",
-		explain.Count(len(codes), "blocker"), strings.Join(codes, ", ")))
+	return strings.Join(codes, ", ")
 }

@@ -15,10 +15,15 @@ import (
 
 // showPlan prints the plan of a dump. Only what stops an early pass is an error, because most
 // plans are made while Cinder runs.
-func showPlan(a *term.App, path string, drop []string) error {
-	l, err := load(path, drop)
+func showPlan(a *term.App, path string, flags importFlags) error {
+	l, err := load(path, flags.drop)
 	if err != nil {
 		return err
+	}
+	if flags.all {
+		for i, f := range l.Plan.Findings {
+			l.Plan.Findings[i].Examples = f.Cases
+		}
 	}
 	if a.Output == term.FormatMarkdown {
 		printMarkdown(a.Out, &l.Plan)
@@ -57,8 +62,8 @@ func printFindings(w *term.Screen, findings []plan.Finding) {
 			for _, example := range f.Examples {
 				w.Line("    - " + example)
 			}
-			if more := f.Count - len(f.Examples); more > 0 {
-				w.Printf("    - and %d more\n", more)
+			if more := len(f.Cases) - len(f.Examples); more > 0 {
+				w.Printf("    - and %d more, which --plan --all lists\n", more)
 			}
 			printHanging(w, "    ", remedyOf(&f))
 			w.Blank()
@@ -134,6 +139,8 @@ func planVerdict(p *plan.Plan) string {
 	switch {
 	case p.CanFinish:
 		return "This cloud can be migrated, and this dump can finish the import until it is an hour old."
+	case p.CanImport && len(p.LastingBlockers()) > 0:
+		return "This dump serves for an early pass. Do not stop Cinder until you have fixed or dropped: " + codesOf(p.LastingBlockers()) + "."
 	case p.CanImport:
 		return "This cloud can be migrated. This dump serves for an early pass, and the finish needs a new one."
 	}

@@ -22,8 +22,8 @@ func printMarkdown(w *term.Screen, p *plan.Plan) {
 			for _, example := range f.Examples {
 				w.Line("- " + codeSpan(example))
 			}
-			if more := f.Count - len(f.Examples); more > 0 {
-				w.Printf("- and %d more\n", more)
+			if more := len(f.Cases) - len(f.Examples); more > 0 {
+				w.Printf("- and %d more, which `--all` lists\n", more)
 			}
 			w.Line("", remedyOf(&f))
 		}

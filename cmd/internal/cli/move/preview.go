@@ -17,6 +17,7 @@ import (
 // preview adds to the summary what the finish would find in each cluster.
 func (p *pass) preview(ctx context.Context, of *plan.Plan) error {
 	backends := of.Backends
+	p.summary.Blockers = of.LastingBlockers()
 	p.summary.Checks, p.summary.Findings = make([]client.ImportCheck, len(backends)), []client.ImportFinding{}
 	for i, b := range backends {
 		p.summary.Checks[i] = client.ImportCheck{Cluster: b.Cluster, Total: uint64(b.Volumes)} //nolint:gosec // a count
@@ -52,15 +53,19 @@ func addPage(sum *client.ImportCheck, page client.ImportCheck) {
 
 // printOutlook ends an early pass with what stands before the cut-over.
 func (s *summary) printOutlook(w *term.Screen) {
+	if len(s.Blockers) > 0 {
+		w.Blank()
+		printFindings(w, s.Blockers)
+	}
 	if problem := s.policyProblem(); problem != "" {
 		w.Say(problem)
 	}
 	switch stopped := slices.ContainsFunc(s.Checks, func(c client.ImportCheck) bool { return c.Problem != "" }); {
-	case stopped || len(s.WithoutPolicy) > 0:
+	case stopped || len(s.WithoutPolicy) > 0 || len(s.Blockers) > 0:
 		w.Say("Do not stop Cinder yet: the finish would fail. Fix what is named above, and repeat this command.")
-	case len(s.Findings) > 0:
+	case s.blockingFindings() > 0:
 		w.Say(fmt.Sprintf("Do not stop Cinder yet: the finish would stop at %s. Fix them, and repeat this with a new dump. "+
-			"A volume that Cinder has changed since this dump needs no fix.", explain.Count(len(s.Findings), "finding")))
+			"A volume that Cinder has changed since this dump needs no fix.", explain.Count(s.blockingFindings(), "finding")))
 	default:
 		w.Say("Cinder can continue. To cut over, stop it, and give a new dump to 'lockstep import finish'.")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -25,7 +26,10 @@ type summary struct {
 	Checks   []client.ImportCheck   `json:"checks"`
 	Findings []client.ImportFinding `json:"findings"`
 
-	WithoutPolicy []string `json:"without_policy,omitempty"` // nodes
+	WithoutPolicy []string       `json:"without_policy,omitempty"` // nodes
+	Blockers      []plan.Finding `json:"blockers,omitempty"`       // of an early pass: what would stop the finish
+
+	deleting map[string]bool // ids of the volumes and snapshots that Cinder has begun to delete
 }
 
 // counts says what a pass has done to records.
@@ -48,10 +52,39 @@ func newSummary(records []fsm.Record) summary {
 		Tally:  client.Tally{Records: t.Records, Volumes: t.Volumes, Snapshots: t.Snapshots, Attachments: t.Attachments, Digest: t.Digest.String()},
 		counts: counts{Unchanged: len(records)}, Kinds: []kindCounts{}, Checks: []client.ImportCheck{}, Findings: []client.ImportFinding{},
 	}
+	s.deleting = map[string]bool{}
 	for i := range records {
-		s.of(keyOf(&records[i]).Kind).Unchanged++
+		key := keyOf(&records[i])
+		s.of(key.Kind).Unchanged++
+		if isBeingDeleted(&records[i]) {
+			s.deleting[key.ID] = true
+		}
 	}
 	return s
+}
+
+func isBeingDeleted(r *fsm.Record) bool {
+	var status fsm.VolumeStatus
+	switch {
+	case r.Volume != nil:
+		status = r.Volume.Status
+	case r.Snapshot != nil:
+		status = r.Snapshot.Status
+	}
+	return status == fsm.StatusDeleting || status == fsm.StatusErrorDeleting
+}
+
+// blockingFindings counts the findings that need the operator's consent. Missing data need none
+// if their owner has asked Cinder to delete them.
+func (s *summary) blockingFindings() int {
+	n := 0
+	for _, f := range s.Findings {
+		expected := f.Kind == string(fsm.FindingMissing) && (s.deleting[f.VolumeID] || s.deleting[f.SnapshotID])
+		if !expected {
+			n++
+		}
+	}
+	return n
 }
 
 func (s *summary) of(kind string) *counts {
@@ -106,6 +139,9 @@ func (s *summary) print(w *term.Screen) {
 		}
 	}
 	printStorageFindings(w, s.Findings)
+	if expected := len(s.Findings) - s.blockingFindings(); expected > 0 {
+		w.Say(fmt.Sprintf("No fix is needed for %s that Cinder had begun to delete.", explain.Count(expected, "missing record")))
+	}
 }
 
 func printStorageFindings(w *term.Screen, findings []client.ImportFinding) {

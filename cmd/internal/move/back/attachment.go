@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -23,6 +25,22 @@ func (e *editor) connect(before, after *side, connections map[string]string) {
 			e.losses.add(lostConnection, describe(r.Key()))
 		}
 	}
+}
+
+// removeFailedAttachments deletes the rows that the import has ignored, if their volume has been deleted since.
+// Cinder would have deleted them with the volume.
+func (e *editor) removeFailedAttachments(before, after *side) {
+	for _, stored := range leftBehind(before, after, fsm.RecordAttachment) {
+		volumeID := stored.Text("volume_id")
+		deleted := before.volume(volumeID).ID != "" && after.volume(volumeID).ID == ""
+		if deleted && isFailedAttachment(stored) {
+			e.remove(keyOf("volume_attachment", stored.Text))
+		}
+	}
+}
+
+func isFailedAttachment(stored dump.Row) bool {
+	return !convert.AttachmentCounts(fsm.AttachStatus(stored.Text("attach_status")))
 }
 
 func sameConnection(a, b *fsm.Attachment) bool {

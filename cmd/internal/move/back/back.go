@@ -92,6 +92,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	e.connect(before, after, d.Connections)
 	e.losses.inspect(before, after)
 	e.changeRecords(before, after)
+	e.removeFailedAttachments(before, after)
 	e.changeUsage(before, after)
 
 	c := &Changes{Losses: append(stillUp(cloud.Plan), e.losses.list(drop)...), transaction: transaction{e.sql, db.At, e.sql.conditions(db), e.statements}}
@@ -102,13 +103,23 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	return c, nil
 }
 
-func read(file io.ReadSeeker, d Deployment) (*convert.Cloud, *database, error) {
-	cloud, err := convert.Reread(file, d.Records)
-	if err == nil && fsm.TallyOf(cloud.Records).Digest.String() != d.Digest {
-		if _, err = file.Seek(0, io.SeekStart); err == nil {
-			cloud, err = convert.RereadHeld(file, d.Records)
+// convertAsImported tries the rules of each release, until the records have the digest of the import.
+// If Cinder has worked since, none fits. The last rules then take the fewest rows for deleted.
+func convertAsImported(file io.ReadSeeker, d Deployment) (cloud *convert.Cloud, err error) {
+	for _, rules := range []convert.Rules{{}, {Before050: true}, {Before050: true, OnlyHeld: true}, {OnlyHeld: true}} {
+		if _, err := file.Seek(0, io.SeekStart); err != nil {
+			return nil, fmt.Errorf("read the dump again: %w", err)
+		}
+		cloud, err = convert.Reread(file, d.Records, rules)
+		if err != nil || fsm.TallyOf(spareBackups(slices.Clone(cloud.Records), d)).Digest.String() == d.Digest {
+			break
 		}
 	}
+	return cloud, err
+}
+
+func read(file io.ReadSeeker, d Deployment) (*convert.Cloud, *database, error) {
+	cloud, err := convertAsImported(file, d)
 	if err != nil {
 		return nil, nil, err
 	}

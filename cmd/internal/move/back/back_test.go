@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/back"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -38,6 +39,28 @@ func TestNothingIsWrittenIfNothingHappened(t *testing.T) {
 	d.find(fsm.RecordVolume, "used").Shown = &fsm.Shown{Status: fsm.StatusInUse, ReplicationStatus: fsm.ReplicationNotCapable}
 	if c := d.compare(t); len(c.Tables)+len(c.Losses) > 0 {
 		t.Errorf("got %+v, %+v", c.Tables, c.Losses)
+	}
+}
+
+func TestLeftoversSurviveAnImportByAnyRelease(t *testing.T) {
+	file := dumpWith(t, volumeRow("no-row", "status", "in-use", "attach_status", "attached"), volumeRow("idle"),
+		rowOf("volume_attachment", "id", "failed", "volume_id", "idle", "attach_status", "error_attaching"))
+	for _, rules := range []convert.Rules{{}, {Before050: true}} {
+		cloud, err := convert.Reread(bytes.NewReader(file), nil, rules)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := moveIn(t, file)
+		d.Records = cloud.Records
+		d.Digest = fsm.TallyOf(cloud.Records).Digest.String()
+		if c := d.compare(t); c.Blocked() || !slices.Equal(c.Tables, []back.Table{{Name: "quota_usages", Updated: 4}}) {
+			t.Errorf("%+v: got %+v, %+v", rules, c.Tables, c.Losses)
+		}
+
+		d.Records = slices.DeleteFunc(d.Records, func(r fsm.Record) bool { return r.Key().ID == "idle" || r.Key().ID == "failed" })
+		if c := d.compare(t); c.Blocked() || !slices.Contains(c.Tables, back.Table{Name: "volume_attachment", Deleted: 1}) {
+			t.Errorf("%+v, after a deletion: got %+v, %+v", rules, c.Tables, c.Losses)
+		}
 	}
 }
 

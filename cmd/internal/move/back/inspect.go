@@ -113,6 +113,9 @@ func (l losses) inspectParents(before, after *side) {
 	kinds := slices.DeleteFunc(fsm.RecordKinds(), func(k fsm.RecordKind) bool { return k == fsm.RecordBackup }) // it outlives its volume
 	for _, kind := range kinds {
 		for _, stored := range leftBehind(before, after, kind) {
+			if kind == fsm.RecordAttachment && isFailedAttachment(stored) {
+				continue // it is deleted with its volume
+			}
 			for column, parent := range parents {
 				_, was := before.records[parent][stored.Text(column)]
 				if _, is := after.records[parent][stored.Text(column)]; was && !is {

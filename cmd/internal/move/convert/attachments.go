@@ -2,6 +2,7 @@ package convert
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
@@ -40,18 +41,100 @@ func (c *converter) object(row dump.Row, column string) (fields map[string]json.
 
 func (c *converter) addAttachments() {
 	for _, a := range c.attachments {
-		v := c.volumeOf(a.VolumeID, "attachment "+a.ID)
-		if v == nil {
+		if v := c.volumes[a.VolumeID]; v != nil {
+			v.attachments = append(v.attachments, a)
+		} else {
+			c.notes.Addf(plan.Orphans, "attachment %s of the deleted volume %s", a.ID, a.VolumeID)
+		}
+	}
+	for _, v := range c.inOrder {
+		if !v.moves {
+			c.noteLeftAttached(v)
 			continue
 		}
-		if specs := c.pairsOf("attachment_specs", a.ID); len(specs) > 0 {
-			a.Connected, a.Connector = true, connectorOf(specs)
+		if !c.rules.Before050 {
+			c.reconcileAttachments(v)
 		}
-		if a.Status == fsm.AttachAttached && v.Replicated && v.site != fsm.DefaultBackendID {
-			c.notes.Addf(plan.OldConnections, "server %s has %s", a.Instance, v)
+		for _, a := range v.attachments {
+			c.addAttachment(a, v)
 		}
-		c.add(fsm.Record{Attachment: a})
 	}
+}
+
+func (c *converter) addAttachment(a *fsm.Attachment, v *volume) {
+	if specs := c.pairsOf("attachment_specs", a.ID); len(specs) > 0 {
+		a.Connected = true
+		a.Connector = connectorOf(specs)
+	}
+	if isAttached(a) && v.Replicated && v.site != fsm.DefaultBackendID {
+		c.notes.Addf(plan.OldConnections, "server %s has %s", a.Instance, v)
+	}
+	c.add(fsm.Record{Attachment: a})
+}
+
+// Statuses of Cinder's attachments that the state lacks.
+const (
+	detaching      fsm.AttachStatus = "detaching"
+	errorDetaching fsm.AttachStatus = "error_detaching"
+)
+
+// AttachmentCounts reports whether Cinder derives the status of a volume from an attachment with this status.
+func AttachmentCounts(status fsm.AttachStatus) bool {
+	return slices.Contains([]fsm.AttachStatus{fsm.AttachReserved, fsm.AttachAttaching, fsm.AttachAttached, detaching}, status)
+}
+
+func isAttached(a *fsm.Attachment) bool { return a.Status == fsm.AttachAttached }
+
+// reconcileAttachments gives a volume the attachments with which it behaves as in Cinder. Cinder ignores
+// failed rows, and protects a volume by its attach_status. In Lockstep, every attachment protects its volume.
+func (c *converter) reconcileAttachments(v *volume) {
+	// If only a failed detach explains the attach status, Nova still has that attachment, and may retry.
+	unexplained := v.attached && !slices.ContainsFunc(v.attachments, isAttached)
+	var kept []*fsm.Attachment
+	for _, a := range v.attachments {
+		if a.Status == detaching || (a.Status == errorDetaching && unexplained) {
+			a.Status = fsm.AttachAttached
+		}
+		if AttachmentCounts(a.Status) {
+			kept = append(kept, a)
+		} else {
+			c.notes.Addf(plan.FailedAttachments, "attachment %s of %s has the status %q", a.ID, v, a.Status)
+		}
+	}
+
+	switch {
+	case v.attached && len(kept) == 0:
+		// The placeholder has no creation time, so an export does not take it for a row that Cinder has deleted.
+		kept = append(kept, &fsm.Attachment{ID: v.ID, VolumeID: v.ID, Status: fsm.AttachAttached})
+		c.notes.Addf(plan.AttachStatus, "%s is attached, but has no attachment", v)
+	case !v.attached && len(kept) > 0 && (v.Status == fsm.StatusAvailable || failed(v.Status)):
+		c.notes.Addf(plan.AttachStatus, "%s is not attached, but has attachment %s", v, kept[0].ID)
+	}
+	v.attachments = kept
+}
+
+// noteLeftAttached asks for separate consent if a volume that stays behind may be in use.
+func (c *converter) noteLeftAttached(v *volume) {
+	attachment := &fsm.Attachment{}
+	if i := slices.IndexFunc(v.attachments, func(a *fsm.Attachment) bool { return AttachmentCounts(a.Status) }); i >= 0 {
+		attachment = v.attachments[i]
+	} else if !v.attached && v.Status != fsm.StatusInUse {
+		return
+	}
+	c.notes.Addf(plan.AttachedVolumes, "%s is attached to %s", v, consumerOf(attachment))
+	if !v.temporary() || c.idleFor(v.CreatedAt, v.UpdatedAt) > overdueAfter {
+		c.notes.CountLasting(plan.AttachedVolumes)
+	}
+}
+
+func consumerOf(a *fsm.Attachment) string {
+	switch {
+	case a.Instance != "":
+		return "instance " + a.Instance
+	case a.HostName != "":
+		return "host " + a.HostName
+	}
+	return "an unknown instance"
 }
 
 // connectorOf joins the rows in which an old Cinder kept a connector.

@@ -19,6 +19,8 @@ const (
 	// retiredAfter tells a backend that is gone from one that was stopped with the others. No node
 	// would serve it, so it would hold up the finish.
 	retiredAfter = 24 * time.Hour
+
+	maxNodes = 7 + 64 // the voters and the spares of a deployment
 )
 
 // backend is what fails over as one: a cluster, or a service outside clusters.
@@ -155,8 +157,21 @@ func (c *converter) addBackends() {
 		c.noteSection(namesakes)
 	}
 	c.noteBackendNames(sections)
+	c.noteNodeLimit()
 	if len(c.moving) == 0 {
 		c.notes.Addf(plan.NoBackend, "database %s", c.header.Database)
+	}
+}
+
+// noteNodeLimit counts the hosts that have a backend of their own. A cluster needs only one of its members.
+func (c *converter) noteNodeLimit() {
+	hosts := map[string]bool{}
+	for _, b := range c.moving {
+		host, _, _ := strings.Cut(b.Cinder, "@")
+		hosts[host] = true
+	}
+	if len(hosts) > maxNodes {
+		c.notes.Addf(plan.NodeLimit, "the backends are on %d hosts, and a deployment has at most %d nodes", len(hosts), maxNodes)
 	}
 }
 

@@ -73,15 +73,15 @@ func (c *converter) backupMoves(b *fsm.VolumeBackup, row dump.Row) bool {
 	switch {
 	case c.header.Version < backupsSince && !c.rereads:
 		c.notes.Addf(plan.Backups, "%s needs a dump by this release's reader", name)
-	case c.foreignKey(b.KeyID) != "", b.KeyID != "" && c.onlyHeld && !c.held[b.ID]:
+	case c.foreignKey(b.KeyID) != "", b.KeyID != "" && c.rules.OnlyHeld && !c.held[b.ID]:
 		c.notes.Addf(plan.Backups, "%s %s", name, c.foreignKey(b.KeyID))
 	case b.Service == "" && (driver != "" || status == fsm.StatusAvailable):
 		c.notes.Addf(plan.Backups, "%s needs the driver %q", name, driver)
 	case status == fsm.StatusAvailable, status == fsm.StatusRestoring, failed(status):
-		c.noteBusy(name, status)
+		c.noteStatus(name, status, c.idleFor(b.CreatedAt, b.UpdatedAt))
 		return true
 	default:
-		c.notes.Addf(plan.BusyBackups, "%s is %s", name, status)
+		c.noteTransient(plan.BusyBackups, name+" is "+string(status), c.idleFor(b.CreatedAt, b.UpdatedAt))
 	}
 	return false
 }

@@ -19,6 +19,7 @@ const secret = "hunter2"
 var (
 	now     = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 	earlier = now.Add(-time.Hour)
+	longAgo = now.AddDate(-9, 0, 0)
 )
 
 type row = map[string]any

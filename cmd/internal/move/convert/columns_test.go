@@ -58,7 +58,7 @@ func TestEveryColumnCountsOrIsNamedInTheManual(t *testing.T) {
 	}
 	before, named := start().read(t), skipped(t)
 	same(t, "a second conversion", start().read(t).Records, before.Records)
-	values := map[string][]any{"": {"failed-over"}, "n": {7, 0}, "t": {now}}
+	values := map[string][]any{"": {"failed-over", "attached"}, "n": {7, 0}, "t": {now}}
 	for _, col := range slices.DeleteFunc(schema(t), named) {
 		t.Run(col.table+"."+col.name, func(t *testing.T) {
 			for i := range start().tables[col.table] {

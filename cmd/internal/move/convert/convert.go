@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Cloud is a Cinder in Lockstep's terms.
@@ -39,25 +38,26 @@ func Droppable() []string {
 // Read converts a dump. It fails only if the file is no whole dump: obstacles are in the plan.
 func Read(r io.Reader, drop []string) (*Cloud, error) { return newConverter().read(r, drop) }
 
-// Reread is like [Read] for a deployment that has moved in, and holds these records. A backend with
-// one of its volumes has moved, however long Cinder had not heard from it.
-func Reread(r io.Reader, held []fsm.Record) (*Cloud, error) { return holding(held).read(r, nil) }
+// Rules select how an earlier release converted a dump. The zero value is today's conversion.
+type Rules struct {
+	// OnlyHeld leaves out the encrypted types and backups that the deployment lacks. Release 0.3.0 left
+	// all of them behind, with their volumes, and no user has deleted them.
+	OnlyHeld bool
 
-// RereadHeld is like [Reread], without the encrypted types and backups that the deployment lacks. An earlier
-// release has left all of them behind, with their volumes, and no user has deleted them.
-func RereadHeld(r io.Reader, held []fsm.Record) (*Cloud, error) {
-	c := holding(held)
-	c.onlyHeld = true
-	return c.read(r, nil)
+	// Before050 lets the type decide whether a volume is replicated, and copies attachment rows as they are.
+	Before050 bool
 }
 
-func holding(held []fsm.Record) *converter {
+// Reread is like [Read] for a deployment that has moved in, and holds these records. A backend with
+// one of its volumes has moved, however long Cinder had not heard from it.
+func Reread(r io.Reader, held []fsm.Record, rules Rules) (*Cloud, error) {
 	c := newConverter()
 	c.rereads = true
+	c.rules = rules
 	for _, record := range held {
 		c.held[record.Key().ID] = true
 	}
-	return c
+	return c.read(r, nil)
 }
 
 func (c *converter) read(r io.Reader, drop []string) (*Cloud, error) {
@@ -84,6 +84,7 @@ type converter struct {
 	texts  map[string]string
 
 	rereads   bool
+	rules     Rules
 	held      map[string]bool // ids of volumes, see Reread
 	downAfter time.Duration   // Cinder's service_down_time
 
@@ -96,7 +97,6 @@ type converter struct {
 	hosts          map[string]*backend // by the host of each service
 	types          map[string]*fsm.VolumeType
 	stays          map[string]bool // ids of the encrypted types that do not move
-	onlyHeld       bool            // see [RereadHeld]
 	groupTypes     map[string]*fsm.GroupType
 	groups         map[string]*fsm.Group
 	groupSnapshots map[string]bool
@@ -136,10 +136,7 @@ func (c *converter) convert() {
 	c.addInitiators()
 	c.noteHeader()
 	*c = converter{header: c.header, rows: c.rows, records: c.records, moving: c.moving, notes: c.notes} // frees the large tables
-	fsm.Arrange(c.records)
-	for _, p := range fsm.CheckRecords(c.asSealed) {
-		c.notes.Addf(plan.Unfit, "%s %s: %s", p.Key.Kind, p.Key.ID, explain.Refusal(p.Why))
-	}
+	c.checkRecords()
 }
 
 // sealOverhead exceeds what a seal adds to a secret before it is encoded: key id, nonce and tag.

@@ -19,7 +19,7 @@ func (c *converter) encryptions() map[string]fsm.Encryption {
 			ID: cmp.Or(row.Text("encryption_id"), id), Provider: row.Text("provider"), Cipher: row.Text("cipher"), KeySize: row.Int("key_size"),
 			ControlLocation: row.Text("control_location"), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 		}
-		c.stays[id] = all[id].ControlLocation != "front-end" || c.onlyHeld && !c.held[id]
+		c.stays[id] = all[id].ControlLocation != "front-end" || c.rules.OnlyHeld && !c.held[id]
 	}
 	return all
 }
@@ -41,10 +41,22 @@ func (c *converter) lockedIn(v *volume) string {
 	switch t := c.types[v.typeID]; {
 	case c.stays[v.typeID]:
 		return "has a type that cannot be migrated"
+	case t == nil && (v.KeyID != "" || c.encryptsByDefault()):
+		return "has no type that describes its encryption"
 	case t != nil && t.Encrypted() != (v.KeyID != ""):
 		return "and its type disagree about encryption"
 	case v.KeyID != "" && strings.Contains(strings.ToLower(c.header.Config[section]["volume_driver"]), "nfs"):
 		return "is on NFS"
 	}
 	return c.foreignKey(v.KeyID)
+}
+
+// encryptsByDefault reports whether the type that replaces an unknown one is encrypted.
+func (c *converter) encryptsByDefault() bool {
+	for _, t := range c.types {
+		if t.Name == fsm.DefaultTypeName {
+			return t.Encrypted()
+		}
+	}
+	return false
 }

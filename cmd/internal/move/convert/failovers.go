@@ -60,7 +60,7 @@ func (c *converter) locateGroup(g *fsm.Group, status fsm.ReplicationStatus, b *b
 	case status == fsm.ReplicationEnabled, status == fsm.ReplicationFailedOver:
 		g.ReplicationStatus = fsm.ReplicationEnabled
 	case status == "enabling", status == "disabling":
-		c.notes.Addf(plan.Busy, "%s is %s replication", label("group", g.ID, g.Name), status)
+		c.noteUnfinished(label("group", g.ID, g.Name)+" is "+string(status)+" replication", c.idleFor(g.CreatedAt, g.UpdatedAt))
 	default:
 		g.ReplicationStatus = fsm.ReplicationDisabled
 	}
@@ -77,8 +77,6 @@ func (c *converter) locateVolume(v *volume) {
 		c.notes.Addf(plan.NotRestored, "%s is %s, and was %s", v, v.replication, v.previous)
 	case v.Replicated && contradicts(v.replication, v.site):
 		c.notes.Addf(plan.LostResults, "%s is %s at %s", v, v.replication, v.site)
-	case v.contradictsType():
-		c.notes.Addf(plan.ReplicationByType, "%s of type %q is %s", v, v.VolumeType, v.replication)
 	}
 }
 
@@ -90,9 +88,18 @@ func (v *volume) leaveAtDefault() {
 	}
 }
 
-func (v *volume) contradictsType() bool {
-	if v.Replicated {
-		return v.GroupID == "" && (v.replication == fsm.ReplicationDisabled || v.replication == fsm.ReplicationNotCapable)
+// applyReplicationStatus lets the driver's answer, which Cinder keeps in the row, override a volume's type.
+// Cinder's failover takes every volume that is neither disabled nor not-capable.
+func (c *converter) applyReplicationStatus(v *volume, b *backend) {
+	replicated := v.replication != fsm.ReplicationDisabled && v.replication != fsm.ReplicationNotCapable
+	targets, configured := c.targets(b.section)
+	group := c.groups[v.GroupID]
+	switch {
+	case replicated == v.Replicated, v.replication == "", c.rules.Before050:
+	case replicated && configured && len(targets) == 0: // the status has outlived the replication target
+	case !replicated && group != nil && group.Replicated: // the status is that of the group
+	default:
+		v.Replicated = replicated
+		c.notes.Addf(plan.ReplicationByType, "%s of type %q is %s", v, v.VolumeType, v.replication)
 	}
-	return v.replication == fsm.ReplicationEnabled || v.replication == fsm.ReplicationFailedOver
 }

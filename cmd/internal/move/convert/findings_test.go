@@ -25,7 +25,7 @@ func causes() map[plan.Code][]*cinder {
 		plan.SameCluster:    {add("services", service("a:b@lvm", ""), service("a-b@lvm", ""))},
 		plan.UnknownType:    {set("volume_types", 1, row{"deleted": 1}), healthy().option("default_volume_type", "typo")},
 		plan.Unfit: {
-			add("volumes", volume("old", nil)), set("quotas", 0, row{"project_id": "my shop"}), healthy().option("quota_volumes", "many"),
+			add("volumes", volume("old", nil)), healthy().option("quota_volumes", "many"),
 			set("volume_attachment", 0, row{"connection_info": secret}),
 			add("services", service("one@lvm", "")).set("groups", 0, row{"host": "one@lvm", "cluster_name": nil}),
 			set("driver_initiator_data", 0, row{"value": strings.Repeat(secret, 500)}), // too long only once it is sealed
@@ -43,10 +43,24 @@ func causes() map[plan.Code][]*cinder {
 		plan.ServicesUp:        {set("services", 1, row{"updated_at": now.Add(-time.Minute)}), healthy().option("service_down_time", "4000")},
 		plan.Busy: {
 			set("volumes", 0, row{"status": "backing-up"}), set("volumes", 0, row{"migration_status": "migrating"}), set("volumes", 3, row{"status": "creating"}),
+			set("snapshots", 0, row{"status": "deleting", "updated_at": now}), set("groups", 0, row{"status": "deleting", "updated_at": now}),
+			set("volumes", 2, row{"status": "creating", "size": 0}),
+		},
+		plan.Stuck: {
+			set("volumes", 0, row{"status": "detaching", "created_at": longAgo}), set("volumes", 3, row{"status": "creating", "created_at": longAgo}),
 			set("snapshots", 0, row{"status": "deleting"}), set("groups", 0, row{"status": "deleting"}), set("group_snapshots", 0, row{"status": "creating"}),
+			set("snapshots", 0, row{"status": "backing-up"}), set("groups", 0, row{"replication_status": "enabling"}),
 			backedUp().set("backups", 0, row{"status": "restoring"}),
 		},
-		plan.Temporary: {add("volumes", volume("old", row{"migration_status": "target:db"})), set("volumes", 0, row{"use_quota": 0}), set("snapshots", 1, row{"use_quota": 0})},
+		plan.InvalidRecords: {set("quotas", 0, row{"project_id": "my shop"}), set("volumes", 0, row{"size": 0}), set("volumes", 1, row{"size": 0})},
+		plan.NodeLimit:      {withLocalStorage(71)},
+		plan.AttachedVolumes: {
+			withScrapped().add("volume_attachment", attachment("a", "left")), withScrapped().set("volumes", 4, row{"attach_status": "attached"}),
+			set("volumes", 0, row{"migration_status": "target:x"}), set("volumes", 0, row{"size": 0}),
+		},
+		plan.FailedAttachments: {set("volume_attachment", 1, row{"attach_status": "error_attaching"})},
+		plan.AttachStatus:      {set("volumes", 2, row{"attach_status": "attached"}), set("volumes", 0, row{"status": "available"})},
+		plan.Temporary:         {add("volumes", volume("old", row{"migration_status": "target:db"})), set("volumes", 0, row{"use_quota": 0}), set("snapshots", 1, row{"use_quota": 0})},
 
 		plan.Backups: {
 			backedUp().set("backups", 0, row{"encryption_key_id": "00000000-0000-0000-0000-000000000000"}), backedUp().set("backups", 0, row{"service": "cinder.backup.drivers.gcs"}),
@@ -102,7 +116,7 @@ func encrypted() *cinder {
 
 func TestAnExportSeesNoEncryptedVolumeThatAnEarlierReleaseHasDropped(t *testing.T) {
 	held := healthy().read(t).Records
-	again, err := convert.RereadHeld(bytes.NewReader(encrypted().file(t)), held)
+	again, err := convert.Reread(bytes.NewReader(encrypted().file(t)), held, convert.Rules{OnlyHeld: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +133,7 @@ func withScrapped() *cinder {
 func TestDeadBackendStaysBehindUnlessItHasMovedBefore(t *testing.T) {
 	want := healthy().read(t).Records
 	same(t, "records", withScrapped().read(t, "dead-backends").Records, want)
-	again, err := convert.Reread(bytes.NewReader(withScrapped().file(t)), []fsm.Record{{Volume: &fsm.Volume{ID: "left"}}})
+	again, err := convert.Reread(bytes.NewReader(withScrapped().file(t)), []fsm.Record{{Volume: &fsm.Volume{ID: "left"}}}, convert.Rules{})
 	if err != nil || !slices.ContainsFunc(again.Records, func(r fsm.Record) bool { return r.Key().ID == "left" }) {
 		t.Errorf("an export does not see the volume that 0.3.0 has imported: %v", err)
 	}
@@ -145,7 +159,7 @@ func TestEachFindingHasACauseAndItsEffect(t *testing.T) {
 				}
 				same(t, "can import and finish", []bool{p.CanImport, p.CanFinish}, []bool{f.Effect != plan.StopsImport, f.Effect == plan.Informs})
 				if f.Drop != "" {
-					dropped := c.read(t, f.Drop)
+					dropped := c.read(t, convert.Droppable()...)
 					same(t, "can finish after the drop", dropped.Plan.CanFinish, true)
 					same(t, "records after the drop", dropped.Records, cloud.Records)
 					cloud = dropped
@@ -182,4 +196,5 @@ func TestFindingCountsAllAndShowsTheFirst(t *testing.T) {
 	}
 	f := c.read(t).Plan.Findings[0]
 	same(t, "finding", fmt.Sprint(f.Count, f.Examples), "9 [volume 0 volume 1 volume 2 volume 3 volume 4]")
+	same(t, "cases", len(f.Cases), 9)
 }

@@ -40,13 +40,13 @@ func (c *converter) addGroup(row dump.Row) {
 		ProviderData: providerData(at.pool, ""), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 	}
 	name := label("group", g.ID, g.Name)
-	busy := c.noteBusy(name, fsm.VolumeStatus(g.Status))
+	status := fsm.VolumeStatus(g.Status)
+	idle := c.idleFor(g.CreatedAt, g.UpdatedAt)
 	if at.host == "" {
-		if !busy {
-			c.notes.Addf(plan.Orphans, "%s has no backend", name)
-		}
+		c.noteIncomplete(name+" has no backend", status, idle)
 		return
 	}
+	c.noteStatus(name, status, idle)
 	b := c.backendAt(at, name)
 	if b == nil {
 		return
@@ -72,7 +72,7 @@ func (c *converter) addGroupSnapshots() {
 			c.notes.Addf(plan.Orphans, "%s of group %s", name, gs.GroupID)
 			continue
 		}
-		c.noteBusy(name, gs.Status)
+		c.noteStatus(name, gs.Status, c.idleFor(gs.CreatedAt, gs.UpdatedAt))
 		c.groupSnapshots[gs.ID] = true
 		c.add(fsm.Record{GroupSnapshot: gs})
 	}

@@ -38,7 +38,7 @@ func (c *converter) addSnapshots() {
 		case c.foreignKey(sn.KeyID) != "", sn.KeyID != "" && v.KeyID == "":
 			c.notes.Addf(plan.EncryptedVolumes, "%s", name)
 		case !sn.counts:
-			c.notes.Addf(plan.Temporary, "%s", name)
+			c.noteTransient(plan.Temporary, name, c.idleFor(sn.CreatedAt, sn.UpdatedAt))
 		default:
 			c.addSnapshot(sn, v, name)
 		}
@@ -46,7 +46,7 @@ func (c *converter) addSnapshots() {
 }
 
 func (c *converter) addSnapshot(sn snapshot, v *volume, name string) {
-	c.noteBusy(name, sn.Status)
+	c.noteStatus(name, sn.Status, c.idleFor(sn.CreatedAt, sn.UpdatedAt))
 	if sn.hasAuth {
 		c.notes.Addf(plan.SnapshotCredentials, "%s", name)
 	}

@@ -21,6 +21,9 @@ type volume struct {
 	replication fsm.ReplicationStatus
 	counts      bool // for quotas
 	launched    bool
+	attached    bool // by its own row
+
+	attachments []*fsm.Attachment
 
 	site  string // has its data
 	moves bool
@@ -33,6 +36,7 @@ func (c *converter) takeVolume(row dump.Row) {
 		at: c.placeOf(row), typeID: c.shared(row, "volume_type_id"),
 		previous: fsm.VolumeStatus(row.Text("previous_status")), replication: replicationOf(row),
 		counts: unlessFalse(row, "use_quota"), launched: !row.Null("launched_at"),
+		attached: row.Text("attach_status") == string(fsm.AttachAttached),
 	}
 	v.Volume = &fsm.Volume{
 		ID: row.Text("id"), NameID: row.Text("_name_id"), ProjectID: c.shared(row, "project_id"), UserID: c.shared(row, "user_id"),
@@ -58,15 +62,20 @@ func (c *converter) addVolumes() {
 	for _, v := range c.inOrder {
 		v.Metadata, v.AdminMetadata = c.pairsOf("volume_metadata", v.ID), c.pairsOf("volume_admin_metadata", v.ID)
 		v.ImageMetadata = c.imageOf(v.ID)
+		idle := c.idleFor(v.CreatedAt, v.UpdatedAt)
 		switch t := c.types[v.typeID]; {
 		case c.lockedIn(v) != "": //mutant:encrypted-volume-moves-as-plain
 			c.notes.Addf(plan.EncryptedVolumes, "%s %s", v, c.lockedIn(v))
 		case v.temporary():
-			c.notes.Addf(plan.Temporary, "%s", v)
+			c.noteTransient(plan.Temporary, v.String(), idle)
 		case strings.HasPrefix(string(v.Status), string(fsm.StatusErrorManaging)): // a deletion must spare its data, and Lockstep's would not
 			c.notes.Addf(plan.Orphans, "%s, whose adoption has failed", v)
+		case v.Status == "managing", v.Size == 0 && !settled(v.Status): // likewise
+			c.noteIncomplete(v.String()+" is not adopted yet", v.Status, idle)
 		case t == nil:
-			c.notes.Addf(plan.UnknownType, "%s has type %s", v, v.typeID)
+			c.notes.Addf(plan.UnknownType, "%s has type %s", v, cmp.Or(v.typeID, "NULL"))
+			v.VolumeType = fsm.DefaultTypeName
+			c.addVolume(v)
 		default:
 			v.VolumeType, v.Replicated = t.Name, t.Replicated()
 			c.addVolume(v)
@@ -82,16 +91,6 @@ func (v *volume) temporary() bool {
 
 func (c *converter) addVolume(v *volume) {
 	name := v.String()
-	busy := c.noteBusy(name, v.Status)
-	if !busy && !slices.Contains([]string{"", "success", "error", "none"}, v.MigrationStatus) {
-		c.notes.Addf(plan.Busy, "%s has the migration status %s", name, v.MigrationStatus)
-	}
-	if v.KeyID != "" {
-		c.notes.Addf(plan.Keys, "%s", name)
-	}
-	if busy && (v.Host == "" || v.Size == 0) { // a later pass brings it
-		return
-	}
 	if v.GroupID != "" && (c.groups[v.GroupID] == nil || v.Host == "") {
 		c.notes.Addf(plan.Orphans, "the membership of %s in group %s", name, v.GroupID)
 		v.GroupID = ""
@@ -100,6 +99,14 @@ func (c *converter) addVolume(v *volume) {
 		v.Uncreated, v.Replicated = true, false
 	} else if !c.placeVolume(v, name) {
 		return
+	}
+	idle := c.idleFor(v.CreatedAt, v.UpdatedAt)
+	c.noteStatus(name, v.Status, idle)
+	if settled(v.Status) && !slices.Contains([]string{"", "success", "error", "none"}, v.MigrationStatus) {
+		c.noteUnfinished(name+" has the migration status "+v.MigrationStatus, idle)
+	}
+	if v.KeyID != "" {
+		c.notes.Addf(plan.Keys, "%s", name)
 	}
 	v.moves = true
 	c.add(fsm.Record{Volume: v.Volume})
@@ -113,13 +120,15 @@ func (c *converter) placeVolume(v *volume, name string) bool {
 	}
 	b.Volumes++
 	v.Cluster, v.site = b.Cluster, b.Site
+	c.applyReplicationStatus(v, b)
 	if g := c.groups[v.GroupID]; g != nil && g.Cluster != b.Cluster {
 		c.notes.Addf(plan.Unfit, "%s is on %s, and its group %s on %s", name, b.Cluster, g.ID, g.Cluster)
 	} else if g != nil && v.Replicated {
 		v.site = cmp.Or(g.Switch.BackendID, b.Site)
 	}
 	c.locateVolume(v)
-	v.Uncreated = !v.launched && failed(v.Status)
+	interrupted := slices.Contains([]fsm.VolumeStatus{fsm.StatusCreating, fsm.StatusDownloading, fsm.StatusDeleting}, v.Status)
+	v.Uncreated = !v.launched && (failed(v.Status) || interrupted)
 	return true
 }
 

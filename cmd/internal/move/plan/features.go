@@ -86,7 +86,7 @@ func differences() []Finding {
 		},
 		{
 			Code: ReplicationByType, Effect: Informs, What: "Volumes whose replication status contradicts their type",
-			Remedy: "Lockstep fails over only volumes whose type has replication_enabled. Retype them in Cinder if the type is wrong.",
+			Remedy: "As in Cinder, the status decides: volumes that are disabled or not-capable do not fail over, and the others do.",
 		},
 		{
 			Code: DisabledServices, Effect: Informs, What: "Disabled members of an enabled cluster",

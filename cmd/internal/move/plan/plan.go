@@ -63,12 +63,15 @@ type Finding struct {
 	Examples []string `json:"examples"` // may hold users' text, but no secret
 	Remedy   string   `json:"remedy"`
 	Drop     string   `json:"drop,omitempty"` // the name by which --drop leaves it behind
+
+	Cases   []string `json:"cases"`             // all of them; Examples are the first
+	Lasting int      `json:"lasting,omitempty"` // cases of [StopsFinish] that are not expected to end by themselves
 }
 
 // Catalogue returns every kind of finding, without cases.
 func Catalogue() []Finding {
 	return slices.Concat(
-		about(TopicRecords, obstacles(), activities()),
+		about(TopicRecords, obstacles(), activities(), leftovers()),
 		about(TopicFeatures, missing(), differences()),
 		about(TopicFailovers, signs()),
 	)
@@ -88,29 +91,45 @@ const (
 	maxExampleRunes = 300
 )
 
-// Notes collects findings. It keeps the examples that sort first, so their order of arrival does not matter.
+// Notes collects findings. The plan sorts their cases, so the order of arrival does not matter.
 type Notes map[Code]Finding
 
 // Addf counts one case, and describes it.
 func (n Notes) Addf(code Code, format string, args ...any) {
 	f := n[code]
 	f.Count++
-	example := fmt.Sprintf("%.*s", maxExampleRunes, fmt.Sprintf(format, args...))
+	f.Cases = append(f.Cases, fmt.Sprintf("%.*s", maxExampleRunes, fmt.Sprintf(format, args...)))
+	n[code] = f
+}
+
+// CountLasting notes that the case which was added last is not expected to end by itself.
+func (n Notes) CountLasting(code Code) {
+	f := n[code]
+	f.Lasting++
+	n[code] = f
+}
+
+// firstCases returns the cases that a plan shows without being asked for all.
+func (f *Finding) firstCases() []string {
+	if f.Code == AttachedVolumes { // an operator must see each before dropping it
+		return f.Cases
+	}
 	most := maxExamples
-	if code == Options || code == PolicyRules {
+	if f.Code == Options || f.Code == PolicyRules {
 		most = maxListed
 	}
-	if at, known := slices.BinarySearch(f.Examples, example); !known {
-		f.Examples = slices.Insert(f.Examples, at, example)[:min(len(f.Examples)+1, most)]
-	}
-	n[code] = f
+	return f.Cases[:min(len(f.Cases), most)]
 }
 
 // Judge returns a plan with the findings and the verdict, given what the operator drops.
 func (n Notes) Judge(drop []string) Plan {
 	p := Plan{Records: map[string]int{}, Backends: []Backend{}, Findings: []Finding{}, Unknown: unknowable()}
 	for _, f := range Catalogue() {
-		f.Count, f.Examples = n[f.Code].Count, n[f.Code].Examples
+		noted := n[f.Code]
+		f.Count = noted.Count
+		f.Lasting = noted.Lasting
+		f.Cases = slices.Compact(slices.Sorted(slices.Values(noted.Cases)))
+		f.Examples = f.firstCases()
 		if f.Drop != "" && slices.Contains(drop, f.Drop) { //mutant:one-drop-waives-all
 			f.Effect = Dropped
 		}
@@ -126,6 +145,11 @@ func (n Notes) Judge(drop []string) Plan {
 // With returns the findings that have one of some effects.
 func (p *Plan) With(effects ...Effect) []Finding {
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return !slices.Contains(effects, f.Effect) })
+}
+
+// LastingBlockers returns the findings that would still stop the finish after Cinder has stopped.
+func (p *Plan) LastingBlockers() []Finding {
+	return slices.DeleteFunc(p.With(StopsFinish), func(f Finding) bool { return f.Lasting == 0 })
 }
 
 func unknowable() []string {

@@ -18,6 +18,12 @@ const (
 	Busy              Code = "busy"
 	BusyBackups       Code = "busy-backups"
 	Temporary         Code = "temporary"
+	InvalidRecords    Code = "invalid-records"
+	NodeLimit         Code = "node-limit"
+	AttachedVolumes   Code = "attached-volumes"
+	Stuck             Code = "stuck"
+	FailedAttachments Code = "failed-attachments"
+	AttachStatus      Code = "attach-status"
 )
 
 func obstacles() []Finding {
@@ -27,8 +33,9 @@ func obstacles() []Finding {
 			Remedy: "Check that cinder.conf names the database of a cloud with a cinder-volume service.",
 		},
 		{
-			Code: UnknownBackend, Effect: StopsImport, What: "Volumes and groups on a backend that has no service",
-			Remedy: "Start its service once, or name the present one with `cinder-manage volume update_host`.",
+			Code: UnknownBackend, Effect: StopsImport, Drop: "unknown-backend", What: "Volumes and groups on a backend that has no service",
+			Remedy: "Start its service once, or name the present one with `cinder-manage volume update_host`. " +
+				"If you drop them, they stay in Cinder's database.",
 		},
 		{
 			Code: DeadBackends, Effect: StopsImport, Drop: "dead-backends", What: "Volumes and groups on a backend that has been unreachable for over a day",
@@ -39,12 +46,22 @@ func obstacles() []Finding {
 			Remedy: "Rename one in Cinder. Lockstep's names have only letters, digits, dots, hyphens and underscores.",
 		},
 		{
-			Code: UnknownType, Effect: StopsImport, What: "Volumes and settings that name a deleted or unknown type",
-			Remedy: "Give each an existing type in Cinder.",
+			Code: UnknownType, Effect: StopsImport, Drop: "unknown-type", What: "Volumes and settings that name a deleted or unknown type",
+			Remedy: "Give each an existing type in Cinder. If you drop the type, its volumes are migrated with the type __DEFAULT__.",
 		},
 		{
 			Code: Unfit, Effect: StopsImport, What: "Records that Lockstep cannot hold",
-			Remedy: "Change or delete each in Cinder. The example says what is wrong.",
+			Remedy: "Change or delete each in Cinder, or in its database if Cinder is stopped. The example says what is wrong.",
+		},
+		{
+			Code: InvalidRecords, Effect: StopsImport, Drop: "invalid-records", What: "Volumes, snapshots and project settings with an invalid field",
+			Remedy: "Correct each in Cinder, or in its database if Cinder is stopped. " +
+				"If you drop a volume, it stays in Cinder's database with its snapshots, and its data stays on the storage.",
+		},
+		{
+			Code: NodeLimit, Effect: StopsImport, Drop: "node-limit", What: "More storage hosts than a deployment can have nodes",
+			Remedy: "Local storage such as LVM needs a node on each host, so move its volumes to fewer hosts. " +
+				"Drop this check only if fewer nodes can reach all the backends over the network.",
 		},
 		{
 			Code: Orphans, Effect: StopsImport, Drop: "orphans", What: "Records that belong to nothing any more",
@@ -80,8 +97,9 @@ func activities() []Finding {
 			Remedy: "At the cut-over, stop and mask them, because Cinder ignores Lockstep's fencing. Wait for service_down_time, then make a new dump.",
 		},
 		{
-			Code: Busy, Effect: StopsFinish, What: "Records that Cinder is working on",
-			Remedy: "Stop Cinder's API, let the work end, and make a new dump. If one is stuck, reset its status in Cinder.",
+			Code: Busy, Effect: StopsFinish, Drop: "unfinished-work", What: "Records that Cinder is working on",
+			Remedy: "Stop Cinder's API, let the work end, and make a new dump. " +
+				"If you drop the work, its records are migrated with their status, which you can reset afterwards.",
 		},
 		{
 			Code: BusyBackups, Effect: StopsFinish, Drop: "backups", What: "Backups that Cinder is making or deleting",
@@ -90,6 +108,30 @@ func activities() []Finding {
 		{
 			Code: Temporary, Effect: StopsFinish, Drop: "temporary", What: "Temporary volumes and snapshots",
 			Remedy: "Let their migration, backup or revert end, and delete what remains. If you drop one, its data stays on the storage.",
+		},
+	}
+}
+
+// leftovers returns the findings about what years of failed requests leave in a database.
+func leftovers() []Finding {
+	return []Finding{
+		{
+			Code: AttachedVolumes, Effect: StopsFinish, Drop: "attached-volumes", What: "Attached volumes that would stay behind",
+			Remedy: "Detach them, or fix the other finding that names them. Do not delete them: an instance may be writing to them. " +
+				"If you drop them, their instances keep running, but can no longer detach them, migrate or fail over.",
+		},
+		{
+			Code: Stuck, Effect: Informs, What: "Records that have been stuck for over a day",
+			Remedy: "They are migrated with their status, and no work is resumed. As in Cinder, an administrator can reset or force-delete them.",
+		},
+		{
+			Code: FailedAttachments, Effect: Informs, What: "Attachments that have failed or ended",
+			Remedy: "Cinder ignores them, so they stay in its database. An export that one has left on the storage is not removed.",
+		},
+		{
+			Code: AttachStatus, Effect: Informs, What: "Volumes whose attach status contradicts their attachments",
+			Remedy: "They are migrated with an attachment, which prevents their deletion. " +
+				"If no instance uses one, run `cinder reset-state --attach-status detached` on it, before or after the migration.",
 		},
 	}
 }

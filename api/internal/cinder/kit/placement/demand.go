@@ -106,7 +106,7 @@ func (d Demand) misplaced(x *kit.Exchange, p Place, pools []*Pool) string {
 			return fmt.Sprintf("is not of backend %q", BackendOf(t))
 		case t.Replicated() && len(state.Targets(p.Cluster)) == 0:
 			return "has no replication targets"
-		case seemsReplicated(t): //mutant:type-only-seems-replicated
+		case seemsReplicated(t) && !driverReplicates(state, p.Cluster, t): //mutant:type-only-seems-replicated
 			return fmt.Sprintf("replicates only types whose extra spec %s is exactly '<is> True'", replication)
 		}
 	}

@@ -109,3 +109,11 @@ func seemsReplicated(t *fsm.VolumeType) bool {
 		return name == replication && (kit.IsTrue(kv.Value) || matches(yes, kv.Value) && !matches(no, kv.Value))
 	})
 }
+
+// driverReplicates reports whether a type has the scoped spec that drivers such as Huawei's read themselves,
+// and the driver of a cluster will say whether it has created a replica.
+func driverReplicates(state *fsm.State, cluster string, t *fsm.VolumeType) bool {
+	able, _ := state.Abilities(cluster)
+	scoped := slices.ContainsFunc(t.ExtraSpecs, func(kv fsm.KeyValue) bool { return kv.Key == "capabilities:"+replication })
+	return scoped && able.ReportsReplicas && len(state.Targets(cluster)) > 0
+}

@@ -2,6 +2,7 @@
 - {request: "GET /v1/image-cache"}
 - {request: "DELETE /v1/image-cache"}
 - {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: volume, then: work}
+- {request: "POST /v1/move/corrections", body: '{"volume_id": "{volume}", "replicated": false}'}
 - {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', makes: old}
 - {request: "GET /v1/jobs", makes: job}
 - {request: "PUT /v1/jobs/{job}", body: '{"bandwidth_mib": 5}', then: work}
