@@ -116,6 +116,7 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	c.clusters(out, state)
 	c.sites(out, state)
 	c.failovers(out, state)
+	collectBackupHealth(out, state)
 }
 
 func collectRetained(out chan<- prometheus.Metric, state *fsm.State) {

@@ -101,6 +101,10 @@ type Config struct {
 	// ManageableSnapshots is like Manageable, for snapshots.
 	ManageableSnapshots func(ctx context.Context, cluster, after string, limit int) ([]ExistingSnapshot, error)
 
+	// CheckBackup has a member of a cluster check that a volume backup's chain and key exist. It returns the
+	// backup's fault, or "". An error means that no member could tell. If nil, every backup passes.
+	CheckBackup func(ctx context.Context, cluster, id string) (fault string, err error)
+
 	// PreviewImport returns what the check of an import would report about the volumes of a cluster
 	// after one, and changes nothing. If nil, the storage counts as not checked.
 	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
@@ -279,6 +283,7 @@ func (s *Server) addSurfaces() error {
 		return err
 	}
 	if s.v1, err = v1.New(v1.Config{
+		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey,
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
@@ -337,6 +342,9 @@ func (cfg *Config) setDriverDefaults() {
 	if cfg.Keys == nil {
 		cfg.Keys = func() []string { return nil }
 	}
+	if cfg.CheckBackup == nil {
+		cfg.CheckBackup = func(context.Context, string, string) (string, error) { return "", nil }
+	}
 	if cfg.Connect == nil {
 		cfg.Connect = func(context.Context, string, Connection) (json.RawMessage, error) { return nil, errors.ErrUnsupported }
 	}
@@ -360,6 +368,14 @@ func (cfg *Config) serverHost(ctx context.Context, id string) (host, project str
 	}
 	server, err := cfg.Compute.Server(ctx, id)
 	return server.Host, server.Project, err
+}
+
+func (cfg *Config) checkKey(ctx context.Context, id string) error {
+	if cfg.Barbican == nil {
+		return errors.New("this node has no auth.keystone in its configuration")
+	}
+	_, err := cfg.Barbican.Secret(ctx, "", id)
+	return err
 }
 
 // ownLogLevel is the default for LogLevel. It knows only this node.

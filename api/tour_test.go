@@ -113,6 +113,10 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.TestDrill(t, fsm.DrilledVolume{ID: "drilled", Problem: "it is damaged"})
 	case "stop": // a step of the run fails
 		n.FailStep(t)
+	case "encrypt":
+		n.Do(t, fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "luks", Name: "luks", Encryption: fsm.Encryption{ID: "e"}}})
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "encrypted", Size: 1, Host: "solo@bb", VolumeType: "luks", KeyID: "k"}})
+		n.Locate(t)
 	case "work":
 		n.Locate(t)
 	case "fail":
@@ -128,6 +132,11 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 	}
 	return got
 }
+
+// everyKey is a Barbican that has every key.
+type everyKey struct{ api.Barbican }
+
+func (everyKey) Secret(context.Context, string, string) ([]byte, error) { return []byte("key"), nil }
 
 // idIn returns the id of the record that an answer is about, or of the first in a list.
 func idIn(t *testing.T, body []byte) string {
@@ -158,7 +167,10 @@ func TestATourSeesEveryAnswer(t *testing.T) {
 		for _, within := range []string{"", apitest.Project + "/"} {
 			n := apitest.NewNode(t)
 			n.OnAnswer = func(_ string, body []byte) ([]byte, error) { return body, nil }
-			s := apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Compute = novatest.New(nil) })
+			s := apitest.NewServer(t, n, func(cfg *api.Config) {
+				cfg.Compute = novatest.New(nil)
+				cfg.Barbican = everyKey{}
+			})
 			h, ids := apitest.Checked(t, s.Handler()), map[string]string{"project": apitest.Project, "deployment": apitest.Deployment}
 			for _, st := range stops {
 				x := visit(t, n, h, st, within, ids)

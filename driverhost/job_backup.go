@@ -101,12 +101,20 @@ func (j *job) startBackup(ctx context.Context) error {
 	if err := j.awaitStore(ctx); err != nil {
 		return err
 	}
+	mustBeFull, err := j.checkBeforeBackup(ctx)
+	if err != nil {
+		return err
+	}
 	store, backup, err := j.lookUpBackup()
 	if err != nil {
 		return err
 	}
 
 	next := j.initialProgress()
+	if mustBeFull {
+		next.Full = true
+		backup.Parent = nil
+	}
 	backup.Time = next.BeganAt.Time()
 	backup.Key = ""
 	location, err := store.Locate(backup)
@@ -144,34 +152,33 @@ func (j *job) restoreBackup(ctx context.Context) (*fsm.BackedUpVolume, error) {
 		return metadata, err
 	}
 	err := j.copyUnlessFinished(ctx, func(ctx context.Context) error {
-		// A missing or unfinished backup must fail before the volume is overwritten.
+		check, err := j.env.newBackupCheck(j.op.Job.BackupID)
+		if err != nil {
+			return err
+		}
+		if err := j.checkBeforeRestore(ctx, check); err != nil {
+			return err
+		}
 		if err := readMetadata(ctx); err != nil {
 			return err
 		}
-		return j.copyFromStore(ctx)
+		return j.copyFromStore(ctx, check)
 	})
 	return metadata, err
 }
 
-func (j *job) copyFromStore(ctx context.Context) error {
-	store, backup, err := j.lookUpBackup()
-	if err != nil {
-		return err
-	}
-	err = j.callWithRetry(ctx, func(ctx context.Context) error { return backup.loadStoredSize(ctx, store) })
-	if err != nil {
-		return err
-	}
-	disk, err := j.openOrExtendDisk(ctx, backup.Size)
+// copyFromStore writes a checked backup to the volume. That reads every chunk, so it counts as a full check.
+func (j *job) copyFromStore(ctx context.Context, check *backupCheck) error {
+	disk, err := j.openOrExtendDisk(ctx, check.backup.Size)
 	if err != nil {
 		return err
 	}
 
 	err = j.callWithRetry(ctx, func(ctx context.Context) error {
-		return store.Restore(ctx, backup, disk, j.transfer.resumePoint())
+		return check.classify(check.store.Restore(ctx, check.backup, disk, j.transfer.resumePoint()))
 	})
 	if !j.driverFailed.Load() {
-		j.env.reportBackupHealth(ctx, backup.ID, err)
+		check.record(ctx, fsm.ReportBackup{}, err)
 	}
 	if err != nil {
 		return err
@@ -193,9 +200,6 @@ func (j *job) readBackupMetadata(ctx context.Context) (*fsm.BackedUpVolume, erro
 		metadata, err = store.Describe(ctx, backup)
 		return err
 	})
-	if err != nil {
-		j.env.reportBackupHealth(ctx, backup.ID, err)
-	}
 	return metadata.toRecord(), err
 }
 

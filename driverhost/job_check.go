@@ -2,45 +2,243 @@ package driverhost
 
 import (
 	"context"
+	"errors"
+	"fmt"
+
+	"golang.org/x/time/rate"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// CheckBackup reads a backup and its parents, so that the store verifies every chunk. It discards the data,
-// so it needs no volume and does not pass the gate.
+// One check of a backup's chain and key precedes every incremental backup, restore, drill and rescue. The quick
+// form finds what is missing. The full form also reads every chunk. Both record their result in the Raft log,
+// unless the store or Barbican has failed to answer, which says nothing about the backup.
+
+// ChainChecker is a [BackupStore] that can tell a broken backup from a failure of the store. Its methods,
+// Measure and Restore return a [*BrokenBackupError] for the former.
+type ChainChecker interface {
+	// CheckChain checks that the store has every part that a restore of b reads. It reads no data.
+	CheckChain(ctx context.Context, b Backup) error
+
+	// CheckParent checks whatever else an incremental backup needs of its parent b.
+	CheckParent(ctx context.Context, b Backup) error
+}
+
+// BrokenBackupError names the link of a chain that is missing or corrupt, or whose key is gone.
+type BrokenBackupError struct {
+	ID  string
+	Err error
+}
+
+// Error implements error.
+func (e *BrokenBackupError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *BrokenBackupError) Unwrap() error { return e.Err }
+
+// ErrKeyMissing is wrapped by an error of [Config].Key if Barbican has answered that it lacks the key.
+var ErrKeyMissing = errors.New("not in Barbican")
+
+// CheckBackup makes the full check of a backup. It needs no volume, and does not pass the gate.
 func (h *Host) CheckBackup(ctx context.Context, id string) error {
-	store, backup, err := h.backups.lookUp(h.state.Applied(), id)
+	check, err := h.newBackupCheck(id)
 	if err != nil {
 		return err
 	}
-	readBackup := func(ctx context.Context) error {
-		if err := backup.loadStoredSize(ctx, store); err != nil {
-			return err
-		}
-		return store.Restore(ctx, backup, nullDisk{}, Progress{Reached: func(int64, int64) {}})
+	if err := check.runQuick(ctx); err != nil {
+		return err
 	}
+	return check.readAll(ctx, nullDisk{}, Progress{Reached: func(int64, int64) {}})
+}
+
+// QuickCheckBackup is like [Host.CheckBackup], but reads no data.
+func (h *Host) QuickCheckBackup(ctx context.Context, id string) error {
+	check, err := h.newBackupCheck(id)
+	if err != nil {
+		return err
+	}
+	return check.runQuick(ctx)
+}
+
+func (h *Host) newBackupCheck(id string) (*backupCheck, error) {
 	if len(h.workers) == 0 {
-		return readBackup(ctx)
+		return nil, errors.New("a node without a backend cannot check backups: ask another node")
 	}
-	env := &h.workers[0].jobEnv // only a member may report, and any member will do
-	err = env.monitorOfBackup(id).guardCall(ctx, readBackup)
-	env.reportBackupHealth(ctx, id, err)
+	return h.workers[0].jobEnv.newBackupCheck(id) // only a member may report, and any member will do
+}
+
+// backupCheck checks one backup together with its ancestors.
+type backupCheck struct {
+	env    jobEnv
+	store  BackupStore
+	backup Backup // has its stored size after checkChain
+}
+
+func (e jobEnv) newBackupCheck(id string) (*backupCheck, error) {
+	store, backup, err := e.backups.lookUp(e.state.Applied(), id)
+	if err != nil {
+		return nil, fmt.Errorf("node %s: %w", e.node, err)
+	}
+	return &backupCheck{env: e, store: store, backup: backup}, nil
+}
+
+func (c *backupCheck) runQuick(ctx context.Context) error {
+	err := c.callStore(ctx, c.checkChain)
+	if err == nil {
+		err = c.checkKey(ctx)
+	}
+	c.record(ctx, fsm.ReportBackup{Quick: true, KeyMissing: errors.Is(err, ErrKeyMissing)}, err)
 	return err
 }
 
-// reportBackupHealth records that a backup could not be read, or clears that record if readErr is nil.
-func (e jobEnv) reportBackupHealth(ctx context.Context, id string, readErr error) {
-	if isRetryable(readErr) || ctx.Err() != nil {
-		return // an outage or an interruption says nothing about the backup
+// callStore keeps an unmounted store from looking like missing backups.
+func (c *backupCheck) callStore(ctx context.Context, call func(context.Context) error) error {
+	return c.env.monitorOfBackup(c.backup.ID).guardCall(ctx, call)
+}
+
+func (c *backupCheck) checkChain(ctx context.Context) error {
+	if err := c.backup.loadStoredSize(ctx, c.store); err != nil {
+		return c.classify(err)
 	}
-	if readErr == nil && !e.state.Applied().BackupInDoubt(id) {
+	if checker, ok := c.store.(ChainChecker); ok {
+		return checker.CheckChain(ctx, c.backup)
+	}
+	_, err := c.store.Describe(ctx, c.backup)
+	return c.classify(err)
+}
+
+// checkKey accepts a key that the nodes may not read, such as one from Cinder. Only its owner needs it.
+func (c *backupCheck) checkKey(ctx context.Context) error {
+	if c.backup.Volume.KeyID == "" || c.env.readKey == nil {
+		return nil
+	}
+	_, err := c.env.readKey(ctx, c.backup.Volume.KeyID)
+	switch {
+	case errors.Is(err, ErrKeyMissing): //mutant:backup-without-its-key
+		return WithCause(fsm.KeyUnavailable, &BrokenBackupError{ID: c.backup.ID, Err: err})
+	case isRetryable(err):
+		return WithCause(fsm.KeyUnavailable, err)
+	default:
+		return nil
+	}
+}
+
+// readAll completes the full check, after the quick one. The disk must not fail.
+func (c *backupCheck) readAll(ctx context.Context, discard Disk, progress Progress) error {
+	err := c.callStore(ctx, func(ctx context.Context) error {
+		return c.classify(c.store.Restore(ctx, c.backup, discard, progress))
+	})
+	c.record(ctx, fsm.ReportBackup{}, err)
+	return err
+}
+
+// classify blames the backup itself for a permanent error of a store that is no [ChainChecker].
+func (c *backupCheck) classify(err error) error {
+	if _, classifies := c.store.(ChainChecker); classifies || err == nil || isRetryable(err) {
+		return err
+	}
+	return &BrokenBackupError{ID: c.backup.ID, Err: err}
+}
+
+// asBrokenBackup returns the fault of a backup that an error proves, if any.
+func asBrokenBackup(ctx context.Context, err error) (*BrokenBackupError, bool) {
+	broken, ok := errors.AsType[*BrokenBackupError](err)
+	return broken, ok && !isRetryable(err) && ctx.Err() == nil
+}
+
+// record commits a fault, or the end of one. The caller says in cmd how thorough the check was.
+func (c *backupCheck) record(ctx context.Context, cmd fsm.ReportBackup, result error) {
+	state := c.env.state.Applied()
+	isSupported := state.Supports(cmd) == nil
+	broken, isBroken := asBrokenBackup(ctx, result)
+	switch {
+	case isBroken:
+		if !isSupported { // before log format 5, only a full check clears a finding
+			cmd = fsm.ReportBackup{}
+		}
+		cmd.ID = broken.ID
+		cmd.Error = sanitizeText(result.Error())
+	case result == nil && isSupported && state.BackupInDoubt(c.backup.ID):
+		cmd.ID = c.backup.ID
+	default:
 		return
 	}
-	cmd := fsm.ReportBackup{Host: e.host, ID: id}
-	if readErr != nil {
-		cmd.Error = sanitizeText(readErr.Error())
+	cmd.Host = c.env.host
+	if err := c.env.member.report(ctx, cmd); err != nil {
+		c.env.logger.Warn("result of a backup check not recorded", "backup", cmd.ID, "error", err)
 	}
-	if err := e.member.report(ctx, cmd); err != nil {
-		e.logger.Warn("result of a backup check not recorded", "backup", id, "error", err)
+}
+
+// checkBeforeBackup checks the key of a new backup and the chain that it extends. It reports whether an
+// incremental backup must become a full one.
+func (j *job) checkBeforeBackup(ctx context.Context) (mustBeFull bool, _ error) {
+	own, err := j.env.newBackupCheck(j.op.Job.BackupID)
+	if err != nil {
+		return false, err
 	}
+	if err := j.callWithRetry(ctx, own.checkKey); err != nil || own.backup.Parent == nil {
+		return false, err
+	}
+	parent, err := j.env.newBackupCheck(own.backup.Parent.ID)
+	if err != nil {
+		return false, err
+	}
+	err = j.callWithRetry(ctx, parent.runAsParent)
+
+	// Before log format 5 this backup fails instead, and the recorded finding makes the next one full.
+	_, isBroken := asBrokenBackup(ctx, err)
+	if isBroken && j.env.state.Applied().Supports(fsm.ReportJob{Progress: fsm.JobProgress{Full: true}}) == nil {
+		j.env.logger.Warn("backup chain is broken, making a full backup", "backup", own.backup.ID, "error", err)
+		return true, nil
+	}
+	return false, err
+}
+
+// runAsParent records only the result of the quick check, because an unfit parent may still be restorable.
+func (c *backupCheck) runAsParent(ctx context.Context) error {
+	if err := c.runQuick(ctx); err != nil {
+		return err
+	}
+	if checker, ok := c.store.(ChainChecker); ok {
+		return checker.CheckParent(ctx, c.backup)
+	}
+	return nil
+}
+
+// checkBeforeRestore makes the full check if the volume has data to lose, and the quick check otherwise.
+func (j *job) checkBeforeRestore(ctx context.Context, check *backupCheck) error {
+	if err := j.callWithRetry(ctx, check.runQuick); err != nil {
+		return err
+	}
+	if !j.op.Job.Intact { //mutant:overwritten-with-a-corrupt-backup
+		return nil
+	}
+
+	// While the volume is intact, the job's progress is that of the check. The copy then starts from zero.
+	discard := throttledNullDisk{limit: driverDisk{job: j, limiter: rate.NewLimiter(rate.Inf, MaxBlocks)}}
+	err := j.callWithRetry(ctx, func(ctx context.Context) error {
+		return check.readAll(ctx, discard, j.transfer.resumePoint())
+	})
+	if err != nil {
+		return err
+	}
+	next := j.progress
+	next.Done = 0 //mutant:restore-skips-the-checked-part
+	return j.commitProgress(ctx, next)
+}
+
+// throttledNullDisk discards data within the bandwidth limit of a job.
+type throttledNullDisk struct {
+	nullDisk
+
+	limit driverDisk
+}
+
+func (d throttledNullDisk) Write(ctx context.Context, data []byte, _ int64) error {
+	for part := range (Extent{Length: int64(len(data))}).Split(MaxBlocks) {
+		if err := d.limit.throttle(ctx, part.Length); err != nil {
+			return err
+		}
+	}
+	return nil
 }

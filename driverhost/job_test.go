@@ -51,7 +51,15 @@ func (d vault) Save(ctx context.Context, _ driverhost.Backup, from driverhost.Di
 }
 
 func (d vault) Restore(ctx context.Context, _ driverhost.Backup, to driverhost.Disk, p driverhost.Progress) error {
+	if changed, _ := to.Changed(ctx, driverhost.Extent{Length: half}); len(changed) == 0 { // the disk of a check
+		p.Reached(half, 2*half)
+		return d.call(ctx, "verify", "")
+	}
 	return d.copyWith(ctx, to.Write, p)
+}
+
+func (vault) ChangedExtents(_ context.Context, req driverhost.BlocksRequest) ([]driverhost.Extent, error) {
+	return []driverhost.Extent{req.Extent}, nil
 }
 
 func (d vault) copyWith(ctx context.Context, move func(context.Context, []byte, int64) error, p driverhost.Progress) error {
@@ -67,8 +75,8 @@ func (d vault) copyWith(ctx context.Context, move func(context.Context, []byte, 
 
 func (vault) Measure(context.Context, driverhost.Backup) (int64, error) { return 1 << 30, nil }
 
-func (vault) Describe(context.Context, driverhost.Backup) (driverhost.BackedUpVolume, error) {
-	return driverhost.BackedUpVolume{}, nil
+func (d vault) Describe(ctx context.Context, _ driverhost.Backup) (driverhost.BackedUpVolume, error) {
+	return driverhost.BackedUpVolume{}, d.call(ctx, "describe", "")
 }
 
 func (d vault) Delete(ctx context.Context, _ driverhost.Backup) error {
@@ -82,6 +90,7 @@ func withVault(t *testing.T) *node {
 	d.can.Blocks, d.can.Images, d.can.Drafts = true, true, true
 	n := start(newWorld(t), d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
 		cfg.Backups = driverhost.Backups{Offered: []fsm.BackupStore{{Name: "s"}}, Stores: map[string]driverhost.BackupStore{"s": d}}
+		cfg.Key = func(ctx context.Context, id string) ([]byte, error) { return []byte(id), d.call(ctx, "key", id) }
 		cfg.Images, svc.Open = d, opener(d.driver, d)
 	})
 	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})

@@ -74,6 +74,7 @@ func (l *log) everything(format uint8) {
 		l.reportsRecovery()
 		l.retainsVolumes()
 		l.recordsRescueSource()
+		l.schedulesBackups()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

@@ -90,6 +90,24 @@ func (s *State) givenUp(cluster, backendID string) bool {
 	return old.State == OldSiteResyncing || site.Discard
 }
 
+// mayHaveLostWrites reports whether a site may hold unreplicated writes of a cluster that can still be rescued.
+func (s *State) mayHaveLostWrites(cluster string) bool {
+	for range s.OldSites(cluster) {
+		return true
+	}
+	for site := range s.Sites(cluster) {
+		if site.Seen.Aside.Copies > 0 {
+			return true
+		}
+	}
+	for g := range values(s.groups) { // a group that has failed over alone leaves no former primary
+		if g.Cluster == cluster && g.Switch.Own {
+			return true
+		}
+	}
+	return false
+}
+
 // promotion returns the id of the failover that promotes a cluster's volumes now, if any.
 func (s *State) promotion(cluster string) (failover string, ok bool) {
 	f, _ := deref(s.unfinished(cluster))

@@ -400,7 +400,17 @@ const (
 	ExportMigrating         Reason = "export_migrating"
 	ExportOfACache          Reason = "export_of_a_cache"
 
+	// Checks and schedules of volume backups.
+	VolumeBackupIncomplete Reason = "volume_backup_incomplete"
+	BackupKeyMissing       Reason = "backup_key_missing"
+	BackupChainBroken      Reason = "backup_chain_broken"
+	ScheduleNotFound       Reason = "schedule_not_found"
+	ScheduleValueInvalid   Reason = "schedule_value_invalid"
+	ScheduleSelectsNothing Reason = "schedule_selects_nothing"
+	TooManySchedules       Reason = "too_many_schedules"
+
 	// Encryption.
+	VolumeNotEncrypted  Reason = "volume_not_encrypted"
 	EncryptionDiffers   Reason = "encryption_differs"
 	CipherUnsupported   Reason = "cipher_unsupported"
 	VolumeEncrypted     Reason = "volume_encrypted"

@@ -57,6 +57,8 @@ const (
 	retainsVolumes     rule = 5 // a deleted volume may stay recoverable; see volume_retention.go
 	dismissesFailovers rule = 5 // a volume records which failovers its owner has no message about
 	tracksStores       rule = 5 // an imported backup is marked as such, and queued jobs move between members
+	retainsKeys        rule = 5 // see [RetiredKey]
+	guardsRestores     rule = 5 // a restore needs the same encryption format, and its failure says whether it has written
 )
 
 // has reports whether a rule applies.

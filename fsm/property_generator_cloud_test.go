@@ -88,6 +88,9 @@ func (g *generator) backups(s *fsm.State) fsm.Command {
 	if job.ID != 0 && g.odds(2) {
 		return pick[fsm.Command](g, progressOf(s, job), fsm.SteerJob{Operation: job.ID, Cancel: g.odds(2)})
 	}
+	if s.Format() > 4 && g.odds(3) {
+		return g.scheduledBackups(s)
+	}
 	return pick[fsm.Command](g,
 		fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: g.volumeOf(s), SnapshotID: pick(g, "", "", g.snapOf(s))}, Force: true, Incremental: g.odds(4)},
 		importOf(id, "p", "elsewhere"),

@@ -310,6 +310,9 @@ func TestHistoriesReachEverything(t *testing.T) {
 	moved := newLog(t) // a history can only begin with an import
 	moved.seen = func(_ fsm.Meta, cmd fsm.Command) { reached[fmt.Sprintf("%T", cmd)] = true }
 	moved.movesInAndOut()
+	scheduled := backedUp(t) // a history is too short for a backup to expire, and has no encrypted volumes
+	scheduled.seen = moved.seen
+	scheduled.schedulesBackups()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}

@@ -41,3 +41,25 @@ func (r *restoration) checkBackup(b VolumeBackup, nth int) {
 		r.oweNth(op, nth, r.m)
 	}
 }
+
+// keepSchedulesAndKeys adds the backup schedules and retired keys that only the restored state knows. A present
+// schedule stays as it is, and a deleted one stays deleted, because an older retention could delete backups.
+func (r *restoration) keepSchedulesAndKeys(from *State) {
+	for schedule := range from.BackupSchedules() {
+		if _, exists := r.BackupSchedule(schedule.Name); !exists && !r.sameLog {
+			r.backupSchedules.Set(schedule.Name, &schedule)
+		}
+	}
+	for k := range values(from.retiredKeys) {
+		if _, exists := r.retiredKeys.Get(k.tableKey()); !exists {
+			r.putRetiredKey(&k)
+		}
+	}
+
+	// The data of a forgotten volume stay on the storage, and a backup that shares its key may be deleted.
+	for v := range r.now.EncryptedVolumes() {
+		if _, restored := r.volumes.Get(v.ID); !restored {
+			r.retireKey(&v, KeyUseUnknown, r.m.At)
+		}
+	}
+}

@@ -38,6 +38,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	r.keepTransfers()
 	r.keepOperations()
 	r.keepVolumeBackups(from)
+	r.keepSchedulesAndKeys(from)
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
 	s.keepAttachments(r.now.attachments, m)

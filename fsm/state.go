@@ -46,6 +46,8 @@ type State struct {
 	suspectTable
 	storeTable
 	backupTable
+	backupScheduleTable
+	retiredKeyTable
 	migrationTable
 	autoTable
 	retentionTable
@@ -104,6 +106,8 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.suspectTable, stays},
 		{&s.storeTable, stays},
 		{&s.backupTable, stays},
+		{&s.backupScheduleTable, stays},
+		{&s.retiredKeyTable, stays},
 		{&s.migrationTable, fromBackup},
 		{&s.operationTable, fromBackup},
 		{&s.outboxTable, stays},

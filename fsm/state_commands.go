@@ -184,6 +184,11 @@ var commands = [...]declaration{
 	163: bounded(aUser[ResetBackupStore]).since(5),
 	164: bounded(theLeader[MoveJob]).since(5),
 	165: bounded(aUser[CorrectReplication]).since(5),
+	166: grows(aUser[SetVolumeKey]).since(5),
+	167: grows(aUser[SetBackupSchedule]).since(5),
+	168: bounded(aUser[DeleteBackupSchedule]).since(5),
+	169: grows(theLeader[StartScheduledBackup]).since(5),
+	170: bounded(theLeader[ExpireBackup]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

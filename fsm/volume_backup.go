@@ -45,6 +45,9 @@ type VolumeBackup struct {
 	// Only the backup of an encrypted volume has these. Its type may be unknown.
 	KeyID  string `cbor:"27,keyasint,omitempty"`
 	TypeID string `cbor:"28,keyasint,omitempty"`
+
+	// Schedule names the [BackupSchedule] that has made the backup. It is empty if a user has.
+	Schedule string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // BackupUsage is what the backups of a project count for its quota.
@@ -159,6 +162,9 @@ func (s *State) removeBackup(b *VolumeBackup) {
 func (s *State) countBackup(b *VolumeBackup, by int) {
 	if b.ParentID != "" {
 		add(s.increments, b.ParentID, by)
+	}
+	if b.Schedule != "" {
+		return
 	}
 	u := s.BackupUsage(b.ProjectID)
 	u.Backups += int64(by)

@@ -128,21 +128,28 @@ func (s *State) canExtendChain(parent, b *VolumeBackup) bool {
 	store, _ := s.StoreOf(parent)
 	encryptionMatches := (parent.KeyID == "") == (b.KeyID == "")
 	compatible := store.Name == b.Store && parent.Size == b.Size && encryptionMatches
-	return compatible && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID)
+	sameRetention := parent.Schedule == b.Schedule // a user's increment would keep a scheduled chain from expiring
+	return compatible && sameRetention && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID)
 }
 
 // parentFor returns the project's newest usable backup of the volume. For a snapshot, it prefers one
 // with older data. No two backups of a chain are written at once.
 func (s *State) parentFor(b *VolumeBackup) (parent VolumeBackup, err error) {
+	var scheduled VolumeBackup // only if there is no other, so that the request gets a full backup and no error
 	for _, earlier := range s.BackupsOf(b.VolumeID) {
 		newerThanSnapshot := b.SnapshotID != "" && parent.DataAt > b.DataAt
 		switch {
 		case earlier.ProjectID != b.ProjectID: //mutant:parent-of-another-project
+		case earlier.Schedule != "":
+			scheduled = earlier
 		case earlier.Status.busy():
 			return parent, refuseField(ErrConflict, BackupParentBusy, "incremental", earlier.ID, earlier.Status)
 		case earlier.Usable() && (parent.ID == "" || newerThanSnapshot):
 			parent = earlier
 		}
+	}
+	if parent.ID == "" {
+		parent = scheduled
 	}
 	if parent.ID == "" {
 		return parent, refuseField(ErrConflict, BackupParentMissing, "incremental", b.VolumeID)
@@ -158,7 +165,7 @@ func (s *State) admitBackup(b *VolumeBackup) error {
 	if err := checkName("id", b.ID); err != nil {
 		return err
 	}
-	if b.ProjectID == "" {
+	if b.ProjectID == "" || b.Schedule != "" {
 		return nil // no quota applies
 	}
 	used := s.BackupUsage(b.ProjectID)

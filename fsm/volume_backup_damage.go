@@ -1,36 +1,92 @@
 package fsm
 
-import "slices"
+import "cmp"
 
-// ReportBackup says whether a restore or a drill could read a backup. A damaged one stays available,
-// because the store may be repaired, and the next reading or a reset clears the finding.
+// ReportBackup records the result of checking a backup. A faulty backup stays available, because the store
+// may be repaired. A reset clears the finding, and so does a later check that would have noticed the fault.
 type ReportBackup struct {
 	Host  string `cbor:"1,keyasint"`
-	ID    string `cbor:"2,keyasint"`
+	ID    string `cbor:"2,keyasint"` // with Error, the faulty link of the chain
 	Error string `cbor:"3,keyasint,omitempty" chars:"4096"`
+
+	Quick      bool `cbor:"4,keyasint,omitempty" json:",omitempty" since:"5"` // the check has read no data
+	KeyMissing bool `cbor:"5,keyasint,omitempty" json:",omitempty" since:"5"` // Error concerns the encryption key
 }
 
 func (c ReportBackup) service() string { return c.Host }
 
 func (c ReportBackup) apply(s *State, m Meta) error { //nolint:unparam // as every command
-	// A successful read proves the whole chain. A failed read does not tell which ancestor is damaged.
-	for i, link := range s.BackupChain(c.ID) {
+	for _, link := range s.BackupChain(c.ID) {
 		b, _ := deref(s.backups.Get(link.ID))
 		switch {
-		case !b.Usable():
+		case !b.Usable(), !c.covers(&b):
 		case c.Error == "" && b.Problem != nil:
 			b.Problem = nil
 			s.putBackup(&b, m)
-		case c.Error != "" && i == 0:
-			b.Problem = refuse(ErrConflict, VolumeBackupDamaged).because(driverError(c.Error))
+		case c.Error != "" && b.ID == c.ID:
+			b.Problem = refuse(ErrConflict, c.reason()).because(driverError(c.Error))
 			s.putBackup(&b, m)
 		}
 	}
 	return nil
 }
 
+// covers reports whether the check may replace the finding about a link of the chain.
+func (c ReportBackup) covers(link *VolumeBackup) bool {
+	if link.hasProblem(BackupKeyMissing) && c.Error == "" {
+		return link.ID == c.ID // each backup has its own key
+	}
+	return !c.Quick || !link.hasProblem(VolumeBackupDamaged) //mutant:quick-check-clears-corruption
+}
+
+func (c ReportBackup) reason() Reason {
+	switch {
+	case c.KeyMissing:
+		return BackupKeyMissing
+	case c.Quick:
+		return VolumeBackupIncomplete
+	default:
+		return VolumeBackupDamaged
+	}
+}
+
+func (b *VolumeBackup) hasProblem(reason Reason) bool {
+	return b.Problem != nil && b.Problem.Reason == reason
+}
+
+// BackupFault returns why a backup is known not to be restorable, or nil. The cause may lie in an ancestor.
+func (s *State) BackupFault(id string) *Refusal {
+	next := id
+	for range maxChain {
+		link, ok := s.backups.Get(next)
+		switch {
+		case !ok:
+			return refuseField(ErrNotFound, VolumeBackupNotFound, "backup_id", next)
+		case link.Problem != nil && link.ID == id:
+			return link.Problem
+		case link.Problem != nil && !link.hasProblem(BackupKeyMissing): // a restore needs no ancestor's key
+			return refuse(ErrConflict, BackupChainBroken, link.ID).because(cmp.Or(link.Problem.Cause, link.Problem))
+		case link.ParentID == "":
+			return nil
+		}
+		next = link.ParentID
+	}
+	return refuse(ErrConflict, BackupChainBroken, next)
+}
+
 // BackupInDoubt reports whether something is known to be wrong with a backup or one of its ancestors.
-func (s *State) BackupInDoubt(id string) bool {
-	chain := s.BackupChain(id)
-	return len(chain) == 0 || slices.ContainsFunc(chain, func(b VolumeBackup) bool { return b.Problem != nil })
+func (s *State) BackupInDoubt(id string) bool { return s.BackupFault(id) != nil }
+
+// Restorable reports whether a backup is finished, and no check has found a fault in its chain or key.
+func (s *State) Restorable(b *VolumeBackup) bool { return b.Usable() && !s.BackupInDoubt(b.ID) }
+
+// HoldsOwnersData reports whether a backup may be restored for the present owner of a volume. That includes
+// an operator's backup of the volume, unless the volume may have been transferred since.
+func (s *State) HoldsOwnersData(b *VolumeBackup, v *Volume) bool {
+	if b.ProjectID == v.ProjectID {
+		return true
+	}
+	transfer, _ := s.Owner(v.ID)
+	imported, _ := s.Owner(allImported)                                         // transfers in Cinder are unknown
+	return b.VolumeID == v.ID && b.DataAt > max(transfer.Since, imported.Since) //mutant:fallback-of-an-earlier-owner
 }

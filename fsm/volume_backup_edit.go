@@ -80,6 +80,7 @@ func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 		return nil
 	}
 	if c.Forget || !b.Stored {
+		s.retainKeyOfForgotten(&b, m)
 		s.dropBackup(&b)
 		return nil
 	}

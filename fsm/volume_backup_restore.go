@@ -27,6 +27,7 @@ func (c RestoreVolume) apply(s *State, m Meta) error {
 	}
 	op := &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}, KeyID: c.KeyID}
 	v.InitialStatus = ""
+	op.Job.Intact = s.has(guardsRestores) && seen.Status == StatusAvailable && !v.Partial
 	return s.beginOverwrite(v, op, m)
 }
 
@@ -68,6 +69,10 @@ func (s *State) checkRestore(v *Volume, backup string) error {
 		return err
 	}
 	b, _ := s.VolumeBackup(backup)
+	then := s.EncryptionOf(b.TypeID) // zero if the type is unknown
+	if s.has(guardsRestores) && b.KeyID != "" && then.ID != "" && !then.Like(s.EncryptionOf(v.VolumeType)) {
+		return refuseField(ErrConflict, EncryptionDiffers, "backup_id", backup)
+	}
 	return sameEncryption("backup_id", backup, b.KeyID, v.KeyID)
 }
 
@@ -108,6 +113,11 @@ func endRestore(e *ending) {
 	endOverwrite(e)
 	e.v.InitialStatus = ""
 	if e.why != nil {
+		// Only the member's own report proves that nothing was written. A recovery may have lost later entries.
+		if e.op.Job.Intact && e.report.Operation != 0 {
+			e.v.Status = StatusAvailable
+			e.v.Partial = false
+		}
 		return
 	}
 
@@ -138,9 +148,31 @@ type VolumeRestore struct {
 	BackupID string `cbor:"2,keyasint"`
 	At       Time   `cbor:"3,keyasint"` // of its end
 	Epoch    uint64 `cbor:"4,keyasint"`
+	Failed   bool   `cbor:"5,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
-// LastRestore returns the last restore of a volume that has succeeded.
+// LastRestore returns the last restore of a volume, if that has succeeded.
 func (s *State) LastRestore(volume string) (VolumeRestore, bool) {
-	return deref(s.restores.Get(volume))
+	last, ok := deref(s.restores.Get(volume))
+	if last.Failed {
+		return VolumeRestore{}, false
+	}
+	return last, ok
+}
+
+// FailedRestore returns the restore that has left a volume without usable data, if any.
+func (s *State) FailedRestore(v *Volume) (VolumeRestore, bool) {
+	last, _ := deref(s.restores.Get(v.ID))
+	if !last.Failed || !v.Partial || v.busy() {
+		return VolumeRestore{}, false
+	}
+	return last, true
+}
+
+// recordFailedRestore remembers the backup that a volume should have got, for a rescue.
+func (s *State) recordFailedRestore(op *Operation, m Meta) {
+	if v, _ := s.stored(op.VolumeID); v.Partial && s.has(guardsRestores) {
+		cl, _ := s.Cluster(op.Cluster)
+		s.restores.Set(v.ID, &VolumeRestore{VolumeID: v.ID, BackupID: op.Job.BackupID, At: m.At, Epoch: cl.Epoch, Failed: true})
+	}
 }

@@ -73,6 +73,9 @@ func (h *history) checkBackups() {
 		if changes != busy(b.Status, false) || b.Usable() && (!b.Whole || len(h.s.BackupChain(b.ID)) == 0) {
 			h.Errorf("%+v has the jobs %+v", b, h.s.JobsOf(b.ID))
 		}
+		if b.Schedule != "" {
+			continue
+		}
 		usage[b.ProjectID] = fsm.BackupUsage{Backups: usage[b.ProjectID].Backups + 1, Gigabytes: usage[b.ProjectID].Gigabytes + b.Size}
 	}
 	equal(h, "the usage of backups", h.s.BackupUsage("p"), usage["p"])

@@ -105,7 +105,7 @@ func (s *State) refuseForeignCipher(volumeType string) error {
 
 // rekey replaces a volume's key by another id for the same bytes, also in its snapshots. The caller
 // stores the volume.
-func (s *State) rekey(v *Volume, key string, m Meta) {
+func (s *State) rekey(v *Volume, key string, cause KeyRetirement, m Meta) {
 	if key == "" || v.KeyID == "" {
 		return
 	}
@@ -116,7 +116,7 @@ func (s *State) rekey(v *Volume, key string, m Meta) {
 			s.putSnapshot(&sn, m)
 		}
 	}
-	v.KeyID = key
+	s.replaceKey(v, key, cause, m)
 }
 
 // KeysOf returns the keys of a volume and of its snapshots. Those differ after a restore from another volume.
@@ -151,7 +151,7 @@ func (s *State) EncryptedVolumes() iter.Seq[Volume] {
 	}
 }
 
-// UnusedKeys returns those of some keys that no record names. It looks at all records.
+// UnusedKeys returns those of some keys that no record names, and that no [RetiredKey] keeps. It looks at all records.
 func (s *State) UnusedKeys(keys []string) []string {
 	unused := map[string]bool{}
 	for _, key := range keys {
@@ -161,6 +161,11 @@ func (s *State) UnusedKeys(keys []string) []string {
 	s.snapshots.Scan(func(_ string, sn *Snapshot) bool { delete(unused, sn.KeyID); return true }) //mutant:key-of-a-snapshot-deleted
 	s.backups.Scan(func(_ string, b *VolumeBackup) bool { delete(unused, b.KeyID); return true })
 	s.operations.Scan(func(_ uint64, op *Operation) bool { delete(unused, op.KeyID); return true })
+	for k := range values(s.retiredKeys) {
+		if unused[k.KeyID] && s.needsRetiredKey(&k) {
+			delete(unused, k.KeyID)
+		}
+	}
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !unused[key] })
 }
 

@@ -57,5 +57,7 @@ func TestTheKeyFollowsTheBytes(t *testing.T) {
 	equal(t, "after the copy, and a restore of the state", keys(), "k2[]")
 	l.conflict(offerOf("p"), fsm.SnapshotsNeedTheKey)
 	l.done(fsm.RevertVolume{ID: "v", SnapshotID: "s"})
-	equal(t, "after a revert", keys(), "k1[k2]")
+	equal(t, "after a revert", keys(), "k1[]")
+	l.done(fsm.DeleteVolume{ID: "v", Cascade: true, Others: true})
+	equal(t, "unused after the deletion", len(l.s.UnusedKeys([]string{"k1", "k2"})), 2)
 }

@@ -13,6 +13,10 @@ type Job struct {
 	Discard   bool   `cbor:"5,keyasint,omitempty"` // delete the backup once the job has ended
 
 	Migration string `cbor:"6,keyasint,omitempty"` // the volume whose migration it serves
+
+	// Intact says that a restore has not yet opened the usable volume that it will overwrite. Until then the
+	// job verifies the backup, and a failure leaves the volume available.
+	Intact bool `cbor:"12,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // JobProgress is how far a job has got. A member commits its outcome before it cleans up, so the next
@@ -41,6 +45,9 @@ type JobProgress struct {
 	Cause Reason `cbor:"14,keyasint,omitempty"` // as in [EndOperation]
 	// Grown is the size in GiB to which the job has extended its volume, for the encryption header.
 	Grown int64 `cbor:"15,keyasint,omitempty"`
+
+	// Full turns an incremental backup into a full one, because its parent has failed the check.
+	Full bool `cbor:"20,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // IsListedJob reports whether [State.Jobs] yields the operation, so that users can see and cancel it.
@@ -112,6 +119,10 @@ func (c ReportJob) apply(s *State, m Meta) error {
 		if justFrozen {
 			b.DataAt = m.At // the job may have been queued since the request
 		}
+		if progress.Full && b.ParentID != "" {
+			add(s.increments, b.ParentID, -1)
+			b.ParentID = ""
+		}
 		b.Container = progress.Container
 		b.Key = progress.Key
 		b.Objects = progress.Objects
@@ -126,6 +137,7 @@ func (c ReportJob) apply(s *State, m Meta) error {
 	}
 
 	op.Job.JobProgress = progress
+	op.Job.Intact = op.Job.Intact && !progress.Opened //mutant:half-restored-looks-intact
 	s.replaceOperation(&op)
 	return nil
 }
@@ -178,6 +190,8 @@ func (c EndOperation) endJob(s *State, op *Operation, m Meta) {
 		s.endBackup(op, why, m)
 	case op.Kind == OpCreateVolume && why == nil:
 		s.restoreIntoNewVolume(op, m)
+	case why != nil:
+		s.recordFailedRestore(op, m)
 	}
 
 	// Complete a forced deletion, unless this entry abandons jobs and so has no id for a new operation.

@@ -11,6 +11,7 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	v, _, _ := s.editVolume(mg.VolumeID)
 	other, _, _ := s.editVolume(mg.CopyID)
 	source := *v
+	s.retireKey(v, KeyDataReplaced, m.At)
 	v.takeStorage(other)
 	other.takeStorage(&source)
 	s.setCreationZone(v, s.creationZone(&source))

@@ -1,7 +1,5 @@
 package fsm
 
-import "cmp"
-
 // An image, a snapshot or a backup overwrites a volume. Unlike other driver calls, that leaves a mixture if
 // it stops half-way, and destroys data if it is repeated after its end.
 
@@ -26,13 +24,15 @@ func endOverwrite(e *ending) {
 	if e.why != nil {
 		return
 	}
-	e.v.Status, e.v.Partial, e.v.KeyID = StatusReserved, false, cmp.Or(e.op.KeyID, e.v.KeyID)
+	e.v.Status = StatusReserved
+	e.v.Partial = false
+	e.replaceKey(e.v, e.op.KeyID, KeyDataReplaced, e.m)
 	e.followAttachments(e.v)
 	e.forgetFailure(e.v.ID, "")
 	if e.op.Image.ID != "" {
 		e.v.ImageMetadata, e.v.Bootable = e.op.ImageMetadata, true
 	} else if sn, ok := e.snapshots.Get(e.op.SnapshotID); ok {
 		e.v.followImage(sn.ImageMetadata)
-		e.v.KeyID = cmp.Or(sn.KeyID, e.v.KeyID)
+		e.replaceKey(e.v, sn.KeyID, KeyDataReplaced, e.m)
 	}
 }

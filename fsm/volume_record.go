@@ -301,6 +301,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.restores.Delete(v.ID)
 	s.volumeGone(v)
 	s.removeVolume(v)
+	s.retireKeysOfDropped(v)
 }
 
 // removeVolume drops a volume, and leaves the records of users that refer to it.

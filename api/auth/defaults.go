@@ -28,6 +28,7 @@ func administration() []string {
 	return []string{
 		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:auto:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
 		"lockstep:backup_stores:manage",
+		"lockstep:backups:schedule", "lockstep:volumes:set_key",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
 		"volume_extension:volume_type_encryption:create", "volume_extension:volume_type_encryption:get",
 		"volume_extension:volume_type_encryption:update", "volume_extension:volume_type_encryption:delete",
@@ -145,9 +146,9 @@ func counterparts(policy string) []string {
 		return []string{admin, update}
 	case "lockstep:attachments:get", "lockstep:snapshot", "lockstep:move", "lockstep:deleted_volumes:get":
 		return []string{admin, PolicyAllProjects, "volume:get_all"}
-	case "lockstep:lost_writes:rescue", "lockstep:deleted_volumes:restore":
+	case "lockstep:lost_writes:rescue", "lockstep:deleted_volumes:restore", "lockstep:volumes:set_key":
 		return []string{admin, "volume_extension:volume_manage"}
-	case "lockstep:backups:forget", "lockstep:backup_stores:manage":
+	case "lockstep:backups:forget", "lockstep:backup_stores:manage", "lockstep:backups:schedule":
 		return []string{admin, "volume_extension:backup_admin_actions:force_delete"}
 	case "lockstep:volumes:forget", "lockstep:sites:forget", "lockstep:deleted_volumes:purge":
 		return []string{admin, "volume:force_delete"}

@@ -113,7 +113,7 @@ type Job struct {
 	Store     string    `json:"store"`
 	Waits     string    `json:"waits"` // what is in its way, if anything
 	BeganAt   time.Time `json:"began_at,omitzero"`
-	Phase     string    `json:"phase,omitempty"`   // of a migration
+	Phase     string    `json:"phase,omitempty"`   // of a migration, or "verifying" before an overwrite
 	Cluster   string    `json:"cluster,omitempty"` // its destination, or the place of a clean-up
 }
 
@@ -141,6 +141,10 @@ type Fallback struct {
 	BackupID   string    `json:"backup_id"` // empty if none is within reach
 	DataAt     time.Time `json:"data_at,omitzero"`
 	RescuedID  string    `json:"rescued_id"` // the volume that is made of this backup already, if any
+
+	ProjectID string         `json:"project_id"`
+	Scope     string         `json:"scope"` // as in [BackupRescue]; empty from a node before 0.5.0
+	Skipped   SkippedBackups `json:"skipped,omitzero"`
 }
 
 // Fallbacks returns those of a cluster. The list is empty in a deployment without backups.
@@ -150,7 +154,5 @@ func (c *Client) Fallbacks(ctx context.Context, cluster string) ([]Fallback, err
 
 // RescueFallback starts to restore a fallback into a new volume like its original, and returns the id of that.
 func (c *Client) RescueFallback(ctx context.Context, cluster string, f Fallback) (volume string, err error) {
-	return askField[string](ctx, c, "volume_id", request{
-		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/fallbacks", body: map[string]string{"volume_id": f.VolumeID},
-	})
+	return c.StartBackupRescue(ctx, cluster, BackupRescue{VolumeID: f.VolumeID})
 }

@@ -174,6 +174,8 @@ type Cluster struct {
 
 	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`
+	// Rescuable is how many of those are unreplicated, have a restorable backup, and are not rescued yet.
+	Rescuable int `json:"rescuable,omitempty"`
 
 	// Groups are the replication groups that work at another site.
 	Groups []GroupSite `json:"groups"`

@@ -93,6 +93,9 @@ type VolumeProtection struct {
 	// Both are zero if that is unknown.
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
 	Lag           string    `json:"lag,omitempty"`
+
+	BackupAt     time.Time `json:"backup_at,omitzero"`      // the time of the data in its newest restorable backup
+	BackupFailed bool      `json:"backup_failed,omitempty"` // a newer backup has failed, or is not restorable
 }
 
 // VolumeProtections is a page of volumes, newest first.

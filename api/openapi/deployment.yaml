@@ -440,6 +440,7 @@ components:
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}
         out_of_reach: {is: number, description: Number of volumes that failovers have left at other sites.}
+        rescuable?: {is: number, description: "How many of those are unreplicated, have a restorable backup, and are not rescued yet."}
         groups: {is: [group_site], description: Replication groups that work at another site.}
         failover: {is: text, description: "ID of the unfinished failover, or empty."}
         members: [member]

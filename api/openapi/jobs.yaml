@@ -32,21 +32,27 @@ paths:
   /v1/clusters/{name}/fallbacks:
     get:
       summary: List the backups for volumes that a failover left behind
-      description: The list is empty in a deployment without backups.
-      query: [consistency]
+      description: Without `scope`, the list is empty in a deployment without backups.
+      query: [rescue_scope, rescue_volume, rescue_backup, rescue_into, consistency]
       answers: {200: {record: {fallbacks: [fallback]}}}
     post:
       summary: Restore a listed backup into a new volume
       description: The volume has the project and the type of the original. Neither a quota nor a disabled cluster prevents it.
       body: fallback_rescue
       answers: {202: {record: {volume_id: uuid}}}
+  /v1/volumes/{id}/key:
+    put:
+      summary: Correct which key an encrypted volume names
+      description: No data change, and the previous key stays in Barbican.
+      body: volume_key
+      answers: {204: }
 components:
   schemas:
     job:
       record:
         id: text
         kind: {type: string, enum: [backup, restore, import, delete, download, upload, format, migrate, clean-up]}
-        phase?: {type: string, enum: [creating, queued, lending, copying, comparing, swapping, replicating], description: Of a migration.}
+        phase?: {type: string, enum: [creating, queued, lending, copying, comparing, swapping, replicating, verifying], description: Of a migration or a restore.}
         cluster?: {is: text, description: "The destination of a migration, or the place of a clean-up."}
         state: {type: string, enum: [waiting, running, ending]}
         backup_id: text
@@ -67,3 +73,7 @@ components:
         backup_id: {is: text, description: Empty if none is within reach.}
         data_at?: {type: string, format: date-time}
         rescued_id: {is: text, description: "The volume that is made of this backup already, if any."}
+        project_id: text
+        scope: text
+        skipped?: {is: skipped_backups, description: "How many newer backups were passed over, and the newest of them."}
+    skipped_backups: {record: {count: {type: integer}, id: text, data_at: {type: string, format: date-time}, reason: text}}

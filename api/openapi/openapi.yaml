@@ -80,6 +80,10 @@ components:
     drills_before: {in: query, name: before, schema: {type: string, format: date-time}}
     drills_reports: {in: query, name: reports, description: "Answer with the abridged report of each drill, and its record.", schema: {type: string, enum: ["", "true", "false"]}}
     servers_cluster: {in: query, name: cluster, required: true, schema: {type: string}}
+    rescue_scope: {in: query, name: scope, description: "The volumes that a failover has left behind or torn, or all of the cluster.", schema: {type: string, enum: ["", stranded, all]}}
+    rescue_volume: {in: query, name: volume_id, description: "List only this volume, after checking its backups in their stores.", schema: {type: string}}
+    rescue_backup: {in: query, name: backup_id, description: "With `volume_id`, take this backup without a check.", schema: {type: string}}
+    rescue_into: {in: query, name: into, description: The cluster that will restore the backups., schema: {type: string}}
     protection_cluster: {in: query, name: cluster, schema: {type: string}}
     protection_project: {in: query, name: project_id, schema: {type: string}}
     with_cause: {in: query, name: cause, description: List only those with this code., schema: {type: string}}

@@ -53,6 +53,8 @@ components:
         cause?: protection_cause
         recovery_point?: {type: string, format: date-time, description: The replica has all earlier writes. Absent if unknown.}
         lag?: {is: duration, description: The age of the recovery point at the last measurement.}
+        backup_at?: {type: string, format: date-time, description: The time of the data in its newest restorable backup.}
+        backup_failed?: {type: boolean, description: "A newer backup has failed, or is not restorable."}
     server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}
     volume_protections:
       record:

@@ -30,6 +30,11 @@ func backups(b preflight.Backups) Words {
 	if more := len(b.Fallbacks) - maxFallbacks; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more stay with a backup", more))
 	}
+	if len(b.Rescued) > 0 {
+		parts = append(parts, fmt.Sprintf(
+			"%s would stay (%s), while an original may return with outdated data: first give each a replicated type",
+			Count(len(b.Rescued), "rescued volume"), strings.Join(b.Rescued[:min(len(b.Rescued), maxFallbacks)], ", ")))
+	}
 	if b.Doubted > 0 {
 		parts = append(parts, fmt.Sprintf("%d of these backups could not be read the last time", b.Doubted))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -34,12 +35,12 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	for _, v := range []fsm.Volume{{ID: "bare"}, {ID: "logs"}, {ID: "early", Replicated: true}, {ID: "late", Replicated: true}} {
 		s.create(v)
 	}
+	s.backUp("oldest", "p", "site-b")
 	s.backUp("older", "p", "site-b")
-	s.backUp("right", "p", "site-b")
+	s.backUp("right", "operator", "site-b")
 	s.done(fsm.RestoreVolume{ID: "early", BackupID: "older"})
 	s.backUp("damaged", "p", "site-b")
 	s.do(fsm.ReportBackup{Host: hosts[0], ID: "damaged", Error: "a chunk is missing"})
-	s.backUp("foreign", "q", "site-b")
 	s.backUp("burnt", "p", "default")
 	s.done(fsm.RestoreVolume{ID: "late", BackupID: "older"})
 	s.do(fsm.RestoreVolume{ID: "logs", BackupID: "burnt"})
@@ -52,13 +53,7 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 		}
 	}
 
-	s.do(fsm.RequestFailover{ID: "f", Cluster: cluster, Mode: fsm.Forced, Contact: fsm.Contact{At: fsm.TimeOf(s.Now), LagKnown: true, LagMS: 1000}})
-	for _, host := range hosts {
-		s.do(fsm.MemberDrained{Failover: "f", Host: host})
-	}
-	s.do(fsm.Assign{Failover: "f", Executor: hosts[0]})
-	s.do(fsm.Claim{Failover: "f", Attempt: 1, Host: hosts[0]})
-	s.do(fsm.FailoverCompleted{Failover: "f", Attempt: 1, ClaimIndex: s.state.Index()})
+	s.loseSiteWithLag()
 	var got []string
 	for _, f := range preflight.Fallbacks(s.state, cluster) {
 		got = append(got, fmt.Sprint(f.Volume.ID, ":", f.Backup.ID, ":", f.Torn))
@@ -66,4 +61,73 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	if want := []string{"bare::false", "logs:right:false", "late:older:true"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+func (s *scene) loseSiteWithLag() {
+	s.do(fsm.RequestFailover{ID: "f", Cluster: cluster, Mode: fsm.Forced, Contact: fsm.Contact{At: fsm.TimeOf(s.Now), LagKnown: true, LagMS: 1000}})
+	for _, host := range hosts {
+		s.do(fsm.MemberDrained{Failover: "f", Host: host})
+	}
+	s.do(fsm.Assign{Failover: "f", Executor: hosts[0]})
+	s.do(fsm.Claim{Failover: "f", Attempt: 1, Host: hosts[0]})
+	s.do(fsm.FailoverCompleted{Failover: "f", Attempt: 1, ClaimIndex: s.state.Index()})
+}
+
+func sceneWithLogs(t *testing.T) *scene {
+	t.Helper()
+	s := newScene(t)
+	s.do(fsm.FinalizeFormat{Format: fsm.Format})
+	s.create(fsm.Volume{ID: "logs"})
+	s.backUp("first", "p", "site-b")
+	return s
+}
+
+func (s *scene) failed(cmd fsm.Command) {
+	s.do(cmd)
+	s.do(fsm.EndOperation{Operation: s.state.Owed(hosts[0], 1)[0].ID, Host: hosts[0], Epoch: 1, Error: "no route"})
+}
+
+func TestARescueGivesNoOwnerTheDataOfAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	s.backUp("operators", "operator", "site-b")
+	s.aMinuteLater()
+	s.do(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "logs", ProjectID: "p", KeyHash: "h"}})
+	s.do(fsm.AcceptTransfer{ID: "t", ProjectID: "q"})
+	if f, _ := preflight.RescueAll.FallbackOf(s.state, cluster, "logs"); f.Backup.ID != "" || len(f.Skipped) != 2 {
+		t.Errorf("the new owner gets %q, and %d backups are skipped", f.Backup.ID, len(f.Skipped))
+	}
+}
+
+func TestARescueRepeatsARestoreThatFailedWithItsSite(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	s.failed(fsm.CreateVolume{Volume: fsm.Volume{ID: "new", ProjectID: "p", Size: 1, Host: hosts[0]}, BackupID: "first"})
+	s.aMinuteLater()
+	s.loseSiteWithLag()
+	if f := preflight.FallbackOf(s.state, cluster, "new"); !f.Torn || f.Backup.ID != "first" {
+		t.Errorf("got %+v", f)
+	}
+}
+
+func TestAScheduleReportsFailedAndOverdueVolumes(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	expect := func(want string) {
+		t.Helper()
+		all := func(*fsm.Volume) bool { return true }
+		h := preflight.CheckSchedules(s.state, fsm.TimeOf(s.Now), all)[0]
+		if got := fmt.Sprint(h.Volumes, h.Overdue, h.Failed, preflight.CountFailingBackups(s.state, all)); got != want {
+			t.Errorf("volumes, overdue, failed and failing are %s, want %s", got, want)
+		}
+	}
+	s.do(fsm.SetBackupSchedule{Schedule: fsm.BackupSchedule{Name: "s", ProjectID: "p", Every: time.Minute, Keep: 1, FullEvery: 1}})
+	expect("1 0 0 0")
+	s.failed(fsm.StartScheduledBackup{Schedule: "s", VolumeID: "logs", BackupID: "b1", Host: hosts[0]})
+	for range 3 {
+		s.aMinuteLater()
+	}
+	expect("1 1 1 1")
+	s.done(fsm.StartScheduledBackup{Schedule: "s", VolumeID: "logs", BackupID: "b2", Host: hosts[0]})
+	expect("1 0 0 0")
 }

@@ -26,7 +26,7 @@ def check_encrypted_volume_and_its_copies(t: Tenant) -> None:
     replaced = k.of(overwritten)
     t.user.must("cinder", "POST", f"/backups/{backup}/restore", {"restore": {"volume_id": overwritten}})
     t.volume_is(overwritten, "available")
-    k.gone(replaced)
+    expect(payload(t.user, replaced).ok, "a key that a state backup may name is deleted")
     copies, key = [k.volume(source_volid=volume), k.volume(snapshot_id=snapshot, size=2), overwritten], k.of(volume)
     t.user.must("cinder", "DELETE", f"/volumes/{volume}?cascade=true")
     k.gone(key)
@@ -67,7 +67,7 @@ def check_encrypted_transfer(t: Tenant) -> None:
     volume = k.volume(imageRef=t.image)
     key, ask = k.of(volume), {"transfer": {"volume_id": volume}}
     t.user.must("cinder", "DELETE", "/volume-transfers/" + t.user.must("cinder", "POST", "/volume-transfers", ask)["transfer"]["id"])
-    k.gone(key)
+    expect(payload(t.user, key).ok, "a key that a state backup may name is deleted")
     offer = t.user.must("cinder", "POST", "/volume-transfers", ask)["transfer"]
     bob.must("cinder", "POST", f"/volume-transfers/{offer['id']}/accept", {"accept": {"auth_key": offer["auth_key"]}})
     k.holds(volume, t.data, user=bob)
@@ -91,6 +91,7 @@ def decrypted_by_a_retype(t: Tenant) -> None:
     k.write(volume, t.data)
     t.retype(volume, t.plain)
     t.holds(t.stored_as(volume), t.data)
+    t.user.must("cinder", "DELETE", f"/volumes/{volume}")
     k.gone(key)
 
 

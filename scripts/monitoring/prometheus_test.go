@@ -164,6 +164,7 @@ func TestRealDeployment(t *testing.T) {
 		t.Errorf("alerts of a healthy deployment: %q, %v", active, err)
 	}
 
+	d.Run(d.Nodes[0], "volume", "backup", "schedule", "set", "nightly", "--project", "empty")
 	healthy := d.metrics(client)
 	if _, status, err := get(t, client, "https://"+d.Nodes[0].API+"/metrics", "wrong"); status != http.StatusUnauthorized {
 		t.Errorf("a wrong token got status %d, %v", status, err)

@@ -302,6 +302,20 @@ groups:
         annotations:
           summary: "No node of {{ $labels.job }} saves state backups."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/state-backups.md#scheduled-backups
+      - alert: LockstepVolumeBackupFailed
+        expr: max by (job) (lockstep_backup_failing_volumes) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup of some volumes in {{ $labels.job }} has failed or is not restorable."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+      - alert: LockstepVolumeBackupOverdue
+        expr: max by (job, schedule) (lockstep_backup_schedule_overdue_volumes) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backup schedule {{ $labels.schedule }} has not backed up some volumes for two periods."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
       - alert: LockstepSnapshotOld
         expr: |
           time() - lockstep_snapshot_saved_timestamp_seconds > 2 * lockstep_snapshot_interval_seconds

@@ -340,6 +340,32 @@ tests:
             exp_annotations:
               summary: "No node of lockstep saves state backups."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/state-backups.md#scheduled-backups
+  - name: LockstepVolumeBackupFailed
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_backup_failing_volumes{instance="node1:9776", job="lockstep"}', values: '0+0x30 2+0x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepVolumeBackupFailed}
+      - eval_time: 50m
+        alertname: LockstepVolumeBackupFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep}
+            exp_annotations:
+              summary: "The newest backup of some volumes in lockstep has failed or is not restorable."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+  - name: LockstepVolumeBackupOverdue
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_backup_schedule_overdue_volumes{instance="node1:9776", job="lockstep", schedule="nightly"}', values: '0+0x30 2+0x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepVolumeBackupOverdue}
+      - eval_time: 50m
+        alertname: LockstepVolumeBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, schedule: nightly}
+            exp_annotations:
+              summary: "Backup schedule nightly has not backed up some volumes for two periods."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
   - name: LockstepSnapshotOld
     interval: 1m
     input_series:

@@ -19,6 +19,7 @@ const (
 	rankOutage                  // volumes do not work
 	rankServers                 // instances do not work
 	rankEnable                  // users get no new volumes
+	rankRescue                  // volumes that stayed behind have backups
 	rankNoRemedy                // volumes do not work, and no command changes that
 	rankNodes                   // the next loss may stop everything
 	rankUnreachable             // from here on, a site does not protect its cluster

@@ -121,7 +121,8 @@ func volumeRemedy(c client.Cause) Step {
 			Command: "openstack volume set --type TYPE --retype-policy on-demand VOLUME",
 		},
 		preflight.LeftBehind: {
-			Action:  "fail over to " + c.Site + " when it works; if it will not return",
+			Action: "fail over to " + c.Site + " when it works, or restore backups with `lockstep volume backup rescue " +
+				c.Cluster + "`; if the site will not return",
 			Command: "lockstep volume forget VOLUME " + c.Site,
 		},
 		preflight.Switched:       {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},

@@ -34,6 +34,9 @@ func recoveryNeeds(cl client.Cluster) (needs []need) {
 	if cl.OutOfReach > 0 {
 		needs = append(needs, rankUpkeep.effectOf(leftBehindCause, leftBehindStep(cl)))
 	}
+	if cl.Rescuable > 0 && isStable(cl) && !isFailbackDue(cl) { // a failback brings newer data than any backup
+		needs = append(needs, rankRescue.each(backupRescueStep(cl))...)
+	}
 	return needs
 }
 
@@ -204,4 +207,13 @@ func leftBehindStep(cl client.Cluster) Step {
 		step.Note = "to find the failover whose record says why"
 	}
 	return step
+}
+
+func backupRescueStep(cl client.Cluster) Step {
+	return Step{
+		Level:   Warn,
+		Problem: fmt.Sprintf("%s of %s stayed behind, and can be restored from backups", explain.Count(cl.Rescuable, "volume"), cl.Name),
+		Action:  "unless you can wait for the failback, create replacements",
+		Command: "lockstep volume backup rescue " + cl.Name + " --wait",
+	}
 }

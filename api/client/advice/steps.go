@@ -169,6 +169,10 @@ func failoverStep(cl client.Cluster) Step {
 		if isActiveSiteLost(cl) {
 			s.Action = fmt.Sprintf("bring %s back, because no other site can take over now", cl.ActiveBackendID)
 		}
+		if len(cl.Targets) == 0 && cl.Volumes > 0 {
+			s.Action = cmp.Or(s.Action, "fix what the members report") + "; if the storage is lost for good, " +
+				"restore its backups with `lockstep volume backup rescue " + cl.Name + " --all --into CLUSTER`"
+		}
 		return s
 	}
 	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name)

@@ -30,6 +30,9 @@ func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 		row := client.VolumeProtection{
 			ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: clusterOf(v), Type: v.VolumeType, Size: v.Size, Status: string(v.Status), Verdict: verdict,
 		}
+		backups := preflight.BackupStatusOf(c.State, v)
+		row.BackupAt = backups.DataAt.Time()
+		row.BackupFailed = backups.LastFailed
 		if !e.RecoveryPoint.IsZero() {
 			row.RecoveryPoint = e.RecoveryPoint.UTC()
 			row.Lag = explain.LagBound(e.Lag)

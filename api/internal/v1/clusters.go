@@ -61,6 +61,7 @@ type clusterView struct {
 	OutOfReach        uint64                    `json:"out_of_reach"` // those that failovers have left at other sites
 	Groups            []client.GroupSite        `json:"groups"`       // replication groups that work at another site
 	Failover          string                    `json:"failover"`     // ID of the unfinished failover
+	Rescuable         int                       `json:"rescuable,omitempty"`
 	LastFailover      string                    `json:"last_failover,omitempty"`
 	Run               *client.Run               `json:"run,omitempty"` // the newest one
 	Promise           *client.Promise           `json:"promise,omitempty"`
@@ -133,6 +134,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	if v.Nova {
 		v.SiteHosts, v.PreviousSite = t.SitesHaveHosts(cl.Name), t.PreviousSite(cl.Name)
 	}
+	v.Rescuable = countRescuable(t.State, cl)
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {
 		if r.ID != v.Drill.ID {

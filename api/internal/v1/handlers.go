@@ -90,6 +90,13 @@ type Config struct {
 	// Lags returns, by site, the longest lag in each minute up to a time; negative if unknown.
 	Lags func(cluster string, until time.Time) map[string][]time.Duration
 
+	// CheckBackup has a member of a cluster check that a volume backup's chain and key exist. It returns the
+	// backup's fault, or "". An error means that no member could tell.
+	CheckBackup func(ctx context.Context, cluster, id string) (fault string, err error)
+
+	// CheckKey returns why the nodes cannot read a key in Barbican.
+	CheckKey func(ctx context.Context, id string) error
+
 	// PreviewImport returns what the check of an import would report about the volumes after one.
 	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
 
@@ -156,8 +163,12 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},
 		{Method: get, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:get"), Waits: true, Handle: shown(h.listLostWrites)},
 		{Method: post, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescue},
-		{Method: get, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(listFallbacks)},
+		{Method: get, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:get"), Waits: true, Handle: shown(h.listFallbacks)},
 		{Method: post, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescueFallback},
+		{Method: get, Path: "/v1/backup-schedules", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listBackupSchedules)},
+		{Method: put, Path: "/v1/backup-schedules/:name", Access: web.Needs("lockstep:backups:schedule"), Done: gone, Handle: h.setBackupSchedule},
+		{Method: del, Path: "/v1/backup-schedules/:name", Access: web.Needs("lockstep:backups:schedule"), Done: gone, Handle: deleteBackupSchedule},
+		{Method: put, Path: "/v1/volumes/:id/key", Access: web.Needs("lockstep:volumes:set_key"), Done: gone, Handle: h.setVolumeKey},
 		{Method: get, Path: "/v1/jobs", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listJobs)},
 		{Method: http.MethodPut, Path: "/v1/jobs/:id", Access: web.Needs("lockstep:jobs:update"), Handle: h.steerJob},
 		{Method: get, Path: "/v1/image-cache", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listImageCache)},

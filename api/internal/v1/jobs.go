@@ -54,6 +54,8 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 		if outage, isDown := state.StoreOutage(store.Name, op.Host); isDown {
 			view.Waits = describeStore(store) + ": " + outage.Error
 		}
+	case j.Intact:
+		view.Phase = "verifying"
 	}
 	return view
 }

@@ -150,6 +150,7 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", x.Param("site"), web.Cut(asked.Reference), x.Param("name"))))
 	}
 	lost, original := describeLost(x.State, found[i])
+	useKeyOfCopy(x, &original, found[i])
 	project := cmp.Or(asked.ProjectID, lost.ProjectID)
 	if project == "" {
 		return fsm.Volume{}, web.FieldFault("project_id", "", fmt.Sprintf("%s was deleted or transferred, so an administrator must say whose these data are: add --project", lost.ID))
@@ -168,6 +169,24 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 	v.Name = cmp.Or(asked.Name, v.Name)
 	sourceOfCopy(x, lost).recordIn(x.State, &v)
 	return v, nil
+}
+
+// useKeyOfCopy gives the original of a lost copy the key and the type that it had when the copy was written.
+func useKeyOfCopy(x *web.Exchange, original *fsm.Volume, lost LostCopy) {
+	var writtenAt fsm.Time
+	if !lost.WrittenAt.IsZero() {
+		writtenAt = fsm.TimeOf(lost.WrittenAt)
+	}
+	key, replaced := x.State.KeyOfLostWrites(x.Param("name"), x.Param("site"), lost.StorageID, writtenAt)
+	if !replaced {
+		return
+	}
+	if x.State.EncryptionOf(key.VolumeType).ID != "" { // the type may have been deleted or renamed since
+		original.VolumeType = key.VolumeType
+	}
+	if x.State.EncryptionOf(original.VolumeType).ID != "" {
+		original.KeyID = key.KeyID
+	}
 }
 
 // likeOriginal returns the record for a volume that a rescue makes in the cluster of a request.

@@ -32,9 +32,13 @@ type rescueIndex struct {
 // indexRescues indexes the volumes that were created since a cluster's last switch, and pass a filter.
 func indexRescues(state *fsm.State, cluster string, include func(*fsm.Volume) bool) rescueIndex {
 	cl, _ := state.Cluster(cluster)
+	return indexRescuesSince(state, cl.SwitchedAt, include)
+}
+
+func indexRescuesSince(state *fsm.State, since fsm.Time, include func(*fsm.Volume) bool) rescueIndex {
 	index := rescueIndex{bySourceID: map[string][]fsm.Volume{}, byDescription: map[string][]fsm.Volume{}}
 	for v := range state.Volumes(0) { // the newest first
-		if v.CreatedAt < cl.SwitchedAt {
+		if v.CreatedAt < since {
 			break
 		}
 		if !include(&v) {

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/notify"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
+	"github.com/lockstep-storage/lockstep/cmd/internal/schedules"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
@@ -117,6 +118,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
+	parts.add("schedules", (&schedules.Runner{Log: node.Process, Logger: logger.Named("schedules")}).Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		node.Leave(ctx) //mutant:stopped-leader-leads-on
@@ -222,7 +224,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	registry.MustRegister(kept.notices.Metrics()...)
 	glance, barbican, attachment := known.cloud.forAPI()
 	return api.New(api.Config{
-		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare,
+		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare, CheckBackup: ask.CheckBackup,
 		Local: func(cluster string) string {
 			host, _ := hosts.Serves(cluster)
 			return host

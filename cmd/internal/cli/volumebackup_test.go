@@ -69,18 +69,39 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:
 	if _, _, stderr := run(t, addr, "failover", "prod@files", "site-b", "--yes", "--wait"); !strings.Contains(stderr, "lockstep volume backup rescue prod@files") {
 		t.Errorf("the failover does not lead to the backups:\n%s", stderr)
 	}
+	says("lockstep volume backup rescue prod@files --wait", "status")
+	exits := func(want int, words, line string) {
+		t.Helper()
+		code, stdout, stderr := run(t, addr, strings.Fields(line)...)
+		if said := strings.Join(strings.Fields(stdout+stderr), " "); code != want || !strings.Contains(said, words) {
+			t.Errorf("%s gives the exit code %d and %s", line, code, said)
+		}
+	}
+	exits(term.ExitRefused, "backup rescue prod@files --volume", "volume backup restore tuesday --over logs --yes")
+
+	// A missing chunk makes the rescue fall back, but only until the chunk returns.
+	chunks, err := filepath.Glob(filepath.Join(dir, "vault/*/*", newest, "*-00001"))
+	must(err, os.Rename(chunks[0], filepath.Join(dir, "chunk")))
+	exits(term.ExitPartly, "skipped 1 backup, up to "+newest, "volume backup rescue prod@files --wait")
+	holds("site-b", idOf("volume show logs-rescued"), "monday\x00")
+	says("", "volume rename logs-rescued outdated")
+	must(os.Rename(filepath.Join(dir, "chunk"), chunks[0]))
 	if first, again := says(newest, "volume backup rescue prod@files --wait"), says(newest, "volume backup rescue prod@files"); first != again {
 		t.Errorf("a repeated rescue differs:\n%s%s", first, again)
 	}
 	holds("site-b", idOf("volume show logs-rescued"), "tuesday")
 
-	chunks, err := filepath.Glob(filepath.Join(dir, "vault/*/*", newest, "*-00001"))
-	must(err, os.Remove(chunks[0]))
-	code, _, stderr := run(t, addr, strings.Fields("volume backup restore tuesday --over logs-rescued --yes --wait")...)
-	if code != term.ExitError || !strings.Contains(stderr, "chunk 00001 of backup "+newest) {
-		t.Errorf("a missing chunk gives the exit code %d and %s", code, stderr)
-	}
+	must(os.Remove(chunks[0]))
+	exits(term.ExitError, "chunk 00001 of backup "+newest, "volume backup restore tuesday --over logs-rescued --yes --wait")
+	holds("site-b", idOf("volume show logs-rescued"), "tuesday")
+	exits(term.ExitUnprotected, "last failed", "protection")
+	exits(term.ExitPartly, "1 volume without a restorable backup", "volume backup rescue prod@files --all --volume outdated")
 	says("could not be read", "volume backup list")
-	says(oldest, "volume backup rescue prod@files --plan")
+	says(oldest, "volume backup rescue prod@files --volume logs --backup "+oldest)
 	says("deleted", "volume backup delete tuesday --wait")
+
+	says("02:00", "volume backup schedule set nightly --volume outdated --at 02:00")
+	exits(term.ExitUsage, "--yes", "volume backup schedule set nightly --keep 1")
+	says("02:00", "volume backup schedule set nightly --keep 9")
+	says("removed", "volume backup schedule delete nightly --yes")
 }

@@ -12,26 +12,38 @@ import (
 // namedBackups is how many backups the message of a step has room for.
 const namedBackups = 5
 
-// restoreAll checks the backups that a rescue at the target would use.
+// restoreAll checks the backups that a rescue at the target would use. A faulty one does not stop it.
 func (a *attempt) restoreAll(ctx context.Context) (message string, _ error) {
-	var ids []string
+	var passed, failed []string
 	var gib int64
 	for _, b := range preflight.BackupsToDrill(a.Log.Applied(), &a.run) {
 		err := a.CheckBackup(ctx, b.ID)
-		if now, _ := a.Log.Applied().VolumeBackup(b.ID); !now.Usable() { // a user has deleted it meanwhile
-			continue
+		now, _ := a.Log.Applied().VolumeBackup(b.ID)
+		switch {
+		case ctx.Err() != nil:
+			return "", fmt.Errorf("backup %s: %w", b.ID, context.Cause(ctx))
+		case !now.Usable(): // a user has deleted it meanwhile
+		case err != nil:
+			failed = append(failed, fmt.Sprintf("backup %s of volume %s: %v", b.ID, b.VolumeID, err))
+		default:
+			passed = append(passed, b.ID)
+			gib += b.Size
 		}
-		if err != nil {
-			return "", fmt.Errorf("backup %s of volume %s: %w", b.ID, b.VolumeID, err)
-		}
-		ids, gib = append(ids, b.ID), gib+b.Size
 	}
-	if len(ids) == 0 {
+
+	checked := explain.Count(len(passed)+len(failed), "backup")
+	switch {
+	case len(failed) > 0:
+		return "", fmt.Errorf("%d of %s did not pass: %s", len(failed), checked, joinFirst(failed, "; "))
+	case len(passed) == 0:
 		return "", fmt.Errorf("no volume has a backup that would outlive site %s: back one up to a store at another site", a.run.From)
 	}
-	named := strings.Join(ids[:min(len(ids), namedBackups)], ", ")
-	if len(ids) > namedBackups {
-		named += ", ..."
+	return fmt.Sprintf("checked %s of %d GiB: %s", checked, gib, joinFirst(passed, ", ")), nil
+}
+
+func joinFirst(items []string, separator string) string {
+	if len(items) > namedBackups {
+		return strings.Join(items[:namedBackups], separator) + separator + "..."
 	}
-	return fmt.Sprintf("checked %s of %d GiB: %s", explain.Count(len(ids), "backup"), gib, named), nil
+	return strings.Join(items, separator)
 }

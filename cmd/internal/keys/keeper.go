@@ -21,6 +21,7 @@ import (
 type Barbican interface {
 	Secret(ctx context.Context, token, id string) ([]byte, error)
 	Store(ctx context.Context, token string, key []byte) (string, error)
+	StoreNamed(ctx context.Context, token, name string, key []byte) (string, error)
 	Share(ctx context.Context, token, id string) error
 	Delete(ctx context.Context, token, id string) error
 	User(ctx context.Context) (string, error)
@@ -55,7 +56,7 @@ func (k *Keeper) Key(ctx context.Context, id string) ([]byte, error) {
 		user, _ := k.User(ctx) // it has just logged in
 		return nil, fmt.Errorf("the nodes may not read its key: as its owner, run `openstack acl user add --user %s /secrets/%s`", user, id)
 	case refusal.Status == http.StatusNotFound:
-		return nil, fmt.Errorf("its key %s is not in Barbican: bring it there, or restore a backup of the volume", id)
+		return nil, fmt.Errorf("its key %s is %w: bring it there, or restore a backup with another key", id, driverhost.ErrKeyMissing)
 	}
 	return nil, fmt.Errorf("its key %s: %w", id, err)
 }

@@ -49,6 +49,7 @@ type Members struct {
 	replication question[struct{}, measurements]
 	lags        question[string, pastLags]
 	logLevel    question[string, string]
+	backupCheck question[string, string]
 	volumeKeys  question[keysQuestion, preflight.KeyReport]
 	handlers    map[string]handler // by method
 
@@ -63,6 +64,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
 	m.lost = declare(m, "lost_writes", anyNode, m.lostHere)
+	m.backupCheck = declare(m, "check_backup", anyNode, m.checkBackupHere)
 	m.preview = declare(m, "preview_import", anyNode, m.previewHere)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)

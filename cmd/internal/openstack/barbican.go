@@ -58,11 +58,16 @@ func (b *Barbican) Secret(ctx context.Context, token, id string) (secret []byte,
 
 // Store implements a method of [api.Barbican].
 func (b *Barbican) Store(ctx context.Context, token string, key []byte) (string, error) {
+	return b.StoreNamed(ctx, token, "volume key", key)
+}
+
+// StoreNamed is like [Barbican.Store], with a name by which the key's owner can find it.
+func (b *Barbican) StoreNamed(ctx context.Context, token, name string, key []byte) (string, error) {
 	var made struct {
 		Ref string `json:"secret_ref"`
 	}
 	if err := b.ask(ctx, token, request{method: http.MethodPost, path: "/secrets", json: map[string]any{
-		"name": "volume key", "secret_type": "symmetric", "algorithm": "aes", "bit_length": 8 * len(key),
+		"name": name, "secret_type": "symmetric", "algorithm": "aes", "bit_length": 8 * len(key),
 		"payload": key, "payload_content_type": binary, "payload_content_encoding": "base64",
 	}}, &made); err != nil {
 		return "", err

@@ -449,6 +449,24 @@
   new: 'mustRestart := false'
   tests: [./driverhost TestAJobContinuesOnlyWithTheSameBytes]
 
+- name: backup-without-its-key
+  guarantee: data
+  rule: a backup whose key is gone fails the check
+  new: 'case false:'
+  tests: [./driverhost TestABackupNeedsItsKey]
+
+- name: overwritten-with-a-corrupt-backup
+  guarantee: data
+  rule: a backup is read completely before it overwrites a volume
+  new: 'if true {'
+  tests: [./driverhost TestABackupIsChecked]
+
+- name: restore-skips-the-checked-part
+  guarantee: data
+  rule: the progress of the check is not that of the copy
+  new: '_ = next.Done'
+  tests: [./driverhost TestABackupIsChecked]
+
 - name: restore-keeps-its-offset
   guarantee: G17
   rule: a restore begins again after a switch

@@ -33,9 +33,3 @@
   rule: the plan names a site with newer data
   new: 'if ahead && false {'
   tests: ['./fsm/preflight AboutTheCopies']
-
-- name: fallback-of-an-earlier-owner
-  guarantee: G17
-  rule: a rescue uses only backups of the volume's project
-  new: 'return b.Usable() && r.outlives(b, lost)'
-  tests: [./fsm/preflight TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere]

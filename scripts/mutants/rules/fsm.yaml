@@ -1483,6 +1483,42 @@
   new: 'return true'
   tests: [./fsm RequestsThatSawOneState]
 
+- name: fallback-of-an-earlier-owner
+  guarantee: G17
+  rule: a rescue uses no backup from before a transfer
+  new: 'return b.VolumeID == v.ID && b.DataAt > min(transfer.Since, imported.Since)'
+  tests: [./fsm/preflight TestARescueGivesNoOwnerTheDataOfAnEarlierOne]
+
+- name: quick-check-clears-corruption
+  guarantee: data
+  rule: only a full check clears corruption
+  new: 'return true'
+  tests: [./fsm TestAFindingIsCleared]
+
+- name: key-of-lost-writes-deleted
+  guarantee: data
+  rule: a key stays while unreplicated writes may need it
+  new: 'return volumeExists || k.Cause == KeyUseUnknown'
+  tests: [./fsm TestUnreplicatedWritesKeepTheirKey]
+
+- name: retention-deletes-a-users-backup
+  guarantee: data
+  rule: retention counts only the backups of its schedule
+  new: 'if b.ProjectID == v.ProjectID {'
+  tests: [./fsm TestRetention]
+
+- name: retention-deletes-the-last-backup
+  guarantee: data
+  rule: only restorable backups count as kept
+  new: 'beyondRetention := i >= r.schedule.Keep && recentlyChecked'
+  tests: [./fsm TestRetention]
+
+- name: half-restored-looks-intact
+  guarantee: G17
+  rule: a volume that a restore has opened is not intact
+  new: '_ = op.Job.Intact'
+  tests: [./fsm TestAFailedRestoreLeaves]
+
 - name: parent-of-another-project
   guarantee: G17
   rule: an incremental backup has a parent of its own project

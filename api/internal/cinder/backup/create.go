@@ -56,13 +56,21 @@ func begin(x *kit.Exchange, cmd fsm.CreateVolumeBackup) error {
 	}
 	cmd.Host = x.LocalFor(&v)
 	sn, _ := x.State.Snapshot(b.SnapshotID)
-	if b.KeyID, err = x.Keys().Copy(cmp.Or(sn.KeyID, v.KeyID)); err != nil {
-		return err
+
+	// Barbican gives an operator no key of another project, so such a backup shares the volume's key.
+	var copiedKey string
+	sourceKey := cmp.Or(sn.KeyID, v.KeyID)
+	if v.ProjectID == x.Project {
+		copiedKey, err = x.Keys().ForCopy("backup-"+b.ID, v.ID).Copy(sourceKey)
+		if err != nil {
+			return err
+		}
 	}
+	b.KeyID = cmp.Or(copiedKey, sourceKey)
 	if t, _ := x.State.TypeNamed(v.VolumeType); t.Encrypted() {
 		b.TypeID = t.ID
 	}
-	err = x.Keys().Settle(x.Create(b.ID, cmd), b.ID, b.KeyID)
+	err = x.Keys().Settle(x.Create(b.ID, cmd), b.ID, copiedKey)
 	switch r, ok := web.RefusedFor(err, fsm.ErrConflict); {
 	case !ok || r.Field != "status":
 		return inCindersWords(err)

@@ -16,7 +16,7 @@ func summary(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 
 func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 	row := map[string]any{
-		"status": b.Status, "fail_reason": kit.OrNull(explain.Refusal(b.Problem)), "description": kit.OrNull(b.Description),
+		"status": b.Status, "fail_reason": kit.OrNull(explain.Refusal(problemOf(x.State, b))), "description": kit.OrNull(b.Description),
 		"volume_id": b.VolumeID, "snapshot_id": kit.OrNull(b.SnapshotID), "size": b.Size, "object_count": b.Objects,
 		"availability_zone": kit.OrNull(b.Zone), "container": kit.OrNull(b.Container),
 		"is_incremental": b.ParentID != "", "has_dependent_backups": x.State.Increments(b.ID) > 0,
@@ -36,6 +36,14 @@ func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 		row["user_id"] = b.UserID
 	}
 	return row
+}
+
+// problemOf returns why a backup is in error, or why it cannot be restored although it is available.
+func problemOf(state *fsm.State, b *fsm.VolumeBackup) *fsm.Refusal {
+	if b.Usable() {
+		return state.BackupFault(b.ID)
+	}
+	return b.Problem
 }
 
 // showBackup answers GET backups/{id} and GET backups/detail.

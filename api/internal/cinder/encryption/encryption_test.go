@@ -22,11 +22,13 @@ type vault struct {
 	api.Barbican
 
 	owners   []string // by id
+	names    []string
 	released []string
 	stored   func()
 }
 
-func (v *vault) Store(_ context.Context, token string, _ []byte) (string, error) {
+func (v *vault) StoreNamed(_ context.Context, token, name string, _ []byte) (string, error) {
+	v.names = append(v.names, name)
 	v.owners = append(v.owners, token)
 	v.stored()
 	return keyID(len(v.owners) - 1), nil
@@ -57,7 +59,7 @@ func newCloud(t *testing.T) *cloud {
 	c := &cloud{vault: vault{stored: func() {}}, n: apitest.NewNode(t)}
 	c.n.Upgraded(t)
 	for svc := range c.n.Clone().Services() {
-		c.n.Do(t, fsm.ReportAbilities{Host: svc.Host, Abilities: fsm.Abilities{Blocks: true, NameID: true}})
+		c.n.Do(t, fsm.ReportAbilities{Host: svc.Host, Abilities: fsm.Abilities{Blocks: true, NameID: true, Stores: []fsm.BackupStore{{Name: "s"}}}})
 	}
 	c.admin = apitest.NewClient(t, apitest.NewServer(t, c.n, apitest.OnlyAdmin, func(cfg *api.Config) { cfg.Barbican = c }))
 	c.alice = c.admin.With("X-Auth-Token", "alice:ours")
@@ -109,4 +111,52 @@ func TestANewKeyStaysUnlessItsVolumeWasRefused(t *testing.T) {
 			t.Errorf("the released keys are %v", c.released)
 		}
 	})
+}
+
+func TestAReplacedKeyStaysUntilItsVolumeIsDeleted(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	offer := c.alice.Do(http.MethodPost, "/v3/volume-transfers", obj{"transfer": obj{"volume_id": c.volume}}).At(t, "transfer", "id")
+	apitest.WantStatus(t, c.alice.Do(http.MethodDelete, fmt.Sprint("/v3/volume-transfers/", offer), nil), http.StatusAccepted)
+	all := []string{keyID(0), keyID(1), keyID(2)}
+	if unused := c.n.Clone().UnusedKeys(all); len(unused) > 0 || !slices.Equal(slices.Compact(c.names), []string{"volume-" + c.volume}) {
+		t.Errorf("the keys %v are unused, and the names are %q", unused, c.names)
+	}
+
+	c.released = nil
+	apitest.WantStatus(t, c.alice.Do(http.MethodDelete, "/v3/volumes/"+c.volume, nil), http.StatusAccepted)
+	c.n.Locate(t)
+	slices.Sort(c.released)
+	if deleted := c.n.Clone().UnusedKeys(c.released); !slices.Equal(deleted, all) {
+		t.Errorf("the keys %v go with the volume", deleted)
+	}
+}
+
+func TestAnOperatorBacksUpAndRestoresWithoutReadingTheKey(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	id := c.admin.Do(http.MethodPost, "/v3/backups", obj{"backup": obj{"volume_id": c.volume}}).At(t, "backup", "id")
+	c.n.Locate(t)
+	restore := fmt.Sprint("/v3/backups/", id, "/restore")
+	apitest.WantStatus(t, c.admin.Do(http.MethodPost, restore, obj{"restore": obj{}}), http.StatusBadRequest)
+	apitest.WantStatus(t, c.admin.Do(http.MethodPost, restore, obj{"restore": obj{"volume_id": c.volume}}), http.StatusAccepted)
+}
+
+func TestAnEncryptedVolumeIsManagedWithACopyOfItsKey(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	own := c.admin.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1, "volume_type": "luks"}}).At(t, "volume", "id")
+	v, _ := c.n.Clone().Volume(fmt.Sprint(own))
+	manage := func(volumeType, key string) apitest.Answer {
+		return c.admin.Do(http.MethodPost, "/v3/manageable_volumes", obj{"volume": obj{
+			"host": v.Host, "ref": obj{"source-name": "lun"}, "volume_type": volumeType, "metadata": obj{"encryption_key_id": key},
+		}})
+	}
+	apitest.WantStatus(t, manage("luks", ""), http.StatusBadRequest)
+	apitest.WantStatus(t, manage("luks", keyID(0)), http.StatusBadRequest) // the key of another project
+	apitest.WantStatus(t, manage(fsm.DefaultTypeName, v.KeyID), http.StatusBadRequest)
+	id := fmt.Sprint(manage("luks", v.KeyID).At(t, "volume", "id"))
+	if managed, _ := c.n.Clone().Volume(id); managed.KeyID != keyID(2) || len(managed.Metadata) > 0 {
+		t.Errorf("got %+v", managed)
+	}
 }

@@ -38,12 +38,8 @@ func deleteGroup(x *kit.Exchange, g *fsm.Group, args web.Object) error {
 	if err != nil {
 		return err
 	}
-	var keys []string
-	for _, id := range x.State.GroupVolumes(g.ID) {
-		keys = append(keys, x.State.KeysOf(id)...)
-	}
-	err = actedOnGroup(x, g, fsm.DeleteGroup{ID: g.ID, Volumes: volumes, Host: x.Local(g.Cluster), Others: volumes && x.MayDeleteForOthers()})
-	return x.Keys().Settle(err, g.ID, keys...)
+	cmd := fsm.DeleteGroup{ID: g.ID, Volumes: volumes, Host: x.Local(g.Cluster), Others: volumes && x.MayDeleteForOthers()}
+	return x.DeleteWithKeys(g.ID, x.State.GroupVolumes(g.ID), func() error { return actedOnGroup(x, g, cmd) })
 }
 
 // groupStatuses returns the statuses that Cinder lists as valid for a reset. Cinder

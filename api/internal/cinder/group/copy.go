@@ -48,7 +48,7 @@ func commitCopy(x *kit.Exchange, cmd fsm.CopyGroup) (err error) {
 	for i, each := range cmd.Copies {
 		sn, _ := x.State.Snapshot(each.Source)
 		v, _ := x.State.Volume(each.Source)
-		if keys[i], err = x.Keys().Copy(cmp.Or(sn.KeyID, v.KeyID)); err != nil {
+		if keys[i], err = x.Keys().ForVolume(each.ID).Copy(cmp.Or(sn.KeyID, v.KeyID)); err != nil {
 			x.Keys().Release(cmd.Group.ID, keys...)
 			return err
 		}

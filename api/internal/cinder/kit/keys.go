@@ -27,6 +27,11 @@ type Barbican interface {
 	Release(token, record string, keys ...string)
 }
 
+// namingBarbican is a [Barbican] that can name a new key.
+type namingBarbican interface {
+	StoreNamed(ctx context.Context, token, name string, key []byte) (id string, err error)
+}
+
 // BarbicanRefusal is an answer of Barbican that blames the request.
 type BarbicanRefusal struct {
 	Status  int // of HTTP
@@ -43,13 +48,28 @@ func (r *BarbicanRefusal) Error() string {
 type Keys struct {
 	x     *Exchange
 	token string
+	name  string // of new keys
 }
 
 // Keys returns the caller's.
-func (x *Exchange) Keys() Keys { return Keys{x, cmp.Or(x.Credential(), "none")} } // never the nodes' empty one
+func (x *Exchange) Keys() Keys {
+	return Keys{x: x, token: cmp.Or(x.Credential(), "none")} // never the nodes' empty one
+}
 
 // NodeKeys returns those of the nodes' account.
 func (x *Exchange) NodeKeys() Keys { return Keys{x: x} }
+
+// ForVolume names new keys after a volume, so that they can be found if its record is lost.
+func (k Keys) ForVolume(id string) Keys {
+	k.name = "volume-" + id
+	return k
+}
+
+// ForCopy names new keys after a backup or an image of a volume.
+func (k Keys) ForCopy(what, volume string) Keys {
+	k.name = what + " of volume-" + volume
+	return k
+}
 
 // keyBits returns the length of the keys of a type. A key is only the passphrase, so any length works.
 func keyBits(e *fsm.Encryption) int64 { return min(max(e.KeySize, 256), 4096) }
@@ -66,7 +86,11 @@ func (k Keys) New(t *fsm.VolumeType) (string, error) {
 
 func (k Keys) store(key []byte) (id string, err error) {
 	err = k.ask("store a key", func() error {
-		id, err = k.x.Barbican.Store(k.x.Context(), k.token, key)
+		if barbican, ok := k.x.Barbican.(namingBarbican); ok {
+			id, err = barbican.StoreNamed(k.x.Context(), k.token, k.name, key)
+		} else {
+			id, err = k.x.Barbican.Store(k.x.Context(), k.token, key)
+		}
 		return err
 	})
 	return id, err
@@ -106,7 +130,7 @@ func (k Keys) CopyOver(v *fsm.Volume, id string) (string, error) {
 	if present, _ := k.Read(v.KeyID); bytes.Equal(key, present) {
 		return "", nil
 	}
-	return k.store(key)
+	return k.ForVolume(v.ID).store(key)
 }
 
 // Lend makes sure that the caller and the nodes can read a key. Those from Cinder are not shared yet.
@@ -128,6 +152,24 @@ func (k Keys) Settle(outcome error, record string, keys ...string) error {
 		k.Release(record, keys...)
 	}
 	return outcome
+}
+
+// DeleteWithKeys commits the deletion of some volumes, and releases their present and retired keys. No other
+// request releases a key that a volume has had, see [fsm.RetiredKey]. Record is the volume or its group.
+func (x *Exchange) DeleteWithKeys(record string, volumes []string, commit func() error) error {
+	var ofOwner, ofNodes []string
+	for _, id := range volumes {
+		ofOwner = append(ofOwner, x.State.KeysOf(id)...)
+		for _, retired := range x.State.RetiredKeysOf(id) {
+			if retired.Cause == fsm.KeyTransferEnded {
+				ofNodes = append(ofNodes, retired.KeyID)
+			} else {
+				ofOwner = append(ofOwner, retired.KeyID)
+			}
+		}
+	}
+	outcome := x.Keys().Settle(commit(), record, ofOwner...)
+	return x.NodeKeys().Settle(outcome, record, ofNodes...)
 }
 
 // Release is [Barbican].Release.

@@ -116,7 +116,10 @@ func manageVolume(x *kit.Exchange) error {
 		return err
 	}
 	v.ID, v.Host, v.Pool, v.Status = x.NewID("volume"), svc.Host, at.Pool, fsm.StatusCreating
-	if err := x.Create(v.ID, fsm.ManageVolume{Volume: v}); err != nil {
+	if err := adoptKey(x, &v, &t); err != nil {
+		return err
+	}
+	if err := x.Keys().Settle(x.Create(v.ID, fsm.ManageVolume{Volume: v}), v.ID, v.KeyID); err != nil {
 		return fmt.Errorf("manage volume: %w", err)
 	}
 	return volume.AnswerManaged(x, v)

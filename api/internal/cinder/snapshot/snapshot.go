@@ -79,7 +79,7 @@ func deleteWith(x *kit.Exchange, force bool) error {
 	if x.State.Supports(cmd) != nil { // an older log format can still delete what needs no force
 		cmd.Force = false
 	}
-	return x.Keys().Settle(Remove(x, sn.ID, cmd), v.ID, sn.KeyID)
+	return Remove(x, sn.ID, cmd)
 }
 
 // Remove commits a command that deletes or releases a snapshot, and answers the request.

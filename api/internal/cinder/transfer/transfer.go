@@ -115,13 +115,13 @@ func withdraw(x *kit.Exchange) error {
 	return nil
 }
 
-// passKey moves the key of an encrypted volume to another account, with a commit that names its new id. As in
+// passKey copies the key of an encrypted volume to another account, with a commit that names its new id. As in
 // Cinder, the service has it while the transfer is open, so the giver cannot delete it.
 func passKey(x *kit.Exchange, t *fsm.Transfer, from, to kit.Keys, commit func(id string) error) error {
 	v, _ := x.State.Volume(t.VolumeID)
-	id, err := from.CopyTo(to, v.KeyID)
+	id, err := from.CopyTo(to.ForVolume(v.ID), v.KeyID)
 	if err != nil {
 		return err
 	}
-	return to.Settle(from.Settle(commit(id), v.ID, v.KeyID), v.ID, id)
+	return to.Settle(commit(id), v.ID, id)
 }

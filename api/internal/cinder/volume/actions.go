@@ -45,8 +45,9 @@ func forceDeleteVolume(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
 	if err := refuseStuckMigration(x.State, v); err != nil {
 		return err
 	}
-	err := x.ActOnVolume(v, fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(v), Force: true})
-	return DeletionFault(x, x.Keys().Settle(err, v.ID, v.KeyID), v, msgForcedBusy)
+	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(v), Force: true}
+	err := x.DeleteWithKeys(v.ID, []string{v.ID}, func() error { return x.ActOnVolume(v, cmd) })
+	return DeletionFault(x, err, v, msgForcedBusy)
 }
 
 func setBootable(x *kit.Exchange, v *fsm.Volume, args web.Object) error {

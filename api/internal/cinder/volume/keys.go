@@ -31,11 +31,11 @@ func (o *order) key(x *kit.Exchange, t *fsm.VolumeType, source *fsm.Volume) (str
 	}
 	switch from := cmp.Or(sn.KeyID, source.KeyID, b.KeyID, o.image.Properties[imageKey]); {
 	case from != "" && t.Encrypted():
-		return x.Keys().Copy(from)
+		return x.Keys().ForVolume(o.ID).Copy(from)
 	case from != "":
 		return "", web.BadRequest("%sThe source is encrypted, and volume type %s is not. Name an encrypted type.", kit.PrefixInvalid, t.Name)
 	}
-	return x.Keys().New(t)
+	return x.Keys().ForVolume(o.ID).New(t)
 }
 
 // typeOfBackup returns the id of the type that a volume from an encrypted backup gets by default, or "".

@@ -147,11 +147,11 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 		if t.Encrypted() && x.Project != v.ProjectID {
 			return web.BadRequest("Invalid volume: Its new key would belong to your project. Ask as a user of project %s.", v.ProjectID)
 		}
-		if cmd.KeyID, err = x.Keys().New(t); err != nil {
+		if cmd.KeyID, err = x.Keys().ForVolume(v.ID).New(t); err != nil {
 			return err
 		}
 	}
-	return x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID, cmd.KeyID)
+	return x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, cmd.KeyID)
 }
 
 // refuseUnreachableTargets refuses a migration to a member that is known to reach no replication target.

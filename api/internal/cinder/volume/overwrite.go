@@ -57,7 +57,7 @@ func reimage(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.ReimageVolu
 	if err != nil {
 		return err
 	}
-	return statusFault(x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID, cmd.KeyID), v)
+	return statusFault(x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, cmd.KeyID), v)
 }
 
 // checkCopies refuses a command that copies between a volume and an image, unless the log, this
@@ -99,7 +99,7 @@ func revertVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if able, _ := x.State.Abilities(placement.OfVolume(x.State, v).Cluster); !able.Revert {
 		return web.BadRequest("Invalid volume: The driver of volume %s does not offer to revert. Create a volume from the snapshot instead.", v.ID)
 	}
-	err := x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, v.KeyID)
+	err := x.ActOnVolume(v, cmd)
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && (r.Field == "status" || r.Reason == fsm.SnapshotNotAvailable) {
 		return web.NewFault(http.StatusConflict, "Can't revert volume %s to its latest snapshot %s. %s", v.ID, latest, explain.Refusal(r))
 	}

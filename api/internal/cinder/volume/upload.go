@@ -51,7 +51,7 @@ func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadV
 	if v.KeyID != "" && (img.DiskFormat != "raw" || img.ContainerFormat != "bare") {
 		return web.BadRequest("An encrypted volume uploaded as an image must use 'raw' disk_format and 'bare' container_format, which are the defaults for these options.")
 	}
-	key, err := x.Keys().Copy(v.KeyID)
+	key, err := x.Keys().ForCopy("image", v.ID).Copy(v.KeyID)
 	if err != nil {
 		return err
 	}

@@ -63,8 +63,8 @@ func deleteVolume(x *kit.Exchange) error {
 		return err
 	}
 	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force, Others: cascade && x.MayDeleteForOthers()}
-	keys := x.State.KeysOf(v.ID)
-	if err := DeletionFault(x, x.Keys().Settle(x.Commit(v.ID, cmd), v.ID, keys...), &v, busy); err != nil {
+	outcome := x.DeleteWithKeys(v.ID, []string{v.ID}, func() error { return x.Commit(v.ID, cmd) })
+	if err := DeletionFault(x, outcome, &v, busy); err != nil {
 		return err
 	}
 	x.Empty(http.StatusAccepted, web.TypeHTML)

@@ -74,7 +74,7 @@ func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error)
 	}
 	chain[0].headerAllowance = driverhost.MaxHeader
 	found, err := chain[0].validateMetadata(ctx)
-	return found.coveredBytes, err
+	return found.coveredBytes, chain[0].blame(err)
 }
 
 // Delete implements [driverhost.BackupStore]. A record that points at the location of another backup owns

@@ -45,11 +45,15 @@ func (p location) validateMetadata(ctx context.Context) (metadata, error) {
 			stored++
 		}
 		if stored > m.chunks {
-			return fmt.Errorf("the metadata lists %d chunks, but the store has more", m.chunks)
+			return surplusChunksError(m)
 		}
 		return nil
 	})
 	return m, p.metadataError(err)
+}
+
+func surplusChunksError(m metadata) error {
+	return fmt.Errorf("the metadata lists %d chunks, but the store has more", m.chunks)
 }
 
 // walkChunks visits the chunks in the order of their offsets. Each is the backup's own, and lies within its size.

@@ -51,7 +51,7 @@ func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.
 		}
 		reached := func(offset int64) { progress.Reached(before+offset, int64(len(chain))*b.Size) }
 		if err := job.applyBackup(ctx, p, progress.From-before, reached); err != nil {
-			return err
+			return p.blame(err)
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ func (d *objectReader) decodeError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return cmp.Or(d.storeErr, fmt.Errorf("damaged: %.300s", err.Error()))
+	return cmp.Or(asAccessError(d.storeErr), fmt.Errorf("damaged: %.300s", err.Error()))
 }
 
 // upload stores the output of write, unless that fails. It calls write again for each retry.

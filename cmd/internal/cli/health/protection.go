@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func protectionCommand(a *term.App) *cobra.Command {
@@ -86,8 +87,8 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		w.Blank()
 		w.Say(warning)
 	}
-	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
-		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag}
+	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG", "BACKUP"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
+		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag, backupAge(v)}
 	})
 	switch {
 	case len(p.Volumes)+len(p.Servers) > 0:
@@ -106,6 +107,17 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		}
 		return []string{cmp.Or(s.Name, s.ID), shortID(s.ID), s.Project, cmp.Or(strings.Join(codes, ", "), s.Verdict)}
 	})
+}
+
+func backupAge(v client.VolumeProtection) string {
+	var parts []string
+	if !v.BackupAt.IsZero() {
+		parts = append(parts, explain.Span(max(time.Since(v.BackupAt).Round(time.Minute), time.Minute))+" old")
+	}
+	if v.BackupFailed {
+		parts = append(parts, "last failed")
+	}
+	return strings.Join(parts, ", ")
 }
 
 func shortID(id string) string { return id[:min(len(id), 8)] }

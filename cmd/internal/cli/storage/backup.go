@@ -27,6 +27,7 @@ func backupCommand(a *term.App) *cobra.Command {
 				return showBackup(ctx, a, c, b)
 			}),
 		}),
+		backupScheduleCommand(a),
 		a.Removal("forget BACKUP", "Forget a backup whose store will not come back", "forgetting a backup",
 			"This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.", forgetBackup),
 		backupStoreCommand(a),
@@ -95,6 +96,9 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 			return err
 		}
 		v, err := w.restored(ctx, id)
+		if err == nil && v.Status == "available" {
+			err = checkOverwritten(ctx, w.Client, id)
+		}
 		if err != nil {
 			return err
 		}
@@ -110,6 +114,15 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("name", "over")
 	ok.Register(cmd)
 	return cmd
+}
+
+// checkOverwritten returns an error if a restore has failed before its first write, which leaves no error status.
+func checkOverwritten(ctx context.Context, c *client.Client, volume string) error {
+	problem, err := problemOf(ctx, c, volume)
+	if err != nil || problem.Reason == "" {
+		return err
+	}
+	return fmt.Errorf("volume %s is unchanged: %s", volume, problem.Reason)
 }
 
 // beginRestore is [client.Client.RestoreVolume] for names as a person types them.

@@ -5,71 +5,221 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
+// rescuesAtOnce is how many volumes are checked and started concurrently.
+const rescuesAtOnce = 8
+
+// backupRescue is one run of 'volume backup rescue'.
+type backupRescue struct {
+	*jobWatch
+
+	cluster         string
+	request         client.BackupRescue
+	volume, project string // filters
+	plan, all       bool
+}
+
 func backupRescueCommand(a *term.App) *cobra.Command {
-	var plan bool
+	r := &backupRescue{}
 	cmd := jobCommand(a, &cobra.Command{
-		Use: "rescue CLUSTER", Short: "Restore the volumes that a failover has left behind", Args: term.Arguments("CLUSTER"),
-		Long: `Restore the newest reachable backup of each volume that a failover has left behind, or
+		Use: "rescue CLUSTER", Short: "Restore lost volumes from their backups, for their owners", Args: term.Arguments("CLUSTER"),
+		Long: `Restore the newest restorable backup of each volume that a failover has left behind, or
 may have torn in a restore. Each becomes a new volume of the same project and type, at the
-active site. No volume is overwritten. Repeating the command retries only those that have
-failed, from an older backup if theirs was damaged.`,
-		Example: "  lockstep volume backup rescue prod@ceph --plan\n  lockstep volume backup rescue prod@ceph --wait",
+active site. No volume is overwritten, and repeating the command restores no backup twice.
+
+The exit code is 4 if a volume has no restorable backup, or if a newer backup was skipped.`,
+		Example: "  lockstep volume backup rescue prod@ceph --plan\n  lockstep volume backup rescue prod@ceph --wait\n" +
+			"  lockstep volume backup rescue lost@lvm --all --into prod@ceph --wait",
+		PreRunE: func(*cobra.Command, []string) error {
+			a.Timeout = a.TimeoutOr(jobTimeout) // the checks take long even without --wait
+			return r.checkFlags()
+		},
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
-		all, err := w.Fallbacks(ctx, args[0])
-		if err != nil {
-			return err
-		}
-		if !plan {
-			err = rescueFallbacks(ctx, w, args[0], all)
-		}
-		return cmp.Or(a.Show(all, func(s *term.Screen) { printFallbacks(s, all) }), err)
+		r.jobWatch = w
+		r.cluster = args[0]
+		return r.run(ctx)
 	})
-	cmd.Flags().BoolVar(&plan, "plan", false, "only list the volumes and their backups")
+	flags := cmd.Flags()
+	flags.BoolVar(&r.plan, "plan", false, "only check and list the volumes and their backups")
+	flags.BoolVar(&r.all, "all", false, "take every volume of the cluster, as when it is lost and cannot fail over")
+	flags.StringVar(&r.request.Into, "into", "", "create the volumes in this cluster")
+	flags.StringVar(&r.request.Type, "type", "", "type of the new volumes (default: that of each original)")
+	flags.StringVar(&r.project, "project", "", "take only the volumes of the project with this id")
+	flags.StringVar(&r.volume, "volume", "", "take only this volume, by id or name")
+	flags.StringVar(&r.request.BackupID, "backup", "", "with --volume: restore the backup with this id")
 	return cmd
 }
 
-// rescueFallbacks notes the new volumes in the list. One that fails does not stop the others.
-func rescueFallbacks(ctx context.Context, w *jobWatch, cluster string, all []client.Fallback) error {
-	failures := make([]error, len(all))
-	for i, f := range all {
-		if f.BackupID != "" && f.RescuedID == "" {
-			all[i].RescuedID, failures[i] = w.RescueFallback(ctx, cluster, f)
-		}
+func (r *backupRescue) checkFlags() error {
+	switch {
+	case r.request.BackupID != "" && r.volume == "":
+		return term.Usage("--backup names the backup of one volume: add --volume")
+	case r.all && !r.plan && r.request.Into == "" && r.volume == "":
+		return term.Usage("--all would duplicate every volume within its cluster: add --into or --volume")
 	}
-	for i, f := range all {
-		if w.wait && f.RescuedID != "" {
-			_, failures[i] = w.restored(ctx, f.RescuedID)
+	return nil
+}
+
+func (r *backupRescue) scope() string {
+	if r.all {
+		return client.RescueAll
+	}
+	return client.RescueStranded
+}
+
+func (r *backupRescue) run(ctx context.Context) error {
+	list, err := r.selectVolumes(ctx)
+	if err != nil {
+		return err
+	}
+
+	// A volume that fails does not stop the others.
+	failures := make([]error, len(list))
+	var group errgroup.Group
+	group.SetLimit(rescuesAtOnce)
+	done := r.app.IfSlow("checking the backups of " + explain.Count(len(list), "volume"))
+	for i := range list {
+		group.Go(func() error {
+			failures[i] = r.checkAndStart(ctx, &list[i])
+			return nil
+		})
+	}
+	_ = group.Wait() // the errors are in failures
+	done()
+
+	for i, f := range list {
+		if failures[i] == nil && r.wait && !r.plan && f.RescuedID != "" {
+			_, failures[i] = r.restored(ctx, f.RescuedID)
 		}
 		if failures[i] != nil {
 			failures[i] = fmt.Errorf("%s: %w", cmp.Or(f.VolumeName, f.VolumeID), failures[i])
 		}
 	}
-	if err := errors.Join(failures...); err != nil {
-		return errors.Join(err, errors.New("delete the failed volumes, and repeat this command: it passes over a damaged backup"))
+	if err := r.app.Show(list, func(s *term.Screen) { printFallbacks(s, list) }); err != nil {
+		return err
 	}
-	return nil
+	if err := errors.Join(failures...); err != nil {
+		return errors.Join(err, errors.New("delete any failed volumes, and repeat this command: it passes over a damaged backup"))
+	}
+	if r.plan {
+		return nil
+	}
+	return checkRescueComplete(list)
 }
 
-func printFallbacks(w *term.Screen, all []client.Fallback) {
-	if len(all) == 0 {
-		w.Say("No volume was left behind, or the deployment has no backups.")
-		w.Say("If the active site is lost, fail over first, and then repeat this command.")
+// selectVolumes returns the volumes to rescue. An empty selection is an error if that would hide a loss.
+func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, error) {
+	list, err := r.PlanBackupRescue(ctx, r.cluster, client.BackupRescue{Scope: r.scope(), Into: r.request.Into})
+	if err != nil {
+		return nil, err
+	}
+	list = slices.DeleteFunc(list, func(f client.Fallback) bool {
+		volumeMatches := r.volume == "" || r.volume == f.VolumeID || r.volume == f.VolumeName
+		projectMatches := r.project == "" || r.project == f.ProjectID
+		return !volumeMatches || !projectMatches
+	})
+	switch {
+	case len(list) > 1 && r.volume != "":
+		return nil, term.Usage("%d volumes have the name %q: give an id", len(list), r.volume)
+	case len(list) > 0:
+		return list, nil
+	case r.all:
+		return nil, fmt.Errorf("no volume matches; to see the volumes, type: lockstep protection %s --all", r.cluster)
+	case r.volume != "", r.project != "", r.request.Into != "":
+		return nil, errors.New("no matching volume was left behind by a failover: to take other volumes, add --all")
+	}
+	cl, err := r.Cluster(ctx, r.cluster)
+	if err != nil {
+		return nil, err
+	}
+	if cl.Down() || slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost }) {
+		return nil, fmt.Errorf("%s is down, and nothing was rescued: fail over first, or add --all --into CLUSTER", r.cluster)
+	}
+	return list, nil
+}
+
+// checkAndStart updates a fallback with the backup that passes the check, and with its new volume.
+func (r *backupRescue) checkAndStart(ctx context.Context, f *client.Fallback) (err error) {
+	request := r.request
+	request.VolumeID = f.VolumeID
+	if r.all {
+		request.Scope = r.scope()
+	}
+	if f.Scope != "" { // a node before 0.5.0 cannot check, and refuses any option
+		checked, err := r.PlanBackupRescue(ctx, r.cluster, request)
+		if err != nil {
+			return err
+		}
+		if len(checked) != 1 {
+			return errors.New("the node cannot check backups: finish the upgrade, or ask one node only")
+		}
+		*f = checked[0]
+		request.BackupID = f.BackupID
+	}
+	if !r.plan && f.BackupID != "" && f.RescuedID == "" {
+		f.RescuedID, err = r.StartBackupRescue(ctx, r.cluster, request)
+	}
+	return err
+}
+
+// checkRescueComplete returns an error unless every volume has got its newest backup.
+func checkRescueComplete(list []client.Fallback) error {
+	var leftOut, outdated int
+	for _, f := range list {
+		if f.BackupID == "" {
+			leftOut++
+		} else if f.Skipped.Count > 0 {
+			outdated++
+		}
+	}
+	if leftOut+outdated == 0 {
+		return nil
+	}
+	return term.Exit(term.ExitPartly, fmt.Errorf("the rescue is incomplete: %s without a restorable backup, %d from an older backup",
+		explain.Count(leftOut, "volume"), outdated))
+}
+
+func printFallbacks(w *term.Screen, list []client.Fallback) {
+	if len(list) == 0 {
+		w.Say("No volume was left behind.")
+		w.Say("If the active site is lost, fail over first. If the cluster cannot fail over, add --all --into CLUSTER.")
 		return
 	}
 	t := term.Table{Header: []string{"VOLUME", "WAS", "BACKUP", "DATA OF", "NEW VOLUME"}}
-	for _, f := range all {
-		was := "left behind"
-		if f.Torn {
-			was = "perhaps torn"
-		}
-		t.Add(cmp.Or(f.VolumeName, f.VolumeID), was, cmp.Or(f.BackupID, "none within reach"), term.Clock(f.DataAt), f.RescuedID)
+	for _, f := range list {
+		t.Add(cmp.Or(f.VolumeName, f.VolumeID), lossOf(f), cmp.Or(f.BackupID, "none within reach"), term.Clock(f.DataAt), f.RescuedID)
 	}
 	w.Table(t)
+
+	skipping := slices.DeleteFunc(slices.Clone(list), func(f client.Fallback) bool { return f.Skipped.Count == 0 })
+	if len(skipping) == 0 {
+		return
+	}
+	w.Blank()
+	for _, f := range skipping {
+		w.Say(fmt.Sprintf("%s: skipped %s, up to %s of %s: %s", cmp.Or(f.VolumeName, f.VolumeID),
+			explain.Count(f.Skipped.Count, "backup"), f.Skipped.ID, term.Clock(f.Skipped.DataAt), f.Skipped.Reason))
+	}
+	w.Say("Fix the cause and repeat this command, or try a skipped backup with --volume VOLUME --backup ID.")
+}
+
+func lossOf(f client.Fallback) string {
+	switch {
+	case f.Torn:
+		return "perhaps torn"
+	case f.Scope == client.RescueAll:
+		return "in the cluster"
+	default:
+		return "left behind"
+	}
 }

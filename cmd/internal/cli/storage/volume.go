@@ -32,6 +32,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		deletedCommand(a), retentionCommand(a),
 		volumeExtendCommand(a),
 		volumeRenameCommand(a),
+		volumeSetKeyCommand(a),
 		volumeRetypeCommand(a), volumeMigrateCommand(a),
 		backupCommand(a), jobsCommand(a), cacheCommand(a),
 		term.Parent("snapshot", "Create, list and delete volume snapshots", SnapshotCommands(a)...),

@@ -100,7 +100,7 @@ func lossTexts() []Loss {
 			Remedy: "If dropped, the images stay as they are, but Cinder mirrors new volumes by journal.",
 		},
 		lostKey: {
-			Name: "keys", What: "rescued or kept volumes that share a key with their original, while Cinder deletes a key with its first record",
+			Name: "keys", What: "volumes and backups that share a key with their original, while Cinder deletes a key with its first record",
 			Remedy: "Clone each, and delete it. If dropped, deleting one of a pair makes the other unreadable.",
 		},
 		lostBackup: {

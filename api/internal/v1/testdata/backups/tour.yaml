@@ -13,3 +13,8 @@
 - {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}
 - {request: "GET /v1/clusters/mycluster@aa/fallbacks"}
 - {request: "POST /v1/clusters/mycluster@aa/fallbacks", body: '{"volume_id": "{volume}"}'}
+- {request: "GET /v1/clusters/mycluster@aa/fallbacks?scope=all&volume_id={volume}"}
+- {request: "PUT /v1/backup-schedules/nightly", body: '{"volume_id": "{volume}", "every": "24h", "keep": 7, "full_every": 7}'}
+- {request: "GET /v1/backup-schedules"}
+- {request: "DELETE /v1/backup-schedules/nightly", then: encrypt}
+- {request: "PUT /v1/volumes/encrypted/key", body: '{"encryption_key_id": "00000000-0000-4000-8000-000000000001"}'}

@@ -1,0 +1,55 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// The scopes of a [BackupRescue].
+const (
+	RescueStranded = "stranded" // the volumes that a failover has left behind, or torn in a restore
+	RescueAll      = "all"      // every volume of the cluster
+)
+
+// BackupCheckTime is the longest that a node checks the backups of one volume.
+const BackupCheckTime = time.Minute
+
+// BackupRescue says which volumes a rescue restores from their backups, and where.
+type BackupRescue struct {
+	Scope    string `json:"scope,omitempty"` // default: [RescueStranded]
+	VolumeID string `json:"volume_id"`
+	BackupID string `json:"backup_id,omitempty"`   // default: the newest restorable one
+	Into     string `json:"into,omitempty"`        // the cluster of the new volume; default: the same
+	Type     string `json:"volume_type,omitempty"` // of the new volume; default: that of the original
+}
+
+// SkippedBackups describes the backups that are newer than the one that a rescue uses.
+type SkippedBackups struct {
+	Count  int       `json:"count"`
+	ID     string    `json:"id"` // the newest of them, which the other fields describe
+	DataAt time.Time `json:"data_at"`
+	Reason string    `json:"reason"`
+}
+
+// PlanBackupRescue returns the fallbacks in a scope, as the records have them. With a VolumeID, it returns
+// only that one, after a member has checked its backups and their keys.
+func (c *Client) PlanBackupRescue(ctx context.Context, cluster string, r BackupRescue) ([]Fallback, error) {
+	return askField[[]Fallback](ctx, c, "fallbacks", request{
+		method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/fallbacks", wait: BackupCheckTime,
+		query: given("scope", r.Scope, "volume_id", r.VolumeID, "backup_id", r.BackupID, "into", r.Into),
+	})
+}
+
+// StartBackupRescue starts to restore one volume for its owner, and returns the id of the new volume.
+func (c *Client) StartBackupRescue(ctx context.Context, cluster string, r BackupRescue) (volume string, err error) {
+	return askField[string](ctx, c, "volume_id", request{
+		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/fallbacks", body: r,
+	})
+}
+
+// SetVolumeKey corrects the id of an encrypted volume's key in Barbican. It changes no data.
+func (c *Client) SetVolumeKey(ctx context.Context, volume, key string) error {
+	body := map[string]string{"encryption_key_id": key}
+	return c.do(ctx, request{method: http.MethodPut, path: "/v1/volumes/" + segment(volume) + "/key", body: body}, nil)
+}

@@ -1,0 +1,48 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+// BackupScheduleSettings selects volumes, and says how often they are backed up. A volume must match
+// each of VolumeID, ProjectID and VolumeType that is set.
+type BackupScheduleSettings struct {
+	VolumeID   string `json:"volume_id,omitempty"`
+	ProjectID  string `json:"project_id,omitempty"`
+	VolumeType string `json:"volume_type,omitempty"`
+
+	Every     string `json:"every"`      // a duration, such as 24h
+	At        string `json:"at"`         // a time in UTC at which a period begins, such as 02:00
+	Keep      int    `json:"keep"`       // restorable backups of each volume
+	FullEvery int    `json:"full_every"` // the length of a chain
+}
+
+// BackupSchedule is a schedule with its health.
+type BackupSchedule struct {
+	BackupScheduleSettings
+
+	Name    string `json:"name"`
+	Volumes int    `json:"volumes"`
+	Overdue int    `json:"overdue"` // volumes without a restorable backup from the last two periods
+	Failed  int    `json:"failed"`  // volumes whose last backup has failed, or is not restorable
+	MaxAge  string `json:"max_age"` // the longest time for which a volume has had no new restorable backup
+	Problem string `json:"problem"` // of one of those volumes, if known
+}
+
+const backupSchedulesPath = "/v1/backup-schedules"
+
+// BackupSchedules returns all schedules, by name.
+func (c *Client) BackupSchedules(ctx context.Context) ([]BackupSchedule, error) {
+	return askField[[]BackupSchedule](ctx, c, "schedules", request{method: http.MethodGet, path: backupSchedulesPath})
+}
+
+// SetBackupSchedule creates or replaces a schedule. A lower Keep deletes backups.
+func (c *Client) SetBackupSchedule(ctx context.Context, name string, settings BackupScheduleSettings) error {
+	return c.do(ctx, request{method: http.MethodPut, path: backupSchedulesPath + "/" + segment(name), body: settings}, nil)
+}
+
+// DeleteBackupSchedule removes a schedule. Its backups stay.
+func (c *Client) DeleteBackupSchedule(ctx context.Context, name string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: backupSchedulesPath + "/" + segment(name)}, nil)
+}

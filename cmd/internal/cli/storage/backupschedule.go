@@ -1,0 +1,143 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func backupScheduleCommand(a *term.App) *cobra.Command {
+	return term.Parent("schedule", "Back up volumes regularly, and expire old backups",
+		scheduleSetCommand(a),
+		a.MayBeStale(&cobra.Command{
+			Use: "list", Short: "List the schedules, with overdue and failed backups", Args: cobra.NoArgs,
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+				list, err := c.BackupSchedules(ctx)
+				if err != nil {
+					return err
+				}
+				return a.Show(list, func(w *term.Screen) { printSchedules(w, list) })
+			}),
+		}),
+		a.Removal("delete NAME", "Remove a schedule, and keep its backups", "removing a backup schedule",
+			"This stops the backups of the schedule %s. Its existing backups stay, and no longer expire.",
+			(*client.Client).DeleteBackupSchedule),
+	)
+}
+
+func scheduleSetCommand(a *term.App) *cobra.Command {
+	var settings client.BackupScheduleSettings
+	var consent term.Consent
+	cmd := &cobra.Command{
+		Use: "set NAME", Short: "Create or change a backup schedule", Args: term.Arguments("NAME"),
+		Long: `Back up the volumes that match all of --type, --project and --volume once in each period.
+The first backups start at once. When you change a schedule, omitted settings stay as they are.
+
+Retention deletes only the schedule's own backups, and only after newer ones have succeeded.`,
+		Example: "  lockstep volume backup schedule set nightly --type standard --at 02:00 --keep 14",
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		var old client.BackupSchedule
+		err := a.Asking(func(ctx context.Context, c *client.Client, _ []string) (err error) {
+			old, err = findSchedule(ctx, c, args[0])
+			return err
+		})(cmd, args)
+		if err != nil {
+			return err
+		}
+		if old.Name != "" {
+			keepOmittedSettings(cmd, &settings, old.BackupScheduleSettings)
+		}
+		if settings.Keep > 0 && settings.Keep < old.Keep {
+			warning := fmt.Sprintf("This deletes backups: %s will keep %d of each volume instead of %d.", old.Name, settings.Keep, old.Keep)
+			if err := a.Confirm(consent, old.Name, "shortening the retention", warning); err != nil {
+				return err
+			}
+		}
+		return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
+			return setSchedule(ctx, a, c, args[0], settings)
+		})(cmd, args)
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&settings.VolumeType, "type", "", "back up the volumes of this type")
+	flags.StringVar(&settings.ProjectID, "project", "", "back up the volumes of the project with this id")
+	flags.StringVar(&settings.VolumeID, "volume", "", "back up this volume, by id or name")
+	flags.StringVar(&settings.Every, "every", "24h", "length of a period")
+	flags.StringVar(&settings.At, "at", "00:00", "time in UTC at which a period begins")
+	flags.IntVar(&settings.Keep, "keep", 7, "restorable backups to keep of each volume")
+	flags.IntVar(&settings.FullEvery, "full-every", 7, "make every Nth backup a full one")
+	consent.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+// findSchedule returns the zero value if no schedule has the name.
+func findSchedule(ctx context.Context, c *client.Client, name string) (client.BackupSchedule, error) {
+	list, err := c.BackupSchedules(ctx)
+	if i := slices.IndexFunc(list, func(s client.BackupSchedule) bool { return s.Name == name }); i >= 0 {
+		return list[i], nil
+	}
+	return client.BackupSchedule{}, err
+}
+
+func keepOmittedSettings(cmd *cobra.Command, settings *client.BackupScheduleSettings, old client.BackupScheduleSettings) {
+	keepIfOmitted(cmd, "type", &settings.VolumeType, old.VolumeType)
+	keepIfOmitted(cmd, "project", &settings.ProjectID, old.ProjectID)
+	keepIfOmitted(cmd, "volume", &settings.VolumeID, old.VolumeID)
+	keepIfOmitted(cmd, "every", &settings.Every, old.Every)
+	keepIfOmitted(cmd, "at", &settings.At, old.At)
+	keepIfOmitted(cmd, "keep", &settings.Keep, old.Keep)
+	keepIfOmitted(cmd, "full-every", &settings.FullEvery, old.FullEvery)
+}
+
+func keepIfOmitted[T any](cmd *cobra.Command, flag string, setting *T, old T) {
+	if !cmd.Flags().Changed(flag) {
+		*setting = old
+	}
+}
+
+func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string, settings client.BackupScheduleSettings) error {
+	if settings.VolumeID != "" {
+		v, err := findVolume(ctx, c, settings.VolumeID, term.ToChange)
+		if err != nil {
+			return err
+		}
+		settings.VolumeID = v.ID
+	}
+	if err := c.SetBackupSchedule(ctx, name, settings); err != nil {
+		return err
+	}
+	schedule, err := findSchedule(ctx, c, name)
+	if err != nil {
+		return err
+	}
+	if schedule.Volumes == 0 && settings.ProjectID != "" {
+		a.Err.Line("warning: no volume matches yet; --project takes the id of a project, not its name")
+	}
+	return a.Show(schedule, func(w *term.Screen) { printSchedules(w, []client.BackupSchedule{schedule}) })
+}
+
+func printSchedules(w *term.Screen, list []client.BackupSchedule) {
+	t := term.Table{Header: []string{"NAME", "SELECTS", "EVERY", "AT", "KEEP", "FULL EVERY", "VOLUMES", "OVERDUE", "FAILED", "MAX AGE"}}
+	for _, s := range list {
+		t.Add(s.Name, selectionOf(s), s.Every, s.At, strconv.Itoa(s.Keep), strconv.Itoa(s.FullEvery),
+			strconv.Itoa(s.Volumes), strconv.Itoa(s.Overdue), strconv.Itoa(s.Failed), s.MaxAge)
+	}
+	term.PrintWithErrors(w, t, list, func(s client.BackupSchedule) (string, string) { return s.Name, s.Problem })
+}
+
+func selectionOf(s client.BackupSchedule) string {
+	var parts []string
+	for _, part := range [][2]string{{"type", s.VolumeType}, {"project", s.ProjectID}, {"volume", s.VolumeID}} {
+		if part[1] != "" {
+			parts = append(parts, part[0]+" "+part[1])
+		}
+	}
+	return strings.Join(parts, ", ")
+}

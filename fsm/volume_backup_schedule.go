@@ -1,0 +1,163 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+)
+
+// BackupSchedule backs up some volumes once in each period, and expires its own old backups.
+// Schedules that select the same volume have separate chains.
+type BackupSchedule struct {
+	Name string `cbor:"1,keyasint"`
+
+	// A volume must match each of these that is set. At least one is.
+	VolumeID  string `cbor:"2,keyasint,omitempty"`
+	ProjectID string `cbor:"3,keyasint,omitempty"`
+	TypeID    string `cbor:"4,keyasint,omitempty"`
+
+	Every     time.Duration `cbor:"5,keyasint,omitempty"`
+	Offset    time.Duration `cbor:"6,keyasint,omitempty"` // of the periods, from the Unix epoch
+	Keep      int           `cbor:"7,keyasint,omitempty"` // restorable backups of each volume
+	FullEvery int           `cbor:"8,keyasint,omitempty"` // the length of a chain; with 1, every backup is full
+	CreatedAt Time          `cbor:"9,keyasint,omitempty"`
+}
+
+// The bounds of backup schedules.
+const (
+	maxBackupSchedules  = 1000
+	maxScheduledBackups = 1000 // for Keep and FullEvery
+	minBackupPeriod     = time.Minute
+	maxBackupPeriod     = 366 * 24 * time.Hour
+)
+
+type backupScheduleTable struct {
+	backupSchedules tree[string, *BackupSchedule]
+}
+
+func (t *backupScheduleTable) copyFrom(s *State) { t.backupSchedules = copyOf(s.backupSchedules) }
+
+func (t *backupScheduleTable) sections(*State) []section {
+	return []section{sectionOf(55, t.backupSchedules, func(v *BackupSchedule) { t.backupSchedules.Set(v.Name, v) })}
+}
+
+// BackupSchedule returns the schedule with a name.
+func (s *State) BackupSchedule(name string) (BackupSchedule, bool) {
+	return deref(s.backupSchedules.Get(name))
+}
+
+// BackupSchedules yields the schedules by name.
+func (s *State) BackupSchedules() iter.Seq[BackupSchedule] { return values(s.backupSchedules) }
+
+// ScheduledVolumes yields each pair of a schedule and a volume that it selects. It looks at all volumes once,
+// unless each schedule names a single volume. A yielded volume is valid until the next one.
+func (s *State) ScheduledVolumes() iter.Seq2[*BackupSchedule, *Volume] {
+	return func(yield func(*BackupSchedule, *Volume) bool) {
+		byProject := map[string][]*BackupSchedule{} // those for all projects are under ""
+		for schedule := range s.BackupSchedules() {
+			if schedule.VolumeID == "" {
+				byProject[schedule.ProjectID] = append(byProject[schedule.ProjectID], &schedule)
+				continue
+			}
+			v, _ := s.Volume(schedule.VolumeID)
+			if schedule.selects(s, &v) && !yield(&schedule, &v) {
+				return
+			}
+		}
+		if len(byProject) > 0 {
+			s.matchVolumes(byProject, yield)
+		}
+	}
+}
+
+func (s *State) matchVolumes(byProject map[string][]*BackupSchedule, yield func(*BackupSchedule, *Volume) bool) {
+	var v Volume // allocated once
+	for v = range s.Volumes(0) {
+		for _, project := range slices.Compact([]string{"", v.ProjectID}) {
+			for _, schedule := range byProject[project] {
+				if schedule.selects(s, &v) && !yield(schedule, &v) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (sc *BackupSchedule) selects(s *State, v *Volume) bool {
+	switch {
+	case v.ID == "", v.Role != "", v.unmade():
+		return false
+	case sc.VolumeID != "" && sc.VolumeID != v.ID, sc.ProjectID != "" && sc.ProjectID != v.ProjectID:
+		return false
+	case sc.TypeID == "":
+		return true
+	}
+	t, _ := s.TypeNamed(sc.TypeID)
+	return t.Name == cmp.Or(v.VolumeType, DefaultTypeName)
+}
+
+// periodOf returns the number of the period that contains a time.
+func (sc *BackupSchedule) periodOf(at Time) int64 {
+	return int64(at.add(-sc.Offset)) / max(sc.Every.Microseconds(), 1)
+}
+
+// SetBackupSchedule creates a schedule, or replaces the one with the same name.
+type SetBackupSchedule struct {
+	Schedule BackupSchedule `cbor:"1,keyasint"`
+}
+
+func (c SetBackupSchedule) apply(s *State, m Meta) error {
+	schedule := c.Schedule
+	if err := cmp.Or(checkName("name", schedule.Name), schedule.checkRanges(), schedule.checkSelection(s)); err != nil {
+		return err
+	}
+	old, exists := s.BackupSchedule(schedule.Name)
+	if !exists && s.backupSchedules.Len() >= maxBackupSchedules {
+		return refuse(ErrTooLarge, TooManySchedules, maxBackupSchedules)
+	}
+	schedule.CreatedAt = cmp.Or(old.CreatedAt, m.At)
+	s.backupSchedules.Set(schedule.Name, &schedule)
+	return nil
+}
+
+func (sc *BackupSchedule) checkRanges() error {
+	switch {
+	case sc.Every < minBackupPeriod || sc.Every > maxBackupPeriod:
+		return refuseField(ErrInvalid, ScheduleValueInvalid, "every", sc.Every.String(), "1m", "8784h")
+	case sc.Offset < 0 || sc.Offset >= 24*time.Hour:
+		return refuseField(ErrInvalid, ScheduleValueInvalid, "at", sc.Offset.String(), "00:00", "23:59")
+	case sc.Keep < 1 || sc.Keep > maxScheduledBackups:
+		return refuseField(ErrInvalid, ScheduleValueInvalid, "keep", sc.Keep, 1, maxScheduledBackups)
+	case sc.FullEvery < 1 || sc.FullEvery > maxScheduledBackups:
+		return refuseField(ErrInvalid, ScheduleValueInvalid, "full_every", sc.FullEvery, 1, maxScheduledBackups)
+	}
+	return nil
+}
+
+func (sc *BackupSchedule) checkSelection(s *State) error {
+	if cmp.Or(sc.VolumeID, sc.ProjectID, sc.TypeID) == "" {
+		return refuseField(ErrInvalid, ScheduleSelectsNothing, "name", sc.Name)
+	}
+	if _, exists := s.usersVolume(sc.VolumeID); sc.VolumeID != "" && !exists {
+		return noVolume(sc.VolumeID)
+	}
+	if sc.TypeID == "" {
+		return nil
+	}
+	_, err := s.typeWithID(sc.TypeID)
+	return err
+}
+
+// DeleteBackupSchedule removes a schedule. Its backups stay, and no longer expire.
+type DeleteBackupSchedule struct {
+	Name string `cbor:"1,keyasint"`
+}
+
+func (c DeleteBackupSchedule) apply(s *State, _ Meta) error {
+	if _, exists := s.BackupSchedule(c.Name); !exists {
+		return refuseField(ErrNotFound, ScheduleNotFound, "name", c.Name)
+	}
+	s.backupSchedules.Delete(c.Name)
+	return nil
+}

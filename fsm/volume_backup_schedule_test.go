@@ -1,0 +1,214 @@
+package fsm_test
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const backupDay = 24 * 3600 * second
+
+func nightly(keep, fullEvery int) fsm.SetBackupSchedule {
+	return fsm.SetBackupSchedule{Schedule: fsm.BackupSchedule{
+		Name: "nightly", TypeID: fsm.DefaultTypeID, Every: 24 * time.Hour, Keep: keep, FullEvery: fullEvery,
+	}}
+}
+
+func startNightly(id, volume string) fsm.StartScheduledBackup {
+	return fsm.StartScheduledBackup{Schedule: "nightly", VolumeID: volume, BackupID: id, Host: n1}
+}
+
+// nextNight makes the next day's backup of the volume v, and expires old ones.
+func (l *log) nextNight(id, failure string) {
+	l.tb.Helper()
+	l.now += backupDay
+	l.runScheduledBackup(id, "v", failure)
+}
+
+func (l *log) runScheduledBackup(id, volume, failure string) {
+	l.tb.Helper()
+	l.do(startNightly(id, volume))
+	op := l.s.JobsOf(id)[0]
+	l.do(progressOf(l.s, op), l.end(op, failure))
+	for ids := l.expiredBackups(volume); len(ids) > 0; ids = l.expiredBackups(volume) {
+		l.done(fsm.ExpireBackup{ID: ids[0]})
+	}
+}
+
+func (l *log) expiredBackups(volume string) []string {
+	schedule, _ := l.s.BackupSchedule("nightly")
+	return l.s.BackupSeries(&schedule, new(l.vol(volume))).Expired(l.now)
+}
+
+// chainsOfV lists the backups of the volume v, the oldest first. A plus sign marks an increment.
+func (l *log) chainsOfV() string {
+	var ids []string
+	for _, b := range slices.Backward(l.s.BackupsOf("v")) {
+		if b.ParentID != "" {
+			b.ID = "+" + b.ID
+		}
+		ids = append(ids, b.ID)
+	}
+	return strings.Join(ids, " ")
+}
+
+// schedulesBackups applies each command of schedules and keys, for the golden log.
+func (l *log) schedulesBackups() {
+	for _, svc := range slices.Collect(l.s.Members(dev)) {
+		l.do(offersStores(svc.Host))
+	}
+	l.do(fsm.SetClusterDisabled{Cluster: dev})
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "secret", Name: "secret"}}, withLUKS("secret"))
+	l.done(fsm.CreateVolume{Volume: fsm.Volume{ID: "scheduled", Size: 1, Host: n1, VolumeType: "secret", KeyID: "k1"}})
+	set := nightly(1, 1)
+	set.Schedule.TypeID = "secret"
+	set.Schedule.Every = time.Minute
+	l.do(fsm.SetVolumeKey{ID: "scheduled", KeyID: "k2"}, set, fsm.DeleteBackupSchedule{Name: "nightly"}, set)
+	l.runScheduledBackup("night1", "scheduled", "")
+	l.now += 60 * second
+	l.runScheduledBackup("night2", "scheduled", "")
+	l.do(fsm.SetClusterDisabled{Cluster: dev, Disabled: true, Reason: "failed-over"})
+}
+
+func (g *generator) scheduledBackups(s *fsm.State) fsm.Command {
+	if _, exists := s.BackupSchedule("nightly"); !exists {
+		return nightly(1, 2)
+	}
+	id := fmt.Sprint("b", g.rng.IntN(9))
+	start := startNightly(id, g.volumeOf(s))
+	return pick[fsm.Command](g, start, start, fsm.ExpireBackup{ID: id}, fsm.DeleteBackupSchedule{Name: "nightly"})
+}
+
+func TestRetentionExpiresWholeChainsAndNoBackupOfAUser(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.done(nightly(2, 3), fsm.DeleteVolumeBackup{ID: "full"})
+	l.done(fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: "own", VolumeID: "v", Schedule: "nightly"}})
+	for night, want := range []string{"own 0", "own 0 +1", "own 0 +1 +2", "own 0 +1 +2 3", "own 3 +4"} {
+		l.nextNight(fmt.Sprint(night), "")
+		equal(t, "backups", l.chainsOfV(), want)
+	}
+	for _, cmd := range []fsm.Command{startNightly("twice", "v"), fsm.ExpireBackup{ID: "own"}, fsm.ExpireBackup{ID: "4"}} {
+		l.refused(cmd, fsm.ErrStale)
+	}
+	l.done(increment("manual", ""))
+	equal(t, "the parent of a user's increment", l.volumeBackup("manual").ParentID, "own")
+	equal(t, "backups that count for the quota", l.s.BackupUsage("").Backups, 2)
+}
+
+func TestRetentionKeepsTheLastRestorableBackup(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.do(nightly(1, 1))
+	l.nextNight("good", "")
+	for night := range 5 {
+		l.nextNight(fmt.Sprint("failed", night), "the store is full")
+	}
+	equal(t, "after failures", l.chainsOfV(), "full good failed4")
+
+	l.now += backupDay
+	l.done(startNightly("bad", "v"), fsm.ReportBackup{Host: n1, ID: "bad", Error: "wrong checksum"})
+	l.refused(fsm.ExpireBackup{ID: "good"}, fsm.ErrStale)
+
+	l.do(fsm.ReportBackup{Host: n1, ID: "bad"})
+	equal(t, "expired after a repair", slices.Contains(l.expiredBackups("v"), "good"), true)
+	l.now += 2 * backupDay
+	equal(t, "expired without a recent backup", slices.Contains(l.expiredBackups("v"), "good"), false)
+}
+
+func TestAScheduleRetriesAndOutlastsAFailoverAndAStateRestore(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.now += backupDay - l.now%backupDay
+	l.do(nightly(1, 7))
+	shortRetention := backup(t, l.s)
+	l.do(nightly(5, 7))
+	l.nextNight("failed", "the store is full")
+	l.refused(startNightly("early", "v"), fsm.ErrStale)
+	l.now += 3600 * second
+	l.runScheduledBackup("retried", "v", "")
+	l.do(l.upload(shortRetention))
+	l.nextNight("restored", "")
+	l.failsOver("f", "site-b")
+	l.nextNight("moved", "")
+	equal(t, "backups", l.chainsOfV(), "full retried +restored moved")
+}
+
+func TestAnInvalidScheduleIsRefused(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	for field, spoil := range map[string]func(*fsm.BackupSchedule){
+		"name":       func(s *fsm.BackupSchedule) { s.TypeID = "" },
+		"every":      func(s *fsm.BackupSchedule) { s.Every = 0 },
+		"at":         func(s *fsm.BackupSchedule) { s.Offset = -1 },
+		"keep":       func(s *fsm.BackupSchedule) { s.Keep = 0 },
+		"full_every": func(s *fsm.BackupSchedule) { s.FullEvery = 1001 },
+	} {
+		set := nightly(1, 1)
+		spoil(&set.Schedule)
+		equal(t, "field", l.refusal(set, fsm.ErrInvalid).Field, field)
+	}
+}
+
+// simulateBackupYear makes daily backups, of which 2 % fail. It returns the most backups that existed after
+// any night, and the most bytes of the state.
+func simulateBackupYear(tb testing.TB, volumes int) (mostBackups int, mostBytes int64) {
+	tb.Helper()
+	const keep, fullEvery = 14, 7
+	l := newDeployment(tb)
+	l.do(offersStores(n1), nightly(keep, fullEvery))
+	for i := range volumes {
+		l.volume(fmt.Sprint("v", i), true)
+	}
+	var firstQuarter int64
+	for night := range 365 {
+		l.now += backupDay
+		total := 0
+		for i := range volumes {
+			volume := fmt.Sprint("v", i)
+			failure := ""
+			if (night+7*i)%50 == 0 {
+				failure = "the store is unavailable"
+			}
+			l.runScheduledBackup(fmt.Sprintf("%s-%03d", volume, night), volume, failure)
+
+			// The oldest kept backup has up to fullEvery-1 ancestors, and the last attempt may have failed.
+			count := len(l.s.BackupsOf(volume))
+			if count > keep+fullEvery || count < min(night, keep) {
+				tb.Fatalf("after night %d, %s has %d backups", night, volume, count)
+			}
+			total += count
+		}
+		size, err := l.s.WriteTo(io.Discard)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		mostBackups = max(mostBackups, total)
+		mostBytes = max(mostBytes, size)
+		if night == 90 {
+			firstQuarter = mostBytes
+		}
+	}
+	if mostBytes > firstQuarter*105/100 {
+		tb.Errorf("the state has grown from %d bytes in the first quarter to %d", firstQuarter, mostBytes)
+	}
+	return mostBackups, mostBytes
+}
+
+func TestAYearOfBackupsLeavesOnlyWhatRetentionNeeds(t *testing.T) {
+	t.Parallel()
+	simulateBackupYear(t, 5)
+}
+
+func BenchmarkBackupYear(b *testing.B) {
+	for b.Loop() {
+		backups, size := simulateBackupYear(b, 1000)
+		b.ReportMetric(float64(backups), "backups")
+		b.ReportMetric(float64(size), "state-bytes")
+	}
+}

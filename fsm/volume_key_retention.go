@@ -1,0 +1,151 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// RetiredKey is an encryption key that its record no longer names. A state backup of any age may still name
+// it, and unreplicated writes at a former primary may need it. So it stays in Barbican as long as its volume
+// exists, and beyond that while the cluster may have unreplicated writes.
+type RetiredKey struct {
+	RecordID string        `cbor:"1,keyasint"` // the volume, or a forgotten backup
+	KeyID    string        `cbor:"2,keyasint"`
+	Cause    KeyRetirement `cbor:"3,keyasint"`
+	At       Time          `cbor:"4,keyasint,omitempty"`
+
+	// These describe the volume when it last had the key.
+	Cluster    string `cbor:"5,keyasint,omitempty"`
+	Site       string `cbor:"6,keyasint,omitempty"`
+	StorageID  string `cbor:"7,keyasint,omitempty"`
+	VolumeType string `cbor:"8,keyasint,omitempty"`
+}
+
+// KeyRetirement says why a record stopped naming a key.
+type KeyRetirement uint8
+
+// The causes of a retirement. Values are stored: append only.
+const (
+	KeyDataReplaced  KeyRetirement = iota + 1 // the volume was overwritten, migrated or deleted
+	KeyTransferBegun                          // the same secret has a new id
+	KeyTransferEnded                          // likewise; the retired key belongs to the nodes' account
+	KeyUseUnknown                             // data without a record may need the key, so it stays for ever
+)
+
+// maxRetiredKeys bounds the retired keys of a volume. An older one is forgotten, and stays in Barbican.
+const maxRetiredKeys = 64
+
+type retiredKeyTable struct {
+	retiredKeys tree[string, *RetiredKey] // by record/key/storage
+}
+
+func (t *retiredKeyTable) copyFrom(s *State) { t.retiredKeys = copyOf(s.retiredKeys) }
+
+func (t *retiredKeyTable) sections(*State) []section {
+	return []section{sectionOf(54, t.retiredKeys, t.putRetiredKey)}
+}
+
+func (t *retiredKeyTable) putRetiredKey(k *RetiredKey) { t.retiredKeys.Set(k.tableKey(), k) }
+
+func (k *RetiredKey) tableKey() string { return childKey(childKey(k.RecordID, k.KeyID), k.StorageID) }
+
+// RetiredKeysOf returns the former keys of a volume, the oldest first.
+func (s *State) RetiredKeysOf(volume string) (all []RetiredKey) {
+	eachChild(s.retiredKeys, volume, func(_ string, k *RetiredKey) bool {
+		all = append(all, *k)
+		return true
+	})
+	slices.SortStableFunc(all, func(a, b RetiredKey) int { return cmp.Compare(a.At, b.At) })
+	return all
+}
+
+// retireKey records the present key of a volume, which is about to lose it.
+func (s *State) retireKey(v *Volume, cause KeyRetirement, at Time) {
+	isInternal := v.Role != "" && v.Role != RoleRetained
+	if v.KeyID == "" || isInternal || !s.has(retainsKeys) {
+		return
+	}
+	if earlier := s.RetiredKeysOf(v.ID); len(earlier) >= maxRetiredKeys {
+		s.retiredKeys.Delete(earlier[0].tableKey())
+	}
+	seen, _ := s.derive(v)
+	s.putRetiredKey(&RetiredKey{
+		RecordID: v.ID, KeyID: v.KeyID, Cause: cause, At: at,
+		Cluster: v.clusterName(), Site: seen.Site, StorageID: cmp.Or(v.NameID, v.ID), VolumeType: v.VolumeType,
+	})
+}
+
+// replaceKey gives a volume another key, unless that is empty. The caller stores the volume.
+func (s *State) replaceKey(v *Volume, key string, cause KeyRetirement, m Meta) {
+	if key != "" && key != v.KeyID {
+		s.retireKey(v, cause, m.At)
+		v.KeyID = key
+	}
+}
+
+// retainKeyOfForgotten keeps the key of a backup whose data stay in the store. A volume may share that key.
+func (s *State) retainKeyOfForgotten(b *VolumeBackup, m Meta) {
+	if b.KeyID != "" && b.Whole && s.has(retainsKeys) {
+		s.putRetiredKey(&RetiredKey{RecordID: b.ID, KeyID: b.KeyID, Cause: KeyUseUnknown, At: m.At})
+	}
+}
+
+// retireKeysOfDropped retires the key of a volume whose record was just dropped, and forgets all retired
+// keys that nothing needs any more.
+func (s *State) retireKeysOfDropped(v *Volume) {
+	s.retireKey(v, KeyDataReplaced, v.UpdatedAt)
+	if len(s.RetiredKeysOf(v.ID)) == 0 {
+		return
+	}
+	for _, k := range slices.Collect(values(s.retiredKeys)) {
+		if !s.needsRetiredKey(&k) {
+			s.retiredKeys.Delete(k.tableKey())
+		}
+	}
+}
+
+func (s *State) needsRetiredKey(k *RetiredKey) bool {
+	_, volumeExists := s.volumes.Get(k.RecordID)
+	return volumeExists || k.Cause == KeyUseUnknown || s.mayHaveLostWrites(k.Cluster) //mutant:key-of-lost-writes-deleted
+}
+
+// KeyOfLostWrites returns the key of a copy at a former primary, if its volume has lost that key since.
+// WrittenAt is the copy's last write, or zero if that is unknown.
+func (s *State) KeyOfLostWrites(cluster, site, storageID string, writtenAt Time) (first RetiredKey, found bool) {
+	cl, _ := s.Cluster(cluster)
+	for k := range values(s.retiredKeys) {
+		if k.StorageID != storageID || k.Cause != KeyDataReplaced || k.At < cmp.Or(writtenAt, cl.SwitchedAt) {
+			continue
+		}
+		// An overwrite at the copy's own site ends after its last write, and the copy has the new key.
+		overwroteCopy := k.Site == site && k.At < cl.SwitchedAt
+		if !overwroteCopy && (!found || k.At < first.At) {
+			first = k
+			found = true
+		}
+	}
+	return first, found
+}
+
+// SetVolumeKey corrects the key id of an encrypted volume, for example after an old state backup was
+// restored. It changes no data.
+type SetVolumeKey struct {
+	ID    string `cbor:"1,keyasint"`
+	KeyID string `cbor:"2,keyasint"`
+}
+
+func (c SetVolumeKey) apply(s *State, m Meta) error {
+	return s.editVolumeWith(c.ID, m, func(v, _ *Volume) error {
+		switch {
+		case v.KeyID == "":
+			return refuseField(ErrConflict, VolumeNotEncrypted, "volume_id", v.ID)
+		case s.AtWork(v.ID), v.Status == StatusAwaitingTransfer:
+			return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
+		}
+		if err := checkName("encryption_key_id", c.KeyID); err != nil {
+			return err
+		}
+		s.replaceKey(v, c.KeyID, KeyUseUnknown, m) // the operator may be wrong
+		return nil
+	})
+}
