@@ -33,6 +33,7 @@
 //	reserve.files/   empty files that hold inodes for the same purpose
 //	round            the round of replication that changed the replicas last
 //	synced           when the last complete round of replication started
+//	partial          the last round in which only single replicas failed, and their errors
 //	hold-promotions  only in tests and rehearsals: see [HoldFile]
 //
 // Replication also copies the snapshots of replicated volumes. A snapshot shares no

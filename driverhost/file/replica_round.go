@@ -41,6 +41,9 @@ type pair struct {
 	suspect          map[string]bool  // replicas that must be read whole
 	open             map[string]bool  // files in place at the target that have a writer
 
+	failed  map[string]string // errors of the replicas that this round could not update, by name
+	partial bool              // nothing else has failed; see [partialRound]
+
 	*memory
 }
 
@@ -91,11 +94,16 @@ func (p *pair) round(ctx context.Context) error {
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
 	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
-	for _, step := range []func(context.Context) error{p.copyOwners, p.replaceNoted, p.releaseNoted, p.redoAll, p.reviewHeld, p.copyAll} {
+	for _, step := range []func(context.Context) error{p.copyOwners, p.replaceNoted, p.releaseNoted, p.redoAll, p.reviewHeld} {
 		if ends(ctx, err) {
 			break
 		}
 		err = errors.Join(err, step(ctx))
+	}
+	if !ends(ctx, err) {
+		copyErr := p.copyAll(ctx)
+		p.partial = p.partial && err == nil && !p.last && p.sourceHolds() == nil
+		err = errors.Join(err, copyErr)
 	}
 	if err == nil {
 		err = p.checkUnread() //mutant:old-replica-of-an-unlisted-volume
@@ -204,6 +212,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 			others = append(others, name)
 		}
 	}
+	p.failed = map[string]string{}
 	var errs firstErrors
 	err = p.syncAll(ctx, following, &errs)
 	if err == nil {
@@ -215,7 +224,10 @@ func (p *pair) copyAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(damaged, errors.Join(errs...), p.checkListed(names)) //mutant:unlisted-volume-counts-as-replicated
+	unlisted := p.checkListed(names)
+	fewFailed := len(p.failed) > 0 && len(p.failed) < min(len(names), maxPartialFailures)
+	p.partial = fewFailed && damaged == nil && unlisted == nil
+	return errors.Join(damaged, errors.Join(errs...), unlisted) //mutant:unlisted-volume-counts-as-replicated
 }
 
 // follows reports whether the target has a replica, and no file in place.
@@ -236,6 +248,9 @@ func (p *pair) syncAll(ctx context.Context, names []string, errs *firstErrors) e
 			return errors.Join(err, ctx.Err())
 		}
 		errs.add("replicate", name, err)
+		if err != nil {
+			p.failed[name] = outcome(err)
+		}
 		driverhost.ReportProgress(ctx)
 	}
 	return nil
@@ -261,7 +276,11 @@ func (p *pair) finish(ctx context.Context, started time.Time, failed error) erro
 		if err != nil {
 			return err
 		}
-		return p.dst.replaceVital(p.dst.file("synced"), append(data, '\n'))
+		err = p.dst.replaceVital(p.dst.file("synced"), append(data, '\n'))
+		if err != nil || !p.partial {
+			return err
+		}
+		return p.recordPartial(started)
 	})
 }
 

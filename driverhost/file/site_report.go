@@ -128,8 +128,8 @@ func (s *site) report() driverhost.SiteReport {
 		return driverhost.SiteReport{BackendID: s.id, Error: err.Error(), Silent: silent}
 	}
 	r.Identity, r.InUse, r.Aside = st.ID, st.opened(), s.describeAside(aside)
-	if last, err := s.lastSync(); err == nil && !last.Started.IsZero() {
-		r.Pulse = last.Started.UTC().Format(time.RFC3339Nano)
+	if last, err := s.lastSync(); err == nil && !last.Tried.IsZero() {
+		r.Pulse = last.Tried.UTC().Format(time.RFC3339Nano) // even a failed round has read the source
 	}
 	if r.InUse {
 		r.Since = st.Opened

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,6 +33,10 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 			t.Group = p.group
 			out.Groups = append(out.Groups, t)
 		}
+	}
+	isFaulty := func(t driverhost.TargetStats) bool { return !t.Healthy }
+	if slices.ContainsFunc(slices.Concat(out.Targets, out.Groups), isFaulty) {
+		out.Replicas = d.replicaStats(parts)
 	}
 	out.Strays = d.strays(ctx, parts)
 	if s.storage.silent.Load() { // Statfs would hang, too
