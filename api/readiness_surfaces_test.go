@@ -276,8 +276,8 @@ func (d *deployment) checkAutoFailover(want effects) {
 		HeartbeatAge: time.Hour, HeartbeatInterval: time.Second,
 	}}}
 
-	// The mode "advise" decides like "on", and needs no drill.
-	idle := fsm.AutoPolicy{Name: "idle", Terms: fsm.AutoTerms{
+	// The mode "advise" decides like "on", and needs no drill. The other policy has fenced before this one is armed.
+	idle := fsm.AutoPolicy{Name: "idle", ArmedIn: state.Index(), Terms: fsm.AutoTerms{
 		Clusters: []string{cl.Name}, Target: "site-b", Mode: fsm.AutoAdvise, After: time.Minute,
 	}}
 	if got := preflight.EvaluatePolicy(state, &idle, in); (got.State == fsm.AutoDue) != (want.Auto == 0) {

@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -41,12 +42,26 @@ func (w *worker) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.Failov
 	if a.contact != nil && a.task.From == cl.ActiveBackendID && a.contact.Replicas[a.task.Target] != nil {
 		report = a.contact.Replicas[a.task.Target]
 	}
-	if report.Lag >= 0 {
+
+	// Late and faulty volumes are named, and the recovery point covers the rest.
+	lag := report.Lag
+	causes := map[string]fsm.RecoveryCause{}
+	late, othersLag := report.LateVolumes(cl.Promise.MaxLoss)
+	if len(late) > 0 && len(late) <= fsm.MaxRecoveryExceptions && cl.Promise.MaxLoss > 0 {
+		lag = othersLag
+		for _, id := range late {
+			causes[id] = fsm.RecoveryLate
+		}
+	}
+	for suspect := range s.Suspects(a.task.Cluster, a.task.Group, a.task.Target) {
+		causes[suspect.VolumeID] = fsm.RecoveryFaulty
+	}
+	if lag >= 0 {
 		recovery.MeasuredAt = fsm.TimeOf(report.At)
-		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-report.Lag))
+		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-lag))
 	}
 
-	exceptions := a.recoveryExceptions(report, result)
+	exceptions := a.recoveryExceptions(report, causes, result)
 	recovery.ExceptionCount = uint64(len(exceptions))
 	recovery.Exceptions = exceptions[:min(len(exceptions), fsm.MaxRecoveryExceptions)]
 
@@ -57,8 +72,11 @@ func (w *worker) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.Failov
 	return recovery
 }
 
-// recoveryExceptions returns the promoted volumes that the lag of a report does not cover.
-func (a claimedAttempt) recoveryExceptions(report *preflight.ReplicaReport, result FailoverResult) []fsm.RecoveryException {
+// recoveryExceptions returns the promoted volumes that the lag of a report does not cover, and those that
+// have one of the given causes.
+func (a claimedAttempt) recoveryExceptions(
+	report *preflight.ReplicaReport, causes map[string]fsm.RecoveryCause, result FailoverResult,
+) []fsm.RecoveryException {
 	failed := map[string]bool{}
 	rolledBack := map[string]bool{}
 	for _, r := range result.Volumes {
@@ -81,10 +99,12 @@ func (a claimedAttempt) recoveryExceptions(report *preflight.ReplicaReport, resu
 			continue
 		case v.Site != a.task.From:
 			exception.Cause = fsm.RecoveryUnmeasured
-		case replica.Problem == "":
+		case causes[v.ID] == fsm.RecoveryFaulty: // whatever was measured, its recovery point is unknown
+			exception.Cause = fsm.RecoveryFaulty
+		case replica.Problem == "" && causes[v.ID] == "":
 			continue
 		default:
-			exception.Cause = replica.Problem
+			exception.Cause = cmp.Or(replica.Problem, causes[v.ID])
 			if !replica.RecoveryPoint.IsZero() {
 				exception.RecoveryPoint = fsm.TimeOf(replica.RecoveryPoint)
 			}

@@ -115,22 +115,25 @@ func (c *replicaCensus) report(replicas []*ReplicaStats, linkLag time.Duration) 
 				continue
 			}
 		}
+		c.next[key] = 0
+		if problem != "" {
+			c.next[key] = c.newUntil(key, &v)
+		}
+		isNew := problem == fsm.RecoverySyncing && fsm.TimeOf(c.at) < c.next[key]
 		if len(report.Worst) < maxListedReplicas {
-			report.Worst = append(report.Worst, preflight.Replica{VolumeID: v.ID, Problem: problem, RecoveryPoint: r.RecoveryPoint, Error: sanitizeLabel(r.Error)})
+			report.Worst = append(report.Worst, preflight.Replica{
+				VolumeID: v.ID, Problem: problem, RecoveryPoint: r.RecoveryPoint, Error: sanitizeLabel(r.Error), New: isNew,
+			})
 		}
 
-		if problem == "" {
-			c.next[key] = 0
+		switch {
+		case problem == "":
 			report.Replicating++
 			report.Lag = max(report.Lag, lag)
-			continue
-		}
-		c.next[key] = c.newUntil(key, &v)
-		switch {
 		case problem == fsm.RecoveryBroken:
 			report.Broken++
 			outdatedLag = worseLag(outdatedLag, lag)
-		case fsm.TimeOf(c.at) < c.next[key]:
+		case isNew:
 			report.Syncing++
 			report.New++
 		default:

@@ -228,3 +228,17 @@ func TestG21_TheLastSyncOfATargetDoesNotCoverASyncingVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestG17_AFailoverNamesTheVolumesBeyondTheRPOTarget(t *testing.T) {
+	bubble(t, "one late volume", func(t *testing.T) {
+		n, d := mirrored(t, "", "good", "late")
+		n.must(fsm.SetPromise{Cluster: clusterName, Promise: fsm.Promise{MaxLoss: time.Minute}})
+		d.reports(map[string]replica{"good": replicating, "late": {driverhost.ReplicaReplicating, time.Hour}})
+		n.promote(fsm.Forced)
+		got := n.failover("f").Recovery
+		late := fsm.RecoveryException{VolumeID: "late", Cause: fsm.RecoveryLate, RecoveryPoint: fsm.TimeOf(got.MeasuredAt.Time().Add(-time.Hour))}
+		if !slices.Equal(got.Exceptions, []fsm.RecoveryException{late}) || got.MeasuredAt.Sub(got.RecoveryPoint) != time.Second {
+			t.Errorf("got %+v", got)
+		}
+	})
+}

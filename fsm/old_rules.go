@@ -59,6 +59,8 @@ const (
 	tracksStores       rule = 5 // an imported backup is marked as such, and queued jobs move between members
 	retainsKeys        rule = 5 // see [RetiredKey]
 	guardsRestores     rule = 5 // a restore needs the same encryption format, and its failure says whether it has written
+	fencesOneSite      rule = 5 // no policy opens a run while another site is fenced
+	rechecksReplicas   rule = 5 // the faulty replicas of a policy are drilled again
 )
 
 // has reports whether a rule applies.

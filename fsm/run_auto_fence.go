@@ -132,6 +132,9 @@ func (c JudgeAuto) openFenceRun(s *State, p *AutoPolicy, m Meta) error {
 	if p.Terms.Mode != AutoOn || p.Disarmed || len(fences) == 0 {
 		return overtaken()
 	}
+	if _, opposed := s.OpposingFence(p); opposed && s.has(fencesOneSite) { //mutant:both-sites-fenced
+		return overtaken()
+	}
 	r, err := c.newClusterRun(s, p, p.Terms.Clusters[0])
 	if err != nil {
 		return err

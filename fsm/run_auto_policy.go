@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -35,6 +36,35 @@ type AutoTerms struct {
 	After    time.Duration `cbor:"4,keyasint,omitempty"` // the detection timeout
 	Servers  bool          `cbor:"5,keyasint,omitempty"` // as in [RunOptions]
 	Enable   bool          `cbor:"6,keyasint,omitempty"`
+
+	// Site is the physical site of the storage SiteBackendID. See [State.SiteToFence].
+	Site          string `cbor:"7,keyasint,omitempty" since:"5"`
+	SiteBackendID string `cbor:"8,keyasint,omitempty" since:"5"`
+
+	// AcceptedClusters are outside the policy, and an operator accepts that the fence stops their instances.
+	AcceptedClusters []string `cbor:"9,keyasint,omitempty" since:"5" items:"256"`
+
+	// The tolerance is how many replicas of each cluster may be faulty or beyond the RPO target: a
+	// number, or a share of the replicated volumes. The greater one counts.
+	TolerateVolumes int `cbor:"10,keyasint,omitempty" since:"5"`
+	ToleratePercent int `cbor:"11,keyasint,omitempty" since:"5"`
+}
+
+// Bounds of a policy's tolerance.
+const (
+	MaxToleratedVolumes = MaxRecoveryExceptions // as many as the record of a failover names
+	MaxToleratedPercent = 50
+)
+
+func (t *AutoTerms) checkTolerance() error {
+	allowed := []string{fmt.Sprintf("0 to %d", MaxToleratedVolumes), fmt.Sprintf("0%% to %d%%", MaxToleratedPercent)}
+	switch {
+	case t.TolerateVolumes < 0, t.TolerateVolumes > MaxToleratedVolumes:
+		return refuseField(ErrInvalid, RuleInvalid, "tolerate", t.TolerateVolumes).allowing(allowed...)
+	case t.ToleratePercent < 0, t.ToleratePercent > MaxToleratedPercent:
+		return refuseField(ErrInvalid, RuleInvalid, "tolerate", fmt.Sprintf("%d%%", t.ToleratePercent)).allowing(allowed...)
+	}
+	return nil
 }
 
 // AutoPolicy lets the leader fail over some clusters together when their site is lost (G22).
@@ -51,6 +81,9 @@ type AutoPolicy struct {
 
 	Verdict AutoVerdict   `cbor:"9,keyasint,omitzero"`
 	History []AutoVerdict `cbor:"10,keyasint,omitempty"` // the last decisions about an outage, the newest first
+
+	// ArmedIn is the log index at which it was created or last armed. If that is 0, Version counts.
+	ArmedIn uint64 `cbor:"11,keyasint,omitempty" since:"5"`
 }
 
 // Request returns the failover of one of the policy's clusters.
@@ -157,7 +190,12 @@ func (s *State) CheckAuto(c SetAuto) error {
 		}
 	}
 	timeout := cmp.Or(c.Terms.After, 1) // checkSpan accepts zero, but a policy needs a timeout
-	return cmp.Or(checkName("name", c.Name), checkSpan("after", timeout, minDetectionTimeout, maxDetectionTimeout))
+	return cmp.Or(
+		checkName("name", c.Name),
+		checkSpan("after", timeout, minDetectionTimeout, maxDetectionTimeout),
+		c.checkSite(s),
+		c.Terms.checkTolerance(),
+	)
 }
 
 // ArmAuto lets a policy act again, or else pauses it.
@@ -178,6 +216,9 @@ func (c ArmAuto) apply(s *State, m Meta) error {
 	if c.Pause == 0 {
 		p.PausedUntil = 0
 		p.Disarmed = false
+		if s.has(fencesOneSite) {
+			p.ArmedIn = m.Index
+		}
 	} else {
 		p.PausedUntil = m.At.add(c.Pause)
 	}
@@ -204,6 +245,9 @@ func (s *State) isFencing(p *AutoPolicy) bool {
 func (s *State) changePolicy(p *AutoPolicy, by string, m Meta) {
 	if s.AutoStage(p.Name) == AutoOpened { //mutant:pause-does-not-stop-the-fence
 		s.cancelFenceRun(p, "an operator has changed it", m)
+	}
+	if s.has(fencesOneSite) {
+		p.ArmedIn = cmp.Or(p.ArmedIn, p.Version, m.Index)
 	}
 	p.Version = m.Index
 	p.ChangedBy = by

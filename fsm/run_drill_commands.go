@@ -247,6 +247,9 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 func (s *State) judgeReplicas(r *Run, found []DrilledVolume) {
 	for _, v := range found {
 		f := &Suspect{VolumeID: v.ID, Site: r.Target, Drill: r.ID, Problem: v.Problem}
+		if earlier, ok := s.suspects.Get(f.key()); ok && s.has(rechecksReplicas) { //mutant:recheck-hides-an-old-finding
+			f.FirstDrill = cmp.Or(earlier.FirstDrill, earlier.Drill)
+		}
 		if v.Problem == "" || v.Equal {
 			s.suspects.Delete(f.key())
 		} else if of, _ := s.clusterOfVolume(v.ID); of == r.Cluster {

@@ -85,6 +85,7 @@ type Standing struct {
 
 	DueAt     Time // when the next drill starts by itself; 0: never
 	OverdueAt Time // from when the promise is broken unless another drill has passed; 0: never
+	RecheckAt Time // when a drill of only the suspects starts by itself; 0: never
 }
 
 // drillAgainAfter is how soon a drill that has not passed is repeated, unless drills are more frequent.
@@ -122,6 +123,9 @@ func (s *State) Standing(cl *Cluster, target string) Standing {
 		}
 	}
 	st.Suspects = union(st.Suspects, nil)
+	if len(st.Suspects) > 0 && len(drills) > 0 {
+		st.RecheckAt = s.recheckTime(cl.Name, target, drills[0].RequestedAt)
+	}
 	if p.Every != 0 {
 		due := max(st.PassedAt.add(p.Every), p.SetAt, cl.SwitchedAt, since)
 		st.DueAt, st.OverdueAt = max(due, tried.add(min(p.Every, drillAgainAfter))), due.add(min(p.Every, DrillLasts))
@@ -170,7 +174,8 @@ func (p Promise) isMetBy(o DrillOptions) bool {
 	return o.Project == "" && o.Group == "" && (o.Sample == 0 || o.Sample >= cmp.Or(p.Sample, MaxDrilled))
 }
 
-// ScheduleDrill opens the drill that a promise asks for. It is [ErrStale] unless that is due.
+// ScheduleDrill opens the drill that a promise asks for, or else one that rechecks faulty replicas. It is
+// [ErrStale] unless one of them is due.
 type ScheduleDrill struct {
 	Host   string `cbor:"1,keyasint,omitempty"` // the member that has noticed
 	ID     string `cbor:"2,keyasint,omitempty"`
@@ -184,12 +189,18 @@ func (c ScheduleDrill) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if due := s.Standing(cl, c.Target).DueAt; due == 0 || m.At < due { //mutant:member-drills-at-will
+	standing := s.Standing(cl, c.Target)
+	drillDue := standing.DueAt != 0 && m.At >= standing.DueAt
+	recheckDue := standing.RecheckAt != 0 && m.At >= standing.RecheckAt
+	if !drillDue && !recheckDue { //mutant:member-drills-at-will
 		return overtaken()
 	}
 	request := RequestDrill{ID: c.ID, Cluster: cl.Name, Target: c.Target, Options: DrillOptions{Sample: cl.Promise.Sample}}
 	if s.VolumesIn(cl.Name) > MaxDrilled {
 		request.Options.Sample = cmp.Or(cl.Promise.Sample, MaxDrilled)
+	}
+	if !drillDue {
+		request.Options.Sample = min(len(standing.Suspects), MaxDrilled) // a sample begins with the suspects
 	}
 	return request.open(s, Drill{Scheduled: true}, m)
 }

@@ -13,6 +13,8 @@ type Suspect struct {
 	Site     string `cbor:"2,keyasint"`
 	Drill    string `cbor:"3,keyasint,omitempty"`
 	Problem  string `cbor:"4,keyasint,omitempty"`
+
+	FirstDrill string `cbor:"5,keyasint,omitempty" since:"5"` // set if Drill has only confirmed an earlier finding
 }
 
 func (f *Suspect) key() string { return childKey(f.VolumeID, f.Site) }

@@ -14,6 +14,14 @@ type AutoTerms struct {
 	After    string   `json:"after,omitempty"` // how long the site must be silent; default: 1m
 	Servers  bool     `json:"servers"`
 	Enable   bool     `json:"enable"`
+
+	// A request that leaves these two empty keeps their values.
+	Site     string `json:"site,omitempty"`     // the physical site to fence; default: inferred from the nodes
+	Tolerate string `json:"tolerate,omitempty"` // late or faulty replicas per cluster, as in 3 or 5%; default: 5%
+
+	// AcceptDowntime consents to a fence that stops clusters and instances which the policy does not
+	// recover. Only requests have it.
+	AcceptDowntime bool `json:"accept_downtime,omitempty"`
 }
 
 // AutoPolicy is such a policy, with the leader's last verdict.
@@ -28,6 +36,8 @@ type AutoPolicy struct {
 	Command     string        `json:"command"`           // does its failover by hand
 	Fence       string        `json:"fence,omitempty"`   // while that run waits for an operator: [FenceFailed] or [FenceInDoubt]
 	History     []AutoVerdict `json:"history,omitempty"` // about a silent site, the newest first
+
+	AcceptedClusters []string `json:"accepted_clusters,omitempty"` // its fence may stop their instances
 }
 
 // AutoVerdict is what the leader has found. It is recorded when the result of a check changes.

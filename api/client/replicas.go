@@ -40,7 +40,7 @@ type FailoverRecovery struct {
 // RecoveryException is a promoted volume that may have lost more writes than the others.
 type RecoveryException struct {
 	ID            string    `json:"id"`
-	Cause         string    `json:"cause"`                   // broken, syncing, rolled_back or unmeasured
+	Cause         string    `json:"cause"`                   // broken, syncing, rolled_back, unmeasured, faulty or late
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"` // zero if unknown
 }
 

@@ -8,7 +8,7 @@ paths:
   /v1/auto/{name}:
     put:
       summary: Create a policy, or replace its terms
-      description: The mode `on` is refused, with all causes, if the policy could not act.
+      description: The mode `on` is refused, with all causes, if the policy could not act. It needs `accept_downtime` if the fence would stop clusters or instances that the policy does not recover. An omitted `site` or `tolerate` keeps its value.
       body: auto_set
       answers: {204: }
     delete:
@@ -36,6 +36,9 @@ components:
         after: text
         servers: boolean
         enable: boolean
+        site?: {is: text, description: The physical site that it fences. Missing if that is ambiguous.}
+        tolerate: {is: text, description: "How many replicas of each cluster may be late or faulty, as in `3` or `5%`."}
+        accepted_clusters?: [text]
         changed_by: text
         paused_until?: {type: string, format: date-time}
         run?: {is: text, description: The last run that it has opened.}

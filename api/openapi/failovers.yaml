@@ -118,7 +118,7 @@ components:
     recovery_exception:
       record:
         id: text
-        cause: {type: string, enum: [broken, syncing, rolled_back, unmeasured]}
+        cause: {type: string, enum: [broken, syncing, rolled_back, unmeasured, faulty, late]}
         recovery_point?: {type: string, format: date-time, description: Absent if unknown.}
     failover_attempt:
       description: One assignment of the failover to an executor. The record has the last 32.

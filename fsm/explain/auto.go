@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,18 +14,20 @@ import (
 //nolint:gochecknoglobals // tables of constants, which Go cannot have
 var (
 	autoPasses = map[string]string{
-		"armed":    "the policy is armed, and no operator is working on its clusters",
-		"request":  "the failover would be accepted",
-		"heard":    "a quorum of voters responds",
-		"silent":   "the active site has been unreachable from every member for {span}",
-		"target":   "{who} reaches {target}",
-		"driver":   "the driver can tell a site loss from a network partition",
-		"received": "{target} has received no replication heartbeat for {span}",
-		"loss":     "{target} was {span} behind {cluster} at the last contact, within the RPO target of {limit}",
-		"servers":  "Nova is reachable, and has a compute host for {target}",
-		"fence":    "a member can run each fence hook",
-		"sites":    "a quorum survives the loss of the active site",
-		"drill":    "a drill of {target} has passed",
+		"armed":     "the policy is armed, and no operator is working on its clusters",
+		"request":   "the failover would be accepted",
+		"heard":     "a quorum of voters responds",
+		"silent":    "the active site has been unreachable from every member for {span}",
+		"target":    "{who} reaches {target}",
+		"driver":    "the driver can tell a site loss from a network partition",
+		"received":  "{target} has received no replication heartbeat for {span}",
+		"loss":      "{target} was {span} behind {cluster} at the last contact, within the RPO target of {limit}",
+		"servers":   "Nova is reachable, and has a compute host for {target}",
+		"fence":     "a member can run each fence hook",
+		"sites":     "a quorum survives the loss of the active site",
+		"drill":     "a drill of {target} has passed",
+		"exclusive": "no other site has been fenced since the policy was armed",
+		"scope":     "the fence needs no further consent",
 	}
 	autoFaults = map[preflight.Fault]string{
 		preflight.Paused:             "the policy is paused: to end that, run `lockstep auto arm {policy}`",
@@ -58,7 +61,14 @@ var (
 		preflight.NoThirdSite:        "the voters run at fewer than three sites: add a witness at a third one, and set `site` on every node",
 		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep quorum show`",
 		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target}`",
-		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target}: do what `lockstep drills show {who}` says, and drill again",
+		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target} ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep drills show {who}` says, and drill again",
+		preflight.NodeResponds:       "node {who} at the active site has responded within {limit}, and does not report the storage of {cluster} lost: check the site and its network links",
+		preflight.VoterJustReturned:  "voter {who} has just returned, and may still reach the active site: wait a few seconds",
+		preflight.LossUnproven:       "{target} may be up to {span} behind {cluster}, which exceeds the RPO target of {limit}; no running member saw the site fail, so this can include the members' downtime: if the site failed with them, fail over manually",
+		preflight.TooManyLate:        "the lag of {replicas} of {cluster} ({who}) is unknown or exceeds the RPO target of {limit}, and the policy tolerates {tolerated}: see `lockstep protection`",
+		preflight.OtherSiteFenced:    "run {who} may have fenced another site: once that run has ended and its hosts are on again, run `lockstep auto arm {policy}`",
+		preflight.SiteAmbiguous:      "the physical site of {cluster} is ambiguous: pass --site to `lockstep auto set {policy}`, with the `site` of the nodes there",
+		preflight.StopsOtherClusters: "the fence would also stop the instances of {who}, so the policy acts only if the whole site is unreachable: extend --clusters, or run `lockstep auto set {policy} --accept-downtime`",
 	}
 )
 
@@ -71,7 +81,13 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 	if r.Err != nil {
 		cause = fmt.Sprintf("%.500s", Error(r.Err))
 	}
+	sentence := cmp.Or(autoFaults[r.Fault], autoPasses[r.Check])
+	if r.Fault == "" && r.Replicas > 0 {
+		sentence += ", except for {replicas} of {cluster} ({who}); the policy tolerates {tolerated}"
+	}
 	return strings.NewReplacer(
+		"{replicas}", Count(r.Replicas, "volume"),
+		"{tolerated}", strconv.Itoa(r.Tolerated),
 		"{policy}", p.Name,
 		"{target}", p.Terms.Target,
 		"{first}", p.Terms.Clusters[0],
@@ -80,7 +96,7 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 		"{span}", r.Span.Round(time.Second).String(),
 		"{limit}", r.Limit.String(),
 		"{error}", cause,
-	).Replace(cmp.Or(autoFaults[r.Fault], autoPasses[r.Check]))
+	).Replace(sentence)
 }
 
 // ByHand returns the command that does the failover of a policy.

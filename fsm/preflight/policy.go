@@ -50,6 +50,8 @@ func policyChecks() []policyCheck {
 		{policyCheckFence, (*policyCluster).checkFenceHooks, prerequisite},
 		{"sites", (*policyCluster).checkThirdSite, prerequisite},
 		{"drill", (*policyCluster).checkDrillPassed, prerequisite},
+		{"exclusive", (*policyCluster).checkNoOpposingFence, untilFenced},
+		{"scope", (*policyCluster).checkFenceScope, untilFenced},
 	}
 }
 
@@ -74,11 +76,14 @@ type PolicyInputs struct {
 	Now     time.Time
 	Nodes   []Node          // Alive means that the node has responded within [HeardWithin]
 	Live    map[string]bool // as in [Evidence]
-	Reports []ProbeReport   // the newest of each member, sorted by host
+	Reports []ProbeReport   // the newest of each member and of each node, sorted by host
+
+	// JustReturned lists the nodes that have not collected reports for long enough to speak of the others.
+	JustReturned []string
 }
 
 // CheckResult is the result of one check of a policy. It is about the first cluster that fails the
-// check, or else about the policy's first cluster.
+// check, or else about the first one with the most tolerated replicas.
 type CheckResult struct {
 	Check, Cluster string
 	Fault          Fault // empty if the check passes
@@ -86,6 +91,8 @@ type CheckResult struct {
 	Who         string        // the member, run, hook, site or cluster that the result names
 	Span, Limit time.Duration // what was measured, and what it was compared with
 	Err         error         // the reason, if a readiness condition fails the check
+
+	Replicas, Tolerated int // how many replicas are late or faulty, and how many may be
 }
 
 func (r CheckResult) failed() bool { return r.Fault != "" }
@@ -260,6 +267,7 @@ type policyCluster struct {
 	state    *fsm.State
 	policy   *fsm.AutoPolicy
 	stage    fsm.AutoStage
+	site     string // the physical site to fence; empty if it is ambiguous
 	cluster  fsm.Cluster
 	reports  probeReports // only those about this cluster
 	problems Problems     // of a forced failover to the policy's target
@@ -270,6 +278,7 @@ type policyClusters []*policyCluster
 
 func clustersOf(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) policyClusters {
 	var all policyClusters
+	site := state.SiteToFence(&p.Terms)
 	for _, name := range p.Terms.Clusters {
 		cl, _ := state.Cluster(name)
 		all = append(all, &policyCluster{
@@ -277,6 +286,7 @@ func clustersOf(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) policyClu
 			state:        state,
 			policy:       p,
 			stage:        state.AutoStage(p.Name),
+			site:         site,
 			cluster:      cl,
 			reports:      in.reportsAbout(&cl, p.Terms.Target),
 		})
@@ -287,16 +297,20 @@ func clustersOf(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) policyClu
 // runCheck passes only if all clusters do, because the fence would also stop the instances of a
 // cluster that still works.
 func (all policyClusters) runCheck(check policyCheck) CheckResult {
-	first := all[0].runCheck(check)
-	if first.failed() {
-		return first
+	shown := all[0].runCheck(check)
+	if shown.failed() {
+		return shown
 	}
 	for _, c := range all[1:] { //mutant:one-cluster-speaks-for-all
-		if result := c.runCheck(check); result.failed() {
+		result := c.runCheck(check)
+		if result.failed() {
 			return result
 		}
+		if result.Replicas > shown.Replicas {
+			shown = result
+		}
 	}
-	return first
+	return shown
 }
 
 func (c *policyCluster) runCheck(check policyCheck) CheckResult {

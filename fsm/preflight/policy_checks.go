@@ -3,7 +3,6 @@ package preflight
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -73,7 +72,7 @@ func (c *policyCluster) checkQuorum() CheckResult {
 }
 
 // checkSiteUnreachable passes if the active site has responded to no member for the detection timeout,
-// and one member has probed it for that whole time.
+// one member has probed it for that whole time, and no node at the site leaves a doubt.
 func (c *policyCluster) checkSiteUnreachable() CheckResult {
 	result := CheckResult{Span: c.reports.unreachableFor(), Limit: c.policy.Terms.After}
 	age, host := c.reports.lastResponse()
@@ -83,6 +82,10 @@ func (c *policyCluster) checkSiteUnreachable() CheckResult {
 		result.Who = host
 	case result.Span < result.Limit: //mutant:silence-without-a-question
 		result.Fault = ProbedTooBriefly
+	default:
+		nodes := c.checkNodesConfirmLoss()
+		result.Fault = nodes.Fault
+		result.Who = nodes.Who
 	}
 	return result
 }
@@ -159,55 +162,6 @@ func (c *policyCluster) checkHeartbeatsStopped() CheckResult {
 	return result
 }
 
-func (c *policyCluster) checkRPOConfigured() CheckResult {
-	if c.cluster.Promise.MaxLoss == 0 {
-		return CheckResult{Fault: NoPromise}
-	}
-	return CheckResult{}
-}
-
-// checkWithinRPO passes if the lag at the site's last response was within the cluster's RPO target.
-func (c *policyCluster) checkWithinRPO() CheckResult {
-	contact := c.lastContact()
-	result := c.checkRPOConfigured()
-	result.Span = lagOf(contact)
-	result.Limit = c.cluster.Promise.MaxLoss
-	switch {
-	case result.failed():
-	case !contact.LagKnown:
-		result.Fault = LossUnknown
-	case result.Span > result.Limit: //mutant:policy-breaks-the-promise
-		result.Fault = LossTooLarge
-	}
-	return result
-}
-
-func lagOf(c fsm.Contact) time.Duration { return time.Duration(c.LagMS) * time.Millisecond }
-
-// lastContact returns the time of the active site's last response, and the target's lag at that time.
-func (c *policyCluster) lastContact() fsm.Contact {
-	responseAge, _ := c.reports.lastResponse()
-
-	// After restarts, only the Raft log may still know that the site worked for long without replicating.
-	recorded := c.policy.Verdict.Contact(slices.Index(c.policy.Terms.Clusters, c.cluster.Name))
-	if lagOf(recorded) > c.cluster.Promise.MaxLoss { //mutant:restart-forgets-a-long-lag
-		recordedAge := max(c.Now.Sub(recorded.At.Time()), 0)
-		responseAge = min(responseAge, recordedAge)
-	}
-
-	recoveryPointAge := c.reports.recoveryPointAge()
-	if responseAge >= Never || recoveryPointAge >= Never {
-		recorded.LagKnown = false
-		return recorded
-	}
-	return fsm.Contact{
-		At:       fsm.TimeOf(c.Now.Add(-responseAge)),
-		LagKnown: true,
-		LagMS:    max(recoveryPointAge-responseAge, 0).Milliseconds(),
-		Down:     true,
-	}
-}
-
 func (c *policyCluster) checkNovaConfigured() CheckResult {
 	if c.policy.Terms.Servers && !c.state.HasNova(c.cluster.Name) {
 		return CheckResult{Fault: NoNova}
@@ -261,33 +215,4 @@ func (c *policyCluster) checkThirdSite() CheckResult {
 		return CheckResult{Fault: NoMajority, Who: quorum.Fragile}
 	}
 	return CheckResult{}
-}
-
-// checkDrillPassed passes if a drill of the target has passed, and no replica is known to be faulty.
-func (c *policyCluster) checkDrillPassed() CheckResult {
-	if c.state.Standing(&c.cluster, c.policy.Terms.Target).Passed == "" { //mutant:armed-without-a-drill
-		return CheckResult{Fault: NoDrill}
-	}
-	for faulty := range c.state.Suspects(c.cluster.Name, "", c.policy.Terms.Target) {
-		if c.arming || c.drilledBeforeOutage(faulty.Drill) { //mutant:faulty-replica-promoted-by-a-policy
-			return CheckResult{Fault: FaultyReplica, Who: faulty.Drill}
-		}
-	}
-	return CheckResult{}
-}
-
-// drilledBeforeOutage reports whether a drill had its findings before the site became unreachable. Later
-// findings may only show the loss of the site, and must not prevent its failover.
-func (c *policyCluster) drilledBeforeOutage(drillID string) bool {
-	responseAge, _ := c.reports.lastResponse()
-	drill, _ := c.state.Run(drillID) // a drill that the history has dropped is old, and has no steps
-	for _, step := range drill.Steps {
-		if step.Kind != fsm.StepCopy {
-			continue
-		}
-		if step.FinishedAt == 0 || c.Now.Sub(step.FinishedAt.Time())-HeardWithin < responseAge {
-			return false
-		}
-	}
-	return true
 }

@@ -19,6 +19,8 @@ const (
 	NoQuorum           Fault = "few_heard"
 	SiteResponds       Fault = "answers"
 	ProbedTooBriefly   Fault = "unasked"
+	NodeResponds       Fault = "node_responds" // at the site, and it does not report the storage lost
+	VoterJustReturned  Fault = "voter_just_returned"
 	TargetUnreached    Fault = "target_unreached"
 	NoHeartbeatSupport Fault = "no_testimony"
 	TimeoutTooShort    Fault = "impatient"
@@ -27,6 +29,8 @@ const (
 	NoPromise          Fault = "no_promise" // the cluster has no RPO target
 	LossUnknown        Fault = "loss_unknown"
 	LossTooLarge       Fault = "loss_too_large"
+	LossUnproven       Fault = "loss_unproven" // too large only if the site worked while the members were down
+	TooManyLate        Fault = "too_many_late"
 	NoNova             Fault = "no_nova"
 	NoHosts            Fault = "no_hosts"
 	NoFence            Fault = "no_fence"
@@ -37,4 +41,7 @@ const (
 	NoMajority         Fault = "no_majority" // the quorum would be lost with the site
 	NoDrill            Fault = "no_drill"
 	FaultyReplica      Fault = "faulty_replica"
+	OtherSiteFenced    Fault = "other_site_fenced"
+	SiteAmbiguous      Fault = "site_ambiguous"
+	StopsOtherClusters Fault = "stops_other_clusters"
 )

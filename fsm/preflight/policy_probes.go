@@ -25,7 +25,11 @@ const (
 // ProbeReport is what one member has seen of a cluster's active site, and of its policy's target. All
 // durations end at the member's last probe and use its own clock, so clocks need not agree. Nodes of
 // different releases exchange the JSON, so its keys never change.
+//
+// A node report has only Node and Age, and says when that node last responded to a voter. Release 0.4.0
+// ignores it, because it names no member.
 type ProbeReport struct {
+	Node      string        `json:"node,omitempty"`
 	Host      string        `json:"host"`
 	Cluster   string        `json:"cluster"`
 	SiteEpoch uint64        `json:"site_epoch"`
@@ -36,6 +40,14 @@ type ProbeReport struct {
 	ResponseAge      time.Duration `json:"answered"` // since the active site's last response, even an error
 	UnreachableFor   time.Duration `json:"silent"`   // how long the member has probed in vain since then
 	RecoveryPointAge time.Duration `json:"synced"`   // of the newest write that the target is known to have
+
+	// Recalled says that the member has had no response since it started, so its figures are from its disk.
+	Recalled bool `json:"recalled,omitempty"`
+
+	// LateVolumes were beyond the RPO target at the last response, and OthersAge is the RecoveryPointAge of
+	// the rest. The list is empty if no policy could tolerate it.
+	LateVolumes []string      `json:"late,omitempty"`
+	OthersAge   time.Duration `json:"others_synced,omitempty"`
 
 	TargetReachable   bool          `json:"reaches"` // the member could promote the target
 	Heartbeat         string        `json:"pulse"`   // identifies the last replication heartbeat at the target

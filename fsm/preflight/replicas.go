@@ -33,6 +33,29 @@ type Replica struct {
 	Problem       fsm.RecoveryCause `json:"problem,omitempty"`       // broken or syncing; empty while it is replicating
 	RecoveryPoint time.Time         `json:"recovery_point,omitzero"` // zero if unknown
 	Error         string            `json:"error,omitempty"`         // the driver's words
+	New           bool              `json:"new,omitempty"`           // it is syncing as the first copy of a new volume
+}
+
+// LateVolumes returns the volumes whose lag is unknown or exceeds a limit, apart from new ones, and the
+// lag of the rest. It returns none unless some replica is replicating within the limit, because only then
+// does the order of the list show that the unlisted ones are too. The report may be nil.
+func (r *ReplicaReport) LateVolumes(limit time.Duration) (late []string, othersLag time.Duration) {
+	if r == nil {
+		return nil, 0
+	}
+	for _, replica := range r.Worst {
+		lag := r.LagOf(replica.RecoveryPoint)
+		switch {
+		case replica.New:
+		case lag < 0, lag > limit:
+			late = append(late, replica.VolumeID)
+		case replica.Problem == "":
+			return late, max(othersLag, lag)
+		default:
+			othersLag = max(othersLag, lag)
+		}
+	}
+	return nil, 0 //mutant:all-replicas-late-and-tolerated
 }
 
 // Excluded counts the replicas that Lag does not cover. The report may be nil.

@@ -37,7 +37,9 @@ func (h *Handlers) listAuto(x *web.Exchange) (any, error) {
 		if t.live == nil {
 			p.Verdict = fsm.AutoVerdict{}
 		}
-		all = append(all, AutoView(&p))
+		v := AutoView(&p)
+		v.Site = t.SiteToFence(&p.Terms)
+		all = append(all, v)
 	}
 	return map[string]any{"policies": all}, nil
 }
@@ -50,6 +52,7 @@ func autoSummaries(state *fsm.State, leader string) []client.AutoPolicy {
 			p.Verdict = fsm.AutoVerdict{}
 		}
 		v := AutoView(&p)
+		v.Site = state.SiteToFence(&p.Terms)
 		v.Checks, v.History = nil, nil
 		all = append(all, v)
 	}
@@ -63,6 +66,8 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 		AutoTerms: client.AutoTerms{Clusters: t.Clusters, Target: t.Target, Mode: string(t.Mode), After: t.After.String(), Servers: t.Servers, Enable: t.Enable},
 		Name:      p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
 	}
+	v.Tolerate = formatTolerance(&t)
+	v.AcceptedClusters = t.AcceptedClusters
 	switch {
 	case t.Mode == fsm.AutoOff:
 		v.State = v.Mode
@@ -108,17 +113,39 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "auto_set", &asked); err != nil {
 		return err
 	}
-	after, err := spanOf("after", cmp.Or(asked.After, fsm.DefaultDetectionTimeout.String()))
-	cmd := fsm.SetAuto{Name: x.Param("name"), By: x.User, Terms: fsm.AutoTerms{
-		Clusters: asked.Clusters, Target: asked.Target, Mode: cmp.Or(fsm.AutoMode(asked.Mode), fsm.AutoOff), After: after, Servers: asked.Servers, Enable: asked.Enable,
-	}}
-	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
+	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+	terms, err := autoTerms(x.State, x.Param("name"), &asked)
+	if err != nil {
+		return err
+	}
+	cmd := fsm.SetAuto{Name: x.Param("name"), By: x.User, Terms: terms}
 	if err := cmp.Or(x.State.Supports(cmd), x.State.CheckAuto(cmd)); err != nil {
 		return err
 	}
-	return h.commitIfFit(x, &fsm.AutoPolicy{Name: cmd.Name, Terms: cmd.Terms}, cmd)
+	p := &fsm.AutoPolicy{Name: cmd.Name, Terms: terms}
+	return h.commitIfFit(x, p, cmd, h.scopeFailures(x, p, &asked)...)
+}
+
+// scopeFailures returns what an operator must still say about the fence of a policy before it is turned on.
+func (h *Handlers) scopeFailures(x *web.Exchange, p *fsm.AutoPolicy, asked *client.AutoTerms) []string {
+	first, _ := x.State.Cluster(p.Terms.Clusters[0])
+	if p.Terms.Mode != fsm.AutoOn || first.ActiveBackendID == p.Terms.Target {
+		return nil
+	}
+	var causes []string
+	if x.State.SiteToFence(&p.Terms) == "" && preflight.StoresFenceScope(x.State) {
+		ambiguous := preflight.CheckResult{Fault: preflight.SiteAmbiguous, Cluster: first.Name}
+		causes = append(causes, explain.PolicyCheck(p, ambiguous))
+	}
+	if asked.AcceptDowntime { //mutant:armed-without-consent
+		return causes
+	}
+	if downtime := h.unacceptedDowntime(x, p); downtime != "" {
+		causes = append(causes, downtime)
+	}
+	return causes
 }
 
 // armAuto answers POST /v1/auto/{name}/arm.
@@ -131,7 +158,7 @@ func (h *Handlers) armAuto(x *web.Exchange) error {
 }
 
 // commitIfFit refuses to arm a policy that could not act, and names all causes.
-func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Command) error {
+func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Command, otherCauses ...string) error {
 	if p.Terms.Mode != fsm.AutoOn {
 		return commitAuto(x, cmd)
 	}
@@ -145,6 +172,7 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 		causes = append(causes, explain.PolicyCheck(p, r))
 	}
 	causes = slices.Compact(causes) // some are about the whole site
+	causes = append(causes, otherCauses...)
 	for i, cause := range causes {
 		causes[i] = fmt.Sprintf("(%d) %s", i+1, cause)
 	}

@@ -2,6 +2,7 @@ package v1_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,4 +67,46 @@ func TestAPolicyTellsWhyItsFenceNeedsAnOperator(t *testing.T) {
 			t.Errorf("want %q, got %q", want, got)
 		}
 	}
+}
+
+func TestG22_ArmingNamesWhatTheFenceStops(t *testing.T) {
+	t.Parallel()
+	_, server := withNova(t)
+	c := apitest.NewClient(t, server)
+	turnOn := func(more string) apitest.Answer {
+		return c.Do(http.MethodPut, "/v1/auto/p", `{"clusters": ["mycluster@aa"], "target": "site-b", "mode": "on"`+more+`}`)
+	}
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"the site", turnOn(""), 409, "--site"},
+		{"another cluster", turnOn(""), 409, "workloads of solo@bb"},
+		{"without recovery", turnOn(""), 409, "2 instances"},
+		{"with recovery", turnOn(`, "servers": true`), 409, "1 instance (cache-id"},
+	})
+	if accepted := turnOn(`, "accept_downtime": true`); strings.Contains(string(accepted.Body), "would stop") {
+		t.Errorf("despite the consent, got %s", accepted.Body)
+	}
+}
+
+func TestAPolicyKeepsItsToleranceAndConsent(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Upgraded(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	set := func(more string) apitest.Answer {
+		answer := c.Do(http.MethodPut, "/v1/auto/p", `{"clusters": ["mycluster@aa"], "target": "site-b"`+more+`}`)
+		if answer.Status != http.StatusNoContent {
+			return answer
+		}
+		return c.Do(http.MethodGet, "/v1/auto", nil)
+	}
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"the default", set(""), 200, `"tolerate":"5%"`},
+		{"a number", set(`, "tolerate": "3", "accept_downtime": true`), 200, `"tolerate":"3"`},
+		{"none", set(`, "tolerate": "0"`), 200, `"accepted_clusters":["solo@bb"`},
+		{"an older client", set(""), 200, `"tolerate":"0"`},
+		{"too many", set(`, "tolerate": "51%"`), 400, "50%"},
+		{"negative", set(`, "tolerate": "-1"`), 400, "200"},
+		{"a word", set(`, "tolerate": "few"`), 400, "whole number"},
+		{"no such site", set(`, "site": "typo"`), 400, "typo"},
+	})
 }

@@ -23,7 +23,7 @@ type runners []*steps.Member
 func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.Compute, logger hclog.Logger) (all runners) {
 	for _, backend := range cfg.Backends {
 		host := backend.Host(cfg.Node)
-		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied}
+		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied, Compute: compute}
 		offers := programs.Offers(logger.With("service", host))
 		member := &steps.Member{
 			Host: host, Log: node, Lease: held[backend.Name], Program: programs.Run, Logger: logger.With("service", host),

@@ -15,7 +15,7 @@ var histories = flag.Int("histories", 100, "how many random histories to run")
 
 func (w *world) strike(dice *rand.Rand) {
 	n := w.nodes[dice.IntN(len(w.nodes))]
-	switch faults := []*bool{&n.stalled, &n.cut[0], &n.cut[1], &n.cut[2], &n.noHome, &w.b.noHome, &n.noTarget, &w.unlinked, &w.refuses, &w.noFence}; dice.IntN(12) {
+	switch faults := []*bool{&n.stalled, &n.cut[0], &n.cut[1], &n.cut[2], &n.noHome, &w.b.noHome, &n.noTarget, &w.unlinked, &w.refuses, &w.noFence}; dice.IntN(16) {
 	case 0:
 		w.heal()
 	case 1:
@@ -28,26 +28,64 @@ func (w *world) strike(dice *rand.Rand) {
 		w.disk = time.Duration(dice.IntN(12)) * tick
 	case 5:
 		w.elect(n)
+	case 6:
+		n.restartWithoutSnapshot()
+	case 7:
+		w.cutLine()
+	case 8: // the witness takes one side for long enough to fence the other
+		w.cutLine()
+		w.witnessReachesOnly(n)
+		w.pass(timeout)
+	case 9: // a transient fault
+		faults = append(faults, &w.noNova)
+		fault := faults[dice.IntN(len(faults))]
+		*fault = true
+		w.pass(time.Duration(dice.IntN(30)) * tick)
+		*fault = false
 	default:
 		fault := faults[dice.IntN(len(faults))]
 		*fault = !*fault
 	}
 }
 
+// recoverFromOppositeFence does what an operator must if the opposite policy has acted, and reports whether it has.
+func (w *world) recoverFromOppositeFence() bool {
+	w.pass(timeout)
+	run, found := w.state.OpposingFence(w.policy())
+	if !found {
+		return false
+	}
+	if _, running := w.state.Unfinished(oppositeCluster); running {
+		w.do(fsm.AbortFailover{ID: run.ID})
+	} else if !run.State.Terminal() {
+		w.do(fsm.CancelRun{ID: run.ID, By: "operator"})
+	}
+	w.pass(timeout)
+	w.targetOff = false
+	w.do(fsm.ArmAuto{Name: policy})
+	return true
+}
+
 // Each history has random faults, and then loses the site for good.
 func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 	t.Parallel()
-	early, withdrawn, stopped := 0, 0, 0
+	var early, withdrawn, stopped, opposed int
 	for seed := 0; seed < *histories && !t.Failed(); seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			w, dice := newWorld(t, []string{first, second}[:1+seed%4/3]...), rand.New(rand.NewPCG(uint64(seed), 0))
 			w.forget = func(entries int) int { return dice.IntN(entries + 1) }
+			if seed%3 == 0 {
+				w.addOppositePolicy()
+			}
 			for range 20 {
 				w.strike(dice)
 				w.pass(time.Duration(dice.IntN(10)) * tick)
 			}
 			early += min(len(w.failovers), 1)
 			w.heal()
+			if w.recoverFromOppositeFence() {
+				opposed++
+			}
 			w.loseSite()
 			w.pass(3 * timeout)
 			if run, _ := w.state.Run(w.policy().Run); run.State == fsm.RunStopped {
@@ -66,7 +104,9 @@ func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 			}
 		})
 	}
-	if t.Logf("%d failed over amid faults, %d runs were withdrawn, %d stopped at the fence", early, withdrawn, stopped); early*withdrawn*stopped == 0 {
+	t.Logf("%d failed over amid faults, %d runs were withdrawn, %d stopped at the fence, %d fenced the other site",
+		early, withdrawn, stopped, opposed)
+	if early*withdrawn*stopped*opposed == 0 {
 		t.Error("the histories miss one of these")
 	}
 }

@@ -79,7 +79,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		peers, _ := m.Raft.Peers() // an error leaves the list empty, so the quorum check fails
 		isVoter := slices.ContainsFunc(peers, func(p raftnode.PeerStatus) bool { return p.ID == self && p.Voter })
 		if isVoter {
-			m.collectReports(ctx, peers, members)
+			m.collectReports(ctx, peers)
 		}
 		if m.Raft.Leads() {
 			m.evaluatePolicies(ctx, peers)
@@ -104,16 +104,12 @@ func monitoredMembers(state *fsm.State) []fsm.Service {
 	return members
 }
 
-// collectReports fetches the reports of all voters and of the members' nodes, in parallel.
-func (m *Monitor) collectReports(ctx context.Context, peers []raftnode.PeerStatus, members []fsm.Service) {
+// collectReports fetches the reports of all nodes, in parallel. Even an empty answer shows that a site is alive.
+func (m *Monitor) collectReports(ctx context.Context, peers []raftnode.PeerStatus) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	var requests sync.WaitGroup
 	for _, peer := range peers {
-		hasMember := slices.ContainsFunc(members, func(svc fsm.Service) bool { return svc.Node == peer.ID })
-		if !peer.Voter && !hasMember {
-			continue
-		}
 		requests.Go(func() {
 			requestedAt := time.Now()
 			reports, err := m.FetchReports(ctx, peer)
@@ -187,6 +183,7 @@ func (m *Monitor) gatherInputs(ctx context.Context, peers []raftnode.PeerStatus)
 		return nil, err
 	}
 	in := &preflight.PolicyInputs{Now: time.Now(), Live: map[string]bool{}, Reports: m.Reports()}
+	in.JustReturned = m.reports.JustReturned(in.Now)
 	for host, p := range presence {
 		in.Live[host] = p.Up
 	}

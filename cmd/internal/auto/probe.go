@@ -47,6 +47,7 @@ func (m *Monitor) probeOnce(ctx context.Context, state *fsm.State, cluster, targ
 	for _, measured := range slices.Concat(m.Hosts.Recalled(cluster), m.Hosts.Replication(cluster)) {
 		if measured.BackendID == target {
 			probe.Contact = measured.Contact
+			probe.Replicas = measured.Replicas
 		}
 	}
 	if hosts := m.computeHosts.Load(); hosts != nil {

@@ -10,13 +10,26 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
+const (
+	// settleTime is how long a voter must have collected reports before its failure to reach a node counts.
+	settleTime = 10 * time.Second
+
+	// maxCollectionGap is the longest interruption after which a voter need not settle again. It is well
+	// below the shortest detection timeout, so what the voter saw before still prevents a fence.
+	maxCollectionGap = 15 * time.Second
+)
+
 // ReportCache holds the newest probe report of each member that has reached a node, directly or through
 // a voter. It is safe for concurrent use, and its zero value is empty.
 type ReportCache struct {
 	mu          sync.Mutex
 	reports     map[string]cachedReport // by host
-	respondedAt map[string]time.Time    // by node
+	respondedAt map[string]time.Time    // by node: its last response to this node
+	seenAt      map[string]time.Time    // by node: its last response to any voter
+	collecting  map[string]period       // by node: for how long it has responded with current reports
 }
+
+type period struct{ from, to time.Time }
 
 type cachedReport struct {
 	preflight.ProbeReport
@@ -32,11 +45,20 @@ func (c *ReportCache) Add(state *fsm.State, from string, requestedAt time.Time, 
 	if c.reports == nil {
 		c.reports = map[string]cachedReport{}
 		c.respondedAt = map[string]time.Time{}
+		c.seenAt = map[string]time.Time{}
+		c.collecting = map[string]period{}
 	}
 	c.respondedAt[from] = requestedAt
+	c.markSeen(from, requestedAt)
+	if isCollecting(state, from, reports) {
+		c.markCollecting(from, requestedAt)
+	}
 
 	sender, _ := state.Node(from)
 	for _, report := range reports {
+		if _, isNode := state.Node(report.Node); isNode && sender.Vote != fsm.VoteNever { //mutant:node-report-not-relayed
+			c.markSeen(report.Node, requestedAt.Add(-max(report.Age, 0)))
+		}
 		svc, known := state.Service(report.Host)
 		if !known || svc.ClusterName() != report.Cluster {
 			continue
@@ -56,6 +78,43 @@ func (c *ReportCache) Add(state *fsm.State, from string, requestedAt time.Time, 
 	}
 }
 
+func (c *ReportCache) markSeen(node string, at time.Time) {
+	if at.After(c.seenAt[node]) {
+		c.seenAt[node] = at
+	}
+}
+
+// isCollecting reports whether a node's answer shows that it knows of a policy: it then also asks itself.
+// Until the upgrade is finalized, a node may run a release that sends no node reports.
+func isCollecting(state *fsm.State, node string, reports []preflight.ProbeReport) bool {
+	asksItself := func(r preflight.ProbeReport) bool { return r.Node == node && r.Age <= maxCollectionGap }
+	return slices.ContainsFunc(reports, asksItself) || !preflight.StoresFenceScope(state) //mutant:unaware-voter-counts
+}
+
+func (c *ReportCache) markCollecting(node string, at time.Time) {
+	p := c.collecting[node]
+	if at.Sub(p.to) > maxCollectionGap {
+		p.from = at
+	}
+	p.to = at
+	c.collecting[node] = p
+}
+
+// JustReturned returns the nodes that have not collected reports for the last [settleTime], sorted.
+func (c *ReportCache) JustReturned(now time.Time) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var nodes []string
+	for node := range c.respondedAt {
+		p := c.collecting[node]
+		if p.to.Sub(p.from) < settleTime || now.Sub(p.to) > maxCollectionGap {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
 // mergeReports returns the newer of a member's two reports, with the site's last response in either. A
 // member that has restarted knows only the contact on its disk, which may be older.
 func mergeReports(newer, older cachedReport) cachedReport {
@@ -69,7 +128,7 @@ func mergeReports(newer, older cachedReport) cachedReport {
 	return newer
 }
 
-// All returns the reports with their current ages, sorted by host.
+// All returns the reports of nodes and members with their current ages, sorted by host and node.
 func (c *ReportCache) All(now time.Time) []preflight.ProbeReport {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +137,12 @@ func (c *ReportCache) All(now time.Time) []preflight.ProbeReport {
 		cached.Age = max(now.Sub(cached.probedAt), 0)
 		all = append(all, cached.ProbeReport)
 	}
-	slices.SortFunc(all, func(a, b preflight.ProbeReport) int { return cmp.Compare(a.Host, b.Host) })
+	for node, at := range c.seenAt {
+		all = append(all, preflight.ProbeReport{Node: node, Age: max(now.Sub(at), 0)})
+	}
+	slices.SortFunc(all, func(a, b preflight.ProbeReport) int {
+		return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.Node, b.Node))
+	})
 	return all
 }
 

@@ -18,15 +18,21 @@ const (
 	tick, timeout, lease = 2 * time.Second, 30 * time.Second, 20 * time.Second
 	policy, home, target = "berlin", fsm.DefaultBackendID, "site-b"
 	first, second        = "c@first", "c@second"
+
+	// The cluster of the opposite policy has its primary at the target, and its replicas at the first site.
+	oppositePolicy, oppositeCluster, firstSite = "paris", "c@opposite", "site-a"
 )
 
 // process is what a node loses when it restarts.
 type process struct {
-	trackers  [2]auto.Tracker
-	reports   auto.ReportCache
-	evaluator auto.Evaluator
-	waits     map[string]bool // the loops that wait for a commit
-	knows     time.Time       // the site's last answer that it could know of; only the oracle reads it
+	trackers   [3]auto.Tracker // the last is for the opposite cluster
+	reports    auto.ReportCache
+	evaluators [2]auto.Evaluator
+	waits      map[string]bool // the loops that wait for a commit
+	knows      time.Time       // the site's last answer that it could know of; only the oracle reads it
+
+	unaware      bool      // of any policy, until a leader sends it the log
+	replaysUntil time.Time // it stays unaware until then
 }
 
 type node struct {
@@ -37,7 +43,15 @@ type node struct {
 	cut              [3]bool // its questions to these nodes get no answer
 	noHome, noTarget bool    // it does not reach that storage
 	leasedAt         time.Time
-	contact          fsm.Contact // on its disk
+	contact          fsm.Contact              // on its disk
+	replicas         *preflight.ReplicaReport // of that contact
+	oppositeContact  fsm.Contact
+	healthySince     time.Time // see observeHealth; only the oracle reads it
+}
+
+func (n *node) restartWithoutSnapshot() {
+	n.restart()
+	n.unaware = true
 }
 
 func (n *node) runs() bool                 { return !n.dead && !n.stalled }
@@ -72,7 +86,9 @@ type world struct {
 	unlinked, refuses, noFence, noNova bool
 	synced                             time.Time
 	serverOff                          bool
-	finding                            string // of a drill about the volume v
+	finding                            string   // of a drill about the volume v
+	broken                             []string // volumes whose replica is broken
+	targetOff                          bool     // the opposite policy has fenced
 
 	justified time.Time // when a leader last had the right to fence
 	fences    int
@@ -84,7 +100,7 @@ type world struct {
 func newWorld(t *testing.T, clusters ...string) *world {
 	t.Helper()
 	w := &world{T: t, state: fsm.NewState(), now: time.Unix(1e9, 0), clusters: clusters, term: 1, forget: func(int) int { return 0 }}
-	w.a, w.b, w.witness = &node{name: "a", site: home}, &node{name: "b", site: target}, &node{name: "w", site: "third"}
+	w.a, w.b, w.witness = &node{name: "a", site: firstSite}, &node{name: "b", site: target}, &node{name: "w", site: "third"}
 	w.nodes, w.leader = []*node{w.a, w.b, w.witness}, w.a
 	w.do(fsm.FinalizeFormat{Format: fsm.Format})
 	for _, n := range w.nodes {
@@ -92,22 +108,34 @@ func newWorld(t *testing.T, clusters ...string) *world {
 		w.do(fsm.RegisterNode{Node: fsm.Node{ID: n.name, Site: n.site}})
 	}
 	for _, cluster := range clusters {
-		for _, n := range w.nodes[:2] {
-			host := n.host(cluster)
-			w.do(fsm.RegisterService{Host: host, Node: n.name, Cluster: cluster, Targets: []string{target}},
-				fsm.ReportSites{Host: host, Sites: []fsm.SiteReport{{BackendID: home, Identity: cluster + home, InUse: true}, {BackendID: target, Identity: cluster + target}}},
-				fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: home},
-				fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Drill: true, Testify: true}},
-				fsm.AnnounceSteps{Host: host, Offer: fsm.Offer{Nova: true, Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence}}}})
-		}
-		w.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: 10 * time.Minute, Every: time.Hour, Sample: 1}},
-			fsm.RequestDrill{ID: "drill" + cluster, Cluster: cluster, Target: target, Options: fsm.DrillOptions{Sample: 1}})
+		w.addCluster(cluster, target)
 	}
 	w.pass(30 * time.Second)
 	w.set(func(*fsm.AutoTerms) {})
 	w.pass(10 * time.Second)
 	w.is(fsm.AutoReady, "")
 	return w
+}
+
+func (w *world) addCluster(cluster, target string) {
+	for _, n := range w.nodes[:2] {
+		host := n.host(cluster)
+		w.do(fsm.RegisterService{Host: host, Node: n.name, Cluster: cluster, Targets: []string{target}},
+			fsm.ReportSites{Host: host, Sites: []fsm.SiteReport{{BackendID: home, Identity: cluster + home, InUse: true}, {BackendID: target, Identity: cluster + target}}},
+			fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: home},
+			fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Drill: true, Testify: true}},
+			fsm.AnnounceSteps{Host: host, Offer: fsm.Offer{Nova: true, Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence}}}})
+	}
+	w.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: 10 * time.Minute, Every: time.Hour, Sample: 1}},
+		fsm.RequestDrill{ID: "drill" + cluster, Cluster: cluster, Target: target, Options: fsm.DrillOptions{Sample: 1}})
+}
+
+func (w *world) addOppositePolicy() {
+	w.addCluster(oppositeCluster, firstSite)
+	w.pass(timeout)
+	terms := fsm.AutoTerms{Clusters: []string{oppositeCluster}, Target: firstSite, Mode: fsm.AutoOn, After: timeout}
+	w.do(fsm.SetAuto{Name: oppositePolicy, Terms: terms})
+	w.pass(5 * tick)
 }
 
 func (w *world) set(change func(*fsm.AutoTerms)) {
@@ -168,25 +196,73 @@ func (w *world) pass(span time.Duration) {
 		} else if !w.canLead(w.leader) {
 			w.elect(w.nodes[i])
 		}
-		for _, n := range w.nodes[:2] {
-			for i := 0; i < len(w.clusters) && n.runs(); i++ {
-				w.read(n, i)
-				w.work(n, n.host(w.clusters[i]))
+		for _, n := range w.nodes {
+			if w.leader != nil && w.asks(w.leader, n) && w.now.After(n.replaysUntil) {
+				n.unaware = false
 			}
 		}
+		for _, n := range w.nodes[:2] {
+			w.runMembers(n)
+		}
+		w.observeHealth(w.a, !w.lost[0] && !w.a.noHome)
+		w.observeHealth(w.b, !w.b.noTarget)
 		if w.collect(); w.leader != nil {
 			w.lead(w.leader)
 			w.commit()
 		}
+		if w.serverOff && w.targetOff {
+			w.Fatal("both sites are fenced")
+		}
 	}
+}
+
+func (w *world) runMembers(n *node) {
+	if !n.runs() || n.unaware {
+		return
+	}
+	for i, cluster := range w.clusters {
+		w.read(n, i)
+		w.work(n, n.host(cluster))
+	}
+	if _, exists := w.state.Cluster(oppositeCluster); exists {
+		w.readOpposite(n)
+		w.work(n, n.host(oppositeCluster))
+	}
+}
+
+// observeHealth notes since when a node has reached its site's storage, and the leader has reached the node,
+// directly or through another one.
+func (w *world) observeHealth(n *node, reachesStorage bool) {
+	relays := func(via *node) bool { return w.leader != nil && w.asks(w.leader, via) && w.asks(via, n) }
+	if !reachesStorage || !slices.ContainsFunc(w.nodes, relays) {
+		n.healthySince = w.now
+	}
+}
+
+func (w *world) readOpposite(n *node) {
+	primary := driverhost.SiteReport{BackendID: home, Silent: n.noTarget}
+	if !primary.Silent {
+		n.oppositeContact = fsm.Contact{At: fsm.TimeOf(w.now), LagKnown: true, LagMS: w.now.Sub(w.synced).Milliseconds()}
+	}
+	replica := driverhost.SiteReport{BackendID: firstSite, Pulse: strconv.FormatInt(w.synced.Unix(), 10), PulseEvery: tick}
+	if !w.lost[0] && !n.noHome {
+		replica.Identity = oppositeCluster + firstSite
+	}
+	probe := auto.Probe{Sites: []driverhost.SiteReport{primary, replica}, Contact: n.oppositeContact}
+	report := n.trackers[2].Record(w.now, w.state, n.host(oppositeCluster), firstSite, probe)
+	n.reports.Add(w.state, n.name, w.now, []preflight.ProbeReport{report})
 }
 
 func (w *world) read(n *node, i int) {
 	cluster := w.clusters[i]
 	old := driverhost.SiteReport{BackendID: home, Silent: w.lost[i] || n.noHome}
 	if !old.Silent {
-		if n.knows = w.now; !w.refuses {
-			old.Identity, n.contact = cluster+home, fsm.Contact{At: fsm.TimeOf(w.now), LagKnown: true, LagMS: w.now.Sub(w.synced).Milliseconds()}
+		if _, monitored := w.state.AutoPolicyOf(cluster); monitored {
+			n.knows = w.now
+		}
+		if !w.refuses {
+			old.Identity = cluster + home
+			w.measure(n)
 		}
 	}
 	there := driverhost.SiteReport{BackendID: target, Identity: cluster + target, Pulse: strconv.FormatInt(w.synced.Unix(), 10), PulseEvery: tick}
@@ -194,7 +270,7 @@ func (w *world) read(n *node, i int) {
 		there = driverhost.SiteReport{BackendID: target, Silent: true}
 	}
 	report := n.trackers[i].Record(w.now, w.state, n.host(cluster), cmp.Or(w.policy().Terms.Target, target),
-		auto.Probe{Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, HasComputeHost: !w.noNova})
+		auto.Probe{Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, Replicas: n.replicas, HasComputeHost: !w.noNova})
 	n.reports.Add(w.state, n.name, w.now, []preflight.ProbeReport{report})
 }
 
@@ -202,7 +278,7 @@ func (w *world) collect() {
 	for _, to := range w.nodes {
 		answer := to.reports.All(w.now)
 		for _, from := range w.nodes {
-			if !w.asks(from, to) {
+			if !w.asks(from, to) || from.unaware {
 				continue
 			}
 			if from.reports.Add(w.state, to.name, w.now, answer); to.knows.After(from.knows) {
@@ -270,6 +346,10 @@ func (w *world) execute(task fsm.StepTask) fsm.EndStep {
 	if task.Kind != fsm.StepFence {
 		return fsm.EndStep{Task: task}
 	}
+	if run, _ := w.state.Run(task.Run); run.Cluster == oppositeCluster {
+		w.targetOff = w.targetOff || !w.noFence
+		return fsm.EndStep{Task: task, Failed: w.noFence, Fenced: []string{"compute-b"}}
+	}
 	if age := w.now.Sub(w.justified); age > fsm.FenceApprovalTTL+lease {
 		w.Fatalf("a fence begins %v after the last verdict", age)
 	}
@@ -280,9 +360,10 @@ func (w *world) execute(task fsm.StepTask) fsm.EndStep {
 
 func (w *world) inputs(leader *node) *preflight.PolicyInputs {
 	h := &preflight.PolicyInputs{Now: w.now, Live: map[string]bool{}, Reports: leader.reports.All(w.now)}
+	h.JustReturned = leader.reports.JustReturned(w.now)
 	for _, n := range w.nodes {
 		h.Nodes = append(h.Nodes, preflight.Node{ID: n.name, Site: n.site, Voter: true, Alive: leader.reports.RespondedRecently(n.name, w.now)})
-		for _, cluster := range w.clusters {
+		for _, cluster := range []string{first, second, oppositeCluster} {
 			h.Live[n.host(cluster)] = w.now.Sub(n.leasedAt) < lease
 		}
 	}
@@ -290,7 +371,7 @@ func (w *world) inputs(leader *node) *preflight.PolicyInputs {
 }
 
 func (w *world) lead(n *node) {
-	h, p := w.inputs(n), w.policy()
+	h := w.inputs(n)
 	o := fsm.Observation{Term: w.term, Now: fsm.TimeOf(w.now), Node: n.name, Live: h.Live, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits()}
 	for host, live := range h.Live {
 		o.LeaseExpired[host] = !live
@@ -300,24 +381,43 @@ func (w *world) lead(n *node) {
 			w.propose(n, assign.Task.Run, cmd, nil)
 		}
 	}
-	if p.Name == "" || n.waits["evaluator"] {
+	for i, name := range []string{policy, oppositePolicy} {
+		p, exists := w.state.AutoPolicy(name)
+		if !exists || n.waits[name] {
+			continue
+		}
+		cmd, better := n.evaluators[i].Next(w.state, &p, h, w.term, name+strconv.FormatInt(w.now.Unix(), 10))
+		if better != "" {
+			w.elect(w.nodes[strings.Index("abw", better)])
+			return
+		}
+		if cmd != nil {
+			w.checkDecision(n, w.nodes[i], cmd)
+			w.propose(n, name, *cmd, nil)
+		}
+	}
+}
+
+// checkDecision is the oracle for a leader's command about the site of a node.
+func (w *world) checkDecision(leader, atSite *node, cmd *fsm.JudgeAuto) {
+	const newsTakes = 20 * time.Second // a report of lost storage counts for 15 s, and relaying takes some ticks
+	if cmd.Verdict.State == fsm.AutoRefused && cmd.Verdict.FirstFailure() == "" {
+		w.Fatalf("a refusal has no reason: %+v", cmd.Verdict)
+	}
+	if cmd.Verdict.State != fsm.AutoActing {
 		return
 	}
-	switch cmd, better := n.evaluator.Next(w.state, p, h, w.term, strconv.FormatInt(w.now.Unix(), 10)); {
-	case better != "":
-		w.elect(w.nodes[strings.Index("abw", better)])
-	case cmd != nil:
-		acts, silent := cmd.Verdict.State == fsm.AutoActing, w.now.Sub(n.knows) >= timeout
-		if acts && !silent && (cmd.Stage == fsm.AutoIdle || cmd.Stage == fsm.AutoOpened) {
-			w.Fatalf("%s acts although a member that it hears reaches the site", n.name)
-		}
-		if cmd.Verdict.State == fsm.AutoRefused && cmd.Verdict.FirstFailure() == "" {
-			w.Fatalf("a refusal has no reason: %+v", cmd.Verdict)
-		}
-		if acts && silent {
-			w.justified = w.now
-		}
-		w.propose(n, "evaluator", *cmd, nil)
+	beforeFence := cmd.Stage == fsm.AutoIdle || cmd.Stage == fsm.AutoOpened
+	if beforeFence && w.now.Sub(atSite.healthySince) > newsTakes {
+		w.Fatalf("%s fences %s, which is reachable and healthy", leader.name, atSite.site)
+	}
+	if cmd.Name != policy {
+		return
+	}
+	if w.now.Sub(leader.knows) >= timeout {
+		w.justified = w.now
+	} else if beforeFence {
+		w.Fatalf("%s acts although a member that it hears reaches the site", leader.name)
 	}
 }
 

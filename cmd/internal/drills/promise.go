@@ -1,6 +1,7 @@
 package drills
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/google/uuid"
@@ -21,8 +22,12 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) { // a failover to a site ends its breaches
 		pledges = append(pledges, preflight.Compliance{Standing: fsm.Standing{Target: cl.ActiveBackendID}})
 	}
+	sourceDown := slices.ContainsFunc(e.Measured, func(m preflight.Measurement) bool { return m.Contact.Down })
 	for _, p := range pledges {
 		cmds = append(cmds, changes(host, cl, p)...)
+		if p.RecheckAt != 0 && !sourceDown { // without its source, no replica can pass
+			p.DueAt = min(cmp.Or(p.DueAt, p.RecheckAt), p.RecheckAt)
+		}
 		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && !p.Awaited && preflight.Drillable(state, cl.Name, p.Target) {
 			next = &p
 		}

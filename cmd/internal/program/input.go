@@ -8,6 +8,8 @@ import (
 // input is what the program of a step reads. Operators' programs rely on these names, and on lists
 // that are never null. It has no connection info of a volume, which may hold passwords.
 type input struct {
+	fenceScope
+
 	Deployment  string        `json:"deployment"`
 	Node        string        `json:"node"`
 	Run         string        `json:"run"`

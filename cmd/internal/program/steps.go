@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
@@ -21,6 +22,7 @@ type Steps struct {
 	Deployment, Node string
 	List             []config.Step
 	State            func() *fsm.State
+	Compute          servers.Compute // nil without Nova
 }
 
 // Check returns an error for each step whose program this process cannot execute.
@@ -62,7 +64,9 @@ func (s Steps) RunOn(ctx context.Context, task fsm.StepTask, copies []drills.Cop
 	if i < 0 {
 		return steps.Result{}, fmt.Errorf("%s no longer has this step: give all nodes the same steps", s.Node)
 	}
-	line, err := json.Marshal(s.input(task, copies))
+	in := s.input(task, copies)
+	in.fenceScope = s.scopeOfFence(ctx, task)
+	line, err := json.Marshal(in)
 	if err != nil {
 		return steps.Result{}, fmt.Errorf("encode the program's input: %w", err)
 	}

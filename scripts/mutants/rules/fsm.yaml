@@ -1240,7 +1240,7 @@
 - name: member-drills-at-will
   guarantee: G19
   rule: a member starts only the drill that a promise asks for
-  new: 'if s.Standing(cl, c.Target).DueAt < 0 {'
+  new: 'if !drillDue && !recheckDue && false {'
   tests: [./fsm PromiseSchedulesDrills]
 
 - name: sample-hides-a-failed-volume

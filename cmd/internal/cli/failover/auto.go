@@ -40,7 +40,11 @@ func autoSetCommand(a *term.App) *cobra.Command {
 
 With --mode advise, the policy only reports what it would do. With --mode on, the policy
 powers off an unreachable site through your fence hook, forces one failover, and disarms
-itself. The RPO target ('lockstep promise set --max-loss') limits the data loss it accepts.`,
+itself. The RPO target ('lockstep promise set --max-loss') limits the data loss it accepts,
+except for the few volumes of --tolerate.
+
+If the fence would stop clusters or instances that the policy does not recover, --mode on
+is refused with their names. Repeat the command with --accept-downtime to consent.`,
 		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --servers --enable",
 	}
 	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
@@ -68,6 +72,9 @@ itself. The RPO target ('lockstep promise set --max-loss') limits the data loss 
 	cmd.Flags().StringVar(&asked.After, "after", "", "detection timeout: how long the site must be unreachable (1m for a new policy)")
 	cmd.Flags().BoolVar(&asked.Servers, "servers", false, "also recover Nova instances")
 	cmd.Flags().BoolVar(&asked.Enable, "enable", false, "let the clusters take new volumes at the target")
+	cmd.Flags().StringVar(&asked.Site, "site", "", "the physical site to fence, as its nodes name it (default: inferred)")
+	cmd.Flags().StringVar(&asked.Tolerate, "tolerate", "", "late or faulty replicas to accept per cluster, such as 3 (5% for a new policy)")
+	cmd.Flags().BoolVar(&asked.AcceptDowntime, "accept-downtime", false, "accept that the fence stops what the policy does not recover")
 	return a.TakesReason(cmd)
 }
 
@@ -123,9 +130,14 @@ func printPolicies(w *term.Screen, all []client.AutoPolicy) {
 func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	w.Say(advice.Auto(p).Text)
 	w.Blank()
-	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "SERVERS", "ENABLE", "CLUSTERS"}}
-	terms.Add(p.State, p.Mode, p.Target, p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "))
+	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "SERVERS", "ENABLE", "CLUSTERS", "FENCES", "TOLERATE"}}
+	terms.Add(p.State, p.Mode, p.Target, p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "),
+		cmp.Or(p.Site, "unknown"), cmp.Or(p.Tolerate, "0"))
 	w.Table(terms)
+	if len(p.AcceptedClusters) > 0 {
+		w.Blank()
+		w.Say("Its fence also stops the instances of " + strings.Join(p.AcceptedClusters, ", ") + ", as an operator has accepted.")
+	}
 	printAutoChecks(w, "AS FOUND AT "+term.Clock(p.JudgedAt), p.Checks)
 	if len(p.History) > 0 {
 		past := term.Table{Header: []string{"SITE SILENT AT", "VERDICT", "WHY"}}

@@ -151,6 +151,9 @@ func printFailover(w *term.Screen, f client.Failover) {
 	for _, r := range f.Runs {
 		t.Add("run", term.WithReason(r.ID+" "+r.State, advice.Servers(r)))
 	}
+	for _, note := range advice.RecoveryNotes(f) {
+		t.Add("data loss", note)
+	}
 	w.Table(t)
 	printFailed(w, f.Results)
 	if len(f.Members) == 0 {

@@ -1,0 +1,177 @@
+package preflight
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// A replica is late if it is beyond the RPO target, and faulty if a drill has found that it differs from its
+// volume. Both kinds count against one tolerance for each cluster.
+
+func (c *policyCluster) checkRPOConfigured() CheckResult {
+	if c.cluster.Promise.MaxLoss == 0 {
+		return CheckResult{Fault: NoPromise}
+	}
+	return CheckResult{}
+}
+
+// checkWithinRPO passes if the lag at the site's last response was within the cluster's RPO target, for
+// all volumes except the tolerated ones.
+func (c *policyCluster) checkWithinRPO() CheckResult {
+	if result := c.checkRPOConfigured(); result.failed() {
+		return result
+	}
+	contact := c.lastContact()
+	_, late := c.recoveryPoint()
+	result := c.countAgainstTolerance(late)
+	result.Span = lagOf(contact)
+	result.Limit = c.cluster.Promise.MaxLoss
+	switch {
+	case result.Replicas > result.Tolerated:
+		result.Fault = TooManyLate
+	case !contact.LagKnown:
+		result.Fault = LossUnknown
+	case result.Span > result.Limit: //mutant:policy-breaks-the-promise
+		result.Fault = LossTooLarge
+		if c.lagIncludesDowntime() {
+			result.Fault = LossUnproven
+		}
+	}
+	return result
+}
+
+// lagIncludesDowntime reports whether no running member has seen the site fail. The lag is then an upper
+// bound, which assumes that the site took writes until the members returned.
+func (c *policyCluster) lagIncludesDowntime() bool {
+	return !slices.ContainsFunc(c.reports, func(r ProbeReport) bool { return !r.Recalled })
+}
+
+func lagOf(c fsm.Contact) time.Duration { return time.Duration(c.LagMS) * time.Millisecond }
+
+func (c *policyCluster) recordedContact() fsm.Contact {
+	return c.policy.Verdict.Contact(slices.Index(c.policy.Terms.Clusters, c.cluster.Name))
+}
+
+// contactAge returns how long ago the active site is last known to have worked.
+func (c *policyCluster) contactAge() time.Duration {
+	age, _ := c.reports.lastResponse()
+
+	// After restarts, only the Raft log may still know that the site worked for long without replicating.
+	recorded := c.recordedContact()
+	if lagOf(recorded) > c.cluster.Promise.MaxLoss { //mutant:restart-forgets-a-long-lag
+		age = min(age, max(c.Now.Sub(recorded.At.Time()), 0))
+	}
+	return age
+}
+
+// lastContact returns the time of the active site's last response, and the target's lag at that time. The
+// lag leaves out late volumes only if the policy tolerates them.
+func (c *policyCluster) lastContact() fsm.Contact {
+	age, late := c.recoveryPoint()
+	if count := c.countAgainstTolerance(late); count.Replicas > count.Tolerated {
+		age = c.reports.recoveryPointAge()
+	}
+	contactAge := c.contactAge()
+	if contactAge >= Never || age >= Never {
+		recorded := c.recordedContact()
+		recorded.LagKnown = false
+		return recorded
+	}
+	return fsm.Contact{
+		At:       fsm.TimeOf(c.Now.Add(-contactAge)),
+		LagKnown: true,
+		LagMS:    max(age-contactAge, 0).Milliseconds(),
+		Down:     true,
+	}
+}
+
+// recoveryPoint returns the age of the target's recovery point, and the late volumes that it does not cover.
+// It leaves none out if all are within the RPO target.
+func (c *policyCluster) recoveryPoint() (age time.Duration, late []string) {
+	age = c.reports.recoveryPointAge()
+	if age-c.contactAge() <= c.cluster.Promise.MaxLoss {
+		return age, nil
+	}
+	for _, r := range c.reports {
+		if len(r.LateVolumes) > 0 && r.Age+r.OthersAge < age {
+			age = r.Age + r.OthersAge
+			late = r.LateVolumes
+		}
+	}
+	return age, late
+}
+
+// countAgainstTolerance returns a result without a fault that counts some volumes, and names the first ones.
+func (c *policyCluster) countAgainstTolerance(volumes []string) CheckResult {
+	const maxNamed = 5
+	if len(volumes) == 0 {
+		return CheckResult{}
+	}
+	volumes = slices.Compact(slices.Sorted(slices.Values(volumes)))
+	names := strings.Join(volumes[:min(len(volumes), maxNamed)], ", ")
+	if len(volumes) > maxNamed {
+		names += ", ..."
+	}
+	return CheckResult{Who: names, Replicas: len(volumes), Tolerated: c.tolerance()} //mutant:tolerance-ignored
+}
+
+// tolerance returns how many of the cluster's replicas may be late or faulty. That is never all of them.
+func (c *policyCluster) tolerance() int {
+	terms := &c.policy.Terms
+	var volumes, tolerated int
+	for range c.state.ReplicatedVolumes(c.cluster.Name) {
+		volumes++
+		tolerated = min(max(terms.TolerateVolumes, volumes*terms.ToleratePercent/100), volumes-1)
+		reachedCount := terms.ToleratePercent == 0 && tolerated == terms.TolerateVolumes
+		if reachedCount || tolerated == fsm.MaxToleratedVolumes {
+			break // a cluster may have a million volumes
+		}
+	}
+	return tolerated
+}
+
+// checkDrillPassed passes if a drill of the target has passed, and the policy tolerates the faulty replicas
+// together with the late ones.
+func (c *policyCluster) checkDrillPassed() CheckResult {
+	if c.state.Standing(&c.cluster, c.policy.Terms.Target).Passed == "" { //mutant:armed-without-a-drill
+		return CheckResult{Fault: NoDrill}
+	}
+	var faulty []string
+	var drill string
+	for f := range c.state.Suspects(c.cluster.Name, "", c.policy.Terms.Target) {
+		if c.arming || c.drilledBeforeOutage(cmp.Or(f.FirstDrill, f.Drill)) { //mutant:faulty-replica-promoted-by-a-policy
+			faulty = append(faulty, f.VolumeID)
+			drill = f.Drill
+		}
+	}
+	if len(faulty) == 0 {
+		return CheckResult{}
+	}
+	_, late := c.recoveryPoint()
+	result := c.countAgainstTolerance(slices.Concat(faulty, late)) //mutant:tolerance-spent-twice
+	if result.Replicas > result.Tolerated {
+		result.Fault = FaultyReplica
+		result.Who = drill
+	}
+	return result
+}
+
+// drilledBeforeOutage reports whether a drill had its findings before the site became unreachable. Later
+// findings may only show the loss of the site, and must not prevent its failover.
+func (c *policyCluster) drilledBeforeOutage(drillID string) bool {
+	responseAge, _ := c.reports.lastResponse()
+	drill, _ := c.state.Run(drillID) // a drill that the history has dropped is old, and has no steps
+	for _, step := range drill.Steps {
+		if step.Kind != fsm.StepCopy {
+			continue
+		}
+		if step.FinishedAt == 0 || c.Now.Sub(step.FinishedAt.Time())-HeardWithin < responseAge {
+			return false
+		}
+	}
+	return true
+}
