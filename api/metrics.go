@@ -249,6 +249,9 @@ func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.Sta
 	for _, s := range []fsm.RunState{fsm.RunRunning, fsm.RunStopped, fsm.RunDone, fsm.RunFailed, fsm.RunCancelled, fsm.RunSuperseded} {
 		gauge(out, "lockstep_run", "1 if the newest run of the cluster is in that state.", oneIf(r.State == s), "cluster", cluster, "state", string(s))
 	}
+	_, waiting := r.WaitingStep()
+	gauge(out, "lockstep_run_waiting", "1 while the newest run of the cluster retries a step, or waits for a fault to end.",
+		oneIf(waiting), "cluster", cluster)
 	for _, s := range []fsm.ServerState{
 		fsm.ServerWaiting, fsm.ServerStopping, fsm.ServerStopped, fsm.ServerMoving, fsm.ServerFollowed,
 		fsm.ServerCurrent, fsm.ServerLeft, fsm.ServerBlocked, fsm.ServerFailed, fsm.ServerRestarted,

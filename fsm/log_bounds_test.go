@@ -73,6 +73,7 @@ func bounds() map[string]int {
 		"Put": fsm.MaxImportBatch, "ImportRecords.Drop": fsm.MaxImportBatch, "RecordKey.ID": 511, "QoS.Types": 1000, "GroupSnapshot.Snapshots": fsm.MaxGroupVolumes,
 		"Initiator.Data": 4096, "Findings": 2000, "Unchecked": 4096,
 		"LostHosts": 1000, "With": 1000, "Leave": 1000, "Fenced": 1000, "Offer.Steps": 16, "RunServer.Problem": 1024, "EndStep.Message": 1024,
+		"ReportServers.Fault": 1024,
 		"ReportDrill.Volumes": fsm.MaxDrillBatch, "Straggler.Why": 255, "Twins": fsm.MaxTwins,
 		"AdvanceAudit.From": 512, "AdvanceAudit.To": 512,
 		"Owners": fsm.MaxStagedResults, "LostCopy.Reference": 255, "SettleVolumes.Volumes": fsm.MaxSettled,

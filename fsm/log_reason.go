@@ -341,6 +341,8 @@ const (
 	StepMovedOn       Reason = "step_moved_on"
 	StepAttemptsLost  Reason = "step_attempts_lost"
 	StepWithoutMember Reason = "step_without_member"
+	FailoverNeeded    Reason = "failover_needed"
+	FenceRepeated     Reason = "fence_repeated"
 	ListNeeded        Reason = "list_needed"
 	ServersTooMany    Reason = "servers_too_many"
 	ServersBehind     Reason = "servers_behind"

@@ -61,6 +61,7 @@ const (
 	guardsRestores     rule = 5 // a restore needs the same encryption format, and its failure says whether it has written
 	fencesOneSite      rule = 5 // no policy opens a run while another site is fenced
 	rechecksReplicas   rule = 5 // the faulty replicas of a policy are drilled again
+	retriesSteps       rule = 5 // see run_retry.go and run_auto_fence_age.go
 )
 
 // has reports whether a rule applies.

@@ -34,7 +34,7 @@ func (s *State) advance(r *Run, m Meta) bool {
 		case st.Kind == StepFailover && st.State == StepRunning && s.endFailoverStep(r, st, m):
 		case st.State == StepFailed && st.Kind.tests() && r.Outcome == "":
 			r.Outcome, r.Error = RunFailed, st.Error
-		case st.SkippedBy != "" && st.State.active() && !st.busy(): // see AbandonDrill
+		case st.SkippedBy != "" && st.State.active() && !st.busy(): // see AbandonDrill and SkipStep
 			st.enter(StepSkipped, r.CleanUpError(), m)
 		case !r.wants(st) && !st.busy() && (st.State == StepWaiting || st.State.active()):
 			st.enter(StepCancelled, nil, m)
@@ -65,6 +65,9 @@ func (r *Run) wants(st *Step) bool {
 	if r.Drill != nil {
 		return r.drillWants(st)
 	}
+	if st.SkippedBy != "" {
+		return false
+	}
 	return r.Outcome == "" || st.Kind == StepStart && r.Halted
 }
 
@@ -72,7 +75,7 @@ func (r *Run) derivedState() RunState {
 	failed, waiting := false, false
 	for i := range r.Steps {
 		st := &r.Steps[i]
-		if st.State.active() {
+		if st.State.active() || (st.inBackoff() && r.wants(st)) {
 			return RunRunning
 		}
 		failed = failed || st.State == StepFailed && r.wants(st) && r.Drill == nil // a drill waits for no operator
@@ -149,16 +152,20 @@ func (s *State) beginStep(r *Run, st *Step, m Meta) {
 
 func (s *State) beginFailoverStep(r *Run, st *Step, m Meta) {
 	request := RequestFailover{
-		ID: r.ID, Cluster: r.Cluster, Target: r.Target, Mode: r.Mode, Reason: r.Reason, RequestedBy: r.RequestedBy, Contact: r.Contact,
+		ID: r.nextFailoverID(st), Cluster: r.Cluster, Target: r.Target, Mode: r.Mode,
+		Reason: r.Reason, RequestedBy: r.RequestedBy, Contact: r.Contact,
+	}
+	if st.BegunTerm != m.Term {
+		s.markBegun(st, m)
 	}
 	cl, _ := s.clusters.Get(r.Cluster)
 	if err := cmp.Or(request.admit(s, cl), s.refuseAlone(r)); err != nil {
 		why, _ := errors.AsType[*Refusal](err)
-		r.fail(st, why, m)
+		s.failFailoverStep(r, st, why, m)
 		return
 	}
 	request.begin(s, cl, m)
-	r.Failover = r.ID
+	r.Failover = request.ID
 	st.enter(StepRunning, nil, m)
 }
 
@@ -172,13 +179,24 @@ func (s *State) endFailoverStep(r *Run, st *Step, m Meta) bool {
 		r.Halted = false
 		st.enter(StepDone, nil, m)
 	default:
-		r.fail(st, refuse(ErrConflict, RunWithoutSwitch, f.Phase).because(f.Error), m)
+		why := refuse(ErrConflict, RunWithoutSwitch, f.Phase).because(f.Error)
+		if f.Phase != Failed { // a retry would overrule the operator who has aborted it
+			r.fail(why)
+		}
+		s.failFailoverStep(r, st, why, m)
 	}
 	return true
 }
 
-func (r *Run) fail(st *Step, why *Refusal, m Meta) {
-	st.enter(StepFailed, why, m)
+// failFailoverStep fails the whole run, unless the failover is retried.
+func (s *State) failFailoverStep(r *Run, st *Step, why *Refusal, m Meta) {
+	s.failStep(r, st, why, m)
+	if !st.inBackoff() {
+		r.fail(why)
+	}
+}
+
+func (r *Run) fail(why *Refusal) {
 	if r.Outcome == "" {
 		r.Outcome, r.Error = RunFailed, why
 	}

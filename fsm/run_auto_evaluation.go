@@ -32,6 +32,9 @@ type AutoVerdict struct {
 	Version  uint64      `cbor:"4,keyasint,omitempty"`             // of the policy
 	Term     uint64      `cbor:"5,keyasint,omitempty"`
 	At       Time        `cbor:"6,keyasint,omitempty"` // on the leader's clock
+
+	// Clocks tell the same moment on the clocks of some members.
+	Clocks []ClockReading `cbor:"12,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Like reports whether two evaluations differ only in their figures and their leader.
@@ -97,8 +100,7 @@ const maxAutoHistory = 32
 //	AutoFencing   renew the approval to retry    nothing, so the approval expires
 //	AutoFenced    release the named cluster      release the named cluster
 //
-// A fence that is too old overrides the last two rows: the policy gives up the clusters that still
-// wait. See [State.FenceLapsed].
+// A fence that is too old releases no cluster. See [JudgeAuto.FenceExpired].
 type JudgeAuto struct {
 	Name    string      `cbor:"1,keyasint,omitempty"`
 	Verdict AutoVerdict `cbor:"2,keyasint,omitzero"`
@@ -139,8 +141,8 @@ func (c JudgeAuto) takeAction(s *State, p *AutoPolicy, m Meta) error {
 	acting := c.Verdict.State == AutoActing
 	fenceBegun := c.Stage == AutoFencing || c.Stage == AutoFenced
 	switch {
-	case fenceBegun && s.FenceLapsed(p.Name, m.At):
-		s.abandonLapsedFence(p, m)
+	case fenceBegun && c.fenceExpiredAt(s, m.At):
+		s.expireFence(p, m)
 	case c.Stage == AutoFenced:
 		return c.releaseCluster(s, p, m)
 	case c.Stage == AutoOpened && !acting:
@@ -170,6 +172,7 @@ func (c JudgeAuto) recordChange(s *State, p *AutoPolicy, m Meta) {
 	decidesOutage := result.State == AutoRefused || result.State == AutoDue || result.State == AutoActing
 	if decidesOutage && result.State != p.Verdict.State {
 		result.Contacts = nil
+		result.Clocks = nil
 		kept := p.History[:min(len(p.History), maxAutoHistory-1)]
 		p.History = slices.Concat([]AutoVerdict{result}, kept)
 	}

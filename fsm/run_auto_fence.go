@@ -30,6 +30,9 @@ type RunAuto struct {
 	Term     uint64      `cbor:"4,keyasint,omitempty" json:"term"`
 	JudgedAt Time        `cbor:"5,keyasint,omitempty" json:"judged_at"`
 	Released bool        `cbor:"6,keyasint,omitempty" json:"released"` // the site is fenced, and the leader has let the failover begin
+
+	// Clocks are from the last evaluation before any fence hook had succeeded, so no hook is older.
+	Clocks []ClockReading `cbor:"12,keyasint,omitempty" json:"-" since:"5"`
 }
 
 // AutoStage is how far a policy is with its run.
@@ -56,7 +59,7 @@ func (s *State) AutoStage(name string) AutoStage {
 		return AutoIdle
 	case !r.anyFence(func(st Step) bool { return !st.State.passed() }): //mutant:promoted-before-the-fence
 		return AutoFenced
-	case r.anyFence(func(st Step) bool { return st.lastBegunAt() != 0 || st.State == StepFailed }):
+	case r.anyFence(func(st Step) bool { return st.lastBegunAt() != 0 || st.State == StepFailed || st.Retries > 0 }):
 		return AutoFencing
 	}
 	return AutoOpened
@@ -78,12 +81,13 @@ func (st *Step) lastBegunAt() Time {
 	return last
 }
 
-// FenceLapsed reports whether a fence of a policy is too old for a failover.
+// FenceLapsed reports whether a fence of a policy is too old for a failover, by the rule of log format 4,
+// which trusts the clocks of all leaders. Use [JudgeAuto.FenceExpired].
 func (s *State) FenceLapsed(name string, now Time) bool {
 	p, _ := s.AutoPolicy(name)
 	r, _ := s.Run(p.Run)
 	return r.anyFence(func(st Step) bool {
-		return st.State.passed() && now.Sub(st.lastBegunAt()) > autoFenceLasts //mutant:fence-lasts-for-ever
+		return st.State.passed() && now.Sub(st.lastBegunAt()) > autoFenceLasts
 	})
 }
 
@@ -94,15 +98,19 @@ func (s *State) Fences(cluster string) []Step { return s.programs(cluster, StepF
 func (r *Run) awaitsRelease() bool { return r.Auto != nil && !r.Auto.Released }
 
 // FencePending reports whether a policy's fence is about to begin, while no instance is known to be off.
-// That includes the retry of a fence that has failed or was interrupted, because it may have done nothing.
+// That includes every repetition of a hook, because the site may have become healthy since the last attempt.
 func (r *Run) FencePending() bool {
 	if !r.awaitsRelease() {
 		return false
 	}
-	aboutToBegin := r.anyFence(func(st Step) bool { return st.State == StepDue || st.State == StepAssigned })
-	partlyDone := r.anyFence(func(st Step) bool { return st.State.passed() })
-	return aboutToBegin && !partlyDone
+	return r.anyFence(func(st Step) bool {
+		aboutToBegin := st.State == StepDue || st.State == StepAssigned || (st.inBackoff() && r.wants(&st))
+		repeated := st.Retries > 0 || st.BegunTerm != 0
+		return aboutToBegin && (repeated || !r.partlyFenced())
+	})
 }
+
+func (r *Run) partlyFenced() bool { return r.anyFence(func(st Step) bool { return st.State.passed() }) }
 
 // awaitsFenceApproval reports whether the current leader must evaluate the policy again before a fence
 // begins. An entry can commit long after it was proposed, when the site is back.
@@ -123,6 +131,9 @@ func (c JudgeAuto) renewFenceApproval(s *State, p *AutoPolicy, m Meta) {
 	r.Auto = new(*r.Auto) // copies of the state share the old record
 	r.Auto.Term = c.Verdict.Term
 	r.Auto.JudgedAt = c.Verdict.At
+	if !r.partlyFenced() {
+		r.Auto.Clocks = c.Verdict.Clocks
+	}
 	s.putRun(&r, m)
 }
 
@@ -145,6 +156,7 @@ func (c JudgeAuto) openFenceRun(s *State, p *AutoPolicy, m Meta) error {
 		Checks:   c.Verdict.Checks,
 		Term:     c.Verdict.Term,
 		JudgedAt: c.Verdict.At,
+		Clocks:   c.Verdict.Clocks,
 	}
 	r.Steps = slices.Concat(fences, r.Steps)
 	s.addRun(r, m)

@@ -1,10 +1,13 @@
 package fsm
 
+import "math/bits"
+
 // What happened in a run. Its other events are named after each [RunState].
 const (
 	EventStepDone    = "step_done"
 	EventStepFailed  = "step_failed"
 	EventStepSkipped = "step_skipped"
+	EventStepWaiting = "step_waiting" // a running step waits for a fault to end
 )
 
 // RunEvent is what an event says about a run. It counts servers and does not list them, because
@@ -22,15 +25,32 @@ type RunEvent struct {
 func (s *State) recordRun(r *Run, m Meta) {
 	old, _ := s.Run(r.ID)
 	for i, st := range r.Steps {
-		ended := st.State == StepDone || st.State == StepFailed || st.State == StepSkipped
-		if ended && (i >= len(old.Steps) || old.Steps[i].State != st.State) {
+		var before Step
+		if i < len(old.Steps) {
+			before = old.Steps[i]
+		}
+		if what := st.eventSince(&before); what != "" {
 			st.Attempts = st.Attempts[max(len(st.Attempts)-1, 0):]
-			s.addRunEvent(r, "step_"+string(st.State), &st, m)
+			s.addRunEvent(r, what, &st, m)
 		}
 	}
 	if old.State != r.State {
 		s.addRunEvent(r, string(r.State), nil, m)
 	}
+}
+
+// eventSince returns the event for a change of the step, or "".
+func (st *Step) eventSince(before *Step) string {
+	ended := st.State == StepDone || st.State == StepFailed || st.State == StepSkipped
+	switch {
+	case st.inBackoff() && bits.OnesCount64(st.Retries) > 1: // endless retries must not displace other events
+		return ""
+	case ended && st.State != before.State:
+		return "step_" + string(st.State)
+	case st.Fault != nil && before.Fault == nil:
+		return EventStepWaiting
+	}
+	return ""
 }
 
 func (s *State) addRunEvent(r *Run, what string, st *Step, m Meta) {

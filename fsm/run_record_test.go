@@ -100,7 +100,7 @@ func (l *log) failsStep(name string) {
 // runSwitches completes the failover of the last run.
 func (l *log) runSwitches() {
 	l.tb.Helper()
-	id := l.lastRun().ID
+	id := l.lastRun().Failover
 	l.assign(id, n1)
 	l.claim(id)
 	l.do(l.completed(id, 0))

@@ -109,6 +109,9 @@ type ReportServers struct {
 	// For names another run whose servers a move has taken along. Unless that [State.Shares] them,
 	// the report has no effect, which the member must check before it acts.
 	For string `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4"`
+
+	// Fault says what the step waits for, or is empty. Each report without For replaces [Step.Fault].
+	Fault string `cbor:"4,keyasint,omitempty" json:",omitempty" since:"5" chars:"1024"`
 }
 
 func (c ReportServers) service() string { return c.Task.Host }
@@ -127,6 +130,8 @@ func (c ReportServers) apply(s *State, m Meta) error {
 		}
 		other, _ := s.runs.Get(c.For)
 		r = other.edit()
+	} else {
+		st.reportFault(c.Fault)
 	}
 	r.Servers = slices.Clone(r.Servers)
 	for _, v := range c.Servers {

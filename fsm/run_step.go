@@ -73,7 +73,7 @@ type Step struct {
 	State      StepState     `cbor:"3,keyasint,omitempty" json:"state,omitempty"`
 	Attempt    uint64        `cbor:"4,keyasint,omitempty" json:"attempt,omitempty"`  // grows with every AssignStep that names a member
 	Host       string        `cbor:"5,keyasint,omitempty" json:"host,omitempty"`     // the member of that attempt
-	Tries      uint64        `cbor:"6,keyasint,omitempty" json:"tries,omitempty"`    // attempts since an operator last asked for the step
+	Tries      uint64        `cbor:"6,keyasint,omitempty" json:"tries,omitempty"`    // attempts since the step was last retried
 	Attempts   []StepAttempt `cbor:"7,keyasint,omitempty" json:"attempts,omitempty"` // the last ones
 	Message    string        `cbor:"8,keyasint,omitempty" json:"message,omitempty"`  // what it said when it succeeded
 	Error      *Refusal      `cbor:"9,keyasint,omitempty" json:"error,omitempty"`    // why it has failed
@@ -87,6 +87,18 @@ type Step struct {
 	// leader's own clock, and cannot be compared with any other time.
 	SeenAt   Time   `cbor:"15,keyasint,omitempty" json:"-"`
 	SeenTerm uint64 `cbor:"16,keyasint,omitempty" json:"-"`
+
+	// Repeatable is [StepOffer.Repeatable].
+	Repeatable bool `cbor:"17,keyasint,omitempty" json:"repeatable,omitempty" since:"5"`
+	// Retries counts the automatic retries, including one that is scheduled. A failure without a retry resets it.
+	Retries uint64 `cbor:"18,keyasint,omitempty" json:"retries,omitempty" since:"5"`
+	// Fault is what the step waits out without an operator. It is nil once the step has ended for good.
+	Fault *Refusal `cbor:"19,keyasint,omitempty" json:"fault,omitempty" since:"5"`
+
+	// BegunAt is when the step was last claimed or skipped, on the clock of the leader of BegunTerm. For the
+	// failover step, it is when that leader first began a failover.
+	BegunAt   Time   `cbor:"20,keyasint,omitempty" json:"-" since:"5"`
+	BegunTerm uint64 `cbor:"21,keyasint,omitempty" json:"-" since:"5"`
 }
 
 // StepEnd is how an attempt at a step has ended.
@@ -119,6 +131,9 @@ func builtIn(kind StepKind) Step { return Step{Name: string(kind), Kind: kind, S
 func (st *Step) enter(state StepState, why *Refusal, m Meta) {
 	st.State, st.Error, st.ChangedAt, st.FinishedAt = state, why, m.At, 0
 	st.SeenTerm, st.SeenAt = 0, 0
+	if !st.unfinished() {
+		st.Fault = nil
+	}
 	if st.StartedAt == 0 && state.active() {
 		st.StartedAt = m.At
 	}
@@ -211,6 +226,7 @@ func (c ClaimStep) apply(s *State, m Meta) error {
 		return c.Task.stale()
 	}
 	st.enter(StepRunning, nil, m)
+	s.markBegun(st, m)
 	r.Halted = r.Halted || st.Kind == StepStop
 	s.putRun(r, m)
 	return nil
@@ -234,15 +250,15 @@ func (c EndStep) apply(s *State, m Meta) error {
 		return err
 	}
 	switch unmet := r.unmet(st.Kind); {
-	case c.Interrupted, c.Failed && !r.wants(st):
+	case c.Interrupted, c.Failed && !r.wants(st), r.Drill == nil && st.SkippedBy != "":
 		st.enter(StepDue, nil, m)
 	case c.Failed && st.Kind.patient(): //mutant:failed-clean-up-is-final
 		st.enter(StepFailed, refuse(ErrConflict, StepError, c.Message), m) // for the record of the attempt
 		st.enter(StepDue, st.Error, m)
 	case c.Failed:
-		st.enter(StepFailed, refuse(ErrConflict, StepError, c.Message), m)
+		s.failStep(r, st, refuse(ErrConflict, StepError, c.Message), m)
 	case unmet != nil:
-		st.enter(StepFailed, unmet, m)
+		s.failStep(r, st, unmet, m)
 	default:
 		st.enter(StepDone, nil, m)
 		st.Message = c.Message

@@ -7,7 +7,13 @@ type StepOffer struct {
 	Name    string   `cbor:"1,keyasint,omitempty"`
 	Kind    StepKind `cbor:"2,keyasint,omitempty"`
 	Missing bool     `cbor:"3,keyasint,omitempty"` // the node cannot execute the program
+
+	// Repeatable lets a run retry the program after a failure. It applies only to [StepAfter].
+	Repeatable bool `cbor:"4,keyasint,omitempty" json:",omitempty" since:"5"`
 }
+
+// Describes reports whether the offer is for the program of a step.
+func (o StepOffer) Describes(st *Step) bool { return o.Name == st.Name && o.Kind == st.Kind }
 
 // Offer is what a member can do in the runs of its cluster.
 type Offer struct {
@@ -22,7 +28,10 @@ func (o Offer) Equal(other Offer) bool {
 
 // Runs reports whether a member with this offer can run a step.
 func (o Offer) Runs(st *Step) bool {
-	return o.Nova && st.Kind.needsNova() || slices.Contains(o.Steps, StepOffer{Name: st.Name, Kind: st.Kind})
+	if st.Kind.needsNova() {
+		return o.Nova
+	}
+	return slices.ContainsFunc(o.Steps, func(offer StepOffer) bool { return offer.Describes(st) && !offer.Missing })
 }
 
 // runsStep reports whether a member has what a step needs.
@@ -119,7 +128,7 @@ func (s *State) MissingSteps(cluster string) (all []MissingStep) {
 }
 
 // programs returns the steps of one kind that any member has. A step that earlier members lack
-// goes before the next one that its own member has.
+// goes before the next one that its own member has. A step is repeatable if all its members say so.
 func (s *State) programs(cluster string, kind StepKind) (steps []Step) {
 	for svc := range s.Members(cluster) {
 		at := len(steps)
@@ -129,8 +138,10 @@ func (s *State) programs(cluster string, kind StepKind) (steps []Step) {
 			}
 			if known := slices.IndexFunc(steps, func(st Step) bool { return st.Name == o.Name }); known >= 0 {
 				at = known
+				steps[at].Repeatable = steps[at].Repeatable && o.Repeatable
 			} else {
-				steps = slices.Insert(steps, at, Step{Name: o.Name, Kind: kind, State: StepWaiting})
+				step := Step{Name: o.Name, Kind: kind, State: StepWaiting, Repeatable: o.Repeatable && kind == StepAfter}
+				steps = slices.Insert(steps, at, step)
 			}
 		}
 	}

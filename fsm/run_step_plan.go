@@ -15,6 +15,7 @@ const (
 
 // AssignStep ends the attempt that the leader saw, and gives the step to a member. Without one the
 // step is due again, or fails with Error. It loses against a claim that the leader has not seen.
+// For a failed step, it starts or ends the backoff before an automatic retry.
 type AssignStep struct {
 	Task  StepTask  `cbor:"1,keyasint,omitempty"` // as the leader saw it
 	State StepState `cbor:"2,keyasint,omitempty"` // as the leader saw it
@@ -25,6 +26,9 @@ type AssignStep struct {
 }
 
 func (c AssignStep) apply(s *State, m Meta) error {
+	if c.State == StepFailed && s.has(retriesSteps) {
+		return c.applyRetry(s, m)
+	}
 	r, st, err := s.editStep(c.Task, c.State)
 	if err != nil {
 		return err
@@ -35,7 +39,7 @@ func (c AssignStep) apply(s *State, m Meta) error {
 	st.enter(StepDue, nil, m)
 	switch {
 	case c.Error != nil:
-		st.enter(StepFailed, c.Error, m)
+		s.failStep(r, st, c.Error, m)
 	case c.To != "":
 		st.enter(StepAssigned, nil, m)
 		st.Attempt, st.Tries, st.Host = st.Attempt+1, st.Tries+1, c.To
@@ -62,6 +66,12 @@ func (s *State) planRuns(cl *Cluster, o Observation) Command {
 
 func (s *State) planStep(r *Run, i int, o Observation) Command {
 	st := &r.Steps[i]
+	if st.inBackoff() {
+		return r.planRetry(i, o)
+	}
+	if st.State == StepDue && r.fenceApprovalRevoked() {
+		return nil // a member would repeat its claim in vain for as long as the site works
+	}
 	timed, late := st.SeenTerm == o.Term, st.late(o)
 	if !st.State.active() || st.Kind == StepFailover || s.hasItsMember(st, o) || s.awaitsTurn(r, st) {
 		return nil

@@ -79,6 +79,9 @@ type RunStep struct {
 	StartedAt  time.Time     `json:"started_at,omitzero"`
 	FinishedAt time.Time     `json:"finished_at,omitzero"`
 	Attempts   []StepAttempt `json:"attempts,omitempty"` // the last ones
+
+	Retries  uint64 `json:"retries,omitempty"`   // automatic ones, including one that is scheduled
+	WaitsFor string `json:"waits_for,omitempty"` // the fault after whose end the step continues by itself
 }
 
 // StepAttempt is one assignment of a step to a member.

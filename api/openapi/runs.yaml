@@ -87,6 +87,8 @@ components:
         started_at?: instant
         finished_at?: instant
         attempts?: [step_attempt]
+        retries?: {is: number, description: "Automatic retries, including one that is scheduled."}
+        waits_for?: {is: text, description: The fault after whose end the step continues by itself.}
     step_attempt:
       description: One assignment of a step to a member.
       record:

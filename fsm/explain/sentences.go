@@ -359,6 +359,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.StepWithoutMember: `no member that is up can run step "{1}": fix what lockstep doctor says about its program, or start a node that has it, or openstack.nova for instances, then type: lockstep run retry {2}`,
 	fsm.ListNeeded:        "a planned failover cannot stop instances without their list, so they would lose writes: retry the step, or type: lockstep run cancel {value}",
 	fsm.ServersTooMany:    "a run can have at most {1 instance}: fail over without --servers, and move them with Nova",
+	fsm.FailoverNeeded:    "run {value} cannot continue without its failover; to give up, type: lockstep run cancel {value}",
+	fsm.FenceRepeated:     "the fence may be more than {1} minutes old, so it must run again before the failover",
 	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRun + "{3}",
 
 	// Copies.

@@ -23,7 +23,7 @@ import (
 //	fenced         untilPromoted, for each cluster    fail that one over    that cluster waits
 //
 // No check interrupts a running hook. Once one hook has succeeded or was skipped, instances may be off,
-// so the remaining hooks and their retries wait for no check: see [fsm.Run.FencePending].
+// so the first attempt at each remaining hook waits for no check: see [fsm.Run.FencePending].
 //
 // This file only evaluates. [fsm.JudgeAuto] commits the result, and takes the action.
 
@@ -40,7 +40,7 @@ func policyChecks() []policyCheck {
 	return []policyCheck{
 		{policyCheckArmed, (*policyCluster).checkArmed, beforeFence},
 		{policyCheckRequest, (*policyCluster).checkFailoverPossible, untilPromoted},
-		{"heard", (*policyCluster).checkQuorum, beforeFence},
+		{"heard", (*policyCluster).checkQuorum, untilFenced},
 		{"silent", (*policyCluster).checkSiteUnreachable, untilFenced},
 		{policyCheckTarget, (*policyCluster).checkTargetReachable, untilPromoted},
 		{"driver", (*policyCluster).checkHeartbeatsWorked, beforeFence},
@@ -66,7 +66,7 @@ type checkScope uint8
 
 const (
 	beforeFence   checkScope = iota // until the first attempt to fence begins
-	untilFenced                     // also before a retry, until one hook has succeeded or was skipped
+	untilFenced                     // also before each retry of a hook
 	untilPromoted                   // also after the fence, when the instances are already off
 	prerequisite                    // like beforeFence, and also to arm the policy; the mode "advise" ignores it
 )

@@ -55,6 +55,9 @@ type ProbeReport struct {
 	HeartbeatInterval time.Duration `json:"every"`   // 0 if the member sees no heartbeats
 
 	HasComputeHost bool `json:"hosts_left"` // Nova responds, and has a compute host at the target
+
+	// ProbedAt is the end of the last probe. It is only compared with other times of the same member.
+	ProbedAt fsm.Time `json:"probed_at,omitempty"`
 }
 
 // probeReports are the reports of all members about one cluster at its current site.

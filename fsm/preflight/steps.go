@@ -29,7 +29,7 @@ func (s subject) checkSteps() Finding {
 			if s.Live[svc.Host] && svc.Offer.Runs(&st) {
 				able = true
 			}
-			if slices.Contains(svc.Offer.Steps, fsm.StepOffer{Name: st.Name, Kind: st.Kind, Missing: true}) {
+			if slices.ContainsFunc(svc.Offer.Steps, func(o fsm.StepOffer) bool { return o.Describes(&st) && o.Missing }) {
 				found.Missing = append(found.Missing, svc.Host)
 			}
 		}

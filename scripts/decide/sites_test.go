@@ -168,10 +168,9 @@ func TestOnlyALostSiteFailsOver(t *testing.T) {
 
 	s.must(os.WriteFile(s.path("bmc-password"), []byte("wrong"), 0o600))
 	s.Nodes[home-1].Kill()
-	_, run, _ := strings.Cut(s.await("auto show", "the fence has failed"), "Its last run: lockstep run show ")
+	s.await("status", "is retrying step")
 	s.nothingHasMoved()
 	s.must(os.WriteFile(s.path("bmc-password"), []byte("secret\n"), 0o600))
-	s.await("run retry --wait "+strings.Fields(run)[0], "")
 	if s.await("failovers export latest", "has been unreachable from every member"); s.hostIsOn() {
 		t.Error("the host is on")
 	}

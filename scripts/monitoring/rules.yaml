@@ -196,6 +196,13 @@ groups:
         annotations:
           summary: "A run of cluster {{ $labels.cluster }} has stopped at a failed step, and instances may be down. lockstep run list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
+      - alert: LockstepRunWaiting
+        expr: 'max by (job, cluster) (lockstep_run_waiting) == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A run of cluster {{ $labels.cluster }} is retrying a step, and instances may be down. lockstep status names the fault."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-keeps-retrying
       - alert: LockstepRunSlow
         expr: 'max by (job, cluster) (lockstep_run{state="running"}) == 1'
         for: 30m

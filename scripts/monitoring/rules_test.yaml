@@ -475,6 +475,19 @@ tests:
             exp_annotations:
               summary: "A run of cluster prod@files has stopped at a failed step, and instances may be down. lockstep run list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
+  - name: LockstepRunWaiting
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_run_waiting{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: LockstepRunWaiting}
+      - eval_time: 13m
+        alertname: LockstepRunWaiting
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A run of cluster prod@files is retrying a step, and instances may be down. lockstep status names the fault."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-keeps-retrying
   - name: LockstepRunSlow
     interval: 1m
     input_series:

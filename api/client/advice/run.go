@@ -18,6 +18,9 @@ func Run(r client.Run) Sentence {
 	name := "The run of " + r.Cluster
 	switch r.State {
 	case client.RunRunning:
+		if step, waiting := waitingStep(r); waiting {
+			return say(Warn, "%s is retrying step %s.", name, step.Name).with(step.WaitsFor)
+		}
 		return say(Busy, "%s is %s.", name, currentActivity(r))
 	case client.RunStopped:
 		return say(Bad, "%s has stopped%s.", name, stoppedAt(r)).with(r.Error)
@@ -84,6 +87,9 @@ func RunStep(s client.RunStep) Sentence {
 	if s.Attempt > 1 {
 		where = join(", ", where, fmt.Sprintf("attempt %d", s.Attempt))
 	}
+	if s.WaitsFor != "" {
+		where = join(", ", where, "retrying")
+	}
 	if s.SkippedBy != "" {
 		where = "by " + s.SkippedBy
 	}
@@ -93,15 +99,18 @@ func RunStep(s client.RunStep) Sentence {
 		client.StepFailed:  Bad,
 		client.StepSkipped: Warn,
 	}
-	return Sentence{Level: levels[s.State], Text: s.State, More: join(": ", where, s.Message)}
+	return Sentence{Level: levels[s.State], Text: s.State, More: join(": ", where, cmp.Or(s.Message, s.WaitsFor))}
 }
 
 // RunSteps returns what a run needs from an operator, if it is the newest of its cluster.
 func RunSteps(r client.Run) []Step {
 	n := Unfollowed(r)
+	step, waiting := waitingStep(r)
 	switch {
 	case r.Drill != nil:
 		return drillSteps(r)
+	case waiting:
+		return waitingRunSteps(r, step)
 	case r.State == client.RunRunning:
 		return []Step{{
 			Level:   Busy,
@@ -123,6 +132,38 @@ func RunSteps(r client.Run) []Step {
 	return nil
 }
 
+// waitingStep returns the first step that waits for a fault to end.
+func waitingStep(r client.Run) (client.RunStep, bool) {
+	for _, s := range r.Steps {
+		if s.WaitsFor != "" && r.State == client.RunRunning {
+			return s, true
+		}
+	}
+	return client.RunStep{}, false
+}
+
+// waitingRunSteps lists the options for a run that retries a step by itself.
+func waitingRunSteps(r client.Run, waiting client.RunStep) []Step {
+	steps := []Step{{
+		Level:   Bad,
+		Problem: "a run of " + r.Cluster + " is retrying step " + waiting.Name + ": " + waiting.WaitsFor,
+		Action:  "fix the cause, and the run continues by itself",
+		Command: "lockstep run watch " + r.ID,
+	}}
+	if waiting.Retries > 0 && waiting.Stage != client.StageFailover {
+		steps = append(steps, skipStep(r, waiting))
+	}
+	return append(steps, followUp("or give up the run", "lockstep run cancel "+r.ID+" --wait"))
+}
+
+func skipStep(r client.Run, failed client.RunStep) Step {
+	action := "or continue without step " + failed.Name
+	if failed.Stage == client.StageFence {
+		action = "or power off its hosts yourself, and continue without step " + failed.Name
+	}
+	return followUp(action, "lockstep run skip "+r.ID+" --wait")
+}
+
 // stoppedRunSteps lists the options for a stopped run, the safest first: retry, replace, skip, cancel.
 func stoppedRunSteps(r client.Run) []Step {
 	failed, _ := Culprit(r)
@@ -130,11 +171,7 @@ func stoppedRunSteps(r client.Run) []Step {
 
 	// A planned failover cannot do without its list of instances.
 	if Switched(r) || failed.Stage != client.StageList {
-		action := "or continue without step " + failed.Name
-		if failed.Stage == client.StageFence {
-			action = "or power off its hosts yourself, and continue without step " + failed.Name
-		}
-		steps = append(steps, followUp(action, "lockstep run skip "+r.ID+" --wait"))
+		steps = append(steps, skipStep(r, failed))
 	}
 
 	// A run that is restarting its instances has given up the failover already.
@@ -299,7 +336,9 @@ func Took(s client.RunStep) string {
 // Culprit returns the failed step to which a skip applies. That is the first one, unless the run has given up
 // and failed to restart its instances.
 func Culprit(r client.Run) (client.RunStep, bool) {
-	failed := StepsIn(r, client.StepFailed)
+	failed := filter(r.Steps, func(s client.RunStep) bool {
+		return s.State == client.StepFailed || (s.Retries > 0 && s.WaitsFor != "")
+	})
 	if len(failed) == 0 {
 		return client.RunStep{}, false
 	}

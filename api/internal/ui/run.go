@@ -17,7 +17,7 @@ type progress struct {
 	client.Run
 
 	Rows     serverRows
-	Failed   client.RunStep // that a skip would pass; it has no name unless the run has stopped
+	Failed   client.RunStep // that a skip would pass; it has no name unless the run has stopped, or retries it
 	Switched bool
 	MaySteer bool
 }
@@ -28,8 +28,9 @@ func showRun(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, faultOf(err)
 	}
 	p := progress{Run: r, Rows: movedRows(r), Switched: advice.Switched(r), MaySteer: !r.Finished() && x.Allowed("lockstep:runs:update") == nil}
-	if r.State == client.RunStopped {
-		p.Failed, _ = advice.Culprit(r)
+	failed, _ := advice.Culprit(r)
+	if r.State == client.RunStopped || (failed.WaitsFor != "" && failed.Stage != client.StageFailover) {
+		p.Failed = failed
 	}
 	s := sheet{Title: "Run of " + r.Cluster, Here: root + "/failovers", Say: advice.Run(r)}
 	if f, ok := l.running[r.Cluster]; ok && f.ID == r.Failover && f.Phase != client.PhasePreparing {

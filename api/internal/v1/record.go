@@ -95,7 +95,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f),
 	}
-	if r, ok := t.Run(f.ID); ok {
+	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID
 	}
 	if f.Contact.LagKnown {

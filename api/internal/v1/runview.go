@@ -52,6 +52,10 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 		Message: cmp.Or(explain.Refusal(st.Error), st.Message), RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
 		StartedAt: st.StartedAt.Time(), FinishedAt: st.FinishedAt.Time(),
 	}
+	v.Retries = st.Retries
+	if r.Outcome == "" {
+		v.WaitsFor = explain.Refusal(st.Fault)
+	}
 	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
 	case begins && st.Kind == fsm.StepFence && r.FencePending():
 		v.State, v.Message = client.StepWaiting, "it begins only while the site is unreachable: see `lockstep auto show "+r.Auto.Policy+"`"

@@ -71,6 +71,13 @@ func (w *world) reach(stage fsm.AutoStage) {
 	}
 }
 
+func (w *world) failFenceOnce() {
+	w.Helper()
+	w.noFence = true
+	w.reach(fsm.AutoFencing)
+	w.noFence = false
+}
+
 func TestG22_APolicyEvaluatesAgainBeforeEachStep(t *testing.T) {
 	t.Parallel()
 	const nothing, fenced, all = "0 []", "1 []", "1 [c@first c@second]"
@@ -85,7 +92,8 @@ func TestG22_APolicyEvaluatesAgainBeforeEachStep(t *testing.T) {
 		"it returns before the fence":          {fsm.AutoOpened, (*world).heal, nothing},
 		"it returns after the fence":           {fsm.AutoFenced, (*world).heal, all},
 		"an operator cancels":                  {fsm.AutoOpened, func(w *world) { w.do(fsm.CancelRun{ID: w.policy().Run, By: "operator"}) }, nothing},
-		"the fence fails":                      {fsm.AutoOpened, func(w *world) { w.noFence = true }, fenced},
+		"the fence fails":                      {fsm.AutoOpened, func(w *world) { w.failFenceOnce() }, "2 [c@first c@second]"},
+		"it returns after a failed fence":      {fsm.AutoOpened, func(w *world) { w.failFenceOnce(); w.heal() }, fenced},
 		"the target is lost":                   {fsm.AutoFenced, func(w *world) { w.b.noTarget = true }, fenced},
 		"a member gets stuck before the fence": {fsm.AutoOpened, stick, nothing},
 		"a member gets stuck after the fence":  {fsm.AutoFenced, stick, "1 [c@first]"},
@@ -104,8 +112,7 @@ func TestG22_APolicyEvaluatesAgainBeforeEachStep(t *testing.T) {
 			}
 		}, nothing},
 		"a retry comes after its return": {fsm.AutoOpened, func(w *world) {
-			w.noFence = true
-			w.pass(timeout)
+			w.failFenceOnce()
 			w.heal()
 			w.pass(timeout)
 			w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
@@ -149,12 +156,12 @@ func TestAPolicySaysThatItsSiteIsBackAfterAFailedFence(t *testing.T) {
 	w.noFence = true
 	w.loseSite()
 	w.pass(3 * timeout)
-	w.is(fsm.AutoRefused, "the fence has failed")
+	w.is(fsm.AutoActing, "")
 	failed := w.policy().Verdict
 	w.heal()
 	w.pass(timeout)
 	w.is(fsm.AutoRefused, "answers again")
-	if back := w.policy().Verdict; !failed.StoppedAtFence() || failed.Fails("silent") || !back.StoppedAtFence() || !back.Fails("silent") {
+	if back := w.policy().Verdict; failed.StoppedAtFence() || failed.Fails("silent") || !back.StoppedAtFence() || !back.Fails("silent") {
 		t.Errorf("no screen can tell these apart: %+v and %+v", failed, back)
 	}
 	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})

@@ -40,6 +40,7 @@ func (e *Evaluator) Next(
 	cmd = newCommand(private, p, evaluation, runID)
 	cmd.Verdict.Term = term
 	cmd.Verdict.At = fsm.TimeOf(in.Now)
+	addClockReadings(private, p, cmd, in.Reports)
 	newTerm := term != e.previous.Term
 
 	// A leader that cannot reach the member at the target could never finish a failover.
@@ -91,6 +92,20 @@ func newCommand(state *fsm.State, p *fsm.AutoPolicy, e preflight.Evaluation, run
 	return cmd
 }
 
+// addClockReadings adds the time on the members' clocks, by which a later leader tells the age of the fence.
+func addClockReadings(state *fsm.State, p *fsm.AutoPolicy, cmd *fsm.JudgeAuto, reports []preflight.ProbeReport) {
+	const formatWithClocks = 5
+	if state.Format() < formatWithClocks {
+		return
+	}
+	for _, r := range reports {
+		if r.Cluster == p.Terms.Clusters[0] && r.ProbedAt != 0 && len(cmd.Verdict.Clocks) < fsm.MaxClockReadings {
+			now := fsm.TimeOf(r.ProbedAt.Time().Add(r.Age))
+			cmd.Verdict.Clocks = append(cmd.Verdict.Clocks, fsm.ClockReading{Host: r.Host, At: now})
+		}
+	}
+}
+
 // awaitsOwnFailover reports whether a policy has started all its failovers, and one is still running. The
 // result that started them stands: a new one would report that failover as a reason not to fail over.
 func awaitsOwnFailover(state *fsm.State, p *fsm.AutoPolicy) bool {
@@ -99,8 +114,9 @@ func awaitsOwnFailover(state *fsm.State, p *fsm.AutoPolicy) bool {
 	}
 	return slices.ContainsFunc(p.Terms.Clusters, func(cluster string) bool {
 		failover, running := state.Unfinished(cluster)
-		run, _ := state.Run(failover.ID)
-		return running && run.Auto != nil && run.Auto.Policy == p.Name
+		run, _ := state.OpenRun(cluster)
+		failingOver := (running && failover.ID == run.Failover) || run.RetriesFailover()
+		return failingOver && run.Auto != nil && run.Auto.Policy == p.Name
 	})
 }
 
@@ -110,8 +126,8 @@ func takesAction(state *fsm.State, p *fsm.AutoPolicy, cmd *fsm.JudgeAuto) bool {
 	switch {
 	case cmd.Stage == fsm.AutoIdle:
 		return acting // opens the run
-	case state.FenceLapsed(p.Name, cmd.Verdict.At):
-		return true // gives up the pending clusters
+	case cmd.FenceExpired(state):
+		return true // repeats the fence, or gives up the pending clusters
 	case cmd.Stage == fsm.AutoFenced:
 		return cmd.Release != "" // starts a failover
 	case !acting:

@@ -69,7 +69,7 @@ func (w *world) recoverFromOppositeFence() bool {
 // Each history has random faults, and then loses the site for good.
 func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 	t.Parallel()
-	var early, withdrawn, stopped, opposed int
+	var early, withdrawn, retried, opposed int
 	for seed := 0; seed < *histories && !t.Failed(); seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			w, dice := newWorld(t, []string{first, second}[:1+seed%4/3]...), rand.New(rand.NewPCG(uint64(seed), 0))
@@ -88,11 +88,8 @@ func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 			}
 			w.loseSite()
 			w.pass(3 * timeout)
-			if run, _ := w.state.Run(w.policy().Run); run.State == fsm.RunStopped {
-				stopped++
-				w.is(fsm.AutoRefused, "")
-				w.do(fsm.RetryRun{ID: run.ID, By: "operator"})
-				w.pass(timeout)
+			if run, _ := w.state.Run(w.policy().Run); len(run.Steps) > 0 && run.Steps[0].Retries > 0 {
+				retried++
 			}
 			if slices.Sort(w.failovers); !slices.Equal(w.failovers, w.clusters) {
 				t.Errorf("the failovers are %v: %+v", w.failovers, w.policy().Verdict)
@@ -104,9 +101,9 @@ func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d failed over amid faults, %d runs were withdrawn, %d stopped at the fence, %d fenced the other site",
-		early, withdrawn, stopped, opposed)
-	if early*withdrawn*stopped*opposed == 0 {
+	t.Logf("%d failed over amid faults, %d runs were withdrawn, %d retried the fence, %d fenced the other site",
+		early, withdrawn, retried, opposed)
+	if early*withdrawn*retried*opposed == 0 {
 		t.Error("the histories miss one of these")
 	}
 }

@@ -64,6 +64,7 @@ func (t *Tracker) Record(now time.Time, state *fsm.State, host, target string, p
 		}
 	}
 	t.probedAt = now
+	t.report.ProbedAt = fsm.TimeOf(now)
 	t.report.ResponseAge = ageOf(t.respondedAt, now)
 	t.report.RecoveryPointAge = ageOf(t.recoveryPoint, now)
 	t.report.HasComputeHost = probe.HasComputeHost

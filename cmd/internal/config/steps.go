@@ -16,6 +16,9 @@ type Step struct {
 	Exec     string        `yaml:"exec"`     // absolute path of the program
 	Timeout  time.Duration `yaml:"timeout"`  // 0: see [Step.EndsAfter]
 	Clusters []string      `yaml:"clusters"` // empty: all
+
+	// Repeatable lets a run retry an after hook until it succeeds.
+	Repeatable bool `yaml:"repeatable"`
 }
 
 // EndsAfter returns how long the program may run.
@@ -46,6 +49,7 @@ func (v *validation) steps(c Config) {
 		seen[s.Name] = s.Name != ""
 		v.check(slices.Contains(stages, s.When), field+".when", s.When, "one of "+strings.Join(stages, ", "))
 		v.check(filepath.IsAbs(s.Exec), field+".exec", s.Exec, "the absolute path of a program, without arguments")
+		v.check(!s.Repeatable || s.When == "after", field+".repeatable", "true", "false, unless the step has when: after")
 		v.duration(field+".timeout", s.EndsAfter(), time.Second, time.Hour)
 		for j, name := range s.Clusters {
 			// A witness runs no step, and may share this section with the other nodes.

@@ -19,6 +19,7 @@ func TestMistakesInStepsAreNamed(t *testing.T) {
 		"{name: dns, when: later, exec: /dns}":                  "one of before, fence, after",
 		"{name: dns, when: after, exec: dns}":                   "the absolute path",
 		"{name: dns, when: after, exec: /dns, timeout: -1s}":    "steps[0].timeout",
+		"{name: x, when: fence, exec: /x, repeatable: true}":    "steps[0].repeatable",
 		"{name: dns, when: after, exec: /dns, clusters: [dev]}": "backends: dev@files",
 	} {
 		if _, err := config.Parse("f", []byte(minimal+backend+"steps: ["+steps+"]")); !strings.Contains(fmt.Sprint(err), want) {

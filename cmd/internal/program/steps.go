@@ -47,7 +47,9 @@ func (s Steps) Offers(logger hclog.Logger) func() []fsm.StepOffer {
 				logger.Warn("this node cannot run all steps", "step", step.Name, "error", err)
 			}
 			last[i] = fmt.Sprint(err)
-			offers = append(offers, fsm.StepOffer{Name: step.Name, Kind: fsm.StepKind(step.When), Missing: err != nil})
+			offers = append(offers, fsm.StepOffer{
+				Name: step.Name, Kind: fsm.StepKind(step.When), Missing: err != nil, Repeatable: step.Repeatable,
+			})
 		}
 		return offers
 	}

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -12,6 +13,8 @@ const (
 	lookEvery = 2 * time.Second
 	// formatWithRuns is the first log format that has runs.
 	formatWithRuns = 3
+	// formatWithRetries is the first that has repeatable steps.
+	formatWithRetries = 5
 )
 
 // announce keeps the member's offer in the state true until ctx ends.
@@ -33,6 +36,9 @@ func (m *Member) announce(ctx context.Context) {
 func (m *Member) record(ctx context.Context, offer fsm.Offer) <-chan struct{} {
 	var known, possible bool
 	changed := m.Log.ViewFor(m.Host, func(s *fsm.State) {
+		if s.Format() < formatWithRetries {
+			offer = withoutRetries(offer)
+		}
 		svc, registered := s.Service(m.Host)
 		known, possible = svc.Offer.Equal(offer), registered && s.Format() >= formatWithRuns
 	})
@@ -46,4 +52,12 @@ func (m *Member) record(ctx context.Context, offer fsm.Offer) <-chan struct{} {
 		m.Logger.Debug("steps not announced yet", "error", err)
 	}
 	return nil
+}
+
+func withoutRetries(offer fsm.Offer) fsm.Offer {
+	offer.Steps = slices.Clone(offer.Steps)
+	for i := range offer.Steps {
+		offer.Steps[i].Repeatable = false
+	}
+	return offer
 }

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -56,7 +57,7 @@ func progressOf(number uint64, e *fsm.RunEvent) progress {
 		Number: number, Cluster: r.Cluster, ID: r.ID, State: r.State, Target: r.Target, RequestedBy: r.RequestedBy, Error: explain.Refusal(r.Error),
 	}
 	if e.Step != nil {
-		p.Step, p.Error = e.Step.Name, explain.Refusal(e.Step.Error)
+		p.Step, p.Error = e.Step.Name, explain.Refusal(cmp.Or(e.Step.Error, e.Step.Fault))
 	}
 	return p
 }
@@ -168,7 +169,7 @@ func priority(e *fsm.Event) string {
 		e.What == string(fsm.AutoRefused), e.What == string(fsm.AutoDue), e.What == string(fsm.AutoActing):
 		return "ERROR"
 	case e.What == fsm.EventNotReady, e.What == fsm.EventBroken, e.Kind == fsm.KindQuorum && e.Quorum.Tolerance() < 1,
-		e.Auto != nil && e.What != string(fsm.AutoReady):
+		e.What == fsm.EventStepWaiting, e.Auto != nil && e.What != string(fsm.AutoReady):
 		return "WARN"
 	}
 	return "INFO"

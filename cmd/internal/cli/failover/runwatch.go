@@ -48,7 +48,7 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 		return nil
 	}
 	var err error
-	j.failover, err = c.Failover(ctx, id)
+	j.failover, err = c.Failover(ctx, cmp.Or(j.run.Failover, id))
 	if term.Missing(err) { // the history has dropped it
 		return nil
 	}
