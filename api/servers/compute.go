@@ -53,6 +53,10 @@ var (
 	ErrNotNow  = errors.New("not accepted") // a later request may succeed
 )
 
+// ErrUnavailable means that a request has ended with an error of the service. It may have had an effect, but
+// it is not waiting in a queue.
+var ErrUnavailable = errors.New("service unavailable")
+
 // Action is Nova's name for an operation on a server. The log stores it.
 type Action string
 
@@ -66,6 +70,7 @@ const (
 	Migrate  Action = "migrate"
 	Confirm  Action = "confirmResize"
 	Evacuate Action = "evacuate"
+	Reset    Action = "os-resetState" // to ERROR, which ends the task
 )
 
 // choosesHost reports whether an action puts a server on a host.
@@ -104,6 +109,13 @@ type Server struct {
 	RootDevice        string // as in /dev/vda
 	Flavor            room.Flavor
 	Locked, TPM       bool
+
+	hasShares, sharesChecked bool // see [planner.checkShares]
+}
+
+// sameProgress reports whether two readings of a server show the same state, task and host.
+func (s *Server) sameProgress(other *Server) bool {
+	return s.State == other.State && s.Task == other.Task && s.Host == other.Host
 }
 
 // running reports whether the guest runs, and is not being shut down.
@@ -130,6 +142,7 @@ type Evacuation struct {
 	ID       string
 	Building bool // a host has taken it, and has not finished
 	Failed   bool
+	Host     string // the destination; empty until one is chosen
 }
 
 // maxCalls bounds the requests that wait for Nova at once.

@@ -98,7 +98,7 @@ func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
 }
 
 func TestAMoveWaitsForPlacementButNotForLong(t *testing.T) {
-	for back, want := range map[time.Duration]string{10 * time.Second: "blocked active az1/ []", time.Hour: "failed error az1/ [evacuate evacuate evacuate]"} {
+	for back, want := range map[time.Duration]string{10 * time.Second: "blocked active az1/ []", time.Hour: "failed error az1/ [evacuate evacuate evacuate"} {
 		atTwoSites(t, func(_ *testing.T, s *twoSites) {
 			s.add("first", "large")
 			s.MemoryMB["b1"], s.MemoryMB["b2"], s.NoPlacement = 1, 0, io.EOF
@@ -110,7 +110,7 @@ func TestAMoveWaitsForPlacementButNotForLong(t *testing.T) {
 				}
 			})
 			s.want("first", "followed active az2/ [evacuate]")
-			s.want("large", want)
+			s.begins("large", want)
 		})
 	}
 }

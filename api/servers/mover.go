@@ -1,7 +1,6 @@
 package servers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +12,11 @@ import (
 )
 
 const (
-	// placementTimeout is how long a move waits for Placement and the server groups before it continues without them.
-	placementTimeout = 20 * time.Second
+	// placementTimeout is how long a move waits for Placement. After that it assumes that only this node cannot
+	// reach Placement, and continues without knowing the capacity.
+	placementTimeout = 4 * time.Minute
+	// groupsTimeout is how long a move waits for the server groups before it continues without them.
+	groupsTimeout = 20 * time.Second
 	// drillCleanupTimeout is how long servers without capacity wait for a drill to delete its test instances.
 	drillCleanupTimeout = 2 * time.Minute
 )
@@ -56,9 +58,11 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	}
 
 	// A server that is already failed at the first attempt has just used its tries in a peer run.
+	// An automatic retry leaves blocked servers to the operator: a host may have come back since the fence.
 	w.keepOnly(func(t *trackedServer) bool {
 		failedInPeerRun := t.State == fsm.ServerFailed && task.Attempt <= 1
-		return t.State != fsm.ServerFollowed && !failedInPeerRun
+		awaitsOperator := t.State == fsm.ServerBlocked && run.Steps[task.Step].Retries > 0
+		return t.State != fsm.ServerFollowed && !failedInPeerRun && !awaitsOperator
 	})
 	if task.Kind == fsm.StepMove {
 		return w.moveAll(ctx)
@@ -82,15 +86,19 @@ type stepWorker struct {
 	*Mover
 	planner
 
-	task            fsm.StepTask
-	run             fsm.Run // as it was before the servers were listed
-	began           time.Time
-	heartbeatsSince time.Time     // only a later heartbeat proves that a host is alive
-	requests        atomic.Uint64 // numbers the request ids of log entries
+	task     fsm.StepTask
+	run      fsm.Run // as it was before the servers were listed
+	began    time.Time
+	requests atomic.Uint64 // numbers the request ids of log entries
 
 	plan    Plan                      // from the last listing
 	tracked []*trackedServer          // the servers that the step works on, in order
 	byID    map[string]*trackedServer // every listed server
+
+	surveyedAt     time.Time // when Nova first answered
+	placement      placementHealth
+	novaFault      string // why the whole step waits
+	committedFault string // see [fsm.ReportServers.Fault]
 }
 
 func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask) *stepWorker {
@@ -107,42 +115,45 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask) *stepWorker {
 		q.HostsOff = run.Options.HostsOff
 		q.With = run.Options.With
 	}
+	step := run.Steps[task.Step]
+	retried := step.Tries < step.Attempt
 	return &stepWorker{
 		Mover: m,
 		planner: planner{
 			Question:     q,
 			Survey:       &Survey{nova: m.Compute},
-			peersPending: run.Kind == fsm.RunFailover && time.Since(run.RequestedAt.Time()) < peerRequestTimeout,
+			peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
 		},
-		task:            task,
-		run:             *run,
-		began:           time.Now(),
-		heartbeatsSince: hostsDeclaredLostAt(run, task),
+		task:  task,
+		run:   *run,
+		began: time.Now(),
 	}
 }
 
-// hostsDeclaredLostAt returns the time from which the lost hosts are said to be off.
-func hostsDeclaredLostAt(run *fsm.Run, task fsm.StepTask) time.Time {
-	at := run.RequestedAt
-	for i, st := range run.Steps {
-		retriedByOperator := i == task.Step && st.Tries < st.Attempt
-		if st.Kind == fsm.StepFence || retriedByOperator {
-			at = max(at, st.ChangedAt)
-		}
+// checkSurvey returns an error while a move should wait for a missing part of the survey.
+func (w *stepWorker) checkSurvey() error {
+	if w.surveyedAt.IsZero() {
+		w.surveyedAt = time.Now()
 	}
-	return at.Time()
+	worthWaiting := func(err error, timeout time.Duration) bool {
+		return w.task.Kind == fsm.StepMove && err != nil && !errors.Is(err, ErrRefused) && time.Since(w.surveyedAt) < timeout
+	}
+	switch {
+	case worthWaiting(w.capacityErr, placementTimeout):
+		return w.capacityErr
+	case worthWaiting(w.groupsErr, groupsTimeout):
+		return w.groupsErr
+	}
+	return nil
 }
 
 // listServers surveys the cloud, plans, and replaces the tracked servers.
 func (w *stepWorker) listServers(ctx context.Context) error {
-	if err := w.read(ctx, w.heartbeatsSince); err != nil {
+	if err := w.read(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(w.capacityErr, w.groupsErr); err != nil {
-		worthRetrying := !errors.Is(err, ErrRefused) && time.Since(w.began) < placementTimeout
-		if w.task.Kind == fsm.StepMove && worthRetrying {
-			return err
-		}
+	if err := w.checkSurvey(); err != nil {
+		return err
 	}
 
 	w.refreshState()
@@ -168,6 +179,7 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 		}
 		t := w.trackServer(c.server)
 		t.peerOnly = c.peerOnly
+		t.localDisk = c.hasLocalDisk(c.server)
 		if t.ID == "" || w.task.Kind == fsm.StepList {
 			t.initRecord(c)
 		}

@@ -1,18 +1,16 @@
 package servers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const (
-	// maxTries is how often Nova may accept one action for a server in one attempt.
+	// maxTries is how often Nova may accept one action for a server before the server fails.
 	maxTries = 3
 	// actionBackoff times the number of tries is the wait before the next try. It outlasts a leader
 	// election, which may have caused the failure.
@@ -20,8 +18,8 @@ const (
 	// requestTimeout is how long an unanswered request may still take effect. A repetition after that is
 	// safe, because Nova refuses it while the first one runs.
 	requestTimeout = 30 * time.Second
-	// evacuationRequestTimeout is longer, because Nova would accept a second evacuation during the first.
-	evacuationRequestTimeout = 2 * time.Minute
+	// unansweredEvacuationTimeout is longer, because Nova would accept a second evacuation during the first.
+	unansweredEvacuationTimeout = 2 * time.Minute
 )
 
 // prepareAction decides on the next action for a server, and writes that intent into its record.
@@ -32,7 +30,7 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 	}
 	action, err := w.decideAction(ctx, t, next)
 	if err != nil {
-		t.lastErr = err // unless Nova has refused, the next round tries again
+		t.lastErr = err // unless Nova has refused, a later round tries again
 	}
 	switch {
 	case t.done:
@@ -40,7 +38,12 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 		t.fail("Nova does not show the instance")
 	case t.timedOut():
 		t.failAfterTimeout()
-	case err == nil && action != noAction:
+		if w.unattended() {
+			t.transientFault = t.Problem
+		}
+	case err != nil:
+		w.postpone(t, err.Error())
+	case action != noAction:
 		t.intent = action
 		t.State = inProgress
 		t.Problem = ""
@@ -52,11 +55,16 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 
 // recordDestination records where the intended action takes a server. After a failure it tries another host.
 func (w *stepWorker) recordDestination(t *trackedServer) {
+	if t.intent == Reset {
+		return
+	}
 	t.LostZone = ""
 	if !t.intent.choosesHost() {
 		return
 	}
-	if t.destination.Host != "" && t.tries[t.intent] > 0 {
+
+	// An evacuation that was reset may still arrive at its host, where it cannot start a second guest.
+	if t.destination.Host != "" && t.tries[t.intent] > 0 && t.tries[Reset] == 0 {
 		w.ledger.Shun(t.ID)
 		w.reassess(t)
 	}
@@ -86,7 +94,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		return noAction, nil
 	}
 	if w.novaIsBusy(t) {
-		return noAction, nil
+		return w.decideReset(ctx, t)
 	}
 
 	// A repair outdates this round's state, so the server then waits for the next round.
@@ -101,11 +109,16 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		return noAction, w.verifyAttachments(ctx, t)
 	case t.inBackoff(action):
 		return noAction, nil
-	case action == Evacuate:
-		return w.decideEvacuation(ctx, t)
-	default:
+	case !action.choosesHost():
 		return action, nil
 	}
+	if err := w.checkDestination(ctx, t); err != nil {
+		return noAction, err
+	}
+	if action == Evacuate {
+		return w.decideEvacuation(ctx, t)
+	}
+	return action, nil
 }
 
 func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
@@ -122,7 +135,7 @@ func (w *stepWorker) novaIsBusy(t *trackedServer) bool {
 	s := &t.server
 	switch {
 	case w.hostLost(s.Host) || w.hostDown(s.Host): // no task can end there, except an evacuation
-		return strings.HasPrefix(s.Task, "rebuild")
+		return s.rebuilding()
 	case s.Task != "", s.State == Offloaded && s.Host != "": // Nova clears the host after the task
 		return true
 	}
@@ -142,28 +155,11 @@ func showsEffect(s *Server, action Action) bool {
 		return s.State == Offloaded
 	case Migrate:
 		return s.State == Resized
+	case Reset:
+		return s.State == Broken
 	case Confirm, Evacuate, verify, noAction:
 	}
 	return s.State != Resized
-}
-
-// decideEvacuation returns Evacuate unless an earlier evacuation may be under way. Only Nova's
-// evacuation records show that, because Nova ends the server's task before it changes the host.
-func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Action, error) {
-	last, err := w.Compute.Evacuation(ctx, t.ID)
-	if err != nil || last.Building {
-		return noAction, err
-	}
-
-	// Mark is Nova's newest record from before the last request, so any other record belongs to that request.
-	knownToHaveFailed := last.ID != t.Mark && last.Failed
-	pending := t.lastAction() == Evacuate && t.requestInFlight() && !knownToHaveFailed
-	idleFor := min(time.Since(t.requestedAt), time.Since(t.progressAt))
-	if pending && idleFor < evacuationRequestTimeout { //mutant:evacuated-twice
-		return noAction, nil
-	}
-	t.Mark = cmp.Or(last.ID, "none")
-	return Evacuate, nil
 }
 
 // sendAction sends a committed intent to Nova.
@@ -174,30 +170,47 @@ func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next next
 		return
 	}
 
-	// Decide again. Before the commit, this node may not have known the attachments that Nova had completed.
-	needed := next(t)
-	if needed != action {
+	if !w.isStillNeeded(ctx, t, action, next) {
 		t.clearRequestInFlight()
 		return
 	}
 	if t.tries[action] >= maxTries {
 		t.clearRequestInFlight()
-		t.fail(fmt.Sprintf("%s has failed %d times", action, maxTries))
+		t.fail(fmt.Sprintf("%s has failed %d times or more", action, maxTries))
+		t.transientFault = t.withCause(string(action) + " has failed, and is retried")
 		return
 	}
 
 	err := w.callNova(ctx, t, action)
 	t.recordResponse(action, err)
+	switch {
+	case err == nil, t.done, action == Confirm:
+	case errors.Is(err, ErrNotNow) && w.hasShares(ctx, t.ID):
+		t.finish(fsm.ServerBlocked, shareBlocker().Message)
+	default:
+		w.postpone(t, fmt.Sprintf("%s: %v", action, err))
+	}
+}
+
+// isStillNeeded decides again after the commit of an intent. Before it, this node may not have known the
+// attachments that Nova had completed. A commit can also take long enough for a stuck task to end.
+func (w *stepWorker) isStillNeeded(ctx context.Context, t *trackedServer, action Action, next nextAction) bool {
+	if action == Reset {
+		unchanged, _ := w.isUnchanged(ctx, t) // after an error, a later round decides again
+		return unchanged
+	}
+	return next(t) == action
 }
 
 // recordResponse records Nova's response to an action. After an error that is not listed here, the
 // outcome is unknown and the request stays in flight.
 func (t *trackedServer) recordResponse(action Action, err error) {
 	t.lastErr = err
+	t.responseErr = err
 	t.requestedAt = time.Now()
 	t.observedAt = time.Time{}
 	switch {
-	case errors.Is(err, ErrNotNow): // the next round repeats the action, without using a try
+	case errors.Is(err, ErrNotNow): // a later round repeats the action, without using a try
 		t.clearRequestInFlight()
 	case action == Confirm: // no task shows it, and a refusal may only mean that an earlier one is running
 	case errors.Is(err, ErrRefused):

@@ -101,7 +101,7 @@ func (w *stepWorker) stoppedMidMove(t *trackedServer) bool {
 	case Offloaded:
 		return t.lastAction() == Unshelve
 	case Broken:
-		return t.lastAction() == Evacuate && w.hostLost(t.server.Host)
+		return (t.lastAction() == Evacuate || t.lastAction() == Reset) && w.hostLost(t.server.Host)
 	}
 	return false
 }

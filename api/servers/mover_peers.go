@@ -15,7 +15,7 @@ import (
 // This file coordinates a run with those peer runs, so that each server is stopped and moved once.
 
 const (
-	// peerRequestTimeout is how long after a failover request the requests for the site's other clusters
+	// peerRequestTimeout is how long after the start of a step the requests for the site's other clusters
 	// may still arrive. Each may first list all servers.
 	peerRequestTimeout = time.Minute
 	// maxDelay limits the wait for another cluster, or for other servers.
@@ -42,7 +42,7 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 		}
 	}
 	if t.peerOnly && len(w.sharingRuns(t)) == 0 {
-		return &delay{reason: "no run is recovering the instance", permanent: true}
+		return &delay{reason: "no run is recovering the instance", permanent: !w.unattended()} // a retry may come
 	}
 
 	// Nova lets an affinity group change its host only while no member has one.
@@ -99,7 +99,9 @@ func (w *stepWorker) delayByCluster(t *trackedServer, v *fsm.Volume) *delay {
 		// The other cluster should fail over too. Wait as long as its request may still arrive.
 		last, _ := w.state.LastRun(cluster)
 		alreadyTried := last.RequestedIn > w.run.RequestedIn
-		requestOverdue := time.Since(w.run.RequestedAt.Time()) > peerRequestTimeout
+		policy, _ := w.state.AutoPolicyOf(cluster)
+		awaitsRelease := w.unattended() && slices.Contains(policy.Pending, cluster)
+		requestOverdue := !awaitsRelease && time.Since(w.began) > peerRequestTimeout
 		return &delay{reason: w.otherClusterBlocker(v).Message, permanent: alreadyTried || requestOverdue}
 	}
 	return nil

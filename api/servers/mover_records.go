@@ -42,6 +42,10 @@ func (w *stepWorker) takeChanges() map[string][]fsm.RunServer {
 // commitRecords writes the changed records to the log, and refreshes the state.
 func (w *stepWorker) commitRecords(ctx context.Context) error {
 	changed := w.takeChanges()
+	w.refreshState()
+	if err := w.commitFault(ctx); err != nil {
+		return fmt.Errorf("record what the step waits for: %w", err)
+	}
 
 	// A successor reads this run's records. They come last, so that the peers have all that it finds.
 	for _, run := range slices.Backward(slices.Sorted(maps.Keys(changed))) {
@@ -55,9 +59,19 @@ func (w *stepWorker) commitRecords(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// commitFault tells operators what the step waits for, if that has changed.
+func (w *stepWorker) commitFault(ctx context.Context) error {
+	cmd := fsm.ReportServers{Task: w.task, Fault: w.currentFault()}
+	if cmd.Fault != w.committedFault && w.state.Supports(cmd) == nil {
+		w.committedFault = cmd.Fault
+		return w.propose(ctx, cmd)
+	}
+	return nil
+}
+
 // reportCommand omits what the log cannot take before an upgrade is finalized.
 func (w *stepWorker) reportCommand(run string, records []fsm.RunServer) fsm.Command {
-	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run}
+	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run, Fault: w.committedFault}
 	if w.state.Supports(cmd) != nil {
 		for i := range records {
 			records[i].LostZone = ""

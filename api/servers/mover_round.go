@@ -2,7 +2,6 @@ package servers
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -34,6 +33,7 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		w.refreshState()
 		active := w.selectActive()
 		forEachParallel(active, func(t *trackedServer) { w.prepareAction(ctx, t, inProgress, next) })
+		w.retryTransientFaults(active)
 
 		// Commit the intents first. Nova takes no fencing token, but the log rejects a replaced
 		// attempt, and tells a successor what may have been sent (G18).
@@ -46,6 +46,7 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 
 		// Send the actions, and commit the results.
 		forEachParallel(active, func(t *trackedServer) { w.sendAction(ctx, t, next) })
+		w.retryTransientFaults(active)
 		if err := w.commitRecords(ctx); err != nil {
 			return err
 		}
@@ -54,14 +55,22 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		}
 
 		// Give Nova time, and read what has changed.
-		active = slices.DeleteFunc(active, func(t *trackedServer) bool { return t.done })
-		if err := pause(ctx, minPause+time.Duration(len(active))*pausePerServer); err != nil {
+		active = slices.DeleteFunc(active, func(t *trackedServer) bool { return t.done || t.postponed() })
+		if err := pause(ctx, w.pauseAfter(active)); err != nil {
 			return err
 		}
 		if err := w.retryNova(ctx, w.pollNova); err != nil {
 			return w.failRemaining(ctx, err)
 		}
 	}
+}
+
+// pauseAfter returns the time until the next round. It spares a struggling Nova while all servers wait.
+func (w *stepWorker) pauseAfter(active []*trackedServer) time.Duration {
+	if !slices.ContainsFunc(w.tracked, func(t *trackedServer) bool { return !t.done && !t.postponed() }) {
+		return recheckInterval / 2
+	}
+	return minPause + time.Duration(len(active))*pausePerServer
 }
 
 // selectActive returns the first unfinished servers that nothing delays.
@@ -71,7 +80,7 @@ func (w *stepWorker) selectActive() []*trackedServer {
 		if len(active) == maxActiveServers {
 			break
 		}
-		if t.done {
+		if t.done || t.postponed() {
 			continue
 		}
 		if d := w.delayOf(t); d != nil {
@@ -88,7 +97,7 @@ func (w *stepWorker) selectActive() []*trackedServer {
 
 // pollNova reads the changes in Nova. A move also forces down the hosts that are due.
 func (w *stepWorker) pollNova(ctx context.Context) error {
-	if err := w.hosts.refresh(ctx, w.Compute, w.heartbeatsSince); err != nil {
+	if err := w.hosts.refresh(ctx, w.Compute); err != nil {
 		return err
 	}
 	if w.task.Kind == fsm.StepMove {
@@ -107,20 +116,6 @@ func (w *stepWorker) pollNova(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// retryNova repeats a call until it succeeds, Nova refuses it, or progressTimeout has passed.
-func (w *stepWorker) retryNova(ctx context.Context, call func(context.Context) error) error {
-	began := time.Now()
-	for {
-		err := call(ctx)
-		if err == nil || errors.Is(err, ErrRefused) || time.Since(began) > progressTimeout {
-			return err
-		}
-		if err := pause(ctx, time.Second); err != nil {
-			return err
-		}
-	}
 }
 
 // failRemaining fails the servers that have not ended, so that the record names them.

@@ -24,9 +24,16 @@ type trackedServer struct {
 	requestedAt time.Time      // of the last request, by this node's clock
 	tries       map[Action]int // how often Nova has accepted each action
 	lastErr     error          // explains a later failure
+	responseErr error          // of the last action
+
+	fault          string    // the last one that the server has waited for
+	resumeAt       time.Time // the server skips the rounds until then
+	transientFault string    // set if the fault that has just ended the server may pass
+	retried        bool      // a transient fault has ended the server before
 
 	destination Destination // as last planned; zero if Nova's scheduler chooses
 	changesZone bool        // the destination is in another availability zone
+	localDisk   bool
 
 	peerOnly     bool      // only peer runs list the server
 	sharedWith   []string  // ids of the peer runs that also receive the record
@@ -55,8 +62,7 @@ func (t *trackedServer) applyVerdict(c *candidate) {
 
 // observe stores Nova's view of the server. A change restarts the progress timeout.
 func (t *trackedServer) observe(s Server) {
-	changed := s.State != t.server.State || s.Task != t.server.Task || s.Host != t.server.Host
-	if changed && !t.progressAt.IsZero() {
+	if !s.sameProgress(&t.server) && !t.progressAt.IsZero() {
 		t.progressAt = time.Now()
 	}
 	t.server = s
@@ -70,6 +76,8 @@ func (t *trackedServer) lastAction() Action { return Action(t.Sent) }
 func (t *trackedServer) requestInFlight() bool { return t.SentAt != 0 }
 
 func (t *trackedServer) clearRequestInFlight() { t.SentAt = 0 }
+
+func (t *trackedServer) postponed() bool { return time.Now().Before(t.resumeAt) }
 
 // inBackoff reports whether it is too early to repeat an action.
 func (t *trackedServer) inBackoff(action Action) bool {
@@ -98,8 +106,11 @@ func (t *trackedServer) keepsStepOpen() bool {
 func (t *trackedServer) timedOut() bool {
 	diskCopyTasks := []string{"resize_migrating", "shelving_image_pending_upload", "shelving_image_uploading", "spawning"}
 	timeout := progressTimeout
-	if t.server.LocalDisk && slices.Contains(diskCopyTasks, t.server.Task) {
+	switch task := t.server.Task; {
+	case t.server.LocalDisk && slices.Contains(diskCopyTasks, task), t.localDisk && task == taskSpawning:
 		timeout = diskCopyTimeout
+	case t.server.rebuilding(), task == "spawning", task == "resize_finish": // these wait for Neutron
+		timeout += spawnTimeout
 	}
 	return time.Since(t.progressAt) > timeout
 }
@@ -111,13 +122,20 @@ func (t *trackedServer) finish(state fsm.ServerState, problem string) {
 	t.done = true
 }
 
+// withCause appends the last known cause to a problem.
+func (t *trackedServer) withCause(problem string) string {
+	switch {
+	case t.lastErr != nil:
+		return problem + ": " + t.lastErr.Error()
+	case t.server.Fault != "":
+		return problem + ": " + t.server.Fault
+	}
+	return problem
+}
+
 // fail finishes the server as failed, with the last known cause and the operator's next step.
 func (t *trackedServer) fail(problem string) {
-	if t.lastErr != nil {
-		problem += ": " + t.lastErr.Error()
-	} else if t.server.Fault != "" {
-		problem += ": " + t.server.Fault
-	}
+	problem = t.withCause(problem)
 	t.finish(fsm.ServerFailed, fmt.Sprintf("%.600s; the instance status is %s, and the guest may be off: "+
 		"find the cause with `openstack server event list %s`, and retry", problem, t.server.Status, t.ID))
 }

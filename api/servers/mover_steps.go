@@ -109,7 +109,7 @@ func (w *stepWorker) reassess(t *trackedServer) {
 	case Left:
 		t.finish(fsm.ServerLeft, "")
 	case Blocked:
-		t.finish(fsm.ServerBlocked, c.Obstacles[0].Message)
+		w.block(t, c)
 	}
 }
 

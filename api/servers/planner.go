@@ -72,6 +72,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 		return Plan{}, nil, err
 	}
 	p.checkKeys(ctx, inOwnCluster)
+	p.checkShares(ctx, found)
 	plan := p.newPlan(inOwnCluster)
 	p.leaveIDs, plan.UnknownLeave = resolveServerNames(p.Leave, found)
 

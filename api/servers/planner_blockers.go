@@ -17,6 +17,9 @@ func serverBlockers(c *candidate) []Note {
 	if s.TPM {
 		blockers = append(blockers, tpmBlocker())
 	}
+	if s.hasShares {
+		blockers = append(blockers, shareBlocker())
+	}
 	if !c.inMovableState() {
 		blockers = append(blockers, stateBlocker(s))
 	}
@@ -34,7 +37,7 @@ func (c *candidate) inMovableState() bool {
 	case Shelved:
 		return Action(c.record.Sent).isShelveStep()
 	case Broken:
-		return c.server.Host != "" && !c.hasLocalDisk(c.server)
+		return c.server.Host != "" && !c.needsLocalDisk()
 	}
 	return false
 }
@@ -67,7 +70,7 @@ func (p *planner) hostBlockers(c *candidate) []Note {
 	if p.hostDown(s.Host) {
 		blockers = append(blockers, p.hostDownBlocker(c))
 	}
-	if c.hasLocalDisk(s) && (c.method == Evacuate || p.hostDown(s.Host)) { //mutant:local-disk-evacuated
+	if c.needsLocalDisk() && (c.method == Evacuate || p.hostDown(s.Host)) { //mutant:local-disk-evacuated
 		blockers = append(blockers, p.localDiskBlocker(s))
 	}
 	// With a ledger, chooseDestination gives a more precise reason.
@@ -108,10 +111,14 @@ func undoForcedDown(host string) string {
 func (p *planner) localDiskBlocker(s *Server) Note {
 	if p.assumesSiteLost() && p.hosts.byName[s.Host].Up {
 		return Note{"local_disk", "the instance's local disk would be lost with its host: " +
-			"recreate the instance with all its disks on replicated volumes"}
+			"recreate the instance with all its disks on replicated volumes, or " + markDisposable(s)}
 	}
 	return Note{"local_disk", "an evacuation would erase the instance's local disk: bring its host back, " +
-		"or make sure that it is powered off and accept the loss with `openstack server evacuate " + s.ID + "`"}
+		"or " + markDisposable(s)}
+}
+
+func markDisposable(s *Server) string {
+	return "accept the loss with `openstack server set --property " + localDiskKey + "=" + disposable + " " + s.ID + "`"
 }
 
 // placementBlocker explains why the ledger has no host for a server.

@@ -27,6 +27,17 @@ func (d *disks) connectionsCurrent() bool { return !d.outdated && !d.stale && !d
 
 func (d *disks) hasLocalDisk(s *Server) bool { return d.localRoot || s.Flavor.EphemeralGB > 0 }
 
+// This metadata of a server is the consent to erase its local disks if its host is lost.
+const (
+	localDiskKey = "lockstep:local_disk"
+	disposable   = "disposable"
+)
+
+// needsLocalDisk reports whether the server has a local disk that must not be lost.
+func (c *candidate) needsLocalDisk() bool {
+	return c.hasLocalDisk(c.server) && c.server.Metadata[localDiskKey] != disposable
+}
+
 func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
 
 // inspectDisks finds out how the failover affects the volumes of a server.
@@ -132,5 +143,5 @@ func (p *planner) isFailingOver(cluster string) bool {
 	_, unfinished := p.state.Unfinished(cluster)
 	run, _ := p.state.OpenRun(cluster)
 	preparing := run.Kind == fsm.RunFailover && run.State == fsm.RunRunning && run.Outcome == "" && run.Failover == ""
-	return unfinished || preparing
+	return unfinished || preparing || run.RetriesFailover()
 }

@@ -16,7 +16,10 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	if p.Forced {
 		all = append(all, Note{"writes", "unreplicated writes are lost"})
 	}
-	if p.Forced && c.hasLocalDisk(c.server) {
+	if c.method == Evacuate && c.hasLocalDisk(c.server) {
+		all = append(all, Note{"rebuilt", "the local disks are marked as disposable, and are erased: " +
+			"a local root disk is rebuilt from its image"})
+	} else if p.Forced && c.needsLocalDisk() {
 		all = append(all, Note{"local_disk", "the local disk may be newer than the volumes, " +
 			"and the instance cannot be recovered if its host is lost"})
 	}
@@ -30,7 +33,7 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 func (p *planner) zoneChangeLosses(c *candidate) []Note {
 	pinned := "if the instance is pinned to zone " + p.zoneOf(c)
 	switch {
-	case !c.changesZone, !c.server.canShelve():
+	case !c.changesZone, c.method != Evacuate && !c.server.canShelve():
 	case c.method == Evacuate:
 		return []Note{{"scheduler", "the evacuation may bypass Nova's scheduler, " +
 			"so no filter checks networks or cells; " + pinned + ", that pin stays"}}

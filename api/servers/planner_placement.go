@@ -23,6 +23,10 @@ const (
 // chooseDestination reserves a host for a server without blockers. That may change the server's method,
 // or add a blocker.
 func (p *planner) chooseDestination(c *candidate) {
+	if host := p.guestHost(c); host != "" { //mutant:second-guest-on-another-host
+		p.keepOnGuestHost(c, host)
+		return
+	}
 	request, blocker := p.placementRequest(c)
 	if blocker != nil {
 		c.Obstacles = append(c.Obstacles, *blocker)
@@ -92,7 +96,8 @@ func (c *candidate) flavor() room.Flavor {
 
 // inTransit reports whether Nova is taking a server to its new host, where Placement counts it already.
 func (c *candidate) inTransit() bool {
-	return c.server.Task != "" && Action(c.record.Sent).choosesHost()
+	sent := Action(c.record.Sent)
+	return sent == Reset || (c.server.Task != "" && sent.choosesHost())
 }
 
 // placementRequest returns the server's request to the ledger, or a blocker.

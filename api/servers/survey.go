@@ -31,13 +31,13 @@ type Survey struct {
 // Ask lists the hosts, the servers and the capacity of a cloud.
 func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 	v := &Survey{nova: nova}
-	return v, v.read(ctx, time.Now())
+	return v, v.read(ctx)
 }
 
 // AskHosts returns a survey without servers, for [Survey.HasHostAt].
 func AskHosts(ctx context.Context, nova Compute) (*Survey, error) {
 	v := &Survey{nova: nova}
-	err := v.hosts.refresh(ctx, nova, time.Now())
+	err := v.hosts.refresh(ctx, nova)
 	if placer, ok := nova.(Placer); ok && err == nil {
 		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName))}
 		err = v.readAggregates(ctx, placer)
@@ -49,9 +49,8 @@ func AskHosts(ctx context.Context, nova Compute) (*Survey, error) {
 }
 
 // read asks for everything at once, because the list of servers alone may take a minute.
-// Heartbeats count from since.
-func (v *Survey) read(ctx context.Context, since time.Time) error {
-	if err := v.hosts.refresh(ctx, v.nova, since); err != nil {
+func (v *Survey) read(ctx context.Context) error {
+	if err := v.hosts.refresh(ctx, v.nova); err != nil {
 		return err
 	}
 	var calls sync.WaitGroup

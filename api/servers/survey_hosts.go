@@ -17,28 +17,44 @@ const heartbeatRounding = 2 * time.Second
 // host up for a minute, and a live one down if it was forced down.
 type hostTracker struct {
 	byName map[string]Host
-	alive  map[string]bool // the host has sent a heartbeat; never reset
+	alive  map[string]bool // the host has sent a heartbeat since the first reading
 	missed map[string]bool // the host has missed a heartbeat; never reset, because forcing it down hides that
+
+	beats       map[string]heartbeats
+	allSilentAt time.Time // the last reading in which every host had missed a heartbeat
 }
 
-// refresh asks Nova again. Heartbeats count from since.
-func (h *hostTracker) refresh(ctx context.Context, nova Compute, since time.Time) error {
-	passed := time.Since(since)
+// refresh asks Nova again.
+func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 	all, err := nova.Hosts(ctx)
 	if err != nil {
 		return fmt.Errorf("list compute hosts: %w", err)
 	}
-	next := hostTracker{byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}}
+	next := hostTracker{
+		byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}, beats: map[string]heartbeats{},
+		allSilentAt: time.Now(),
+	}
 	for _, now := range all {
+		beats := h.beats[now.Name]
 		old, seen := h.byName[now.Name]
 		// Disabling a host or forcing it down updates the same timestamp as a heartbeat.
 		edited := old.ForcedDown != now.ForcedDown || old.Disabled != now.Disabled
-		beat := seen && !edited && now.Updated.After(old.Updated)
-		// The first reading has nothing to compare with, so it goes by the age of the last heartbeat.
-		recent := !seen && now.Up && !now.Disabled && now.Silent < passed-heartbeatRounding
+		switch {
+		case !seen:
+			beats = heartbeats{stamp: now.Updated, steadySince: time.Now()}
+		case !edited && now.Updated.After(old.Updated):
+			beats.add(now.Updated)
+		}
+		overdue := now.Silent >= heartbeatInterval+heartbeatRounding
+		if now.Up && !overdue {
+			next.allSilentAt = h.allSilentAt
+		}
 		next.byName[now.Name] = now
-		next.alive[now.Name] = h.alive[now.Name] || beat || recent
-		next.missed[now.Name] = h.missed[now.Name] || now.Silent >= heartbeatInterval+heartbeatRounding
+		next.beats[now.Name] = beats
+		next.missed[now.Name] = h.missed[now.Name] || overdue
+	}
+	for name, beats := range next.beats {
+		next.alive[name] = beats.count > 0 && !next.wasDeliveredLate(name)
 	}
 	*h = next
 	return nil

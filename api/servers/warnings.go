@@ -3,6 +3,7 @@ package servers
 // The codes of the warnings about a whole [Plan].
 const (
 	warnEmptyAggregate = "compute_hosts"
+	warnShares         = "shares"
 	warnHostsOff       = "hosts_off"
 	warnNoSites        = "no_sites"
 	warnNoVolumes      = "no_volumes"
@@ -20,6 +21,7 @@ func newWarning(code, problem string) Note {
 func (n Note) Remedy() string {
 	remedies := map[string]string{
 		warnEmptyAggregate: "take the name from `openstack aggregate list`",
+		warnShares:         "ask again, because an instance with a share cannot be recovered",
 		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",
 		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",

@@ -23,12 +23,16 @@ const VolumeDevice = "/dev/vdb"
 type Nova struct {
 	// Takes is the duration of a task.
 	Takes time.Duration
+	// Disturb decides how an evacuation ends. It may be nil, and must not call the Nova.
+	Disturb func(server string) Fault
 
 	commit func(fsm.Command) error
 	lock   chan struct{} // not a mutex, because simulated time must pass during commit
 	hosts  []*host
 	guests []*Guest
 	serial int
+
+	stalledAt, resumesAt time.Time // of the conductor
 }
 
 type host struct {
@@ -49,6 +53,7 @@ type Guest struct {
 	action     servers.Action // under way
 	worker     *host          // it hangs if this host is dead
 	due        time.Time
+	unrecorded *host // has a guest of which Nova does not know
 }
 
 // New returns a Nova with live hosts, which changes attachments through commit.
@@ -63,7 +68,7 @@ func New(commit func(fsm.Command) error, hosts ...string) *Nova {
 func (n *Nova) enter() (leave func()) {
 	n.lock <- struct{}{}
 	for _, g := range n.guests {
-		if g.action != "" && !time.Now().Before(g.due) && g.worker.died.IsZero() {
+		if g.action != "" && !time.Now().Before(g.due) && g.worker.died.IsZero() && !n.stalled() {
 			n.finish(g)
 		}
 	}
@@ -152,14 +157,12 @@ func (n *Nova) Evacuation(ctx context.Context, id string) (servers.Evacuation, e
 func (n *Nova) Hosts(ctx context.Context) (all []servers.Host, err error) {
 	defer n.enter()()
 	for _, h := range n.hosts {
-		last := h.died
-		if last.IsZero() {
-			last = time.Now()
-		}
-		if last = last.Truncate(heartbeat); h.forced.After(last) {
+		last := n.lastHeartbeat(h)
+		up := h.up() && time.Since(last) < downAfter+heartbeat
+		if h.forced.After(last) {
 			last = h.forced
 		}
-		all = append(all, servers.Host{ID: h.name, Name: h.name, Up: h.up(), ForcedDown: !h.forced.IsZero(), Updated: last, Silent: time.Since(last)})
+		all = append(all, servers.Host{ID: h.name, Name: h.name, Up: up, ForcedDown: !h.forced.IsZero(), Updated: last, Silent: time.Since(last)})
 	}
 	return all, ctx.Err()
 }

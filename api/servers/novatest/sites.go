@@ -54,6 +54,12 @@ func (s *Sites) Capacity(context.Context) (*room.Capacity, error) {
 	return c, nil
 }
 
+// CheckPlacement implements [servers.PlacementChecker].
+func (s *Sites) CheckPlacement(context.Context) error {
+	defer s.enter()()
+	return s.NoPlacement
+}
+
 func (s *Sites) free(h *host) int64 {
 	free := s.MemoryMB[h.name]
 	for _, g := range s.guests {

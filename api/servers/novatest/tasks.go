@@ -30,6 +30,7 @@ func rule(action servers.Action) (task string, from []string) {
 		return "", []string{servers.Resized}
 	case servers.Evacuate:
 		return "rebuilding", []string{servers.Active, servers.Stopped, servers.Broken}
+	case servers.Reset:
 	}
 	return "", nil
 }
@@ -45,6 +46,9 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error
 	switch home := n.host(g.Host); {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case action == servers.Reset:
+		g.reset()
+		return nil
 	case !slices.Contains(from, g.State), g.Task != "" && action != servers.Evacuate:
 		return fmt.Errorf("%w: %s in state %s, task %q", servers.ErrNotNow, action, g.State, g.Task)
 	case action == servers.Evacuate && home.up():
@@ -77,7 +81,11 @@ func (n *Nova) schedule(g *Guest, action servers.Action) *host {
 func (n *Nova) finish(g *Guest) {
 	action := g.action
 	g.action, g.Task = "", ""
+	if action == servers.Evacuate && n.disturb(g) {
+		return
+	}
 	switch action {
+	case servers.Reset:
 	case servers.Stop:
 		g.State, g.PoweredOn = servers.Stopped, false
 	case servers.Start:

@@ -2,6 +2,7 @@ package openstack
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -15,6 +16,9 @@ func (n *Nova) Act(ctx context.Context, server string, action servers.Action) er
 	if action == servers.Evacuate {
 		fields = map[string]any{}
 	}
+	if action == servers.Reset {
+		fields = map[string]any{"state": servers.Broken}
+	}
 	return n.act(ctx, server, action, computeVersion, fields)
 }
 
@@ -24,7 +28,14 @@ func (n *Nova) Place(ctx context.Context, server string, action servers.Action, 
 		return n.unshelve(ctx, server, to)
 	}
 	fields := map[string]any{"host": to.Host}
-	if action == servers.Evacuate && to.Force && !n.mayEnter(ctx, server, to.Zone) && !n.scattered(ctx, server) {
+	if action != servers.Evacuate {
+		return n.act(ctx, server, action, computeVersion, fields)
+	}
+	providers, err := n.releaseAbandonedClaims(ctx, server)
+	if err != nil { // not wrapped: whatever the cause, the evacuation was not sent
+		return fmt.Errorf("%w: release the allocations of an earlier evacuation: %s", servers.ErrNotNow, err.Error())
+	}
+	if to.Force && providers <= 1 && !n.mayEnter(ctx, server, to.Zone) {
 		fields["force"] = true
 	}
 	return n.act(ctx, server, action, computeVersion, fields)
@@ -54,7 +65,11 @@ func (n *Nova) unshelve(ctx context.Context, server string, to servers.Destinati
 }
 
 func (n *Nova) act(ctx context.Context, server string, action servers.Action, version string, fields map[string]any) error {
-	return classify(n.service.ask(ctx, serverAction(server, action, version, fields), nil))
+	err := n.service.ask(ctx, serverAction(server, action, version, fields), nil)
+	if status := Status(err); status >= http.StatusInternalServerError && status != http.StatusGatewayTimeout {
+		return fmt.Errorf("%w: %w", servers.ErrUnavailable, err)
+	}
+	return classify(err)
 }
 
 func serverAction(server string, action servers.Action, version string, fields any) request {

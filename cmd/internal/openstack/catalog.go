@@ -16,6 +16,8 @@ import (
 // put after it. That is the node's project, and Nova would refuse a user of another.
 var versioned = regexp.MustCompile(`/v2(\.\d+)?(/[^/]+)?$|/v1$`)
 
+var errLogin = errors.New("the node cannot log in to Keystone again: check that it runs, and the account of auth.keystone")
+
 // login returns the node's session, and the root of the service's API.
 func (s *service) login(ctx context.Context) (session *gophercloud.ProviderClient, root string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -65,7 +67,7 @@ func renew(ctx context.Context, session *gophercloud.ProviderClient, token strin
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	if session.Reauthenticate(ctx, token) != nil {
-		return errors.New("the node cannot log in to Keystone again: check that it runs, and the account of auth.keystone")
+		return errLogin
 	}
 	return nil
 }

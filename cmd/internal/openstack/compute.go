@@ -71,7 +71,7 @@ func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, erro
 func classify(err error) error {
 	network, ok := errors.AsType[*net.OpError](err)
 	dialFailed := ok && network.Op == "dial"
-	notSent := dialFailed || outbound.ProxyFailure(err) != nil
+	notSent := dialFailed || errors.Is(err, errLogin) || outbound.ProxyFailure(err) != nil
 	switch status := Status(err); {
 	case notSent, status == http.StatusConflict, status == http.StatusTooManyRequests, status == http.StatusUnauthorized:
 		return fmt.Errorf("%w: %w", servers.ErrNotNow, err)
@@ -140,16 +140,6 @@ func (n *Nova) Attachments(ctx context.Context, server string) (map[string]strin
 		used[a.VolumeID] = a.ID
 	}
 	return used, classify(err)
-}
-
-// Evacuation implements [servers.Compute].
-func (n *Nova) Evacuation(ctx context.Context, server string) (servers.Evacuation, error) {
-	var found struct {
-		Migrations [1]struct{ UUID, Status string } // newest first
-	}
-	_, err := n.read(ctx, "/os-migrations?migration_type=evacuation&instance_uuid="+url.QueryEscape(server), &found)
-	m := found.Migrations[0]
-	return servers.Evacuation{ID: m.UUID, Building: m.Status == "pre-migrating", Failed: m.Status == "failed" || m.Status == "error"}, err
 }
 
 // Hosts implements [servers.Compute].

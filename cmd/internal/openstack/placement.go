@@ -113,10 +113,9 @@ func (n *Nova) evacuated(ctx context.Context) (map[string]bool, error) {
 	return all, classify(err)
 }
 
-// scattered reports whether several providers have something of a server. Nova cannot force such a one.
-func (n *Nova) scattered(ctx context.Context, server string) bool {
-	var found struct{ Allocations map[string]struct{} }
-	return n.askPlacement(ctx, "/allocations/"+url.PathEscape(server), &found) == nil && len(found.Allocations) > 1
+// CheckPlacement implements [servers.PlacementChecker]. The request needs Placement's database and its login.
+func (n *Nova) CheckPlacement(ctx context.Context) error {
+	return n.askPlacement(ctx, "/resource_providers?name=lockstep-health-check", nil)
 }
 
 func (n *Nova) askPlacement(ctx context.Context, path string, into any) error {

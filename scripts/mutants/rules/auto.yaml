@@ -25,7 +25,7 @@
 - name: fence-lasts-for-ever
   guarantee: G22
   rule: an old fence allows no failover
-  new: 'return false'
+  new: 'return age < 0'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
 - name: fence-on-an-old-verdict

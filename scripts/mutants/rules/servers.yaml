@@ -4,6 +4,12 @@
   new: 'if pending && idleFor < 0 {'
   tests: [./api/servers LateEvacuation]
 
+- name: second-guest-on-another-host
+  guarantee: G18
+  rule: an evacuation that may have started a guest is repeated only on its host
+  new: 'if host := p.guestHost(c); false {'
+  tests: [./api/servers NotStartedTwice]
+
 - name: live-host-evacuated
   guarantee: G18
   rule: a host that is seen to send heartbeats is not evacuated
