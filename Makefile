@@ -524,12 +524,17 @@ else
 	scripts/cloud/run follow $(FOLLOW)
 endif
 
+# The first seed runs on Ceph, and the others on the file driver.
+OUTAGE_SEEDS ?= 1 2 3 4 5 6 7 8 9 10
+
 .PHONY: decide
 decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, between network namespaces, and under a real Nova on Ceph
 	$(INSTALL) $(NEEDS_decide)
 	go test -count=1 -timeout=0 ./cmd/internal/auto -histories=10000
 	go test -count=1 -tags=decide -timeout=20m ./scripts/decide -bin=$(CURDIR)/bin/lockstep
 	bin/ceph-lab scripts/cloud/run decide
+	bin/ceph-lab scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
+	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done
 
 .PHONY: guest
 guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a failback between two Ceph clusters

@@ -27,6 +27,9 @@ class Driver(hypervisor_writing.Driver):
         super().spawn(context, instance, *args, **named)
         self.note(instance, arrivals=hypervisor.load(instance).get("arrivals", 0) + 1)
 
+    def resume_state_on_host_boot(self, context: Any, instance: Any, network_info: Any, block_device_info: Any = None, **_: Any) -> None:
+        self.power_on(context, instance, network_info, block_device_info)
+
     def snapshot(self, context: Any, instance: Any, image_id: str, update_task_state: Any) -> None:
         update_task_state(task_state=task_states.IMAGE_UPLOADING)
         glance.API().update(context, image_id, {"disk_format": "raw", "container_format": "bare"}, io.BytesIO(bytes(1 << 20)))

@@ -174,7 +174,7 @@ def configure(lab: Lab, backends: list[Backend]) -> None:
     listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
     for node in NAMES:
         lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed,
-                   more=lab.values.get("more_configuration", ""),
+                   more=lab.values.get("more_configuration", ""), token_cache=lab.values.get("token_cache", ", cache_ttl: 1h"),
                    api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
 
 

@@ -27,7 +27,8 @@ def control() -> None:
     config.parse_args(sys.argv)
     log.setup(config.CONF, "nova")
     cells = manage.CellV2Commands()
-    failed = manage.ApiDbCommands().sync() or cells.map_cell0() or cells.create_cell(name="one") or manage.DbCommands().sync()
+    restarted = Path("start-compute").exists()
+    failed = not restarted and (manage.ApiDbCommands().sync() or cells.map_cell0() or cells.create_cell(name="one") or manage.DbCommands().sync())
     expect(not failed, "Nova cannot make its tables")
     until("Keystone, Placement and RabbitMQ", Path("start-control").exists, 5 * PATIENCE)
     for name in "conductor", "scheduler":

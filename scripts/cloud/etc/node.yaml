@@ -5,7 +5,7 @@ data_dir: $dir/$node
 bootstrap_expect: 3
 auth:
   mode: keystone
-  keystone: {auth_url: "http://127.0.0.1:$keystone_port/v3", username: services, password_file: "$dir/password", cache_ttl: 1h}
+  keystone: {auth_url: "http://127.0.0.1:$keystone_port/v3", username: services, password_file: "$dir/password"$token_cache}
 openstack: {glance: catalog, nova: catalog, interface: public}
 api: {listen: "127.0.0.1:$api"}
 gossip:
