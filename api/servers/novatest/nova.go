@@ -150,7 +150,12 @@ func (n *Nova) Attachments(ctx context.Context, id string) (map[string]string, e
 // Evacuation implements [servers.Compute].
 func (n *Nova) Evacuation(ctx context.Context, id string) (servers.Evacuation, error) {
 	defer n.enter()()
-	return n.guest(id).evacuation, ctx.Err()
+	g := n.guest(id)
+	record := g.evacuation
+	if g.action == servers.Evacuate && g.worker.died.IsZero() {
+		record.Building = true
+	}
+	return record, ctx.Err()
 }
 
 // Hosts implements [servers.Compute].

@@ -269,6 +269,7 @@ backends:
 #     when: fence           # before: ahead of a planned failover; fence: beside a forced one; after: following either; drill: on its copies
 #     exec: /usr/local/bin/power-off # gets the run as JSON on its standard input
 #     timeout: 5m           # 1s to 1h
+#     repeatable: false     # true retries a failed hook until it succeeds; only with when: after
 #     # Clusters that have the step, as in prod@files; []: all.
 #     clusters: []
 
