@@ -23,7 +23,7 @@ class Unreported(unittest.TestCase):
 
     def test_a_resync_waits_for_it(self):
         self.library.mirror_image_status_list.return_value = [STATUS]
-        self.library.mirror_image_info_list.return_value = [("1", {"primary": False})]
+        self.library.mirror_image_info_list.return_value = [("1", {"primary": False, "state": rbdpool.rbd.RBD_MIRROR_IMAGE_ENABLED})]
         self.assertEqual(self.pool.follow([NAME], {}), 1)
 
     def test_an_import_waits_for_it(self):
