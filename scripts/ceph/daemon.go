@@ -63,9 +63,9 @@ func (s *site) start(kind string) error {
 	if err := s.host.start(cmd); err != nil {
 		return fmt.Errorf("site %s: %w", s.name, err)
 	}
-	if kind == "osd" {
-		// In production, an OSD has its own cores. Here its one worker competes with thousands of client
-		// threads, and rbd-mirror's requests would queue for seconds. Only root may raise a priority.
+	if kind == "osd" || kind == "mirror" {
+		// In production, these daemons have their own cores. Here the one worker of each competes with
+		// thousands of client threads, and its watches would time out. Only root may raise a priority.
 		const niceness = -10
 		_ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, niceness)
 	}
