@@ -49,7 +49,7 @@ func (c *Client) Volume(ctx context.Context, id string) (Volume, error) {
 	return askField[Volume](ctx, c, "volume", request{method: http.MethodGet, path: "/v3/volumes/" + segment(id)})
 }
 
-// Volumes yields all volumes, newest first. An error is the last value that it yields.
+// Volumes yields the volumes of the caller's project, newest first. An error is the last value that it yields.
 func (c *Client) Volumes(ctx context.Context) iter.Seq2[Volume, error] {
 	return c.VolumesWith(ctx, VolumeFilter{})
 }
@@ -59,7 +59,17 @@ type VolumeFilter struct{ Name, Status string }
 
 // VolumesWith is like [Client.Volumes] for those that a filter selects.
 func (c *Client) VolumesWith(ctx context.Context, f VolumeFilter) iter.Seq2[Volume, error] {
-	return cinderList(ctx, c, "/v3/volumes/detail", "volumes", "volumes_links", func(r Volume) string { return r.ID }, "name", f.Name, "status", f.Status)
+	return c.listVolumes(ctx, f)
+}
+
+// VolumesOfAllProjects is like [Client.VolumesWith], but an administrator gets those of every project.
+func (c *Client) VolumesOfAllProjects(ctx context.Context, f VolumeFilter) iter.Seq2[Volume, error] {
+	return c.listVolumes(ctx, f, "all_tenants", "true")
+}
+
+func (c *Client) listVolumes(ctx context.Context, f VolumeFilter, query ...string) iter.Seq2[Volume, error] {
+	query = append(query, "name", f.Name, "status", f.Status)
+	return cinderList(ctx, c, "/v3/volumes/detail", "volumes", "volumes_links", func(r Volume) string { return r.ID }, query...)
 }
 
 // RenameVolume changes the display name of a volume.

@@ -93,9 +93,9 @@ func quorumWords(q preflight.Quorum) Words {
 	able := q.Votes.Able()
 	all := len(q.Votes)
 	needed := q.Votes.Needed()
-	message := fmt.Sprintf("%d of %d voters are up, %d are needed", able, all, needed)
+	message := fmt.Sprintf("%d of %s %s up, %s needed", able, Count(all, "voter"), agree(able, "is", "are"), subject(needed, "is", "are"))
 	if q.Fragile != "" {
-		message = fmt.Sprintf("if the nodes at site %s are lost, too, %d of %d voters are up, and %d are needed: the failover stops until they return", q.Fragile, able, all, needed)
+		message = fmt.Sprintf("if the nodes at site %s are lost, too, %s: the failover stops until they return", q.Fragile, message)
 	}
 	return Words{Value: strconv.Itoa(able), Threshold: fmt.Sprint("at least ", needed), Message: message}
 }
@@ -160,8 +160,11 @@ func Lag(lag time.Duration) string {
 func membersWords(m preflight.Members) Words {
 	follow := m.All - len(m.Absent)
 	w := Words{Value: strconv.Itoa(follow), Threshold: fmt.Sprint("all ", m.All), Message: fmt.Sprintf("all %d switch", m.All)}
-	if len(m.Absent) > 0 {
-		w.Message = fmt.Sprintf("%d of %d switch, without %s", follow, m.All, m.Absent)
+	switch {
+	case len(m.Absent) > 0:
+		w.Message = fmt.Sprintf("%d of %d %s, without %s", follow, m.All, agree(follow, "switches", "switch"), m.Absent)
+	case m.All == 1:
+		w.Message = "the only member switches"
 	}
 	return w
 }
@@ -170,15 +173,15 @@ func membersWords(m preflight.Members) Words {
 const maxGroups = 5
 
 func volumesWords(v preflight.Volumes) Words {
-	outcomes := fmt.Sprintf("%d fail over", v.Follow)
+	outcomes := subject(v.Follow, "fails over", "fail over")
 	if v.Broken > 0 {
 		outcomes += fmt.Sprintf(", %d with a broken replica may not", v.Broken)
 	}
 	if v.Unreplicated > 0 {
-		outcomes += fmt.Sprintf(", %d stay because their type is not replicated", v.Unreplicated)
+		outcomes += ", " + subject(v.Unreplicated, "stays because its", "stay because their") + " type is not replicated"
 	}
 	if v.Missed > 0 {
-		outcomes += fmt.Sprintf(", %d stay where an earlier failover has left them", v.Missed)
+		outcomes += ", " + subject(v.Missed, "stays", "stay") + " at the site that an earlier failover has left"
 	}
 	if v.Uncopied > 0 {
 		outcomes += fmt.Sprintf(", %d created since the last sync may have no replica", v.Uncopied)

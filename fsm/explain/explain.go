@@ -99,3 +99,16 @@ func Count[N int | uint64](n N, noun string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
+
+// agree returns the form of a verb that agrees with a number.
+func agree(n int, singular, plural string) string {
+	if n == 1 {
+		return singular
+	}
+	return plural
+}
+
+// subject returns a number with its verb, as in "1 stays" and "2 stay".
+func subject(n int, singular, plural string) string {
+	return fmt.Sprintf("%d %s", n, agree(n, singular, plural))
+}

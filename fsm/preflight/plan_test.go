@@ -39,11 +39,11 @@ func TestPlanAndRequestAgree(t *testing.T) {
 		},
 		"a member is down": {
 			func(s *scene) { s.Live[hosts[1]] = false },
-			"members warning", "members warning: 1 of 2 switch, without n2@files (down)",
+			"members warning", "members warning: 1 of 2 switches, without n2@files (down)",
 		},
 		"a volume is newer than the last sync": {
 			func(s *scene) { s.create(fsm.Volume{ID: "v", Replicated: true}) },
-			"volumes ok: 1 fail over\n", "volumes ok: 0 fail over, 1 created since the last sync may have no replica",
+			"volumes ok: 1 fails over\n", "volumes ok: 0 fail over, 1 created since the last sync may have no replica",
 		},
 		"the site was lost before a volume was copied": {
 			func(s *scene) { s.create(fsm.Volume{ID: "v", Replicated: true}); s.lose() },
@@ -51,7 +51,7 @@ func TestPlanAndRequestAgree(t *testing.T) {
 		},
 		"the site was lost after a volume was copied": {
 			func(s *scene) { s.create(fsm.Volume{ID: "v", Replicated: true}); s.aMinuteLater(); s.lose() },
-			"volumes ok", "volumes ok: 1 fail over\n",
+			"volumes ok", "volumes ok: 1 fails over\n",
 		},
 	} {
 		s := newScene(t)

@@ -158,7 +158,7 @@ func Terms(t client.Terms) string {
 			DrillScope(client.DrillOptions{Sample: t.Sample}), t.DrillEvery))
 	}
 	if len(parts) == 0 {
-		return "nothing"
+		return "no RPO target and no drill schedule"
 	}
 	return strings.Join(parts, "; ")
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -83,7 +84,7 @@ func (t story) Asked() string {
 	if t.RequestedBy != "" {
 		text += ", requested by " + t.RequestedBy
 	}
-	text += " at " + t.RequestedAt.UTC().Format("15:04:05 UTC on 2 January 2006")
+	text += " at " + t.RequestedAt.UTC().Format(time.DateTime+" UTC")
 	if t.Reason != "" {
 		text += fmt.Sprintf(": “%s”", t.Reason)
 	}

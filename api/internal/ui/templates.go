@@ -56,7 +56,7 @@ func (h *Handlers) functions() template.FuncMap {
 	return template.FuncMap{
 		"asset": h.link,
 		"clock": func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
-		"date":  func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
+		"date":  func(t time.Time) string { return t.UTC().Format(time.DateTime) },
 		"iso":   func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
 		"count": explain.Count[int],
 		"auto":  advice.Auto, "autoCheck": advice.AutoCheck,

@@ -16,6 +16,7 @@ func TestVolumesAreFilteredRenamedAndShownWithTheirProject(t *testing.T) {
 	for line, want := range map[string]struct{ request, output string }{
 		"volume list --name a&b --status error": {"GET /v3/volumes/detail?limit=500&name=a%26b&status=error", "db"},
 		"volume list --status in_use":           {"status=in_use", `Check the spelling of "in_use"`},
+		"volume list --all-projects":            {"all_tenants=true", "db"},
 		"volume rename db ledger":               {"PUT /v3/volumes/v1 " + `{"volume":{"name":"ledger"}}`, "renamed v1 to ledger"},
 		"volume show db":                        {"GET /v1/volumes/v1", "shop"},
 	} {

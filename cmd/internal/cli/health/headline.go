@@ -5,7 +5,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // headline returns the first line of the status: the worst level of the clusters and of the next
@@ -27,11 +26,10 @@ func headline(h health, steps []advice.Step) string {
 	summary := advice.Summary(h.Membership, states)
 
 	// Clusters that work can still have problems, such as broken replication or a lost voter.
-	problems := 0
+	hasProblem := false
 	for _, s := range steps {
-		isProblem := s.Level == advice.Warn || s.Level == advice.Bad
-		if isProblem && !s.Continuation {
-			problems++
+		if s.Level == advice.Warn || s.Level == advice.Bad {
+			hasProblem = true
 		}
 		if s.Level != advice.Unknown && advice.CompareUrgency(s.Level, summary.Level) < 0 {
 			summary.Level = s.Level
@@ -42,8 +40,8 @@ func headline(h health, steps []advice.Step) string {
 		advice.Good: "OK", advice.Unknown: "UNKNOWN", advice.Warn: "WARNING", advice.Busy: "IN PROGRESS", advice.Bad: "CRITICAL",
 	}
 	line := labels[summary.Level] + ": " + summary.Text
-	if problems > 0 {
-		line += " See " + explain.Count(problems, "problem") + " below."
+	if hasProblem {
+		line += " See below for what needs attention."
 	}
 	return line
 }

@@ -24,7 +24,7 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 	}{
 		"healthy":         {healthy, nil, "OK: a@ceph works on default."},
 		"only a tip":      {healthy, []advice.Step{{Action: "run a drill"}}, "OK: "},
-		"a warning":       {healthy, []advice.Step{{Level: advice.Warn}}, "WARNING: a@ceph works on default. See 1 problem below."},
+		"a warning":       {healthy, []advice.Step{{Level: advice.Warn}}, "WARNING: a@ceph works on default. See below for what needs attention."},
 		"an alarm":        {healthy, []advice.Step{{Level: advice.Bad}, {Level: advice.Warn}}, "CRITICAL: "},
 		"one of two held": {health{Membership: []client.Cluster{working, {Name: "b@ceph", Held: true}}}, nil, "CRITICAL: b@ceph is blocked"},
 		"a failover":      {failingOver, nil, "IN PROGRESS: a@ceph is failing over to site-b."},

@@ -63,7 +63,8 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 		return none, err
 	}
 	if !slices.Contains(ids, id) {
-		return none, term.Exit(term.ExitRefused, fmt.Errorf("no %[1]s has the id or name %[2]q: 'lockstep %[1]s list' shows all", noun, typed))
+		const unknown = "no %[1]s has the id or name %[2]q in your project: see 'lockstep %[1]s list', or give the full id for another project"
+		return none, term.Exit(term.ExitRefused, fmt.Errorf(unknown, noun, typed))
 	}
 	return get(ctx, id)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -168,17 +169,24 @@ func volumeRenameCommand(a *term.App) *cobra.Command {
 
 func volumeListCommand(a *term.App) *cobra.Command {
 	var filter client.VolumeFilter
+	var allProjects bool
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the volumes, newest first", Args: cobra.NoArgs,
-		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return volumeList(ctx, a, c, filter) }),
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+			if allProjects {
+				return volumeList(ctx, a, c, filter, c.VolumesOfAllProjects(ctx, filter))
+			}
+			return volumeList(ctx, a, c, filter, c.VolumesWith(ctx, filter))
+		}),
 	}
 	cmd.Flags().StringVar(&filter.Name, "name", "", "list only the volumes with this name")
 	cmd.Flags().StringVar(&filter.Status, "status", "", "list only the volumes in this status, such as error or in-use")
+	cmd.Flags().BoolVar(&allProjects, "all-projects", false, "list those of all projects, as an administrator")
 	return a.MayBeStale(cmd)
 }
 
-func volumeList(ctx context.Context, a *term.App, c *client.Client, filter client.VolumeFilter) error {
-	list, err := term.Collect(c.VolumesWith(ctx, filter))
+func volumeList(ctx context.Context, a *term.App, c *client.Client, filter client.VolumeFilter, volumes iter.Seq2[client.Volume, error]) error {
+	list, err := term.Collect(volumes)
 	if err != nil {
 		return err
 	}
