@@ -11,7 +11,7 @@ import (
 )
 
 func TestANewDeploymentRestoresFromTheStoreAlone(t *testing.T) {
-	for kind, starter := range map[string]string{"directory": "", "swift": "./start-swift", "s3": "./start-ceph"} {
+	for kind, starter := range map[string]string{"directory": "", "swift": "./start-swift", "s3": "./start-ceph", "ceph": "./start-ceph"} {
 		t.Run(kind, func(t *testing.T) {
 			l := newLab(t, setup{kind: kind, starter: starter, compression: "zstd"})
 			stores, err := l.api.BackupStores(l.Context())

@@ -48,6 +48,14 @@ func Work(ctx context.Context, call ceph.Call, agent *ceph.Agent) (volume []byte
 		volume, err = j.describe()
 	case ceph.Delete:
 		err = j.remove()
+	case ceph.ReadDocument:
+		return j.readDocument()
+	case ceph.WriteDocument:
+		return nil, j.writeDocument()
+	case ceph.RemoveDocument:
+		return nil, j.removeDocument()
+	case ceph.ListDocuments:
+		return j.listDocuments()
 	default:
 		err = errors.ErrUnsupported
 	}
