@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -16,7 +15,9 @@ const maxFallbacks = 5
 func backups(b preflight.Backups) Words {
 	parts := []string{fmt.Sprintf("%d of %s would be out of reach without site %s", b.Lost, Count(b.All, "backup"), b.Site)}
 	for _, store := range b.Stores {
-		parts = append(parts, fmt.Sprintf("store %s stands at %s", store.Name, store.Site))
+		if store.Site == b.Site {
+			parts = append(parts, "store "+store.Name+" is at that site")
+		}
 	}
 	if b.Jobs > 0 {
 		parts = append(parts, fmt.Sprintf("%s would fail without the stores at %s", Count(b.Jobs, "job"), b.Site))
@@ -25,7 +26,7 @@ func backups(b preflight.Backups) Words {
 		parts = append(parts, Count(b.Without, "volume")+" would stay without a reachable backup")
 	}
 	for _, f := range b.Fallbacks[:min(len(b.Fallbacks), maxFallbacks)] {
-		parts = append(parts, fmt.Sprintf("volume %s stays, and has backup %s of %sZ", cmp.Or(f.Volume.Name, f.Volume.ID), f.Backup.ID, f.Backup.DataAt.Time().UTC().Format(time.DateTime)))
+		parts = append(parts, fmt.Sprintf("volume %s stays, and has backup %s of %s", cmp.Or(f.Volume.Name, f.Volume.ID), f.Backup.ID, day(f.Backup.DataAt)))
 	}
 	if more := len(b.Fallbacks) - maxFallbacks; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more stay with a backup", more))
@@ -39,7 +40,7 @@ func backups(b preflight.Backups) Words {
 		parts = append(parts, fmt.Sprintf("%d of these backups could not be read the last time", b.Doubted))
 	}
 	if len(b.Fallbacks) > 0 {
-		parts = append(parts, "to restore backups after the failover, type: lockstep volume backup rescue "+b.Cluster)
+		parts = append(parts, "afterwards, type: lockstep volume backup rescue "+b.Cluster)
 	}
 	return Words{Value: strconv.Itoa(b.Lost), Threshold: "0 out of reach", Message: strings.Join(parts, "; ")}
 }
