@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	apiclient "github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -53,7 +54,7 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 	body, err := x.Read()
 	if err == nil {
 		var answer []byte
-		if answer, err = s.node.Answer(x.Context(), from, x.Param("method"), body); err == nil {
+		if answer, err = s.askOwnNode(x, from, body); err == nil {
 			x.Bytes(http.StatusOK, typeBinary, answer)
 			return nil
 		}
@@ -69,6 +70,19 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 	}
 	s.answerRefusal(x, cmp.Or(f.Status, web.StatusOf(f.Code)), &refusal)
 	return nil
+}
+
+// askOwnNode passes a peer's request to this node. Only an import preview may exceed the request timeout.
+func (s *Server) askOwnNode(x *web.Exchange, from string, body []byte) (answer []byte, err error) {
+	method := x.Param("method")
+	if method != "preview_import" {
+		return s.node.Answer(x.Context(), from, method, body)
+	}
+	err = x.Outlast(apiclient.PreviewTime, func(func() bool) error {
+		answer, err = s.node.Answer(x.Context(), from, method, body)
+		return err
+	})
+	return answer, err
 }
 
 func (s *Server) answerRefusal(x *web.Exchange, status int, refusal *fsm.Refusal) {

@@ -118,10 +118,14 @@ func (c *Client) Import(ctx context.Context, batch ImportBatch) error {
 	return c.do(ctx, moveStep("batches", batch), nil)
 }
 
+// PreviewTime is how long one page of an import preview may take. A member loads its driver for each,
+// and checks up to 1,000 records at the storage.
+const PreviewTime = 5 * time.Minute
+
 // PreviewImport asks what would stop the finish in a cluster. It changes nothing, so Cinder may run.
 func (c *Client) PreviewImport(ctx context.Context, cluster, marker string) (ImportPreview, error) {
 	return ask[ImportPreview](ctx, c, request{
-		method: http.MethodGet, path: "/v1/move/previews/" + url.PathEscape(cluster), query: url.Values{"marker": {marker}}, wait: moveTime,
+		method: http.MethodGet, path: "/v1/move/previews/" + url.PathEscape(cluster), query: url.Values{"marker": {marker}}, wait: PreviewTime,
 	})
 }
 

@@ -18,7 +18,7 @@ func (h *Handlers) moveRoutes() []web.Route {
 		{Method: get, Path: "/v1/move", Access: access, Handle: showMove},
 		{Method: get, Path: "/v1/move/hashes", Access: access, Handle: h.listHashes},
 		{Method: post, Path: "/v1/move/batches", Access: access, Done: http.StatusNoContent, Handle: h.importBatch},
-		{Method: get, Path: "/v1/move/previews/:name", Access: access, Handle: h.previewImport},
+		{Method: get, Path: "/v1/move/previews/:name", Access: access, Waits: true, Handle: h.previewImport},
 		{Method: post, Path: "/v1/move/finish", Access: access, Handle: h.finishImport},
 		{Method: get, Path: "/v1/move/findings", Access: access, Handle: listFindings},
 		{Method: post, Path: "/v1/move/open", Access: access, Handle: h.openImport},

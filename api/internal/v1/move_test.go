@@ -125,6 +125,41 @@ func TestTheListsOfAMoveLoseNothingBetweenPages(t *testing.T) {
 	}
 }
 
+// deadlineNode answers a peer with the time that the request has left.
+type deadlineNode struct{ *apitest.Node }
+
+func (deadlineNode) Answer(ctx context.Context, _, _ string, _ []byte) ([]byte, error) {
+	return []byte(timeLeft(ctx)), nil
+}
+
+func timeLeft(ctx context.Context) string {
+	deadline, _ := ctx.Deadline()
+	return time.Until(deadline).Round(time.Minute).String()
+}
+
+func TestAPreviewMayExceedTheRequestTimeoutOnEveryMember(t *testing.T) {
+	t.Parallel()
+	node := newMover(t, 1).node
+	var deployment string
+	url, _ := apitest.Listen(t, apitest.NewServer(t, node, func(cfg *api.Config) {
+		deployment = cfg.Deployment
+		cfg.Node = deadlineNode{node}
+		cfg.PreviewImport = func(ctx context.Context, _, _ string) (fsm.ReportChecked, error) {
+			return fsm.ReportChecked{Done: true, Unchecked: timeLeft(ctx)}, nil
+		}
+	}))
+	want := client.PreviewTime.String()
+
+	user := result(client.New([]string{url}, client.Options{}))(t)
+	if got := result(user.PreviewImport(t.Context(), apitest.ClusterAA, ""))(t).Check; got.Unchecked != want {
+		t.Errorf("a user's request got %+v, want %s", got, want)
+	}
+	peer := api.NewPeerClient(deployment, "vol2", nil)
+	if got := result(peer.Ask(t.Context(), "vol1", strings.TrimPrefix(url, "http://"), "preview_import", nil))(t); string(got) != want {
+		t.Errorf("a peer's request got %s, want %s", got, want)
+	}
+}
+
 func TestImportedSecretsReachNeitherTheStateNorTheAudit(t *testing.T) {
 	t.Parallel()
 	m := newMover(t, 1)

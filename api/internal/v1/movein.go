@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -78,7 +79,7 @@ func decodeRecords(text string) (records []fsm.Record, _ error) {
 
 // previewImport answers GET /v1/move/previews/{name}. All that would stop the finish is an answer, and no error.
 func (h *Handlers) previewImport(x *web.Exchange) error {
-	if err := x.EnsureFresh(); err != nil {
+	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
 		return err
 	}
 	cluster, after := x.Param("name"), x.Query.Get("marker")
@@ -86,7 +87,9 @@ func (h *Handlers) previewImport(x *web.Exchange) error {
 	var report fsm.ReportChecked
 	problem := memberProblem(x.State, cluster)
 	if err == nil && problem == "" {
-		report, err = h.PreviewImport(x.Context(), cluster, after)
+		ctx, cancel := context.WithTimeout(x.Context(), client.PreviewTime)
+		defer cancel()
+		report, err = h.PreviewImport(ctx, cluster, after)
 	}
 	p := client.ImportPreview{Findings: []client.ImportFinding{}, Check: client.ImportCheck{Cluster: cluster, Total: x.State.VolumesIn(cluster), Problem: problem}}
 	if err != nil {
