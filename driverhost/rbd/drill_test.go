@@ -104,13 +104,36 @@ func (d *drilled) end() {
 
 func (l *lab) leftovers() (left []string) {
 	for _, site := range poolsOf {
-		for line := range strings.Lines(l.toolAt(site, "rbd", "ls", "--long", "volumes") + l.toolAt(site, "rbd", "trash", "ls", "--all", "volumes")) {
+		for line := range strings.Lines(l.listImagesAndSnapshots(site) + l.toolAt(site, "rbd", "trash", "ls", "--all", "volumes")) {
 			if strings.Contains(line, "drill") {
 				left = append(left, site+": "+line)
 			}
 		}
 	}
 	return left
+}
+
+// listImagesAndSnapshots returns a line for each image. It replaces "rbd ls --long", which can hang in Ceph 16.
+func (l *lab) listImagesAndSnapshots(site string) string {
+	pool := l.client(site)
+	names, err := ceph.GetImageNames(pool)
+	if err != nil {
+		l.Fatal(err)
+	}
+	var lines strings.Builder
+	for _, name := range names {
+		var snapshots []ceph.SnapInfo
+		image, err := ceph.OpenImageReadOnly(pool, name, ceph.NoSnapshot)
+		if err == nil {
+			snapshots, err = image.GetSnapshotNames()
+			_ = image.Close()
+		}
+		if err != nil && !errors.Is(err, ceph.ErrNotFound) { // rbd-mirror may be replacing the image
+			l.Fatal(err)
+		}
+		fmt.Fprintln(&lines, name, snapshots)
+	}
+	return lines.String()
 }
 
 // rot changes the first bytes of a replica behind the back of its mirror daemon.
