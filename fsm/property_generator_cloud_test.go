@@ -78,7 +78,7 @@ func (g *generator) backups(s *fsm.State) fsm.Command {
 	job := pick(g, append(slices.Collect(s.Jobs()), fsm.Operation{})...)
 	if g.odds(6) {
 		return pick[fsm.Command](g,
-			outageOf("near", g.host()), foreignMarkerOf("near"), foreignMarkerOf("near"),
+			outageOf("near", g.host()), foreignMarker(), foreignMarker(),
 			fsm.AdoptBackupStore{Store: "near"}, fsm.ResetBackupStore{Store: "far"},
 		)
 	}

@@ -180,7 +180,7 @@ func (s *State) endFailoverStep(r *Run, st *Step, m Meta) bool {
 		st.enter(StepDone, nil, m)
 	default:
 		why := refuse(ErrConflict, RunWithoutSwitch, f.Phase).because(f.Error)
-		if f.Phase != Failed { // a retry would overrule the operator who has aborted it
+		if f.Phase != Failed { // a retry would overrule an operator's abort
 			r.fail(why)
 		}
 		s.failFailoverStep(r, st, why, m)

@@ -12,7 +12,8 @@ func outageOf(store, host string) fsm.ReportBackupStore {
 	return fsm.ReportBackupStore{Host: host, Store: store, Error: "not mounted"}
 }
 
-func foreignMarkerOf(store string) fsm.ReportBackupStore {
+func foreignMarker() fsm.ReportBackupStore {
+	const store = "near"
 	return fsm.ReportBackupStore{Host: n1, Store: store, Marker: fsm.StoreMarker{Deployment: "west", Origin: 99, Store: store}}
 }
 
@@ -21,7 +22,7 @@ func (l *log) tracksStores() {
 	for _, svc := range slices.Collect(l.s.Members(dev)) {
 		l.do(offersStores(svc.Host))
 	}
-	l.do(foreignMarkerOf("near"), fsm.AdoptBackupStore{Store: "near"})
+	l.do(foreignMarker(), fsm.AdoptBackupStore{Store: "near"})
 	l.do(fsm.ResetBackupStore{Store: "far"}, outageOf("retired", n1))
 	l.do(backUp("moved", "rescued"))
 	queued := l.s.JobsOf("moved")[0]
@@ -51,12 +52,12 @@ func TestAStoreKeepsItsFirstMarkerUntilItIsReset(t *testing.T) {
 	l := backedUp(t)
 	own := fsm.StoreMarker{Deployment: "east", Origin: l.s.Origin(), Store: "near"}
 	file := backup(t, l.s)
-	l.do(fsm.ReportBackupStore{Host: n1, Store: "near", Marker: own}, foreignMarkerOf("near"))
+	l.do(fsm.ReportBackupStore{Host: n1, Store: "near", Marker: own}, foreignMarker())
 	l.do(l.upload(file))
 	equal(t, "the marker", l.s.StoreStatus("near").Marker, own)
 	equal(t, "foreign", l.s.IsForeignStore("near"), false)
 
-	l.do(fsm.AdoptBackupStore{Store: "near"}, fsm.ResetBackupStore{Store: "near"}, foreignMarkerOf("near"))
+	l.do(fsm.AdoptBackupStore{Store: "near"}, fsm.ResetBackupStore{Store: "near"}, foreignMarker())
 	equal(t, "foreign after a reset", l.s.IsForeignStore("near"), true)
 	l.refused(fsm.ResetBackupStore{Store: "unknown"}, fsm.ErrNotFound)
 }
@@ -65,7 +66,7 @@ func TestTheBackupOfAnotherDeploymentIsDeletedOnlyWithConsent(t *testing.T) {
 	t.Parallel()
 	l := backedUp(t)
 	l.conflict(fsm.AdoptBackupStore{Store: "near"}, fsm.BackupStoreUnmarked)
-	l.done(foreignMarkerOf("near"), importOf("theirs", "p", "key"), importOf("other", "p", "key2"))
+	l.done(foreignMarker(), importOf("theirs", "p", "key"), importOf("other", "p", "key2"))
 	l.conflict(fsm.DeleteVolumeBackup{ID: "theirs", Force: true}, fsm.BackupStoreForeign)
 	l.done(fsm.DeleteVolumeBackup{ID: "other", Forget: true}, fsm.DeleteVolumeBackup{ID: "full"})
 	l.done(fsm.AdoptBackupStore{Store: "near"}, fsm.DeleteVolumeBackup{ID: "theirs"})

@@ -32,8 +32,8 @@ func (w *stepWorker) postpone(t *trackedServer, fault string) {
 	t.Problem = t.fault
 
 	// All servers resume together, which keeps their order. The interval leaves time for the rounds of the others.
-	rounds := time.Duration(len(w.tracked) / maxActiveServers)
-	interval := recheckInterval + 2*rounds*minPause
+	rounds := len(w.tracked) / maxActiveServers
+	interval := recheckInterval + time.Duration(2*rounds)*minPause
 	t.resumeAt = w.began.Add(time.Since(w.began).Truncate(interval) + interval)
 }
 

@@ -199,7 +199,7 @@ func TestAServerWithoutAGuestFailsByNameAndALaterRunStartsIt(t *testing.T) {
 		c.add(servers.Server{ID: "s"}, servers.Server{ID: "stuck", Task: "shelving"})
 		c.reject = func(cmd fsm.Command) bool { _, ok := cmd.(fsm.UpdateAttachment); return ok }
 		c.run(fsm.RunStopped, losing())
-		c.Edit("s", func(g *novatest.Guest) { g.Accepted = g.Accepted[:4] }) // the tries go on for minutes
+		c.Edit("s", func(g *novatest.Guest) { g.Accepted = g.Accepted[:4] }) // the tries continue for minutes
 		c.want("s", "failed shelved_offloaded [shelve unshelve unshelve unshelve]", "failed 3 times")
 		c.want("stuck", "failed active []", "--state error stuck")
 		c.reject = nil

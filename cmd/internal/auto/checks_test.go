@@ -190,7 +190,7 @@ func TestG22_APolicyPromotesNoReplicaThatWasKnownToBeFaulty(t *testing.T) {
 	t.Parallel()
 	for before, fences := range map[time.Duration]int{timeout: 0, 0: 1} {
 		w := newWorld(t, first)
-		w.faultyReplica(first)
+		w.faultyReplica()
 		if w.pass(before); before > 0 {
 			w.is(fsm.AutoUnready, "faulty replica")
 			unheard := w.inputs(w.a)
@@ -207,13 +207,13 @@ func TestG22_APolicyPromotesNoReplicaThatWasKnownToBeFaulty(t *testing.T) {
 }
 
 // faultyReplica creates a volume, and begins a drill that will find fault with it.
-func (w *world) faultyReplica(cluster string) {
+func (w *world) faultyReplica() {
 	w.Helper()
 	w.finding = "its data differ"
-	host := w.a.host(cluster)
+	host := w.a.host(first)
 	w.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Host: host, Size: 1, Replicated: true}})
 	w.do(fsm.EndOperation{Operation: w.state.Owed(host, 1)[0].ID, Host: host, Epoch: 1},
-		fsm.RequestDrill{ID: "again", Cluster: cluster, Target: target, Options: fsm.DrillOptions{Sample: 1}})
+		fsm.RequestDrill{ID: "again", Cluster: first, Target: target, Options: fsm.DrillOptions{Sample: 1}})
 }
 
 func TestArmingNamesTheCausesOfEveryCluster(t *testing.T) {

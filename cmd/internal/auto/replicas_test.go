@@ -34,7 +34,7 @@ func (w *world) measure(n *node) {
 
 func TestG22_APolicyToleratesAFewReplicas(t *testing.T) {
 	t.Parallel()
-	drill := func(w *world) { w.faultyReplica(first) }
+	drill := func(w *world) { w.faultyReplica() }
 	unlink := func(w *world) {
 		w.unlinked = true
 		w.pass(11 * time.Minute)
@@ -101,7 +101,7 @@ func (w *world) passWithDrills(span time.Duration) (started int) {
 func TestARepairedReplicaIsDrilledAgain(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, first)
-	w.faultyReplica(first)
+	w.faultyReplica()
 	if got := w.passWithDrills(5 * time.Minute); got != 3 {
 		t.Errorf("got %d drills, want one after 1, 2 and 4 minutes", got)
 	}
@@ -116,7 +116,7 @@ func TestARepairedReplicaIsDrilledAgain(t *testing.T) {
 func TestG22_APolicyKeepsAFindingThatADrillConfirmsInTheOutage(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, first)
-	w.faultyReplica(first)
+	w.faultyReplica()
 	w.pass(timeout)
 	w.loseSite()
 	w.passWithDrills(5 * timeout)

@@ -232,7 +232,7 @@ func (w *world) runMembers(n *node) {
 
 // observeHealth notes since when a node has reached its site's storage, and the leader has reached the node,
 // directly or through another one.
-func (w *world) observeHealth(n *node, reachesStorage bool) {
+func (w *world) observeHealth(n *node, reachesStorage bool) { //nolint:revive // an observation, not a control flag
 	relays := func(via *node) bool { return w.leader != nil && w.asks(w.leader, via) && w.asks(via, n) }
 	if !reachesStorage || !slices.ContainsFunc(w.nodes, relays) {
 		n.healthySince = w.now
