@@ -160,7 +160,9 @@ func newestOf(drills tree[string, *Run], cluster string) (all []*Run) {
 // of the cluster.
 func (s *State) DrillScope(cluster, target string, o DrillOptions) (replicated, staying []string) {
 	for v := range s.volumesOf(cluster, func(v *Volume) bool {
-		return !v.unmade() && v.Role == "" && (o.Project == "" || v.ProjectID == o.Project) && (o.Group == "" || v.GroupID == o.Group)
+		// Only a drill can clear the finding about a volume that was deleted and retained since.
+		isSubject := v.Role == "" || (v.Retained() && len(s.SuspectsOf(v.ID)) > 0)
+		return !v.unmade() && isSubject && (o.Project == "" || v.ProjectID == o.Project) && (o.Group == "" || v.GroupID == o.Group)
 	}) {
 		switch site, _ := s.LostAt(v.ID); {
 		case site == target:

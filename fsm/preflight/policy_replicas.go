@@ -123,7 +123,10 @@ func (c *policyCluster) countAgainstTolerance(volumes []string) CheckResult {
 func (c *policyCluster) tolerance() int {
 	terms := &c.policy.Terms
 	var volumes, tolerated int
-	for range c.state.ReplicatedVolumes(c.cluster.Name) {
+	for v := range c.state.ReplicatedVolumes(c.cluster.Name) {
+		if v.Role != "" {
+			continue // deleted and internal volumes are never late, so they must not raise the tolerance
+		}
 		volumes++
 		tolerated = min(max(terms.TolerateVolumes, volumes*terms.ToleratePercent/100), volumes-1)
 		reachedCount := terms.ToleratePercent == 0 && tolerated == terms.TolerateVolumes
@@ -143,6 +146,9 @@ func (c *policyCluster) checkDrillPassed() CheckResult {
 	var faulty []string
 	var drill string
 	for f := range c.state.Suspects(c.cluster.Name, "", c.policy.Terms.Target) {
+		if _, isLive := c.state.VisibleVolume(f.VolumeID); !isLive {
+			continue // a deleted volume must not prevent the recovery of the others
+		}
 		if c.arming || c.drilledBeforeOutage(cmp.Or(f.FirstDrill, f.Drill)) { //mutant:faulty-replica-promoted-by-a-policy
 			faulty = append(faulty, f.VolumeID)
 			drill = f.Drill

@@ -45,14 +45,15 @@ func TestG22_APolicyToleratesAFewReplicas(t *testing.T) {
 		event            func(*world)
 		fails            string
 	}{
-		"no tolerance":          {broken: "v1", fails: "loss"},
-		"within a number":       {volumes: 2, broken: "v1 v2"},
-		"within a share":        {percent: 5, broken: "v1"},
-		"beyond a share":        {percent: 9, broken: "v1 v2", fails: "loss"},
-		"a faulty one":          {volumes: 1, event: drill},
-		"one faulty and broken": {volumes: 1, broken: "v", event: drill},
-		"one of each":           {volumes: 1, broken: "v1", event: drill, fails: "drill"},
-		"all are late":          {volumes: 200, event: unlink, fails: "loss"},
+		"no tolerance":             {broken: "v1", fails: "loss"},
+		"within a number":          {volumes: 2, broken: "v1 v2"},
+		"within a share":           {percent: 5, broken: "v1"},
+		"beyond a share":           {percent: 9, broken: "v1 v2", fails: "loss"},
+		"a faulty one":             {volumes: 1, event: drill},
+		"one faulty and broken":    {volumes: 1, broken: "v", event: drill},
+		"one of each":              {volumes: 1, broken: "v1", event: drill, fails: "drill"},
+		"all are late":             {volumes: 200, event: unlink, fails: "loss"},
+		"deleted ones add nothing": {percent: 5, broken: "v1", event: func(w *world) { w.deleteAndRetain("v2") }, fails: "loss"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -80,6 +81,29 @@ func TestG22_APolicyToleratesAFewReplicas(t *testing.T) {
 				t.Errorf("the evidence names no volume: %v", run.Auto.Checks)
 			}
 		})
+	}
+}
+
+func (w *world) deleteAndRetain(volume string) {
+	w.Helper()
+	w.do(fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainAll}}, fsm.DeleteVolume{ID: volume})
+}
+
+func TestTheFaultyReplicaOfADeletedVolumeIsRecheckedAndBlocksNoPolicy(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.faultyReplica()
+	w.pass(timeout)
+	w.is(fsm.AutoUnready, "faulty replica")
+
+	w.deleteAndRetain("v")
+	if drilled, _ := w.state.DrillScope(first, target, fsm.DrillOptions{}); len(drilled) != 1 {
+		t.Errorf("a drill covers %q, want the retained volume", drilled)
+	}
+	w.loseSite()
+	w.pass(3 * timeout)
+	if w.policy().Run == "" {
+		t.Errorf("the policy has not acted: %+v", w.policy().Verdict)
 	}
 }
 
