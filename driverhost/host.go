@@ -165,14 +165,12 @@ func New(cfg Config) (*Host, error) {
 func (h *Host) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { <-ctx.Done() }) // keep running without any service
-	for i, w := range h.workers {
+	for _, w := range h.workers {
 		wg.Go(func() { w.run(ctx) })
 		for store := range h.backups.Catalogs {
 			monitor := w.jobEnv.monitorOfStore(store)
 			wg.Go(func() { monitor.runProbes(ctx) })
-			if i == 0 { // a catalog covers all clusters
-				wg.Go(func() { monitor.runBackfill(ctx) })
-			}
+			wg.Go(func() { monitor.runBackfill(ctx) })
 		}
 	}
 	wg.Wait()

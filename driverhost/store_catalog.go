@@ -73,7 +73,7 @@ func newCatalogEntry(s *fsm.State, b *fsm.VolumeBackup) fsm.CatalogEntry {
 	}
 
 	// The present owner of a volume has no right to the data from before its transfer.
-	if owner, known := s.Owner(b.VolumeID); known && owner.Since > b.DataAt {
+	if !s.HoldsOwnersData(b, &v) {
 		entry.VolumeProject = b.ProjectID
 		entry.VolumeUser = b.UserID
 	}

@@ -82,12 +82,15 @@ func (m storeMonitor) guardCall(ctx context.Context, call func(context.Context) 
 func (m storeMonitor) checkStore(ctx context.Context) error {
 	// Take the state first. A later one could have a marker that was written after this call has looked.
 	s := m.env.state.Applied()
-	if !m.isTracked(s) {
+	if !m.isTracked(s) && !m.hasCatalog(s) {
 		return nil
 	}
 	marker, problem := m.identifyStore(ctx, s)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if !m.isTracked(s) {
+		return problem // a standby reports no stores, but checks backups for drills and rescues
 	}
 	cmd := fsm.ReportBackupStore{Host: m.env.host, Store: m.name}
 	if problem != nil {

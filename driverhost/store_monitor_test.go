@@ -169,6 +169,20 @@ func TestABareMountPointTakesNoBackup(t *testing.T) {
 	})
 }
 
+func TestAMemberThatReportsNoStoresBlamesNoBackupForABareMountPoint(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, near := withShares(t, fsm.Format)
+		near.unmount()
+		synctest.Wait()
+		n.must(fsm.ReportAbilities{Host: hostName}) // like a standby
+		err := n.host.QuickCheckBackup(t.Context(), "old")
+		if _, isOutage := driverhost.RetryDelay(err); !isOutage || n.Applied().BackupInDoubt("old") {
+			t.Errorf("got %v, want an outage of the store", err)
+		}
+	})
+}
+
 func TestTheStoreOfAnEarlierReleaseGetsACatalog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -119,7 +119,9 @@ func planBackups(state *fsm.State, due []dueBackup) (cmds []fsm.Command) {
 func freeSlots(state *fsm.State, isKind func(*fsm.Operation) bool) map[string]int {
 	free := map[string]int{}
 	for svc := range state.Services() {
-		free[svc.ClusterName()] += jobsPerMember
+		if !svc.IsStandby() {
+			free[svc.ClusterName()] += jobsPerMember
+		}
 	}
 	for op := range state.Jobs() {
 		if b, _ := state.VolumeBackup(op.Job.BackupID); b.Schedule != "" && isKind(&op) {

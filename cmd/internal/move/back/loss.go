@@ -101,7 +101,8 @@ func lossTexts() []Loss {
 		},
 		lostKey: {
 			Name: "keys", What: "volumes and backups that share a key with their original, while Cinder deletes a key with its first record",
-			Remedy: "Clone each, and delete it. If dropped, deleting one of a pair makes the other unreadable.",
+			Remedy: "Clone each such volume, and delete it. Delete each such backup, and its schedule. " +
+				"If dropped, deleting one of a pair makes the other unreadable.",
 		},
 		lostBackup: {
 			Name: "backups", What: "backups that Cinder may not find: of another backup_driver, in one of several stores, in another project's account, or imported twice",
