@@ -62,7 +62,8 @@ func callReader(call reflect.Value, given ...string) {
 			arg.Set(reflect.ValueOf(&fsm.Attachment{VolumeID: given[0]}))
 		case reflect.TypeFor[*fsm.Cluster]():
 			arg.Set(reflect.ValueOf(&fsm.Cluster{Name: dev, ActiveBackendID: "site-b"}))
-		case reflect.TypeFor[*fsm.Volume](), reflect.TypeFor[*fsm.Group](), reflect.TypeFor[*fsm.VolumeType](), reflect.TypeFor[*fsm.VolumeBackup]():
+		case reflect.TypeFor[*fsm.Volume](), reflect.TypeFor[*fsm.Group](), reflect.TypeFor[*fsm.VolumeType](), reflect.TypeFor[*fsm.VolumeBackup](),
+			reflect.TypeFor[*fsm.AutoPolicy](), reflect.TypeFor[*fsm.AutoTerms](), reflect.TypeFor[*fsm.BackupSchedule]():
 			arg.Set(reflect.New(in.Elem()))
 		case reflect.TypeFor[fsm.Command]():
 			arg.Set(reflect.ValueOf(fsm.SetFrozen{Cluster: given[0]}))
