@@ -88,6 +88,25 @@ func TestAFailedBackupSaysWhy(t *testing.T) {
 	})
 }
 
+func TestOnlyOperatorsSeeTheTextOfADriverOrAStore(t *testing.T) {
+	t.Parallel()
+	const said = "open /srv/private: permission denied"
+	c := newCloud(t)
+	damaged := c.done("backup", c.backUp(c.alice, nil))
+	child := c.done("backup", c.backUp(c.alice, obj{"incremental": true}))
+	c.n.Do(t, fsm.ReportBackup{Host: "vol1@aa", ID: damaged, Error: said})
+	failed := fmt.Sprint(c.backUp(c.alice, nil).At(t, "backup", "id"))
+	c.n.End(t, fsm.EndOperation{Error: said})
+
+	for _, path := range []string{damaged, child, failed, "detail?all_tenants=1"} {
+		got := c.alice.Do(get, all+"/"+path, nil).Body
+		if bytes.Contains(got, []byte("/srv")) || !bytes.Contains(got, []byte("an operator can see")) {
+			t.Errorf("the owner gets %s", got)
+		}
+		apitest.WantAnswers(t, []apitest.Answered{{path, c.admin.Do(get, all+"/"+path, nil), 200, said}})
+	}
+}
+
 func TestForceDeletesARunningBackup(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)

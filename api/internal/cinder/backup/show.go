@@ -3,6 +3,7 @@ package backup
 import (
 	"maps"
 	"net/http"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -16,7 +17,7 @@ func summary(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 
 func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 	row := map[string]any{
-		"status": b.Status, "fail_reason": kit.OrNull(explain.Refusal(problemOf(x.State, b))), "description": kit.OrNull(b.Description),
+		"status": b.Status, "fail_reason": kit.OrNull(failReason(x, b)), "description": kit.OrNull(b.Description),
 		"volume_id": b.VolumeID, "snapshot_id": kit.OrNull(b.SnapshotID), "size": b.Size, "object_count": b.Objects,
 		"availability_zone": kit.OrNull(b.Zone), "container": kit.OrNull(b.Container),
 		"is_incremental": b.ParentID != "", "has_dependent_backups": x.State.Increments(b.ID) > 0,
@@ -36,6 +37,34 @@ func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 		row["user_id"] = b.UserID
 	}
 	return row
+}
+
+// failReason explains a backup's problem. The text of a driver or a store may name hosts, paths or
+// secrets, so only a caller who operates the deployment gets it.
+func failReason(x *kit.Exchange, b *fsm.VolumeBackup) string {
+	problem := problemOf(x.State, b)
+	if !x.Admin {
+		problem = redactDriverText(problem)
+	}
+	return explain.Refusal(problem)
+}
+
+// redactDriverText returns a copy of a problem with a fixed phrase in place of a driver's or a store's text.
+func redactDriverText(problem *fsm.Refusal) *fsm.Refusal {
+	if problem == nil {
+		return nil
+	}
+	if problem.Reason != fsm.DriverError {
+		redacted := *problem
+		redacted.Cause = redactDriverText(problem.Cause)
+		return &redacted
+	}
+	for _, harmless := range []string{"the store is full", "cancelled"} {
+		if strings.Contains(explain.Refusal(problem), harmless) {
+			return &fsm.Refusal{Message: harmless}
+		}
+	}
+	return &fsm.Refusal{Message: "the storage reported an error, which an operator can see"}
 }
 
 // problemOf returns why a backup is in error, or why it cannot be restored although it is available.
