@@ -57,12 +57,26 @@ func wantTexts(t *testing.T, user *apitest.Client, query string, want map[string
 			t.Fatalf("volume %s has the message %q, want one with %q", volume, text, want[volume])
 		}
 		ids[volume] = fmt.Sprint(m["id"])
+		wantGuarantee(t, m)
 		marker = "&marker=" + ids[volume]
 	}
 	if len(ids) != len(want) {
 		t.Errorf("got messages about %v, want %v", ids, want)
 	}
 	return ids
+}
+
+// wantGuarantee checks that only a message about lost writes is guaranteed to last.
+func wantGuarantee(t *testing.T, m map[string]any) {
+	t.Helper()
+	const layout = "2006-01-02T15:04:05.000000"
+	want, err := time.Parse(layout, fmt.Sprint(m["created_at"]))
+	if m["event_id"] == "VOLUME_VOLUME_FAILOVER_FORCED" {
+		want = want.AddDate(0, 0, 30)
+	}
+	if err != nil || m["guaranteed_until"] != want.Format(layout) {
+		t.Errorf("got %v, %v, want a guarantee until %s", m, err, want)
+	}
 }
 
 func uuidOf(n int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", n) }

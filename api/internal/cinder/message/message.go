@@ -193,16 +193,25 @@ func messageInPath(x *kit.Exchange, policy string) (message, error) {
 	return m, x.Also(policy, &auth.Target{Project: m.project, User: x.User})
 }
 
-// messageRow returns a message in Cinder's format. A message lasts as long as the problem,
-// so no later time is guaranteed. The failure does not know which request asked for the
-// operation. Tempest allows null for neither.
+// guaranteedUntil returns when a message about lost writes expires. Any other message lasts as long as
+// its problem, so no time after its creation is guaranteed.
+func (m message) guaranteedUntil() fsm.Time {
+	if m.outcome == nil || m.outcome.leftBehind {
+		return m.At
+	}
+	return fsm.TimeOf(m.At.Time().Add(recoveredLifetime))
+}
+
+// messageRow returns a message in Cinder's format. The failure does not know which request asked for
+// the operation, and Tempest does not allow null there.
 func messageRow(x *kit.Exchange, m message) map[string]any {
 	id := m.id()
 	event, text := m.event()
 	kind, about := m.resource()
 	return map[string]any{
 		"id": id, "event_id": event, "user_message": text + m.cause(), "message_level": m.level(), "resource_type": kind, "resource_uuid": about,
-		"created_at": kit.Stamp(m.At), "guaranteed_until": kit.Stamp(m.At), "request_id": "", "links": x.Links("messages", id),
+		"created_at": kit.Stamp(m.At), "guaranteed_until": kit.Stamp(m.guaranteedUntil()),
+		"request_id": "", "links": x.Links("messages", id),
 	}
 }
 
