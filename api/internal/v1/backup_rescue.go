@@ -143,7 +143,8 @@ func (h *Handlers) chooseByCheck(r *backupRescue, f *preflight.Fallback, rescues
 		if findRescueOfBackup(rescues, &f.Volume, b.ID).ID != "" {
 			return nil
 		}
-		if err := cmp.Or(f.CheckOwner(state, b), knownCorruption(state, b), outages[b.Store]); err != nil {
+		corruption := knownCorruption(state, b.ID, "--volume "+f.Volume.ID+" --backup "+b.ID)
+		if err := cmp.Or(f.CheckOwner(state, b), corruption, outages[b.Store]); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(all, backupCheckTimeout)
@@ -163,11 +164,13 @@ func (h *Handlers) chooseByCheck(r *backupRescue, f *preflight.Fallback, rescues
 	})
 }
 
-// knownCorruption returns the finding of a full check about a backup's chain.
-func knownCorruption(state *fsm.State, b *fsm.VolumeBackup) error {
-	for _, link := range state.BackupChain(b.ID) {
+// knownCorruption names the link of a backup's chain that has failed a full check, and the flags that
+// restore the backup anyway. A repair of the store alone does not clear that finding.
+func knownCorruption(state *fsm.State, backup, flags string) error {
+	for _, link := range state.BackupChain(backup) {
 		if link.Problem != nil && link.Problem.Reason == fsm.VolumeBackupDamaged {
-			return state.BackupFault(b.ID)
+			return fmt.Errorf("backup %s was corrupt when it was last read (%s), and only a full read clears that: "+
+				"once it is repaired, add %s", link.ID, explain.Refusal(link.Problem.Cause), flags)
 		}
 	}
 	return nil

@@ -69,6 +69,22 @@ func TestARescueChoosesItsBackupByAFreshCheck(t *testing.T) {
 	}
 }
 
+func TestARescueNamesTheCorruptParentOfARepairedBackup(t *testing.T) {
+	t.Parallel()
+	n := nodeWithBackups(t, "third")
+	n.Do(t, fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: "child", VolumeID: ledger, ProjectID: "owner"}, Incremental: true})
+	n.Locate(t)
+	n.Do(t, fsm.ReportBackup{Host: "vol1@aa", ID: "new", Error: "wrong checksum"},
+		fsm.ReportBackup{Host: "vol1@aa", ID: "child", Error: "missing", Quick: true})
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	got := fmt.Sprint(c.Do(http.MethodGet, fallbacksPath+"?scope=all&volume_id="+ledger, nil).At(t))
+	for _, want := range []string{"backup new was corrupt", "wrong checksum", "--volume " + ledger + " --backup child"} {
+		if !strings.Contains(got, want) || strings.Contains(got, "missing") {
+			t.Errorf("got %s, want %q and no missing chunk", got, want)
+		}
+	}
+}
+
 func TestARescueIntoAnotherClusterIsForTheOwner(t *testing.T) {
 	t.Parallel()
 	n := nodeWithBackups(t, "third")
