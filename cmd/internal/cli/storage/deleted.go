@@ -107,12 +107,28 @@ func deletedRestoreCommand(a *term.App) *cobra.Command {
 			if err := c.RestoreDeletedVolume(ctx, v.ID); err != nil {
 				return err
 			}
+			warnOfDuplicateName(ctx, a, c, v)
 			if v.Group != "" {
 				return a.Done("restored %s and the rest of group %s to project %s", v.ID, v.Group, v.Project)
 			}
 			return a.Done("restored %s to project %s", v.ID, v.Project)
 		}),
 	})
+}
+
+// warnOfDuplicateName warns if another volume of the project has the name of a restored one. The restore
+// has succeeded by then, so a failed search is no error.
+func warnOfDuplicateName(ctx context.Context, a *term.App, c *client.Client, restored client.DeletedVolume) {
+	if restored.Name == "" {
+		return
+	}
+	for v, err := range c.VolumesOfAllProjects(ctx, client.VolumeFilter{Name: restored.Name}) {
+		if err == nil && v.ID != restored.ID && v.Project == restored.Project && v.Name == restored.Name {
+			a.Err.Say(fmt.Sprintf("warning: project %s already has a volume named %q: %s", v.Project, v.Name, v.ID))
+			a.Err.Say("hint: to tell them apart, type: lockstep volume rename " + restored.ID + " NAME")
+			return
+		}
+	}
 }
 
 func deletedPurgeCommand(a *term.App) *cobra.Command {
