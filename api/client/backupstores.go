@@ -79,6 +79,19 @@ func (c *Client) ImportCatalogEntry(ctx context.Context, store, backup string) e
 	return c.do(ctx, request{method: http.MethodPost, path: path, wait: CatalogTime}, nil)
 }
 
+// CatalogCheck is the result of [Client.CheckCatalogEntry].
+type CatalogCheck struct {
+	Fault       string `json:"fault"`       // empty if the backup has passed
+	Unconfirmed bool   `json:"unconfirmed"` // the fault is an earlier finding, and may have been repaired
+}
+
+// CheckCatalogEntry checks the chain and the key of an imported backup, without reading its data. An obstacle
+// outside the backup, such as a missing volume type, is an error.
+func (c *Client) CheckCatalogEntry(ctx context.Context, store, backup, cluster string) (CatalogCheck, error) {
+	path := backupStorePath(store) + "/catalog/" + segment(backup) + "/check"
+	return ask[CatalogCheck](ctx, c, request{method: http.MethodGet, path: path, query: given("into", cluster), wait: CatalogTime})
+}
+
 // RestoreCatalogEntry starts to restore an available backup into a new volume with the project and the type
 // that the catalog names. It returns the id of that volume.
 func (c *Client) RestoreCatalogEntry(ctx context.Context, store, backup, cluster string) (volume string, err error) {

@@ -25,6 +25,12 @@ paths:
       description: The node that answers reads the store.
       query: [marker]
       answers: {200: {record: {backups: [catalog_entry], next: {is: text, description: "Marker of the next page; empty at the end."}}}}
+  /v1/backup-stores/{name}/catalog/{id}/check:
+    get:
+      summary: Check that an imported backup can be restored
+      description: Requires `into`. The check reads no data. A missing record or volume type is an error, as in the restore.
+      query: [rescue_into]
+      answers: {200: {record: {fault: {is: text, description: Empty if the backup has passed.}, unconfirmed: {type: boolean, description: "The fault is an earlier finding, and may have been repaired."}}}}
   /v1/backup-stores/{name}/catalog/{id}/import:
     post:
       summary: Import a listed backup for its original owner

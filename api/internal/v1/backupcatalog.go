@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // BackupCatalogs reads the catalogs of the node's backup stores.
@@ -155,6 +156,55 @@ func (h *Handlers) importCatalogEntry(x *web.Exchange) error {
 		return err
 	}
 	return x.JSON(http.StatusAccepted, map[string]string{"backup_id": x.Param("id")})
+}
+
+// checkCatalogEntry answers GET /v1/backup-stores/{name}/catalog/{id}/check.
+func (h *Handlers) checkCatalogEntry(x *web.Exchange) (any, error) {
+	store, err := h.storeInPath(x)
+	if err != nil {
+		return nil, err
+	}
+	cluster := x.Query.Get("into")
+	if err := x.Within(h.Timeout, func() error { return knownCluster(x, cluster) }); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), client.CatalogTime)
+	defer cancel()
+	entry, err := h.BackupCatalogs.ReadCatalog(ctx, store.Name, x.Param("id"))
+	if err != nil {
+		return nil, storeFault(store, err)
+	}
+	entry.Backup.Store = store.Name
+	if _, err := volumeForEntry(x.State, &entry); err != nil {
+		return nil, err
+	}
+	check, err := h.checkImportedBackup(ctx, x.State, cluster, entry.Backup.ID)
+	if err != nil {
+		return nil, storeFault(store, fmt.Errorf("the backup could not be checked: %s", explain.Error(err)))
+	}
+	return check, nil
+}
+
+// checkImportedBackup makes the quick check, and relies on earlier findings for what that cannot tell.
+func (h *Handlers) checkImportedBackup(ctx context.Context, state *fsm.State, cluster, id string) (client.CatalogCheck, error) {
+	if b, _ := state.VolumeBackup(id); b.Status == fsm.StatusError {
+		return client.CatalogCheck{Fault: "the backup is in status error: " + explain.Refusal(b.Problem)}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, backupCheckTimeout)
+	defer cancel()
+	fault, err := h.CheckBackup(ctx, cluster, id)
+	if err != nil && ctx.Err() != nil { // a long chain is no fault, and the restore repeats the check
+		earlier := state.BackupFault(id)
+		return client.CatalogCheck{Fault: explain.Refusal(earlier), Unconfirmed: earlier != nil}, nil
+	}
+	if err != nil || fault != "" {
+		return client.CatalogCheck{Fault: fault}, err
+	}
+	var check client.CatalogCheck
+	if corruption := knownCorruption(state, id, "--backup "+id); corruption != nil {
+		check = client.CatalogCheck{Fault: corruption.Error(), Unconfirmed: true}
+	}
+	return check, nil
 }
 
 // restoreCatalogEntry answers POST /v1/backup-stores/{name}/catalog/{id}/restore.

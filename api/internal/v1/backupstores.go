@@ -25,6 +25,7 @@ func (h *Handlers) backupStoreRoutes() []web.Route {
 		{Method: post, Path: store + "/adopt", Access: mayManage, Handle: h.adoptBackupStore},
 		{Method: post, Path: store + "/reset", Access: mayManage, Handle: h.resetBackupStore},
 		{Method: get, Path: store + "/catalog", Access: mayManage, Waits: true, Handle: shown(h.listCatalog)},
+		{Method: get, Path: store + "/catalog/:id/check", Access: mayManage, Waits: true, Handle: shown(h.checkCatalogEntry)},
 		{Method: post, Path: store + "/catalog/:id/import", Access: mayManage, Handle: h.importCatalogEntry},
 		{Method: post, Path: store + "/catalog/:id/restore", Access: mayManage, Handle: h.restoreCatalogEntry},
 	}

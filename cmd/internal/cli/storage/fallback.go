@@ -19,6 +19,9 @@ import (
 // rescuesAtOnce is how many volumes are checked and started concurrently.
 const rescuesAtOnce = 8
 
+// afterFailedRestore is the next step after a restore into a new volume has failed.
+const afterFailedRestore = "delete any failed volumes, and repeat this command: it passes over a damaged backup"
+
 // backupRescue is one run of 'volume backup rescue'.
 type backupRescue struct {
 	*jobWatch
@@ -109,7 +112,7 @@ func (r *backupRescue) run(ctx context.Context) error {
 		return err
 	}
 	if err := errors.Join(failures...); err != nil {
-		return errors.Join(err, errors.New("delete any failed volumes, and repeat this command: it passes over a damaged backup"))
+		return errors.Join(err, errors.New(afterFailedRestore))
 	}
 	if r.plan {
 		return nil
@@ -207,10 +210,14 @@ func printFallbacks(w *term.Screen, list []client.Fallback) {
 	}
 	w.Blank()
 	for _, f := range skipping {
-		w.Say(fmt.Sprintf("%s: skipped %s, up to %s of %s: %s", cmp.Or(f.VolumeName, f.VolumeID),
-			explain.Count(f.Skipped.Count, "backup"), f.Skipped.ID, term.Clock(f.Skipped.DataAt), f.Skipped.Reason))
+		w.Say(describeSkipped(cmp.Or(f.VolumeName, f.VolumeID), f.Skipped))
 	}
-	w.Say("Fix the cause and repeat this command, or try a skipped backup with --volume VOLUME --backup ID.")
+	w.Say("After you fix the cause, restore a skipped backup by adding --volume VOLUME --backup ID.")
+}
+
+func describeSkipped(volume string, skipped client.SkippedBackups) string {
+	return fmt.Sprintf("%s: skipped %s, up to %s of %s: %s",
+		volume, explain.Count(skipped.Count, "backup"), skipped.ID, term.Clock(skipped.DataAt), skipped.Reason)
 }
 
 func lossOf(f client.Fallback) string {

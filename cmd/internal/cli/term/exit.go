@@ -34,7 +34,7 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   1  it failed, or no node answers
   2  the command line is wrong, or a confirmation is missing
   3  refused: nothing has changed
-  4  the failover is done, but a live member, a volume or an instance did not fail over, or a later step failed; or a rescue is incomplete
+  4  the failover is done, but a live member, a volume or an instance did not fail over, or a later step failed; or a rescue or store restore is incomplete
   5  still running when the time was up or the nodes stopped answering; it continues without this command
   6  no leader: fewer than a majority of the voters are up, or the node that answers does not reach them
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again

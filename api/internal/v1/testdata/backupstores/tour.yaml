@@ -1,6 +1,7 @@
 - {request: "GET /v1/backup-stores", then: upgrade}
 - {request: "GET /v1/backup-stores/backups/catalog", makes: entry}
 - {request: "POST /v1/backup-stores/backups/catalog/{entry}/import", then: work}
+- {request: "GET /v1/backup-stores/backups/catalog/{entry}/check?into=mycluster@aa"}
 - {request: "POST /v1/backup-stores/backups/catalog/{entry}/restore", body: '{"cluster": "mycluster@aa"}'}
 - {request: "GET /v1/volume-backups", then: mark}
 - {request: "GET /v1/backup-stores"}
