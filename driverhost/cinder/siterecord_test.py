@@ -52,7 +52,8 @@ class Fence(unittest.TestCase):
         options = {"rbd_blocklist_on_break_lock": "true"}
         pool.cluster.conf_set = options.__setitem__
         pool.close = lambda *_: options["rbd_blocklist_on_break_lock"] == "true" and pool.cluster.blocklist_add("192.0.2.1:0/9", 3600)
-        with mock.patch.object(rbdpool, "rbdroster"):
+        pool.io = None
+        with mock.patch.object(rbdpool, "rbdroster"), mock.patch.object(rbdpool.rbdcls, "daemons_watching", return_value=set()):
             pool.shut(pb.SiteRequest())
         self.assertEqual(pool.cluster.blocklist_add.call_args, mock.call("192.0.2.1:0/9", rbdpool.AT_OLD_SITE))
 
