@@ -46,12 +46,13 @@ func (s *Server) whyNotReady() error {
 	return nil
 }
 
-// healthcheck answers GET and HEAD /healthcheck with the result of readyz. The format is
-// that of oslo.middleware, which Cinder uses and load balancers expect.
+// healthcheck answers GET and HEAD /healthcheck like readyz, but tolerates the failure of some
+// backends. The format is that of oslo.middleware, which Cinder uses and load balancers expect.
 func (s *Server) healthcheck(x *web.Exchange) error {
 	x.Header().Set(web.HeaderRequestID, "req-"+x.ID)
 	status, reason := http.StatusOK, healthyReason
-	if err := s.whyNotReady(); err != nil {
+	servesUsers := s.cfg.ServesUsers != nil && s.cfg.ServesUsers()
+	if err := s.whyNotReady(); err != nil && !servesUsers {
 		status, reason = http.StatusServiceUnavailable, err.Error()
 	}
 	if x.Request.Method == http.MethodHead {

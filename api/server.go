@@ -198,6 +198,10 @@ type Config struct {
 	// node's [Status].
 	Ready func() error
 
+	// ServesUsers reports whether a node that is not ready should still get requests from a load
+	// balancer, because only some of its backends have failed. It may be nil.
+	ServesUsers func() bool
+
 	// Metrics is the registry that the server adds its metrics to and that /metrics
 	// shows. Nil means a new registry.
 	Metrics *prometheus.Registry

@@ -325,3 +325,13 @@ func TestHealthcheck(t *testing.T) {
 	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
 	apitest.WantStatus(t, c.Do(http.MethodPost, "/healthcheck", nil), http.StatusMethodNotAllowed)
 }
+
+func TestOneFailedBackendKeepsANodeInTheLoadBalancer(t *testing.T) {
+	t.Parallel()
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) {
+		c.Ready = func() error { return errors.New("one array is lost") }
+		c.ServesUsers = func() bool { return true }
+	}))
+	apitest.WantStatus(t, c.Do(http.MethodGet, "/healthcheck", nil), http.StatusOK)
+	apitest.WantStatus(t, c.Do(http.MethodGet, "/readyz", nil), http.StatusServiceUnavailable)
+}

@@ -188,6 +188,11 @@ func (h *Host) Ready() error {
 	return nil
 }
 
+// AnyReady reports whether at least one service is ready, in the sense of [Host.Ready].
+func (h *Host) AnyReady() bool {
+	return slices.ContainsFunc(h.workers, func(w *worker) bool { return w.ready() == nil })
+}
+
 // Serves returns this node's service in a cluster, if it would admit a volume operation
 // now.
 func (h *Host) Serves(cluster string) (host string, ok bool) {

@@ -10,7 +10,7 @@ paths:
       responses: {"200": *ok, "503": {$ref: "#/components/responses/v1_503"}}
   /healthcheck:
     get:
-      summary: Check the same in the format of Cinder's healthcheck
+      summary: Check the node and one of its drivers, in the format of Cinder's healthcheck
       responses:
         "200": &health
           description: "`OK`, or the reason why the node is not ready."

@@ -29,9 +29,24 @@ func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) 
 
 var _ api.Node = (*apiNode)(nil)
 
-// ready returns why this node should get no requests, or nil. For example, it knows no
-// leader, its disk hangs, or its drivers are not ready.
+// ready returns why this node or one of its drivers is not ready, or nil.
 func (n *apiNode) ready() error {
+	if err := n.checkRaft(); err != nil {
+		return err
+	}
+	err := n.hosts.Ready()
+	if refused := n.LeaseRefused(); err != nil && refused != nil {
+		return fmt.Errorf("%w: %s", err, explain.Error(refused))
+	}
+	return err
+}
+
+// servesUsers reports whether the node and one of its drivers work. Nodes often have the same backends, so
+// a load balancer that required them all would drop every node after the loss of one array.
+func (n *apiNode) servesUsers() bool { return n.checkRaft() == nil && n.hosts.AnyReady() }
+
+// checkRaft returns why this node cannot follow the log. For example, it knows no leader, or its disk hangs.
+func (n *apiNode) checkRaft() error {
 	if disk := n.Process.Status().Disk; !disk.StalledSince.IsZero() {
 		return fmt.Errorf("the disk under %s has not answered for %v", disk.Dir, time.Since(disk.StalledSince).Round(time.Millisecond))
 	}
@@ -41,14 +56,7 @@ func (n *apiNode) ready() error {
 	if n.Process.Status().Leader == "" {
 		return fsm.ErrNoLeader
 	}
-	if err := n.Lags(); err != nil {
-		return err
-	}
-	err := n.hosts.Ready()
-	if refused := n.LeaseRefused(); err != nil && refused != nil {
-		return fmt.Errorf("%w: %s", err, explain.Error(refused))
-	}
-	return err
+	return n.Lags()
 }
 
 // Status implements [api.Node].
