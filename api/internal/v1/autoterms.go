@@ -115,8 +115,8 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 	if len(stopped) == 0 {
 		return ""
 	}
-	return "its fence would stop, and it would not recover, " + strings.Join(stopped, " and ") +
-		": extend --clusters, pass --servers, fix what `lockstep protection` lists, or consent with --accept-downtime"
+	return "its fence would stop " + strings.Join(stopped, " and ") + ", which it would not recover" +
+		": add replicated clusters to --clusters, pass --servers, fix what `lockstep protection` lists, or consent with --accept-downtime"
 }
 
 func (h *Handlers) stoppedInstances(x *web.Exchange, t *fsm.AutoTerms) ([]string, error) {

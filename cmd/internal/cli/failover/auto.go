@@ -130,11 +130,16 @@ func printPolicies(w *term.Screen, all []client.AutoPolicy) {
 func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	w.Say(advice.Auto(p).Text)
 	w.Blank()
+	hasFailedOver := p.Site == p.Target
+	fences := cmp.Or(p.Site, "unknown")
+	if hasFailedOver {
+		fences = ""
+	}
 	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "SERVERS", "ENABLE", "CLUSTERS", "FENCES", "TOLERATE"}}
 	terms.Add(p.State, p.Mode, p.Target, p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "),
-		cmp.Or(p.Site, "unknown"), cmp.Or(p.Tolerate, "0"))
+		fences, cmp.Or(p.Tolerate, "0"))
 	w.Table(terms)
-	if len(p.AcceptedClusters) > 0 {
+	if len(p.AcceptedClusters) > 0 && !hasFailedOver {
 		w.Blank()
 		w.Say("Its fence also stops the instances of " + strings.Join(p.AcceptedClusters, ", ") + ", as an operator has accepted.")
 	}

@@ -80,6 +80,9 @@ func (j *journal) note(r client.Run) {
 		if s.State != client.StepWaiting || s.Message != "" && s.Stage == client.StageFence {
 			j.say(r, s.Stage+" "+s.Name, "step "+s.Name, advice.RunStep(s))
 		}
+		if s.WaitsFor != "" {
+			j.say(r, "retry hint", "to stop retrying", advice.Sentence{Text: "lockstep run cancel " + r.ID})
+		}
 	}
 	j.run = r
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // headline returns the first line of the status: the worst level of the clusters and of the next
@@ -40,6 +41,11 @@ func headline(h health, steps []advice.Step) string {
 		advice.Good: "OK", advice.Unknown: "UNKNOWN", advice.Warn: "WARNING", advice.Busy: "IN PROGRESS", advice.Bad: "CRITICAL",
 	}
 	line := labels[summary.Level] + ": " + summary.Text
+	for _, p := range h.Auto {
+		if state := fsm.AutoState(p.State); state == fsm.AutoWaiting || state == fsm.AutoActing {
+			line += " " + advice.Auto(p).Text // before an operator starts a second failover
+		}
+	}
 	if hasProblem {
 		line += " See below for what needs attention."
 	}

@@ -17,6 +17,8 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 		Membership: []client.Cluster{{Name: "a@ceph", Failover: "f1"}},
 		Failovers:  []client.Failover{{ID: "f1", Cluster: "a@ceph", Target: "site-b"}},
 	}
+	fencing := healthy
+	fencing.Auto = []client.AutoPolicy{{Name: "p", State: "acting"}}
 	for name, tt := range map[string]struct {
 		health health
 		steps  []advice.Step
@@ -28,6 +30,7 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 		"an alarm":        {healthy, []advice.Step{{Level: advice.Bad}, {Level: advice.Warn}}, "CRITICAL: "},
 		"one of two held": {health{Membership: []client.Cluster{working, {Name: "b@ceph", Held: true}}}, nil, "CRITICAL: b@ceph is blocked"},
 		"a failover":      {failingOver, nil, "IN PROGRESS: a@ceph is failing over to site-b."},
+		"a policy acts":   {fencing, []advice.Step{{Level: advice.Bad}}, "CRITICAL: a@ceph works on default. Policy p is fencing"},
 		"no leader":       {health{Membership: healthy.Membership, without: &term.Leaderless{}}, nil, "CRITICAL: "},
 		"a stale read":    {health{Membership: healthy.Membership, NotCurrent: "--stale"}, nil, "UNKNOWN: "},
 		"no permission":   {health{Status: client.Status{Clusters: 1}}, nil, "UNKNOWN: "},
