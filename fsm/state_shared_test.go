@@ -71,7 +71,12 @@ func callReader(call reflect.Value, given ...string) {
 		args = append(args, arg)
 	}
 	for _, result := range call.Call(args) {
-		if result.Kind() == reflect.Func {
+		switch {
+		case result.Kind() != reflect.Func:
+		case result.Type().CanSeq2():
+			for range result.Seq2() {
+			}
+		default:
 			for range result.Seq() {
 			}
 		}
