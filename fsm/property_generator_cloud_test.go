@@ -70,6 +70,17 @@ func (g *generator) migrations(s *fsm.State) fsm.Command {
 	)
 }
 
+// moveQueuedBackup sometimes moves a backup that has not started. That state is too brief for the other
+// generators to meet.
+func (g *generator) moveQueuedBackup(s *fsm.State) fsm.Command {
+	for job := range s.Jobs() {
+		if s.Format() > 4 && job.BacksUp() && job.Job.Epoch == 0 && g.odds(4) {
+			return fsm.MoveJob{Operation: job.ID, To: g.host(), Term: g.term}
+		}
+	}
+	return nil
+}
+
 func (g *generator) backups(s *fsm.State) fsm.Command {
 	if offered, _ := s.Abilities(dev); !offered.Blocks {
 		return offersStores(g.host())

@@ -53,6 +53,9 @@ func (g *generator) off(n uint64) uint64 {
 
 // next returns a command for the given state.
 func (g *generator) next(s *fsm.State) fsm.Command {
+	if move := g.moveQueuedBackup(s); move != nil {
+		return move
+	}
 	g.now += fsm.Time(g.rng.IntN(3)) * second
 	if g.odds(20) {
 		g.term++
