@@ -42,15 +42,14 @@ func printDeleted(w *term.Screen, all client.DeletedVolumes) {
 		w.Say("No deleted volume is retained. 'lockstep volume retention show' says which would be.")
 		return
 	}
-	const toTheMinute = "2006-01-02T15:04Z"
 	t := term.Table{Header: []string{"ID", "NAME", "PROJECT", "SIZE", "SNAPSHOTS", "STATE", "DELETED", "EXPIRES"}}
 	for _, v := range all.Volumes {
 		expires := "never"
 		if !v.ExpiresAt.IsZero() {
-			expires = v.ExpiresAt.UTC().Format(toTheMinute)
+			expires = term.Clock(v.ExpiresAt)
 		}
 		t.Add(v.ID, v.Name, v.Project, fmt.Sprintf("%d GiB", v.Size), strconv.Itoa(v.Snapshots), v.State,
-			v.DeletedAt.UTC().Format(toTheMinute), expires)
+			term.Clock(v.DeletedAt), expires)
 	}
 	w.Table(t)
 	w.Blank()
