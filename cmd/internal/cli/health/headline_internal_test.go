@@ -18,7 +18,8 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 		Failovers:  []client.Failover{{ID: "f1", Cluster: "a@ceph", Target: "site-b"}},
 	}
 	fencing := healthy
-	fencing.Auto = []client.AutoPolicy{{Name: "p", State: "acting"}}
+	fencing.Auto = []client.AutoPolicy{{Name: "p"}}
+	fencing.Auto[0].State = "acting"
 	for name, tt := range map[string]struct {
 		health health
 		steps  []advice.Step
