@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -40,16 +41,16 @@ func headline(h health, steps []advice.Step) string {
 	labels := map[advice.Level]string{
 		advice.Good: "OK", advice.Unknown: "UNKNOWN", advice.Warn: "WARNING", advice.Busy: "IN PROGRESS", advice.Bad: "CRITICAL",
 	}
-	line := labels[summary.Level] + ": " + summary.Text
+	sentences := []string{summary.Text}
 	for _, p := range h.Auto {
 		if state := fsm.AutoState(p.State); state == fsm.AutoWaiting || state == fsm.AutoActing {
-			line += " " + advice.Auto(p).Text // before an operator starts a second failover
+			sentences = append(sentences, advice.Auto(p).Text) // before an operator starts a second failover
 		}
 	}
 	if hasProblem {
-		line += " See below for what needs attention."
+		sentences = append(sentences, "See below for what needs attention.")
 	}
-	return line
+	return labels[summary.Level] + ": " + strings.Join(sentences, " ")
 }
 
 // clusterState describes a cluster, or its unfinished failover.
