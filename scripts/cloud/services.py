@@ -4,7 +4,7 @@ import getpass
 import os
 
 import nodes
-from lab import HERE, Lab, python, say
+from lab import HERE, PATIENCE, Lab, python, say
 from user import User, answers, endpoint
 
 FLAVOR = "small"
@@ -62,6 +62,12 @@ def start_database(lab: Lab) -> None:
         os.makedirs(lab.dir / "mariadb" / database)
     lab.start("mariadb", "mariadbd", f"--defaults-file={lab.render('mariadb.conf', user=getpass.getuser())}")
     lab.wait("MariaDB", lambda: "ready for connections" in lab.log("mariadb"))
+
+    # A new data directory survives a kill only after its first checkpoint, which a clean shutdown writes.
+    lab.running["mariadb"].terminate()
+    lab.running["mariadb"].wait(PATIENCE)
+    lab.revive("mariadb")
+    lab.wait("MariaDB", lambda: lab.log("mariadb").count("ready for connections") == 2)
 
 
 def start_bus(lab: Lab) -> None:
