@@ -262,6 +262,6 @@ export async function cycle() {
   await headline(admin, "RPO target and drill schedule of prod@db");
   await shoot(admin, "promise");
   await press(admin, "Clear target and schedule");
-  await admin.getByText("Objectives: nothing").waitFor();
+  await admin.getByText("Objectives: no RPO target").waitFor();
   say("Both clusters are at home with every byte, and the promise is cleared.");
 }
