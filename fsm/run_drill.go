@@ -14,7 +14,7 @@ const (
 	MaxStragglers = 1000               // that a drill names, of volumes and of servers
 	MaxKeep       = 7 * 24 * time.Hour // see [DrillOptions.Keep]
 
-	// DrillLasts is how long after its request a drill may test. Then its copies go, unless they are kept.
+	// DrillLasts is how long a step of a drill may make no progress. Then the drill fails.
 	DrillLasts = 6 * time.Hour
 )
 

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -97,8 +98,19 @@ func TestDrillExpiresAndCopiesAreKeptAsAsked(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.before = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		r := w.drill(fsm.DrillOptions{Keep: 2 * time.Hour})
-		if took := r.FinishedAt.Sub(r.RequestedAt); took != fsm.DrillLasts+2*time.Hour || !strings.Contains(fmt.Sprint(r.Error.Args), "--sample") {
+		if took := r.FinishedAt.Sub(r.RequestedAt); took.Truncate(time.Hour) != fsm.DrillLasts+2*time.Hour || !strings.Contains(fmt.Sprint(r.Error.Args), "--sample") {
 			w.Errorf("it ends after %v with %v", took, r.Error)
+		}
+	})
+}
+
+func TestSlowDrillThatMakesProgressDoesNotExpire(t *testing.T) {
+	t.Parallel()
+	inWorld(t, fsm.MaxDrillBatch+1, func(w *world) {
+		w.before = func(ctx context.Context) error { return ticks.Sleep(ctx, fsm.DrillLasts-time.Hour) }
+		r := w.drill(fsm.DrillOptions{})
+		if took := r.FinishedAt.Sub(r.RequestedAt); r.State != fsm.RunDone || took <= fsm.DrillLasts {
+			w.Errorf("the drill is %s after %v: %v", r.State, took, r.Error)
 		}
 	})
 }

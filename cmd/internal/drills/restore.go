@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -18,6 +19,7 @@ func (a *attempt) restoreAll(ctx context.Context) (message string, _ error) {
 	var gib int64
 	for _, b := range preflight.BackupsToDrill(a.Log.Applied(), &a.run) {
 		err := a.CheckBackup(ctx, b.ID)
+		driverhost.ReportProgress(ctx)
 		now, _ := a.Log.Applied().VolumeBackup(b.ID)
 		switch {
 		case ctx.Err() != nil:

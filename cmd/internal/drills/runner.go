@@ -60,7 +60,7 @@ type Runner struct {
 	Keys func(ctx context.Context, cluster, group, target string, within time.Duration) preflight.KeyReport
 }
 
-var errExpired = fmt.Errorf("the drill has not ended within %v: drill fewer volumes with --sample", fsm.DrillLasts)
+var errExpired = fmt.Errorf("the drill has made no progress for %v: check the storage, or drill fewer volumes with --sample", fsm.DrillLasts)
 
 // Do runs a claimed attempt. The context must end with the member's lease.
 func (r *Runner) Do(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
@@ -76,10 +76,10 @@ func (r *Runner) Do(ctx context.Context, task fsm.StepTask) (steps.Result, error
 	if task.Kind == fsm.StepKeep {
 		return steps.Result{}, ticks.Sleep(ctx, left(run.Steps[task.Step].StartedAt, run.Drill.Asked.Keep))
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, left(run.RequestedAt, fsm.DrillLasts), errExpired)
+	ctx, cancel := driverhost.WithProgressTimeout(ctx, fsm.DrillLasts)
 	defer cancel()
 	result, err := a.test(ctx)
-	if err != nil && errors.Is(context.Cause(ctx), errExpired) {
+	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		err = errExpired
 	}
 	return result, err
@@ -147,6 +147,7 @@ func (a *attempt) report(ctx context.Context, c fsm.ReportDrill) error {
 	if _, err := a.Log.Propose(ctx, fmt.Sprintf("drill/%d/%d/%d/%d", a.run.RequestedIn, a.task.Step, a.task.Attempt, a.requests.Add(1)), c); err != nil {
 		return fmt.Errorf("record the findings: %w", cmp.Or(context.Cause(ctx), err))
 	}
+	driverhost.ReportProgress(ctx)
 	return nil
 }
 
