@@ -101,8 +101,8 @@ type Failover struct {
 	// towards [Limits.Attempts].
 	Unclaimed uint64 `cbor:"29,keyasint,omitempty" json:"unclaimed,omitempty"` //mutant:message-fields-share-a-key
 
-	// Unreplicated counts the volumes that the switch left at another site because their
-	// type is not replicated.
+	// Unreplicated counts the volumes that the switch left at another site because they
+	// are not replicated.
 	Unreplicated uint64 `cbor:"30,keyasint,omitempty" json:"unreplicated,omitempty"`
 
 	PromotingAt Time      `cbor:"31,keyasint,omitempty" json:"promoting_at,omitempty"` // time of the first attempt

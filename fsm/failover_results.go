@@ -150,7 +150,7 @@ func (c SettleResults) apply(s *State, m Meta) error {
 	return nil
 }
 
-// recordUnreplicated records the volumes that stay at other sites because their type is not replicated.
+// recordUnreplicated records the volumes that stay at other sites because they are not replicated.
 // A log of format 1 has only their number.
 func (f *Failover) recordUnreplicated(s *State) {
 	f.NamedFailed = slices.Clip(f.NamedFailed) // the staged results share it

@@ -23,7 +23,7 @@ func TestFailoverNamesVolumesThatAreNotReplicated(t *testing.T) {
 		f := l.failover(failover)
 		equal(t, "left at "+at, f.Unreplicated, uint64(len(ids)))
 		for i, v := range f.NamedFailed {
-			equal(t, "volume left at "+at, v, fsm.FailedVolume{ID: ids[i], Reason: "its type is not replicated, so it stays at " + at})
+			equal(t, "volume left at "+at, v, fsm.FailedVolume{ID: ids[i], Reason: "it is not replicated, so it stays at " + at})
 		}
 		equal(t, "volumes named", len(f.NamedFailed), len(ids))
 	}

@@ -97,7 +97,7 @@ func (s slot) bound() int {
 		return 4096
 	case s.path == "CompleteMigration.Refused", s.path == "JudgeAuto.Verdict.Checks[].Message":
 		return 1024
-	case s.path == "SetAuto.Terms.Clusters", s.path == "SetAuto.Terms.AcceptedClusters", s.path == "JudgeAuto.Verdict.Contacts":
+	case strings.HasPrefix(s.path, "SetAuto.Terms.") && strings.HasSuffix(s.path, "Clusters"), s.path == "JudgeAuto.Verdict.Contacts":
 		return 256
 	case known:
 		return most

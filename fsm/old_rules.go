@@ -55,6 +55,7 @@ const (
 	endsGroupRemoval rule = 4 // a restore leaves no group deleting for ever
 
 	retainsVolumes     rule = 5 // a deleted volume may stay recoverable; see volume_retention.go
+	trustsDriver       rule = 5 // the driver decides whether a volume is replicated, so no reason names the type
 	dismissesFailovers rule = 5 // a volume records which failovers its owner has no message about
 	tracksStores       rule = 5 // an imported backup is marked as such, and queued jobs move between members
 	retainsKeys        rule = 5 // see [RetiredKey]

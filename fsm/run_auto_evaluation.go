@@ -22,6 +22,15 @@ type AutoCheck struct {
 	Name    string `cbor:"1,keyasint,omitempty" json:"name"`
 	Passed  bool   `cbor:"2,keyasint,omitempty" json:"passed"`
 	Message string `cbor:"3,keyasint,omitempty" json:"message" chars:"1024"`
+
+	// Unchecked means that the check cannot be made, and an operator has waived it. It has neither passed nor failed.
+	Unchecked bool `cbor:"4,keyasint,omitempty" json:"unchecked,omitempty" since:"5"`
+}
+
+func (c AutoCheck) failed() bool { return !c.Passed && !c.Unchecked }
+
+func (c AutoCheck) hasSameResult(other AutoCheck) bool {
+	return c.Name == other.Name && c.Passed == other.Passed && c.Unchecked == other.Unchecked
 }
 
 // AutoVerdict is the result of one evaluation of a policy by the leader.
@@ -40,14 +49,14 @@ type AutoVerdict struct {
 // Like reports whether two evaluations differ only in their figures and their leader.
 func (v *AutoVerdict) Like(other *AutoVerdict) bool {
 	return v.State == other.State && v.Version == other.Version &&
-		slices.EqualFunc(v.Checks, other.Checks, func(a, b AutoCheck) bool { return a.Name == b.Name && a.Passed == b.Passed })
+		slices.EqualFunc(v.Checks, other.Checks, AutoCheck.hasSameResult)
 }
 
 // FirstFailure returns the message of the first check that has failed, or "". For an unready
 // policy it skips the checks that fail only because the site works.
 func (v *AutoVerdict) FirstFailure() string {
 	for _, c := range v.Checks {
-		if !c.Passed && (v.State != AutoUnready || !c.Triggers()) {
+		if c.failed() && (v.State != AutoUnready || !c.Triggers()) {
 			return c.Message
 		}
 	}
@@ -62,7 +71,7 @@ func (v *AutoVerdict) StoppedAtFence() bool {
 
 // Fails reports whether a check was made, and has not passed.
 func (v *AutoVerdict) Fails(check string) bool {
-	return slices.ContainsFunc(v.Checks, func(c AutoCheck) bool { return c.Name == check && !c.Passed })
+	return slices.ContainsFunc(v.Checks, func(c AutoCheck) bool { return c.Name == check && c.failed() })
 }
 
 // confirmsOutage reports whether the evaluation has looked for the loss of the site, and found it.

@@ -48,6 +48,10 @@ type AutoTerms struct {
 	// number, or a share of the replicated volumes. The greater one counts.
 	TolerateVolumes int `cbor:"10,keyasint,omitempty" since:"5"`
 	ToleratePercent int `cbor:"11,keyasint,omitempty" since:"5"`
+
+	// UndrilledClusters may fail over without a passed drill, with an operator's consent. The consent
+	// counts only while the cluster's driver cannot run drills.
+	UndrilledClusters []string `cbor:"15,keyasint,omitempty" json:",omitempty" since:"5" items:"256"`
 }
 
 // Bounds of a policy's tolerance.
@@ -287,6 +291,7 @@ func (s *State) leavePolicy(cluster string) {
 		return
 	}
 	p.Terms.Clusters = allBut(p.Terms.Clusters, cluster)
+	p.Terms.UndrilledClusters = allBut(p.Terms.UndrilledClusters, cluster)
 	p.Pending = allBut(p.Pending, cluster)
 	s.putOrDeletePolicy(&p)
 }

@@ -56,7 +56,7 @@ func TestVolumeInErrorSaysWhy(t *testing.T) {
 		"type that is not replicated": {func(l *log) {
 			l.volume("w", false)
 			l.failsOver("f1", "site-b")
-		}, fsm.StatusError, `its type is not replicated, so it stays at site "default"`},
+		}, fsm.StatusError, `it is not replicated, so it stays at site "default"`},
 		"promotion failed": {func(l *log) {
 			l.failsOver("f1", "site-b", fsm.VolumeResult{VolumeID: "v", Failed: true, VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: "no image"}})
 		}, fsm.StatusError, `failover f1 did not promote it, so it stays at site "default", which is out of reach until the cluster returns there: no image`},

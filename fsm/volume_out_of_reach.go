@@ -147,6 +147,10 @@ func (s *State) noteBound(id string, r *record) {
 // cluster switches to a site.
 func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
 	all, here := childKey(cluster, ""), childKey(childKey(cluster, site), "")
+	cause := "it is not replicated" // enters the replicated state
+	if !s.has(trustsDriver) {
+		cause = "its type is not replicated"
+	}
 	return func(yield func(FailedVolume) bool) {
 		more := true
 		each := func(key string, _ struct{}) bool {
@@ -154,7 +158,7 @@ func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
 				return false
 			}
 			at, id, _ := strings.Cut(key[len(all):], "/")
-			more = yield(FailedVolume{ID: id, Reason: "its type is not replicated, so it stays at " + at})
+			more = yield(FailedVolume{ID: id, Reason: cause + ", so it stays at " + at})
 			return more
 		}
 		s.boundVolumes.Ascend(all, each) // up to those at the site, which may be many
@@ -165,7 +169,7 @@ func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
 }
 
 // OutOfReach returns how many volumes of a cluster were left at other sites, because a failover
-// failed for them or their type is not replicated.
+// failed for them or they are not replicated.
 func (s *State) OutOfReach(cluster string) (volumes uint64) {
 	cl, ok := s.clusters.Get(cluster)
 	if !ok {

@@ -53,6 +53,9 @@ type AutoCheck struct {
 	Name    string `json:"name"`
 	Passed  bool   `json:"passed"`
 	Message string `json:"message"`
+
+	// Unchecked means that the check cannot be made, and an operator has waived it. Passed is false then.
+	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 // AutoUnknown is the state of a policy that no leader has judged since it was changed.

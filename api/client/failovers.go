@@ -156,7 +156,7 @@ type FailoverResults struct {
 	Failed  uint64         `json:"failed"`
 	Volumes []FailedVolume `json:"volumes"` // the first ones that did not follow
 
-	Unreplicated uint64 `json:"unreplicated"` // volumes left at another site because their type is not replicated
+	Unreplicated uint64 `json:"unreplicated"` // volumes left at another site because they are not replicated
 }
 
 // NotFollowed returns how many volumes did not follow, for any reason.

@@ -57,7 +57,7 @@ type Prospect struct {
 type Loss struct {
 	Lag      string    `json:"lag"`             // how far the site was behind when the site in use last worked; empty if unknown
 	At       time.Time `json:"at,omitzero"`     // time of that measurement
-	Stay     int       `json:"stay"`            // volumes that stay behind, because their type is not replicated
+	Stay     int       `json:"stay"`            // volumes that stay behind, because they are not replicated
 	Uncopied int       `json:"uncopied"`        // volumes created since the last sync; 0 while the site keeps catching up
 	Newer    string    `json:"newer,omitempty"` // a third site that has newer data
 	Message  string    `json:"message"`         // all of that as the object of "loses"

@@ -397,7 +397,7 @@ components:
             newer?: {is: text, description: A third site that has newer data.}
             lag: {is: text, description: How far the site was behind when the site in use last worked. Empty if unknown.}
             at?: {type: string, format: date-time, description: Time of that measurement.}
-            stay: {is: number, description: "Volumes that stay behind, because their type is not replicated."}
+            stay: {is: number, description: "Volumes that stay behind, because they are not replicated."}
             excluded?: {is: number, description: "Volumes with a broken or syncing replica, which `lag` does not cover."}
             uncopied: {is: number, description: "Volumes created since the last sync, which may have no replica. 0 while the site keeps catching up."}
             message: {is: text, description: All of that in words.}

@@ -61,6 +61,7 @@ var (
 		preflight.NoThirdSite:        "the voters run at fewer than three sites: add a witness at a third one, and set `site` on every node",
 		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep quorum show`",
 		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target}`",
+		preflight.NoDrillSupport:     "no drill of {cluster} has passed, and its driver cannot run drills: test a failover yourself, and then pass --accept-no-drill to `lockstep auto set {policy}`",
 		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target} ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep drills show {who}` says, and drill again",
 		preflight.NodeResponds:       "node {who} at the active site has responded within {limit}, and does not report the storage of {cluster} lost: check the site and its network links",
 		preflight.VoterJustReturned:  "voter {who} has just returned, and may still reach the active site: wait a few seconds",
@@ -82,7 +83,9 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 		cause = fmt.Sprintf("%.500s", Error(r.Err))
 	}
 	sentence := cmp.Or(autoFaults[r.Fault], autoPasses[r.Check])
-	if r.Fault == "" && r.Replicas > 0 {
+	if r.Unchecked {
+		sentence = "the replicas of {cluster} are untested, because its driver cannot run drills; an operator has accepted that"
+	} else if r.Fault == "" && r.Replicas > 0 {
 		sentence += ", except for {replicas} of {cluster} ({who}); the policy tolerates {tolerated}"
 	}
 	return strings.NewReplacer(

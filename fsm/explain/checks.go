@@ -178,7 +178,7 @@ func volumesWords(v preflight.Volumes) Words {
 		outcomes += fmt.Sprintf(", %d with a broken replica may not", v.Broken)
 	}
 	if v.Unreplicated > 0 {
-		outcomes += ", " + subject(v.Unreplicated, "stays because its", "stay because their") + " type is not replicated"
+		outcomes += ", " + subject(v.Unreplicated, "stays because it is", "stay because they are") + " not replicated"
 	}
 	if v.Missed > 0 {
 		outcomes += ", " + subject(v.Missed, "stays", "stay") + " at the site that an earlier failover has left"

@@ -17,7 +17,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 	}
 	cause = map[preflight.Cause]string{
 		preflight.NoTarget:         "the backend has no replication target",
-		preflight.Unreplicated:     "the volume type is not replicated",
+		preflight.Unreplicated:     "the volume is not replicated",
 		preflight.LeftBehind:       "a failover has left the data at SITE, out of reach",
 		preflight.Switched:         "the volume was promoted or demoted manually, at the storage",
 		preflight.NotReprotected:   "SITE has not been reprotected since the failover",

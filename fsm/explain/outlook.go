@@ -65,7 +65,7 @@ func Loss(l preflight.Loss) string {
 		parts = append(parts, "possibly more on "+Count(l.Excluded, "volume")+" with a broken or syncing replica")
 	}
 	if l.Unreplicated > 0 {
-		parts = append(parts, "access to "+Count(l.Unreplicated, "volume")+" whose type is not replicated")
+		parts = append(parts, "access to "+Count(l.Unreplicated, "unreplicated volume"))
 	}
 	if l.Uncopied > 0 {
 		parts = append(parts, "up to "+Count(l.Uncopied, "volume")+" created since the last sync")

@@ -268,7 +268,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ReleaseFailed:      "releasing it failed",
 	fsm.RetypeFailed:       "the change of its type failed",
 	fsm.OperationAbandoned: "the last service that could finish it was removed, or a backup was restored in the middle",
-	fsm.VolumeUnreplicated: `its type is not replicated, so it stays at site "{value}", which is out of reach until the cluster returns there`,
+	fsm.VolumeUnreplicated: `it is not replicated, so it stays at site "{value}", which is out of reach until the cluster returns there`,
 	fsm.VolumeNotPromoted:  `failover {1} did not promote it, so it stays at site "{value}", which is out of reach until the cluster returns there`,
 	fsm.StatusSet:          "an administrator set this status",
 	fsm.DataNotRestored:    "the storage does not have its data: it was deleted after the backup that was restored, or its creation had failed",

@@ -64,7 +64,7 @@ func says(err error, part string) bool {
 
 func TestLossOfAForcedFailover(t *testing.T) {
 	t.Parallel()
-	const plain = ", and access to 1 volume whose type is not replicated"
+	const plain = ", and access to 1 unreplicated volume"
 	for want, spoil := range map[string]func(*scene){
 		"the writes of the last 1s" + plain: func(*scene) {},
 		"the writes of the last 1s before contact was lost, and any since" + plain + ", and up to 1 volume created since the last sync": (*scene).lose,

@@ -83,10 +83,11 @@ type PolicyInputs struct {
 }
 
 // CheckResult is the result of one check of a policy. It is about the first cluster that fails the
-// check, or else about the first one with the most tolerated replicas.
+// check, or else about the first unchecked one, or else about the first one with the most tolerated replicas.
 type CheckResult struct {
 	Check, Cluster string
-	Fault          Fault // empty if the check passes
+	Fault          Fault // empty if the check passes, or is waived
+	Unchecked      bool  // the check cannot be made, and an operator has waived it
 
 	Who         string        // the member, run, hook, site or cluster that the result names
 	Span, Limit time.Duration // what was measured, and what it was compared with
@@ -306,7 +307,7 @@ func (all policyClusters) runCheck(check policyCheck) CheckResult {
 		if result.failed() {
 			return result
 		}
-		if result.Replicas > shown.Replicas {
+		if !shown.Unchecked && (result.Unchecked || result.Replicas > shown.Replicas) {
 			shown = result
 		}
 	}

@@ -40,6 +40,7 @@ const (
 	NoThirdSite        Fault = "no_third_site"
 	NoMajority         Fault = "no_majority" // the quorum would be lost with the site
 	NoDrill            Fault = "no_drill"
+	NoDrillSupport     Fault = "no_drill_support"
 	FaultyReplica      Fault = "faulty_replica"
 	OtherSiteFenced    Fault = "other_site_fenced"
 	SiteAmbiguous      Fault = "site_ambiguous"

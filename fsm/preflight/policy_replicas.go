@@ -137,12 +137,35 @@ func (c *policyCluster) tolerance() int {
 	return tolerated
 }
 
-// checkDrillPassed passes if a drill of the target has passed, and the policy tolerates the faulty replicas
-// together with the late ones.
+// CannotDrill reports whether a cluster's members have reported their abilities, and none can run drills.
+func CannotDrill(state *fsm.State, cluster string) bool {
+	abilities, reported := state.Abilities(cluster)
+	return reported && !abilities.Drill
+}
+
+// checkDrillPassed passes if a drill of the target has passed, and the faulty replicas are tolerated.
 func (c *policyCluster) checkDrillPassed() CheckResult {
 	if c.state.Standing(&c.cluster, c.policy.Terms.Target).Passed == "" { //mutant:armed-without-a-drill
-		return CheckResult{Fault: NoDrill}
+		return c.checkDrillWaived()
 	}
+	return c.checkFaultyReplicas()
+}
+
+// checkDrillWaived accepts a missing drill only if the driver cannot run one, and an operator has consented.
+func (c *policyCluster) checkDrillWaived() CheckResult {
+	switch {
+	case !CannotDrill(c.state, c.cluster.Name):
+		return CheckResult{Fault: NoDrill}
+	case !slices.Contains(c.policy.Terms.UndrilledClusters, c.cluster.Name):
+		return CheckResult{Fault: NoDrillSupport}
+	}
+	result := c.checkFaultyReplicas() // the findings of an earlier driver still count
+	result.Unchecked = !result.failed()
+	return result
+}
+
+// checkFaultyReplicas passes if the policy tolerates the faulty replicas together with the late ones.
+func (c *policyCluster) checkFaultyReplicas() CheckResult {
 	var faulty []string
 	var drill string
 	for f := range c.state.Suspects(c.cluster.Name, "", c.policy.Terms.Target) {

@@ -13,7 +13,7 @@ type Volumes struct {
 	Follow       int     // they fail over
 	Broken       int     // the driver reports their replica as broken, so it may be old or missing
 	Uncopied     int     // newer than the last sync, so a forced failover may find no replica
-	Unreplicated int     // they stay, because their type is not replicated
+	Unreplicated int     // they stay, because they are not replicated
 	Missed       int     // they stay where an earlier failover has left them
 	TakenAlong   []Group // they leave the site that has their newest data
 

@@ -94,7 +94,7 @@ func TestOwnerSeesTheProtectionOfOnlyItsOwnVolumes(t *testing.T) {
 	n.Do(t, volumeOf("own-disk", apitest.Project, false), volumeOf("secret", "other", false))
 	n.Locate(t)
 	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Authenticator = apitest.EveryRole() }))
-	for query, want := range map[string]string{"": "type is not replicated", "?project_id=other": `"volumes":[]`, "?cluster=x": "omit it"} {
+	for query, want := range map[string]string{"": "is not replicated", "?project_id=other": `"volumes":[]`, "?cluster=x": "omit it"} {
 		got := string(c.With("X-Auth-Token", "member").Do(http.MethodGet, "/v1/protection/volumes"+query, nil).Body)
 		if !strings.Contains(got, want) || strings.Contains(got, "secret") || strings.Contains(got, apitest.ClusterAA) {
 			t.Errorf("%q: got %s, want %q", query, got, want)

@@ -81,7 +81,8 @@ func newCommand(state *fsm.State, p *fsm.AutoPolicy, e preflight.Evaluation, run
 		Release: e.Release,
 	}
 	for _, result := range e.Results {
-		cmd.Verdict.Checks = append(cmd.Verdict.Checks, fsm.AutoCheck{Name: result.Check, Passed: result.Fault == ""})
+		check := fsm.AutoCheck{Name: result.Check, Passed: result.Fault == "" && !result.Unchecked, Unchecked: result.Unchecked}
+		cmd.Verdict.Checks = append(cmd.Verdict.Checks, check)
 	}
 
 	// The first cluster fails over in the run that has fenced.

@@ -120,7 +120,7 @@ func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers 
 	for _, id := range staying {
 		v, _ := state.Volume(id)
 		site, _ := state.LostAt(id)
-		why := "its type is not replicated"
+		why := "it is not replicated"
 		if v.Replicated {
 			why = "it has missed a failover"
 		}

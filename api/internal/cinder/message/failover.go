@@ -38,7 +38,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 	case o.leftBehind && o.replicated:
 		return leftBehindEvent, action + "The volume did not fail over, because its replica could not be promoted." + remedy
 	case o.leftBehind:
-		return leftBehindEvent, action + "The volume did not fail over, because its type is not replicated." + remedy
+		return leftBehindEvent, action + "The volume did not fail over, because it is not replicated." + remedy
 	}
 	loss := "Its recovery point is unknown, so earlier writes may be lost."
 	if point, known := recoveryPoint(o.failover, volume); known {

@@ -100,7 +100,7 @@ func TestOwnersLearnWhatAForcedFailoverDidToTheirVolumes(t *testing.T) {
 	switchTo(t, n, "site-b", fsm.Forced, failed)
 	n.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA}, volumeOf(uuidOf(5), "ours"))
 	n.Work(t)
-	want := map[string]string{recovered: point, missed: "replica could not be promoted", plain: "type is not replicated"}
+	want := map[string]string{recovered: point, missed: "replica could not be promoted", plain: "it is not replicated"}
 	wantTexts(t, alice, "&sort=created_at:asc", want)
 	path := "/v3/messages/" + wantTexts(t, alice, "", want)[recovered]
 	apitest.WantStatus(t, bob.Do(http.MethodDelete, path, nil), http.StatusNotFound)
