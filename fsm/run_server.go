@@ -13,6 +13,7 @@ const (
 	WayEvacuate ServerWay = "evacuate"
 	WayShelve   ServerWay = "shelve"  // and unshelve
 	WayMigrate  ServerWay = "migrate" // cold
+	WayDelete   ServerWay = "delete"  // it gets none: its deletion releases the volumes
 )
 
 // ServerState is how far a server is in a run.

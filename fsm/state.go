@@ -48,6 +48,7 @@ type State struct {
 	backupTable
 	backupScheduleTable
 	retiredKeyTable
+	purgedKeyTable
 	migrationTable
 	autoTable
 	retentionTable
@@ -108,6 +109,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.backupTable, stays},
 		{&s.backupScheduleTable, stays},
 		{&s.retiredKeyTable, stays},
+		{&s.purgedKeyTable, stays},
 		{&s.migrationTable, fromBackup},
 		{&s.operationTable, fromBackup},
 		{&s.outboxTable, stays},

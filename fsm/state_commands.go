@@ -189,6 +189,7 @@ var commands = [...]declaration{
 	168: bounded(aUser[DeleteBackupSchedule]).since(5),
 	169: grows(theLeader[StartScheduledBackup]).since(5),
 	170: bounded(theLeader[ExpireBackup]).since(5),
+	171: bounded(theLeader[ForgetPurgedKey]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -105,7 +105,9 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 	}
 	e := &ending{State: s, report: c, op: op, v: v, why: c.why(), site: cl.ActiveBackendID, m: m}
 	if e.why == nil && op.hasFlag(removesRecord) {
+		keys := s.keysToPurge(op, v)
 		s.dropWith(op, v)
+		s.recordPurgedKeys(v.ProjectID, keys)
 		return
 	}
 	v.Status, v.PreviousStatus, v.Copying = op.statusAfter(e.why, v.PreviousStatus), "", false

@@ -56,6 +56,7 @@ func (l *log) retainsVolumes() {
 	l.now += second
 	l.done(fsm.UndeleteVolume{ID: "undeleted"}, fsm.PurgeVolume{ID: "purged"}, fsm.PurgeExpired{IDs: []string{"expired"}},
 		fsm.DismissFailoverMessages{VolumeID: "undeleted", SwitchedAt: l.now},
+		fsm.ForgetPurgedKey{Key: fsm.PurgedKey{ProjectID: "p", KeyID: "k"}},
 		fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainNone}})
 }
 
@@ -67,7 +68,8 @@ func (g *generator) retention(s *fsm.State) fsm.Command {
 	return pick[fsm.Command](g,
 		fsm.DeleteVolume{ID: id, Cascade: true, Force: g.odds(2)}, fsm.DeleteGroup{ID: g.groupIn(s), Volumes: true},
 		fsm.UndeleteVolume{ID: id}, fsm.PurgeVolume{ID: id}, fsm.PurgeExpired{IDs: []string{id, id}},
-		fsm.DismissFailoverMessages{VolumeID: id, SwitchedAt: g.now})
+		fsm.DismissFailoverMessages{VolumeID: id, SwitchedAt: g.now},
+		fsm.ForgetPurgedKey{Key: pick(g, append(slices.Collect(s.PurgedKeys()), fsm.PurgedKey{})...)})
 }
 
 func everyVolume(s *fsm.State) []fsm.Volume {

@@ -23,6 +23,7 @@ func zoneChangeWords(z preflight.ZoneChange) Words {
 		recovery = "Retention is off, so the data of such volumes is lost"
 	}
 	message := fmt.Sprintf("the availability zone changes from %s to %s: tell tenants to pause tools such as Terraform, "+
-		"which delete and recreate volumes and servers that name %s. %s", z.From, z.To, z.From, recovery)
+		"which delete and recreate volumes and servers that name %s. %s. "+
+		"One zone across both sites avoids this: see docs/sites.md", z.From, z.To, z.From, recovery)
 	return Words{Value: z.To, Threshold: z.From, Message: message}
 }
