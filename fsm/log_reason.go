@@ -342,6 +342,7 @@ const (
 	StepAttemptsLost  Reason = "step_attempts_lost"
 	StepWithoutMember Reason = "step_without_member"
 	FailoverNeeded    Reason = "failover_needed"
+	ReturnedToPolicy  Reason = "returned_to_policy"
 	FenceRepeated     Reason = "fence_repeated"
 	ListNeeded        Reason = "list_needed"
 	ServersTooMany    Reason = "servers_too_many"

@@ -62,6 +62,7 @@ const (
 	guardsRestores     rule = 5 // a restore needs the same encryption format, and its failure says whether it has written
 	fencesOneSite      rule = 5 // no policy opens a run while another site is fenced
 	rechecksReplicas   rule = 5 // the faulty replicas of a policy are drilled again
+	comparesNoClocks   rule = 5 // what a run inherits does not depend on the clocks of two leaders
 	retriesSteps       rule = 5 // see run_retry.go and run_auto_fence_age.go
 )
 

@@ -151,12 +151,15 @@ func (s *State) beginStep(r *Run, st *Step, m Meta) {
 }
 
 func (s *State) beginFailoverStep(r *Run, st *Step, m Meta) {
+	if st.Retries == 0 {
+		s.markBegun(st, m)
+	} else if st.mayOutlastFence(m) {
+		s.returnToPolicy(r)
+		return
+	}
 	request := RequestFailover{
 		ID: r.nextFailoverID(st), Cluster: r.Cluster, Target: r.Target, Mode: r.Mode,
 		Reason: r.Reason, RequestedBy: r.RequestedBy, Contact: r.Contact,
-	}
-	if st.BegunTerm != m.Term {
-		s.markBegun(st, m)
 	}
 	cl, _ := s.clusters.Get(r.Cluster)
 	if err := cmp.Or(request.admit(s, cl), s.refuseAlone(r)); err != nil {

@@ -151,7 +151,7 @@ func (c JudgeAuto) takeAction(s *State, p *AutoPolicy, m Meta) error {
 	fenceBegun := c.Stage == AutoFencing || c.Stage == AutoFenced
 	switch {
 	case fenceBegun && c.fenceExpiredAt(s, m.At):
-		s.expireFence(p, m)
+		c.expireFence(s, p, m)
 	case c.Stage == AutoFenced:
 		return c.releaseCluster(s, p, m)
 	case c.Stage == AutoOpened && !acting:

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 )
@@ -49,13 +50,9 @@ const (
 // AutoStage returns the stage of a policy.
 func (s *State) AutoStage(name string) AutoStage {
 	p, _ := s.AutoPolicy(name)
-	r, ok := s.Run(p.Run)
-	if !ok || r.Auto == nil || len(p.Pending) == 0 {
-		return AutoIdle
-	}
-	endedBeforeRelease := r.Outcome != "" && !r.Auto.Released
+	r, _ := s.Run(p.Run)
 	switch {
-	case endedBeforeRelease, r.CancelledBy != "":
+	case len(p.Pending) == 0, !r.mayReleaseClusters():
 		return AutoIdle
 	case !r.anyFence(func(st Step) bool { return !st.State.passed() }): //mutant:promoted-before-the-fence
 		return AutoFenced
@@ -63,6 +60,12 @@ func (s *State) AutoStage(name string) AutoStage {
 		return AutoFencing
 	}
 	return AutoOpened
+}
+
+// mayReleaseClusters reports whether a policy can continue on the basis of this run's fence.
+func (r *Run) mayReleaseClusters() bool {
+	endedBeforeRelease := r.Outcome != "" && r.awaitsRelease()
+	return r.Auto != nil && !endedBeforeRelease && r.CancelledBy == ""
 }
 
 func (r *Run) anyFence(matches func(Step) bool) bool {
@@ -168,20 +171,37 @@ func (c JudgeAuto) openFenceRun(s *State, p *AutoPolicy, m Meta) error {
 
 // newClusterRun returns the run of one cluster, without a fence.
 func (c JudgeAuto) newClusterRun(s *State, p *AutoPolicy, cluster string) (*Run, error) {
+	request := c.clusterRequest(p, cluster)
+	cl, _ := s.clusters.Get(cluster)
+	if err := cmp.Or(c.refuseRun(s, cl), request.admit(s, cl), s.admitRun(cluster, RunOptions{})); err != nil {
+		return nil, err
+	}
+	return request.unfencedRun(s, cl), nil
+}
+
+func (c JudgeAuto) clusterRequest(p *AutoPolicy, cluster string) RequestFailover {
 	request := p.Request(cluster)
 	request.ID = c.ID
 	request.Contact = c.Verdict.Contact(slices.Index(p.Terms.Clusters, cluster))
-	cl, _ := s.clusters.Get(cluster)
-	if err := cmp.Or(s.refuseRun(c.ID, cl), request.admit(s, cl), s.admitRun(cluster, RunOptions{})); err != nil {
-		return nil, err
+	return request
+}
+
+// refuseRun is like [State.refuseRun], but lets a policy end the hold that its own promotion has caused.
+func (c JudgeAuto) refuseRun(s *State, cl *Cluster) error {
+	err := s.refuseRun(c.ID, cl)
+	if errors.Is(err, ErrHeld) && s.HeldByPolicy(cl.Name) {
+		return nil
 	}
-	steps := slices.Concat(
+	return err
+}
+
+func (c RequestFailover) unfencedRun(s *State, cl *Cluster) *Run {
+	return c.run(s, cl, slices.Concat(
 		[]Step{builtIn(StepFailover)},
-		request.Run.steps(StepList),
-		s.programs(cluster, StepAfter),
-		request.Run.steps(StepMove, StepEnable),
-	)
-	return request.run(s, cl, steps), nil
+		c.Run.steps(StepList),
+		s.programs(cl.Name, StepAfter),
+		c.Run.steps(StepMove, StepEnable),
+	))
 }
 
 // cancelFenceRun cancels a run whose fence has not begun. The policy has not acted, so it is armed again.
@@ -208,9 +228,10 @@ func (c JudgeAuto) releaseCluster(s *State, p *AutoPolicy, m Meta) error {
 	fenceRun, _ := s.Run(p.Run)
 	cl, _ := s.Cluster(c.Release)
 	switch {
-	case cl.Name == fenceRun.Cluster:
-		// The first cluster has its run already. The site may have been back while that run was stopped.
-		if last := c.Verdict.Contact(0); last.At > fenceRun.Contact.At {
+	case cl.Name == fenceRun.Cluster && fenceRun.awaitsRelease():
+		// This cluster has its run already. The site may have been back while that run was stopped.
+		last := c.clusterRequest(p, cl.Name).Contact
+		if last.At > fenceRun.Contact.At {
 			fenceRun.Contact = last
 		}
 		s.markReleased(&fenceRun, *fenceRun.Auto, m)

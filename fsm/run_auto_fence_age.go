@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -51,15 +52,81 @@ func elapsedBetween(earlier, later []ClockReading) (longest time.Duration, known
 	return longest, known
 }
 
-// expireFence repeats a fence that has become too old. If its run has already continued with a failover, the
-// policy gives up the clusters that still wait.
-func (s *State) expireFence(p *AutoPolicy, m Meta) {
-	old, _ := s.Run(p.Run)
-	if !s.has(retriesSteps) || !old.awaitsRelease() {
-		s.abandonLapsedFence(p, m)
+// mayOutlastFence reports whether a promotion has been retried for too long, or for an unknown time.
+func (st *Step) mayOutlastFence(m Meta) bool {
+	return st.BegunTerm != m.Term || m.At.Sub(st.BegunAt).Abs() > autoFenceLasts
+}
+
+// returnToPolicy ends a run whose fence may be too old, and makes its cluster wait for a release again. The
+// policy then checks the age of the fence, repeats the fence if necessary, and continues in a new run.
+func (s *State) returnToPolicy(r *Run) {
+	p, exists := s.AutoPolicy(r.Auto.Policy)
+	fenceRun, _ := s.Run(p.Run)
+	operatorIntervened := !exists || p.Version > r.RequestedIn || !fenceRun.mayReleaseClusters()
+	if operatorIntervened {
+		r.fail(refuse(ErrConflict, AutoFenceLapsed, int(autoFenceLasts.Minutes())))
 		return
 	}
-	r := old.edit()
+	r.Outcome = RunSuperseded
+	r.Error = refuse(ErrConflict, ReturnedToPolicy, p.Name)
+	p.Pending = append(allBut(p.Pending, r.Cluster), r.Cluster)
+	s.putPolicy(&p)
+}
+
+// HeldByPolicy reports whether a cluster is held after a failed promotion that its policy is going to retry.
+func (s *State) HeldByPolicy(cluster string) bool {
+	cl, _ := s.Cluster(cluster)
+	if !cl.Held {
+		return false
+	}
+	p, _ := s.AutoPolicyOf(cluster)
+	r, _ := s.RunOfFailover(cl.Failover)
+	returned := r.Error != nil && r.Error.Reason == ReturnedToPolicy
+	return returned && slices.Contains(p.Pending, cluster)
+}
+
+// expireFence repeats a fence that has become too old.
+func (c JudgeAuto) expireFence(s *State, p *AutoPolicy, m Meta) {
+	old, _ := s.Run(p.Run)
+	switch {
+	case !s.has(retriesSteps):
+		s.abandonLapsedFence(p, m)
+	case old.awaitsRelease():
+		r := old.edit()
+		r.repeatFence(m)
+		s.putRun(r, m)
+	default:
+		c.reopenFenceRun(s, p, &old, m)
+	}
+}
+
+// reopenFenceRun repeats the fence hooks of a released run in a new run, for a cluster that still waits.
+// The policy gives up if operators have taken over all such clusters.
+func (c JudgeAuto) reopenFenceRun(s *State, p *AutoPolicy, old *Run, m Meta) {
+	var fences []Step
+	for _, st := range old.Steps {
+		if st.Kind == StepFence {
+			fences = append(fences, Step{Name: st.Name, Kind: st.Kind, State: StepWaiting})
+		}
+	}
+	for _, name := range p.Pending {
+		cl, _ := s.clusters.Get(name)
+		if cl.ActiveBackendID != old.From || cmp.Or(c.refuseRun(s, cl), s.admitRun(name, RunOptions{})) != nil {
+			continue
+		}
+		r := c.clusterRequest(p, name).unfencedRun(s, cl)
+		r.Auto = &RunAuto{Policy: p.Name, Clusters: old.Auto.Clusters, Checks: old.Auto.Checks}
+		r.Steps = slices.Concat(fences, r.Steps)
+		r.repeatFence(m)
+		s.addRun(r, m)
+		p.Run = r.ID
+		return
+	}
+	s.abandonLapsedFence(p, m)
+}
+
+// repeatFence makes all fence hooks run again, once an evaluation has confirmed the outage.
+func (r *Run) repeatFence(m Meta) {
 	r.Fenced = nil
 	for i := range r.Steps {
 		if st := &r.Steps[i]; st.Kind == StepFence {
@@ -69,7 +136,6 @@ func (s *State) expireFence(p *AutoPolicy, m Meta) {
 			st.Fault = refuse(ErrConflict, FenceRepeated, int(autoFenceLasts.Minutes()))
 		}
 	}
-	s.putRun(r, m)
 }
 
 // revokeFenceApproval makes the next fence hook wait for a new evaluation, because the site may be back.

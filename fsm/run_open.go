@@ -155,7 +155,7 @@ func (s *State) addRun(r *Run, m Meta) {
 	r.State, r.RequestedAt, r.RequestedIn = RunRunning, m.At, m.Index
 	r.AskedTerm = s.requestTerm(m)
 	if r.Options.Servers {
-		r.Servers = s.UnfinishedServers(r.Cluster, r.Kind, m.At)
+		r.Servers = s.inheritedServers(r.Cluster, r.Kind, m)
 	}
 	s.supersede(r.Cluster, r.ID, m)
 	s.putRun(r, m)
@@ -164,31 +164,55 @@ func (s *State) addRun(r *Run, m Meta) {
 
 // UnfinishedServers returns the servers that a new run would take over from the last one that had any.
 func (s *State) UnfinishedServers(cluster string, kind RunKind, now Time) []RunServer {
-	next := &Run{Kind: kind, RequestedAt: now}
-	cl, _ := s.Cluster(cluster)
-	if f, ok := s.switchOf(cluster, cl.SiteEpoch); ok {
-		next.Failover = f.ID
-	}
-	for r := range s.Runs(0) {
-		if r.Cluster == cluster && r.Options.Servers {
-			return r.bequeath(next)
-		}
-	}
-	return nil
+	return s.inheritedServers(cluster, kind, Meta{Term: s.currentRunClock().Term, At: now})
 }
 
-// bequeath returns the servers that r has not settled. Once it has given up, users may start and
-// stop them. So it passes on only those that it has touched, and to another switch not for long.
-func (r *Run) bequeath(next *Run) (servers []RunServer) {
+// inheritedServers returns the servers that the last run has not settled. Once that run has given up, users may
+// start and stop them. So it passes on only those that it has touched, and to another switch not for long.
+func (s *State) inheritedServers(cluster string, kind RunKind, m Meta) (servers []RunServer) {
+	r := s.lastRunWithServers(cluster)
+	cl, _ := s.Cluster(cluster)
+	lastSwitch := ""
+	if f, ok := s.switchOf(cluster, cl.SiteEpoch); ok {
+		lastSwitch = f.ID
+	}
 	atWork := !r.State.Terminal() && !r.yields()
-	valid := next.Kind == RunFollow && next.Failover == r.Failover ||
-		slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Kind.needsNova() && next.RequestedAt.Sub(st.ChangedAt) < serversLast })
+	followsSameSwitch := kind == RunFollow && lastSwitch == r.Failover
+	valid := followsSameSwitch || !s.serversExpired(&r, m)
 	for _, v := range r.Servers {
-		if !v.State.Settled() && (atWork || valid && v.touched()) {
+		if !v.State.Settled() && (atWork || (valid && v.touched())) {
 			servers = append(servers, v.again())
 		}
 	}
 	return servers
+}
+
+func (s *State) lastRunWithServers(cluster string) Run {
+	for r := range s.Runs(0) {
+		if r.Cluster == cluster && r.Options.Servers {
+			return r
+		}
+	}
+	return Run{}
+}
+
+// renewServersExpiry restarts [serversLast] if the entry has changed a step that works on servers.
+func (s *State) renewServersExpiry(r *Run, m Meta) {
+	changed := slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Kind.needsNova() && st.ChangedAt == m.At })
+	if changed && s.has(comparesNoClocks) {
+		r.ServersExpiry = s.currentRunClock().elapsedAt(m) + serversLast
+	}
+}
+
+func (s *State) serversExpired(r *Run, m Meta) bool {
+	if r.ServersExpiry != 0 {
+		return s.currentRunClock().elapsedAt(m) >= r.ServersExpiry
+	}
+
+	// A run from before log format 5 has only the times of its steps.
+	return !slices.ContainsFunc(r.Steps, func(st Step) bool {
+		return st.Kind.needsNova() && m.At.Sub(st.ChangedAt) < serversLast
+	})
 }
 
 func (v RunServer) touched() bool {
@@ -249,8 +273,13 @@ func (s *State) inherit(r *Run, cl *Cluster, m Meta) {
 	}
 }
 
+// fenceHolds reports whether the last switch is known to be younger than [fenceLasts]. Only the leader that
+// began it knows that, because the deployment may have been without a leader for any length of time.
 func (s *State) fenceHolds(cl *Cluster, m Meta) bool {
 	f, ok := s.switchOf(cl.Name, cl.SiteEpoch)
+	if ok && f.AskedTerm != m.Term && s.has(comparesNoClocks) {
+		return false
+	}
 	return ok && m.At.Sub(f.RequestedAt).Abs() < fenceLasts
 }
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"iter"
 	"slices"
+	"time"
 )
 
 // RunKind says what a run is for.
@@ -81,6 +82,10 @@ type Run struct {
 	AskedTerm uint64 `cbor:"25,keyasint,omitempty" json:"asked_term,omitempty" since:"4"`
 
 	Auto *RunAuto `cbor:"26,keyasint,omitempty" json:"auto,omitempty" since:"4"` // if a policy has opened it
+
+	// ServersExpiry is when the run stops passing its servers to the run of another switch. It is a reading of
+	// the state's own clock, and cannot be compared with any other time.
+	ServersExpiry time.Duration `cbor:"30,keyasint,omitempty" json:"-" since:"5"`
 }
 
 // Frozen returns the run without its index, and whether it has ended. Then it never changes again.
@@ -112,6 +117,8 @@ type runTable struct {
 	runOrder tree[uint64, string] // request index -> id
 	liveRuns tree[uint64, *Run]   // those that have not ended, by request index
 	drills   tree[string, *Run]   // cluster/request index
+
+	runClock tree[string, *runClock] // has at most one record
 }
 
 func (t *runTable) copyFrom(s *State) {
@@ -119,10 +126,11 @@ func (t *runTable) copyFrom(s *State) {
 	t.runOrder = copyOf(s.runOrder)
 	t.liveRuns = copyOf(s.liveRuns)
 	t.drills = copyOf(s.drills)
+	t.runClock = copyOf(s.runClock)
 }
 
 func (t *runTable) sections(*State) []section {
-	return []section{sectionOf(36, t.runs, t.restoreRun)}
+	return []section{sectionOf(36, t.runs, t.restoreRun), sectionOf(53, t.runClock, t.putRunClock)}
 }
 
 func (t *runTable) restoreRun(r *Run) {
@@ -167,6 +175,7 @@ func (s *State) OpenRun(cluster string) (Run, bool) {
 
 func (s *State) putRun(r *Run, m Meta) {
 	r.Index = m.Index
+	s.renewServersExpiry(r, m)
 	s.recordRun(r, m)
 	s.restoreRun(r)
 }

@@ -43,7 +43,7 @@ func (r *Run) WaitingStep() (Step, bool) {
 // failStep records a failure, and schedules a retry if that is safe and may help.
 func (s *State) failStep(r *Run, st *Step, why *Refusal, m Meta) {
 	st.enter(StepFailed, why, m)
-	if !s.has(retriesSteps) || !r.wants(st) || !r.mayRetry(st, why, m) {
+	if !s.has(retriesSteps) || !r.wants(st) || !r.mayRetry(st, why) {
 		st.Retries = 0
 		st.Fault = nil
 		return
@@ -53,7 +53,7 @@ func (s *State) failStep(r *Run, st *Step, why *Refusal, m Meta) {
 	r.AskedTerm = 0 // the request has had an effect, so it cannot expire
 }
 
-func (r *Run) mayRetry(st *Step, why *Refusal, m Meta) bool {
+func (r *Run) mayRetry(st *Step, why *Refusal) bool {
 	switch {
 	case st.Repeatable:
 		return true
@@ -61,8 +61,6 @@ func (r *Run) mayRetry(st *Step, why *Refusal, m Meta) bool {
 		return false
 	case st.Kind == StepAfter: // running it for the first time is not a repetition
 		return st.BegunTerm == 0
-	case st.Kind == StepFailover: // a promotion must not rely on the fence for ever
-		return st.BegunTerm != m.Term || m.At.Sub(st.BegunAt) <= autoFenceLasts
 	case st.Kind == StepMove && why.Reason == ServersBehind: // blocked servers need an operator
 		return slices.ContainsFunc(r.Servers, func(v RunServer) bool { return !v.State.Settled() && v.State != ServerBlocked })
 	}

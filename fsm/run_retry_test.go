@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -29,8 +30,12 @@ func newUnattended(t *testing.T, format uint8, hooks ...fsm.StepOffer) *unattend
 func (l *unattended) confirmOutage() {
 	l.tb.Helper()
 	p, _ := l.s.AutoPolicy("p")
+	id := "auto"
+	if p.Run != "" {
+		id = fmt.Sprint("auto-", l.index)
+	}
 	l.do(fsm.JudgeAuto{
-		Name: "p", ID: "auto", Stage: l.s.AutoStage("p"), Epochs: l.s.AutoEpochs("p"), Release: dev,
+		Name: "p", ID: id, Stage: l.s.AutoStage("p"), Epochs: l.s.AutoEpochs("p"), Release: dev,
 		Verdict: fsm.AutoVerdict{
 			State: fsm.AutoActing, Checks: []fsm.AutoCheck{{Name: "silent", Passed: true}},
 			Version: p.Version, Term: l.term, At: l.now, Clocks: []fsm.ClockReading{{Host: n1, At: l.now - l.skew}},
@@ -147,9 +152,13 @@ func TestAPolicyRetriesAFailedPromotion(t *testing.T) {
 func TestG22_TheRetriesOfAPromotionEnd(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*unattended){
-		"cancel":    func(l *unattended) { l.do(fsm.CancelRun{ID: "auto", By: "op"}) },
-		"abort":     func(l *unattended) { l.waitSeconds(2); l.do(fsm.AbortFailover{ID: l.lastRun().Failover}) },
-		"old fence": func(l *unattended) { l.waitSeconds(31 * 60); l.failPromotion() },
+		"cancel": func(l *unattended) { l.do(fsm.CancelRun{ID: "auto", By: "op"}) },
+		"abort":  func(l *unattended) { l.waitSeconds(2); l.do(fsm.AbortFailover{ID: l.lastRun().Failover}) },
+		"old fence of a paused policy": func(l *unattended) {
+			l.do(fsm.ArmAuto{Name: "p", Pause: time.Hour})
+			l.waitSeconds(31 * 60)
+			equal(t, "the stage", l.s.AutoStage("p"), fsm.AutoIdle)
+		},
 	} {
 		l := newUnattended(t, fsm.Format)
 		l.beginFailover()
@@ -159,6 +168,76 @@ func TestG22_TheRetriesOfAPromotionEnd(t *testing.T) {
 		_, failingOver := l.s.Unfinished(dev)
 		equal(t, "ended by "+name, l.lastRun().State.Terminal() && !failingOver, true)
 		equal(t, "the waiting step", l.waitingStep(), "")
+	}
+}
+
+func TestG22_APromotionIsRetriedForHoursBehindNewFences(t *testing.T) {
+	t.Parallel()
+	l := newUnattended(t, fsm.Format)
+	l.beginFailover()
+	for range 20 { // more runs than the history keeps
+		l.failPromotion()
+		l.waitSeconds(31 * 60)
+		equal(t, "the old run", l.lastRun().State, fsm.RunSuperseded)
+		equal(t, "held by the policy", l.s.HeldByPolicy(dev), true)
+		l.restart()
+		l.confirmOutage()
+		l.waitSeconds(1)
+		l.runIs("running, power due")
+		equal(t, "the waiting step", l.waitingStep(), "power")
+		l.confirmOutage()
+		l.beginFailover()
+	}
+	l.runSwitches()
+	l.runsStep("move")
+	l.runIs("done")
+}
+
+func TestG22_ANewLeaderChecksTheFenceBeforeItRetriesAPromotion(t *testing.T) {
+	t.Parallel()
+	for age, want := range map[fsm.Time]string{2: "running, failover running, list due", 3600: "running, power due"} {
+		l := newUnattended(t, fsm.Format)
+		l.beginFailover()
+		l.failPromotion()
+		l.term++
+		l.waitSeconds(age)
+		l.confirmOutage()
+		l.runIs(want)
+	}
+}
+
+func TestG18_FencedHostsAreNotInheritedAfterAnElection(t *testing.T) {
+	t.Parallel()
+	for elections, want := range []int{1, 0} {
+		l := newUnattended(t, fsm.Format)
+		l.beginFailover()
+		l.runSwitches()
+		l.runsStep("move", fsm.RunServer{ID: "a", State: fsm.ServerBlocked})
+		l.term += uint64(elections)
+		l.do(fsm.FollowServers{ID: "r", Cluster: dev})
+		equal(t, "fenced hosts", len(l.lastRun().Fenced), want)
+	}
+}
+
+func TestInheritedServersExpireWhateverTheClockOfANewLeader(t *testing.T) {
+	t.Parallel()
+	const hour = 3600 * second
+	for _, skew := range []fsm.Time{-48 * hour, 48 * hour} {
+		for perTerm, want := range map[fsm.Time]int{11 * hour: 1, 13 * hour: 0} {
+			l, stop := halted(t)
+			l.do(fsm.EndStep{Task: stop})
+			l.runSwitches()
+			l.do(fsm.CancelRun{ID: "f1"})
+			l.now += perTerm
+			l.do(fsm.RecordRequest{})
+			l.restart()
+			l.term++
+			l.now += skew
+			l.do(fsm.RecordRequest{})
+			l.now += perTerm
+			l.do(withServers("f2", "default", fsm.Planned))
+			equal(t, "inherited servers", len(l.lastRun().Servers), want)
+		}
 	}
 }
 

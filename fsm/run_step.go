@@ -96,7 +96,7 @@ type Step struct {
 	Fault *Refusal `cbor:"19,keyasint,omitempty" json:"fault,omitempty" since:"5"`
 
 	// BegunAt is when the step was last claimed or skipped, on the clock of the leader of BegunTerm. For the
-	// failover step, it is when that leader first began a failover.
+	// failover step, it is when the first failover began.
 	BegunAt   Time   `cbor:"20,keyasint,omitempty" json:"-" since:"5"`
 	BegunTerm uint64 `cbor:"21,keyasint,omitempty" json:"-" since:"5"`
 }

@@ -44,6 +44,7 @@ func (s *State) change(m Meta, cmd Command) error {
 	if err := s.applyTelling(m, cmd); err != nil {
 		return err
 	}
+	s.advanceRunClock(m)
 	s.advanceRuns(m)
 	return nil
 }

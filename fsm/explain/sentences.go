@@ -351,7 +351,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.AutoWithoutTarget: "cluster {1} does not replicate to {value}: leave it out, or take a site from `lockstep cluster show {1}`",
 	fsm.AutoAtWork:        "policy {value} has begun to fence its site: its run must end or be cancelled first; type: lockstep run show {1}",
 	fsm.AutoWithdrawn:     "policy {1} has withdrawn it before the fence: {2}",
-	fsm.AutoFenceLapsed:   "the fence began more than {1} minutes ago, so the hosts may be on again: check that, and fail over by hand",
+	fsm.AutoFenceLapsed:   "the fence may be more than {1} minutes old, so the hosts may be on again: check that, and fail over by hand",
 	fsm.RunRestored:       "the state was restored or recovered, or the storage adopted, during the run; to see which instances still need recovery, type: lockstep servers list {1}",
 	fsm.StepError:         "{1}",
 	fsm.StepMovedOn:       `step "{1}" of run {2} has moved on`,
@@ -360,6 +360,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ListNeeded:        "a planned failover cannot stop instances without their list, so they would lose writes: retry the step, or type: lockstep run cancel {value}",
 	fsm.ServersTooMany:    "a run can have at most {1 instance}: fail over without --servers, and move them with Nova",
 	fsm.FailoverNeeded:    "run {value} cannot continue without its failover; to give up, type: lockstep run cancel {value}",
+	fsm.ReturnedToPolicy:  "policy {1} checks its fence again, and then retries the failover in a new run: see `lockstep auto show {1}`",
 	fsm.FenceRepeated:     "the fence may be more than {1} minutes old, so it must run again before the failover",
 	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRun + "{3}",
 

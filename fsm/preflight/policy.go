@@ -195,17 +195,22 @@ func (all policyClusters) evaluateSinceFence(run *fsm.Run, stage fsm.AutoStage) 
 	}
 	mayRetryFence := run.FencePending() || fence.failed()
 
-	// Check only the clusters that still wait at the fenced site.
-	waiting := slices.DeleteFunc(slices.Clone(all), func(c *policyCluster) bool {
-		return !c.isPending() || c.cluster.ActiveBackendID != run.From
+	// A promotion concerns the clusters that still wait. A fence also concerns any that has failed back.
+	atSite := slices.DeleteFunc(slices.Clone(all), func(c *policyCluster) bool {
+		return c.cluster.ActiveBackendID != run.From
 	})
+	waiting := slices.DeleteFunc(slices.Clone(atSite), func(c *policyCluster) bool { return !c.isPending() })
 	results := []CheckResult{fence}
 	for _, check := range policyChecks() {
 		applies := check.scope == untilPromoted || (check.scope == untilFenced && mayRetryFence)
 		if !applies || len(waiting) == 0 {
 			continue
 		}
-		result := waiting.runCheck(check)
+		concerned := waiting
+		if check.scope == untilFenced {
+			concerned = atSite
+		}
+		result := concerned.runCheck(check)
 		results = append(results, result)
 		if result.Fault == SiteResponds {
 			results[0] = CheckResult{Check: policyCheckFence, Cluster: result.Cluster, Fault: SiteBack, Who: run.ID}
@@ -280,6 +285,10 @@ type policyClusters []*policyCluster
 func clustersOf(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) policyClusters {
 	var all policyClusters
 	site := state.SiteToFence(&p.Terms)
+	if site == "" && state.AutoStage(p.Name) != fsm.AutoIdle { // some clusters may have left the site already
+		run, _ := state.Run(p.Run)
+		site = state.PhysicalSite(run.Cluster, run.From)
+	}
 	for _, name := range p.Terms.Clusters {
 		cl, _ := state.Cluster(name)
 		all = append(all, &policyCluster{

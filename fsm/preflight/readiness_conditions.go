@@ -190,7 +190,11 @@ func (s subject) isFailingOver() bool {
 	return running
 }
 
-func (s subject) isHeld() bool { return s.cluster().Held }
+// isHeld does not keep a policy from retrying the promotion that has caused the hold.
+func (s subject) isHeld() bool {
+	policyRetries := s.ownRun != "" && s.state.HeldByPolicy(s.Cluster)
+	return s.cluster().Held && !policyRetries
+}
 
 func (s subject) hasOtherRun() bool {
 	run, open := s.state.OpenRun(s.Cluster)

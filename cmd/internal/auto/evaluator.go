@@ -85,9 +85,9 @@ func newCommand(state *fsm.State, p *fsm.AutoPolicy, e preflight.Evaluation, run
 		cmd.Verdict.Checks = append(cmd.Verdict.Checks, check)
 	}
 
-	// The first cluster fails over in the run that has fenced.
+	// The run that has fenced continues with the failover of its own cluster.
 	fenceRun, _ := state.Run(p.Run)
-	if e.Release != "" && e.Release == fenceRun.Cluster {
+	if e.Release != "" && e.Release == fenceRun.Cluster && !fenceRun.Auto.Released {
 		cmd.ID = fenceRun.ID
 	}
 	return cmd
@@ -99,8 +99,13 @@ func addClockReadings(state *fsm.State, p *fsm.AutoPolicy, cmd *fsm.JudgeAuto, r
 	if state.Format() < formatWithClocks {
 		return
 	}
+	fencingCluster := p.Terms.Clusters[0]
+	if cmd.Stage != fsm.AutoIdle {
+		fenceRun, _ := state.Run(p.Run)
+		fencingCluster = fenceRun.Cluster
+	}
 	for _, r := range reports {
-		if r.Cluster == p.Terms.Clusters[0] && r.ProbedAt != 0 && len(cmd.Verdict.Clocks) < fsm.MaxClockReadings {
+		if r.Cluster == fencingCluster && r.ProbedAt != 0 && len(cmd.Verdict.Clocks) < fsm.MaxClockReadings {
 			now := fsm.TimeOf(r.ProbedAt.Time().Add(r.Age))
 			cmd.Verdict.Clocks = append(cmd.Verdict.Clocks, fsm.ClockReading{Host: r.Host, At: now})
 		}
