@@ -407,6 +407,7 @@ const (
 	VolumeBackupIncomplete Reason = "volume_backup_incomplete"
 	BackupKeyMissing       Reason = "backup_key_missing"
 	BackupChainBroken      Reason = "backup_chain_broken"
+	ScheduledBackupRunning Reason = "scheduled_backup_running"
 	ScheduleNotFound       Reason = "schedule_not_found"
 	ScheduleValueInvalid   Reason = "schedule_value_invalid"
 	ScheduleSelectsNothing Reason = "schedule_selects_nothing"

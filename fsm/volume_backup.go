@@ -48,6 +48,9 @@ type VolumeBackup struct {
 
 	// Schedule names the [BackupSchedule] that has made the backup. It is empty if a user has.
 	Schedule string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	// SuccessorID is the volume that replaces the lost VolumeID of an imported, scheduled backup.
+	SuccessorID string `cbor:"42,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // BackupUsage is what the backups of a project count for its quota.
@@ -57,6 +60,7 @@ type backupTable struct {
 	backups     tree[string, *VolumeBackup]
 	backupOrder tree[uint64, string]
 	backupsOf   tree[string, string] // volume id/backup id -> backup id
+	inheritedBy tree[string, string] // successor id/backup id -> backup id
 	increments  tree[string, uint64] // backup id -> number of its children
 	backupUsage tree[string, BackupUsage]
 	restores    tree[string, *VolumeRestore] // by volume
@@ -66,6 +70,7 @@ func (t *backupTable) copyFrom(s *State) {
 	t.backups = copyOf(s.backups)
 	t.backupOrder = copyOf(s.backupOrder)
 	t.backupsOf = copyOf(s.backupsOf)
+	t.inheritedBy = copyOf(s.inheritedBy)
 	t.increments = copyOf(s.increments)
 	t.backupUsage = copyOf(s.backupUsage)
 	t.restores = copyOf(s.restores)
@@ -143,6 +148,9 @@ func (s *State) addBackup(b *VolumeBackup) {
 	s.backups.Set(b.ID, b)
 	s.backupOrder.Set(b.Index, b.ID)
 	s.backupsOf.Set(childKey(b.VolumeID, b.ID), b.ID)
+	if b.SuccessorID != "" {
+		s.inheritedBy.Set(childKey(b.SuccessorID, b.ID), b.ID)
+	}
 	s.countBackup(b, 1)
 }
 
@@ -155,6 +163,7 @@ func (s *State) removeBackup(b *VolumeBackup) {
 	s.backups.Delete(b.ID)
 	s.backupOrder.Delete(b.Index)
 	s.backupsOf.Delete(childKey(b.VolumeID, b.ID))
+	s.inheritedBy.Delete(childKey(b.SuccessorID, b.ID))
 	s.countBackup(b, -1)
 }
 

@@ -87,6 +87,9 @@ func (s *State) HoldsOwnersData(b *VolumeBackup, v *Volume) bool {
 		return true
 	}
 	transfer, _ := s.Owner(v.ID)
+	if b.ID == v.CatalogBackupID() { // the catalog has named the volume's first owner
+		return transfer.Since < v.CreatedAt
+	}
 	imported, _ := s.Owner(allImported)                                         // transfers in Cinder are unknown
 	return b.VolumeID == v.ID && b.DataAt > max(transfer.Since, imported.Since) //mutant:fallback-of-an-earlier-owner
 }

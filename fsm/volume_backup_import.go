@@ -56,6 +56,9 @@ func (c ImportVolumeBackup) apply(s *State, m Meta) error {
 	b.Size = given.Size
 	b.ParentID = given.ParentID
 	b.DataAt = min(cmp.Or(given.DataAt, given.CreatedAt, m.At), m.At) // never in the future
+	if c.FromCatalog {                                                // a user's record must not escape the quota by naming a schedule
+		b.Schedule = given.Schedule
+	}
 	err := cmp.Or(checkName("volume_id", b.VolumeID), c.admitRecord(s, b), c.checkParent(s, b), c.checkOwner(s, b))
 	if err != nil {
 		return err

@@ -139,6 +139,65 @@ func TestAScheduleRetriesAndOutlastsAFailoverAndAStateRestore(t *testing.T) {
 	equal(t, "backups", l.chainsOfV(), "full retried +restored moved")
 }
 
+// importNightly imports a scheduled backup from a catalog.
+func (l *log) importNightly(id, volume string, dataAt fsm.Time) {
+	l.tb.Helper()
+	l.done(fsm.ImportVolumeBackup{FromCatalog: true, Others: true, Backup: fsm.VolumeBackup{
+		ID: id, VolumeID: volume, Size: 1, Store: "near", Service: posix, DataAt: dataAt, Schedule: "nightly",
+	}})
+}
+
+func TestAnImportedBackupExpiresByTheAgeOfItsData(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.do(nightly(1, 1))
+	l.nextNight("own", "")
+	l.importNightly("newer", "v", l.now+second)
+	l.importNightly("older", "v", l.now-3600*second)
+	equal(t, "expired", fmt.Sprint(l.expiredBackups("v")), "[older]")
+	l.nextNight("next", "")
+	equal(t, "backups", l.chainsOfV(), "full next")
+}
+
+func TestTheBackupsOfALostVolumeExpireWithThoseOfItsSuccessor(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	foreign := fsm.StoreMarker{Deployment: "lost", Origin: l.s.Origin() + 1}
+	l.do(nightly(2, 1), fsm.ReportBackupStore{Host: n1, Store: "near", Marker: foreign})
+	for _, id := range []string{"older", "restored", "skipped"} {
+		l.now += backupDay
+		l.importNightly(id, "lost", l.now)
+	}
+	successor := fsm.Volume{ID: "new", Size: 1, Cluster: dev, RescuedFrom: fsm.CatalogSource("restored")}
+	l.done(fsm.RescueVolume{Volume: successor, BackupID: "restored"})
+	for len(l.s.JobsOf("restored")) > 0 {
+		l.do(l.end(l.s.JobsOf("restored")[0], ""))
+	}
+	for _, id := range []string{"first", "second"} {
+		l.now += backupDay
+		l.runScheduledBackup(id, "new", "")
+	}
+	equal(t, "backups in a foreign store", len(l.s.BackupsOf("lost")), 3)
+
+	l.do(fsm.AdoptBackupStore{Store: "near"}, nightly(3, 1))
+	equal(t, "expired with too few new backups", len(l.expiredBackups("new")), 0)
+	l.now += backupDay
+	l.runScheduledBackup("third", "new", "")
+	equal(t, "backups after the adoption", len(l.s.BackupsOf("lost")), 1)
+	equal(t, "the backup with newer data", l.volumeBackup("skipped").Status, fsm.StatusAvailable)
+}
+
+func TestARefusalNamesTheScheduledBackupThatHoldsAVolume(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.do(nightly(1, 1), startNightly("running", "v"))
+	for _, cmd := range []fsm.Command{
+		fsm.DeleteVolume{ID: "v"}, fsm.ExtendVolume{ID: "v", Size: 2}, fsm.RestoreVolume{ID: "v", BackupID: "full"},
+	} {
+		l.conflict(cmd, fsm.ScheduledBackupRunning)
+	}
+}
+
 func TestAnInvalidScheduleIsRefused(t *testing.T) {
 	t.Parallel()
 	l := backedUp(t)

@@ -21,18 +21,28 @@ type BackupSeries struct {
 	state    *State
 	schedule *BackupSchedule
 	backups  []*VolumeBackup // the newest first, by log order, which no wrong clock can change
+
+	// imported are the schedule's backups from a store's catalog. The log order says nothing about their age,
+	// and another deployment may delete them. So they expire, but never count as kept or become a parent.
+	imported []*VolumeBackup
 }
 
 // BackupSeries returns the series of a schedule and a volume. It is valid until the state changes.
 func (s *State) BackupSeries(schedule *BackupSchedule, v *Volume) BackupSeries {
 	series := BackupSeries{state: s, schedule: schedule}
-	eachChild(s.backupsOf, v.ID, func(_, id string) bool {
+	collect := func(_, id string) bool {
 		b, _ := s.backups.Get(id)
 		if b.Schedule == schedule.Name && b.ProjectID == v.ProjectID { //mutant:retention-deletes-a-users-backup
-			series.backups = append(series.backups, b)
+			if !b.Imported {
+				series.backups = append(series.backups, b)
+			} else if b.retentionVolumeID() == v.ID {
+				series.imported = append(series.imported, b)
+			}
 		}
 		return true
-	})
+	}
+	eachChild(s.backupsOf, v.ID, collect)
+	eachChild(s.inheritedBy, v.ID, collect)
 	slices.SortFunc(series.backups, func(a, b *VolumeBackup) int { return cmp.Compare(b.Index, a.Index) })
 	return series
 }
@@ -79,6 +89,7 @@ func (r BackupSeries) Expired(now Time) (ids []string) {
 	recentlyChecked := now.Sub(last.UpdatedAt) <= max(r.schedule.Every, time.Hour)
 
 	newerRestorable := 0
+	var oldestKept Time
 	for i, b := range r.backups {
 		beyondRetention := newerRestorable >= r.schedule.Keep && recentlyChecked //mutant:retention-deletes-the-last-backup
 		supersededFailure := i > 0 && !b.Whole                                   // the last attempt stays, to show its error
@@ -87,6 +98,16 @@ func (r BackupSeries) Expired(now Time) (ids []string) {
 		}
 		if newerRestorable < r.schedule.Keep && r.state.Restorable(b) {
 			newerRestorable++
+			oldestKept = b.DataAt
+		}
+	}
+
+	if newerRestorable < r.schedule.Keep || !recentlyChecked {
+		return ids
+	}
+	for _, b := range r.imported {
+		if b.DataAt < oldestKept && r.state.refuseForeignDeletion(b) == nil && r.isDeletable(b, now) {
+			ids = append(ids, b.ID)
 		}
 	}
 	return ids
@@ -183,7 +204,7 @@ type ExpireBackup struct {
 
 func (c ExpireBackup) apply(s *State, m Meta) error {
 	b, _ := s.VolumeBackup(c.ID)
-	_, series, err := s.seriesOf(b.Schedule, b.VolumeID)
+	_, series, err := s.seriesOf(b.Schedule, b.retentionVolumeID())
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 	case len(snapshots) > 0: //mutant:migration-drops-snapshots
 		return refuseField(ErrConflict, MigrationOfSnapshots, "volume_id", v.ID)
 	case s.workedOn(v.ID):
-		return refuseField(ErrConflict, SourceBeingCopied, "volume_id", v.ID)
+		return s.heldRefusal("volume_id", v.ID)
 	case s.migrations.Len() >= maxMigrations:
 		return refuse(ErrConflict, TooManyMigrations, maxMigrations)
 	}

@@ -52,7 +52,7 @@ func (s *State) creates(op *Operation) []string {
 // refuseHeld returns an error if an unfinished operation reads one of the records.
 func (s *State) refuseHeld(field string, ids ...string) error {
 	for id := range s.held(ids...) {
-		return refuseField(ErrConflict, SourceBeingCopied, field, id)
+		return s.heldRefusal(field, id)
 	}
 	return nil
 }
@@ -61,10 +61,24 @@ func (s *State) refuseHeld(field string, ids ...string) error {
 func (s *State) refuseBesideReaders(volume string, op *Operation) error {
 	for _, as := range s.held(volume) {
 		if !op.hasFlag(readsOnly) && (as == itsSources || !op.hasFlag(appendsOnly)) {
-			return refuseField(ErrConflict, SourceBeingCopied, "volume_id", volume)
+			return s.heldRefusal("volume_id", volume)
 		}
 	}
 	return s.refuseHeld("snapshot_id", op.Snapshots...)
+}
+
+// heldRefusal says that an operation needs a record. It names a scheduled backup, because the volume's owner
+// has not requested that, and the volume's status does not show it.
+func (s *State) heldRefusal(field, id string) error {
+	for op := range values(s.readers) {
+		if !op.BacksUp() || op.VolumeID != id {
+			continue
+		}
+		if b, _ := s.VolumeBackup(op.Job.BackupID); b.Schedule != "" {
+			return refuseField(ErrConflict, ScheduledBackupRunning, field, id, b.Schedule, b.ID)
+		}
+	}
+	return refuseField(ErrConflict, SourceBeingCopied, field, id)
 }
 
 // held yields each of the records for each operation that reads it, and as what.

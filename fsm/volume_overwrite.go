@@ -12,7 +12,7 @@ func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 	case v.unmade():
 		return refuseField(ErrConflict, VolumeNotCreated, "volume_id", v.ID)
 	case s.workedOn(v.ID), s.oldCloned(v.ID): //mutant:overwritten-while-copied
-		return refuseField(ErrConflict, SourceBeingCopied, "volume_id", v.ID)
+		return s.heldRefusal("volume_id", v.ID)
 	}
 	v.Partial = true
 	return s.begin(v, op, m)

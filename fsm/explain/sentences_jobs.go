@@ -27,6 +27,7 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.VolumeBackupIncomplete:    "the backup could not be read, because a part is missing or invalid",
 	fsm.BackupKeyMissing:          "the backup cannot be decrypted",
 	fsm.BackupChainBroken:         "the backup builds on backup {1}, which could not be read",
+	fsm.ScheduledBackupRunning:    `the schedule "{1}" is backing up volume {value}: try again when backup {2} has finished, or ask an administrator to cancel its job`,
 	fsm.ScheduleNotFound:          `backup schedule "{value}" could not be found; type: lockstep volume backup schedule list`,
 	fsm.ScheduleValueInvalid:      "{field} must be from {1} to {2}, not {value}",
 	fsm.ScheduleSelectsNothing:    `backup schedule "{value}" selects no volumes: name a volume, a project or a volume type`,

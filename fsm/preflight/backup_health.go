@@ -68,7 +68,7 @@ type BackupStatus struct {
 
 // BackupStatusOf returns what the records say about the backups of a volume.
 func BackupStatusOf(state *fsm.State, v *fsm.Volume) (status BackupStatus) {
-	for _, b := range state.BackupsOf(v.ID) {
+	for _, b := range state.BackupsProtecting(v) {
 		switch {
 		case !state.HoldsOwnersData(&b, v):
 		case state.Restorable(&b):

@@ -48,7 +48,7 @@ func (s subject) checkBackups() Finding {
 		}
 	}
 	for v := range s.stayingVolumes() {
-		if v.RescuedFrom != "" {
+		if v.RescuedFrom != "" && v.CatalogBackupID() == "" { // no failover brings back the original of a catalog entry
 			found.Rescued = append(found.Rescued, cmp.Or(v.Name, v.ID))
 		}
 		if f := finder.afterLoss(&v, s.From); f.Backup.ID != "" {

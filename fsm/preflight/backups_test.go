@@ -131,3 +131,28 @@ func TestAScheduleReportsFailedAndOverdueVolumes(t *testing.T) {
 	s.done(fsm.StartScheduledBackup{Schedule: "s", VolumeID: "logs", BackupID: "b2", Host: hosts[0]})
 	expect("1 0 0 0")
 }
+
+func TestAVolumeFromACatalogFallsBackOnItsSource(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	s.backUp("operators", "operator", "site-b")
+	restored := fsm.Volume{ID: "new", ProjectID: "p", Size: 1, Cluster: cluster, RescuedFrom: fsm.CatalogSource("operators")}
+	s.do(fsm.RescueVolume{Volume: restored, BackupID: "operators"})
+	for range 2 { // the creation, and the restore
+		op := s.state.JobsOf("operators")[0]
+		s.do(fsm.EndOperation{Operation: op.ID, Host: op.Host, Epoch: 1})
+	}
+
+	checks := s.plan(fsm.Forced).Checks
+	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
+	said := explain.Finding(c.Finding, fsm.Forced).Message
+	if c.Result == preflight.Warning || !strings.Contains(said, "new stays, and has backup operators") {
+		t.Errorf("%s: %s", c.Result, said)
+	}
+
+	s.do(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "new", ProjectID: "p", KeyHash: "h"}})
+	s.do(fsm.AcceptTransfer{ID: "t", ProjectID: "q"})
+	if f, _ := preflight.RescueAll.FallbackOf(s.state, cluster, "new"); f.Backup.ID != "" {
+		t.Errorf("the next owner gets backup %q", f.Backup.ID)
+	}
+}

@@ -139,7 +139,7 @@ func (r backupFinder) chooseDespiteDoubts(f *Fallback) {
 
 // afterLoss returns the fallback of a volume whose site is lost.
 func (r backupFinder) afterLoss(v *fsm.Volume, site string) Fallback {
-	backups := r.state.BackupsOf(v.ID)
+	backups := r.state.BackupsProtecting(v)
 	if restore, failed := r.state.FailedRestore(v); failed && len(backups) == 0 {
 		backups = r.sourceOf(restore)
 	}

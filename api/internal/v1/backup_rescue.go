@@ -278,14 +278,15 @@ func isViable(v *fsm.Volume) bool {
 func countRescuable(state *fsm.State, cl *fsm.Cluster) (count int) {
 	var rescues *rescueIndex // built only if a volume has a backup
 	for left := range state.LeftBehind(cl.Name, cl.ActiveBackendID) {
-		backups := slices.DeleteFunc(state.BackupsOf(left.ID), func(b fsm.VolumeBackup) bool { return !state.Restorable(&b) })
+		v, _ := state.Volume(left.ID)
+		backups := state.BackupsProtecting(&v)
+		backups = slices.DeleteFunc(backups, func(b fsm.VolumeBackup) bool { return !state.Restorable(&b) })
 		if len(backups) == 0 {
 			continue
 		}
 		if rescues == nil {
 			rescues = new(indexRescues(state, cl.Name, isViable))
 		}
-		v, _ := state.Volume(left.ID)
 		isRescued := func(b fsm.VolumeBackup) bool { return findRescueOfBackup(*rescues, &v, b.ID).ID != "" }
 		if !slices.ContainsFunc(backups, isRescued) {
 			count++

@@ -78,7 +78,7 @@ func (h *Handlers) listCatalog(x *web.Exchange) (any, error) {
 				page[i] = client.CatalogEntry{ID: id, Error: err.Error()}
 			} else {
 				page[i] = catalogEntryView(x.State, &entry)
-				page[i].RestoredID = restored[catalogSource(id)]
+				page[i].RestoredID = restored[fsm.CatalogSource(id)]
 			}
 			return ctx.Err()
 		})
@@ -99,9 +99,6 @@ func catalogEntryView(state *fsm.State, entry *fsm.CatalogEntry) client.CatalogE
 		Status: string(record.Status), NeedsImport: !hasRecord || record.IsFailedImport(), VolumeExists: hasVolume,
 	}
 }
-
-// catalogSource is the [fsm.Volume].RescuedFrom of a volume that was restored from a catalog entry.
-func catalogSource(backup string) string { return "catalog/" + backup }
 
 // indexCatalogRestores returns the ids of the rescued volumes that have not failed, by their source.
 func indexCatalogRestores(state *fsm.State) map[string]string {
@@ -251,6 +248,6 @@ func volumeForEntry(state *fsm.State, entry *fsm.CatalogEntry) (fsm.Volume, erro
 		Name: fsm.RestoredNamePrefix + b.ID, ProjectID: entry.VolumeProject, UserID: entry.VolumeUser, Size: b.Size,
 		VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
 		KeyID:       b.KeyID, // an administrator could not copy the key of another project
-		RescuedFrom: catalogSource(b.ID),
+		RescuedFrom: fsm.CatalogSource(b.ID),
 	}, nil
 }

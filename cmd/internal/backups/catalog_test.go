@@ -19,7 +19,7 @@ func catalogEntry(n int) fsm.CatalogEntry {
 		Backup: fsm.VolumeBackup{
 			ID: id(n), VolumeID: id(9000), SnapshotID: id(8000), ParentID: id(0), ProjectID: "ops", UserID: "olga",
 			Name: "nightly", Description: `a "quote"`, Metadata: []fsm.KeyValue{{Key: "a", Value: "b"}},
-			Size: 3, Zone: "nova", DataAt: fsm.TimeOf(time.Unix(1_800_000_000, 5000)),
+			Size: 3, Zone: "nova", DataAt: fsm.TimeOf(time.Unix(1_800_000_000, 5000)), Schedule: "daily",
 			Service: "driver", Account: "account", Container: "c", Key: "k", Objects: 7, KeyID: id(7000), TypeID: id(6000),
 		},
 	}

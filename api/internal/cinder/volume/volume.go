@@ -75,7 +75,8 @@ func deleteVolume(x *kit.Exchange) error {
 // for a volume in use.
 func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error {
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
-	if ok && (r.Field == "site" || r.Reason == fsm.SourceBeingCopied || r.Reason == fsm.SnapshotOfAnotherProject) {
+	isBeingRead := ok && (r.Reason == fsm.SourceBeingCopied || r.Reason == fsm.ScheduledBackupRunning)
+	if ok && (r.Field == "site" || isBeingRead || r.Reason == fsm.SnapshotOfAnotherProject) {
 		return web.BadRequest("Invalid volume: %s", explain.Refusal(r))
 	}
 	if ok && r.Reason == fsm.VolumeAttached && v.Status != fsm.StatusInUse { // nothing else shows the user why

@@ -59,7 +59,8 @@ func (c *Catalog) ReadMarker(ctx context.Context) (fsm.StoreMarker, error) {
 	}
 	var marker markerDocument
 	if err := decodeDocument(markerName, content, &marker); err != nil {
-		return fsm.StoreMarker{}, objects.Unavailable(err) // the store has an owner, who is unknown
+		// An unreadable marker must not pass for a missing one, or this deployment would claim the store.
+		return fsm.StoreMarker{}, objects.Unavailable(err)
 	}
 	return fsm.StoreMarker{Deployment: marker.Deployment, Origin: marker.Origin, Store: marker.Store}, nil
 }

@@ -22,6 +22,7 @@ type entryDocument struct {
 	Size        int64             `json:"size"` // GiB
 	Zone        string            `json:"availability_zone"`
 	DataAt      time.Time         `json:"data_timestamp"`
+	Schedule    string            `json:"schedule,omitempty"`
 
 	Service   string `json:"service"`
 	Account   string `json:"account,omitempty"`
@@ -48,7 +49,7 @@ func newEntryDocument(entry *fsm.CatalogEntry) entryDocument {
 	return entryDocument{
 		Version: version, ID: b.ID, ParentID: b.ParentID, SnapshotID: b.SnapshotID,
 		ProjectID: b.ProjectID, UserID: b.UserID, Name: b.Name, Description: b.Description, Metadata: metadata,
-		Size: b.Size, Zone: b.Zone, DataAt: b.DataAt.Time().UTC(),
+		Size: b.Size, Zone: b.Zone, DataAt: b.DataAt.Time().UTC(), Schedule: b.Schedule,
 		Service: b.Service, Account: b.Account, Container: b.Container, Key: b.Key, Objects: b.Objects,
 		KeyID: b.KeyID, TypeID: b.TypeID,
 		VolumeID: b.VolumeID, VolumeName: entry.VolumeName, VolumeType: entry.VolumeType,
@@ -60,7 +61,7 @@ func (d *entryDocument) toEntry() fsm.CatalogEntry {
 	b := fsm.VolumeBackup{
 		ID: d.ID, ParentID: d.ParentID, SnapshotID: d.SnapshotID, VolumeID: d.VolumeID,
 		ProjectID: d.ProjectID, UserID: d.UserID, Name: d.Name, Description: d.Description,
-		Size: d.Size, Zone: d.Zone,
+		Size: d.Size, Zone: d.Zone, Schedule: d.Schedule,
 		Service: d.Service, Account: d.Account, Container: d.Container, Key: d.Key, Objects: d.Objects,
 		KeyID: d.KeyID, TypeID: d.TypeID,
 	}
