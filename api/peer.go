@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	apiclient "github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -72,13 +71,14 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 	return nil
 }
 
-// askOwnNode passes a peer's request to this node. Only an import preview may exceed the request timeout.
+// askOwnNode passes a peer's request to this node. The request timeout applies unless the method has its own.
 func (s *Server) askOwnNode(x *web.Exchange, from string, body []byte) (answer []byte, err error) {
 	method := x.Param("method")
-	if method != "preview_import" {
+	timeout := s.cfg.PeerTimeout(method)
+	if timeout == 0 {
 		return s.node.Answer(x.Context(), from, method, body)
 	}
-	err = x.Outlast(apiclient.PreviewTime, func(func() bool) error {
+	err = x.Outlast(timeout, func(func() bool) error {
 		answer, err = s.node.Answer(x.Context(), from, method, body)
 		return err
 	})

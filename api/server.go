@@ -105,6 +105,10 @@ type Config struct {
 	// backup's fault, or "". An error means that no member could tell. If nil, every backup passes.
 	CheckBackup func(ctx context.Context, cluster, id string) (fault string, err error)
 
+	// PeerTimeout returns how long this node may take to answer a method of a peer. If it is nil or
+	// returns 0, RequestTimeout applies.
+	PeerTimeout func(method string) time.Duration
+
 	// PreviewImport returns what the check of an import would report about the volumes of a cluster
 	// after one, and changes nothing. If nil, the storage counts as not checked.
 	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
@@ -334,6 +338,9 @@ func (cfg *Config) setDriverDefaults() {
 	}
 	if cfg.ManageableSnapshots == nil {
 		cfg.ManageableSnapshots = func(context.Context, string, string, int) ([]ExistingSnapshot, error) { return nil, nil }
+	}
+	if cfg.PeerTimeout == nil {
+		cfg.PeerTimeout = func(string) time.Duration { return 0 }
 	}
 	if cfg.PreviewImport == nil {
 		cfg.PreviewImport = func(context.Context, string, string) (fsm.ReportChecked, error) {

@@ -144,6 +144,7 @@ func TestAPreviewMayExceedTheRequestTimeoutOnEveryMember(t *testing.T) {
 	url, _ := apitest.Listen(t, apitest.NewServer(t, node, func(cfg *api.Config) {
 		deployment = cfg.Deployment
 		cfg.Node = deadlineNode{node}
+		cfg.PeerTimeout = func(string) time.Duration { return client.PreviewTime }
 		cfg.PreviewImport = func(ctx context.Context, _, _ string) (fsm.ReportChecked, error) {
 			return fsm.ReportChecked{Done: true, Unchecked: timeLeft(ctx)}, nil
 		}

@@ -7,10 +7,12 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -51,7 +53,8 @@ type Members struct {
 	logLevel    question[string, string]
 	backupCheck question[string, string]
 	volumeKeys  question[keysQuestion, preflight.KeyReport]
-	handlers    map[string]handler // by method
+	handlers    map[string]handler       // by method
+	timeouts    map[string]time.Duration // of the methods that have their own
 
 	borrowed borrowed
 	history  lagHistory
@@ -61,11 +64,12 @@ type Members struct {
 // JSON must not change. The logger is the one whose level [Members.LogLevel] sets.
 func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
 	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
+	m.timeouts = map[string]time.Duration{}
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
 	m.lost = declare(m, "lost_writes", anyNode, m.lostHere)
 	m.backupCheck = declare(m, "check_backup", anyNode, m.checkBackupHere)
-	m.preview = declare(m, "preview_import", anyNode, m.previewHere)
+	m.preview = declare(m, "preview_import", anyNode, m.previewHere).withTimeout(client.PreviewTime)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
 	m.prepare = declare(m, "prepare", forUsers, m.prepareHere)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -36,6 +37,15 @@ func declare[Q, A any](m *Members, method string, from askers, here func(context
 	m.handlers[method] = handler{from, q.answer}
 	return q
 }
+
+// withTimeout replaces the API's request timeout for the answers to a question.
+func (q question[Q, A]) withTimeout(timeout time.Duration) question[Q, A] {
+	q.members.timeouts[q.method] = timeout
+	return q
+}
+
+// Timeout returns the timeout that a method has declared, or 0.
+func (m *Members) Timeout(method string) time.Duration { return m.timeouts[method] }
 
 func (q question[Q, A]) answer(ctx context.Context, body []byte) ([]byte, error) {
 	var about Q
