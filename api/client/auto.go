@@ -22,6 +22,10 @@ type AutoTerms struct {
 	// AcceptDowntime consents to a fence that stops clusters and instances which the policy does not
 	// recover. Only requests have it.
 	AcceptDowntime bool `json:"accept_downtime,omitempty"`
+
+	// AcceptNoDrill gives or withdraws the consent to fail over clusters whose driver cannot run
+	// drills. Nil keeps the earlier answer. Only requests have it.
+	AcceptNoDrill *bool `json:"accept_no_drill,omitempty"`
 }
 
 // AutoPolicy is such a policy, with the leader's last verdict.
@@ -37,7 +41,8 @@ type AutoPolicy struct {
 	Fence       string        `json:"fence,omitempty"`   // while that run waits for an operator: [FenceFailed] or [FenceInDoubt]
 	History     []AutoVerdict `json:"history,omitempty"` // about a silent site, the newest first
 
-	AcceptedClusters []string `json:"accepted_clusters,omitempty"` // its fence may stop their instances
+	AcceptedClusters  []string `json:"accepted_clusters,omitempty"`  // its fence may stop their instances
+	UndrilledClusters []string `json:"undrilled_clusters,omitempty"` // they fail over without a drill, by consent
 }
 
 // AutoVerdict is what the leader has found. It is recorded when the result of a check changes.

@@ -8,7 +8,7 @@ paths:
   /v1/auto/{name}:
     put:
       summary: Create a policy, or replace its terms
-      description: The mode `on` is refused, with all causes, if the policy could not act. It needs `accept_downtime` if the fence would stop clusters or instances that the policy does not recover. An omitted `site` or `tolerate` keeps its value.
+      description: The mode `on` is refused, with all causes, if the policy could not act. It needs `accept_downtime` if the fence would stop clusters or instances that the policy does not recover. It needs `accept_no_drill` if a driver cannot run drills. An omitted `site`, `tolerate` or `accept_no_drill` keeps its value.
       body: auto_set
       answers: {204: }
     delete:
@@ -26,7 +26,11 @@ paths:
 components:
   schemas:
     auto_check:
-      record: {name: text, passed: boolean, message: text}
+      record:
+        name: text
+        passed: boolean
+        unchecked?: {is: boolean, description: "The check cannot be made, and an operator has waived it."}
+        message: text
     auto_policy:
       record:
         name: text
@@ -39,6 +43,7 @@ components:
         site?: {is: text, description: The physical site that it fences. Missing if that is ambiguous.}
         tolerate: {is: text, description: "How many replicas of each cluster may be late or faulty, as in `3` or `5%`."}
         accepted_clusters?: [text]
+        undrilled_clusters?: [text]
         changed_by: text
         paused_until?: {type: string, format: date-time}
         run?: {is: text, description: The last run that it has opened.}

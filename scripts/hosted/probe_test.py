@@ -75,6 +75,10 @@ class ProbeTest(unittest.TestCase):
 
         self.lockstep(f"auto set site --clusters {cluster} --to {SECONDARY} --mode advise --after 30s")
         self.expect("auto show site -o json", '"name": "driver", "passed": true', '"name": "loss", "passed": true')
+        self.expect("auto set site --mode on", "cannot run drills", "--accept-no-drill")
+        self.lockstep("auto set site --accept-no-drill")
+        self.expect("auto show site", "drill unchecked")
+        self.assertNotIn("drill", self.lockstep("auto set site --mode on"))  # one node still lacks a fence and a witness
         self.model.lose(PRIMARY)
         self.expect("auto show site -o json", '"state": "due"')
 

@@ -13,6 +13,9 @@ func Auto(p client.AutoPolicy) Sentence {
 	name := "Policy " + p.Name
 	switch fsm.AutoState(p.State) {
 	case fsm.AutoReady:
+		if len(p.UndrilledClusters) > 0 {
+			return readyWithoutDrill(p)
+		}
 		if p.Mode == string(fsm.AutoAdvise) {
 			return say(Good, "%s monitors the active site, and would only advise a failover to %s.", name, p.Target)
 		}
@@ -41,9 +44,21 @@ func Auto(p client.AutoPolicy) Sentence {
 	}
 }
 
+// readyWithoutDrill has no level: untested replicas are not good, and the operator has accepted them.
+func readyWithoutDrill(p client.AutoPolicy) Sentence {
+	action := "fail over"
+	if p.Mode == string(fsm.AutoAdvise) {
+		action = "advise a failover"
+	}
+	return Sentence{Text: "Policy " + p.Name + " would " + action + " to " + p.Target + " if the active site were lost, " +
+		"although no drill tests the replicas of " + strings.Join(p.UndrilledClusters, ", ") + "."}
+}
+
 // AutoCheck says in a word how a check stands. While the site works, the checks for its loss are not met.
 func AutoCheck(c client.AutoCheck) Sentence {
 	switch {
+	case c.Unchecked:
+		return say(Warn, "unchecked")
 	case c.Passed:
 		return say(Good, "met")
 	case fsm.AutoCheck(c).Triggers():

@@ -68,6 +68,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	}
 	v.Tolerate = formatTolerance(&t)
 	v.AcceptedClusters = t.AcceptedClusters
+	v.UndrilledClusters = t.UndrilledClusters
 	switch {
 	case t.Mode == fsm.AutoOff:
 		v.State = v.Mode

@@ -110,3 +110,30 @@ func TestAPolicyKeepsItsToleranceAndConsent(t *testing.T) {
 		{"no such site", set(`, "site": "typo"`), 400, "typo"},
 	})
 }
+
+func TestConsentToUntestedReplicasStaysUntilItIsWithdrawnOrTheTargetChanges(t *testing.T) {
+	t.Parallel()
+	const host = "node1@array"
+	n := apitest.NewNode(t)
+	n.Upgraded(t)
+	n.Do(t, fsm.RegisterService{Host: host, Node: "node1", Targets: []string{"site-b", "site-c"}})
+	n.Do(t, fsm.ReportAbilities{Host: host})
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	for _, step := range []struct {
+		fields   string
+		accepted bool
+	}{
+		{`"target": "site-b"`, false},
+		{`"target": "site-b", "accept_no_drill": true`, true},
+		{`"target": "site-b"`, true},
+		{`"target": "site-c"`, false},
+		{`"target": "site-c", "accept_no_drill": true`, true},
+		{`"target": "site-c", "accept_no_drill": false`, false},
+	} {
+		answer := c.Do(http.MethodPut, "/v1/auto/p", `{"clusters": ["`+host+`"], `+step.fields+`}`)
+		shown := string(c.Do(http.MethodGet, "/v1/auto", nil).Body)
+		if answer.Status != http.StatusNoContent || strings.Contains(shown, "undrilled_clusters") != step.accepted {
+			t.Errorf("%s: status %d, and the policy is %s", step.fields, answer.Status, shown)
+		}
+	}
+}

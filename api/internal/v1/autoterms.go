@@ -46,6 +46,8 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 		t.AcceptedClusters = nil
 	}
 
+	t.UndrilledClusters = undrilledClusters(state, &old.Terms, asked)
+
 	// Store an inferred site too, because its nodes may be removed during an outage.
 	stores := preflight.StoresFenceScope(state)
 	first, _ := state.Cluster(t.Clusters[0])
@@ -65,6 +67,22 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 		t.TolerateVolumes, t.ToleratePercent, err = parseTolerance(asked.Tolerate)
 	}
 	return t, err
+}
+
+// undrilledClusters returns the clusters that may fail over without a drill. An earlier consent
+// covers neither a further cluster nor another target.
+func undrilledClusters(state *fsm.State, old *fsm.AutoTerms, asked *client.AutoTerms) []string {
+	var clusters []string
+	for _, name := range asked.Clusters {
+		accepted := asked.Target == old.Target && slices.Contains(old.UndrilledClusters, name)
+		if asked.AcceptNoDrill != nil {
+			accepted = *asked.AcceptNoDrill
+		}
+		if accepted && preflight.CannotDrill(state, name) {
+			clusters = append(clusters, name)
+		}
+	}
+	return clusters
 }
 
 func parseTolerance(text string) (volumes, percent int, err error) {

@@ -297,3 +297,45 @@ func TestAPolicyReportsNoRefusalDuringItsOwnFailover(t *testing.T) {
 	w.pass(timeout)
 	w.is(fsm.AutoRefused, "has acted")
 }
+
+func TestG22_ConsentReplacesOnlyADrillThatTheDriverCannotRun(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		canDrill bool
+		consent  []string
+		refusal  string
+	}{
+		"no consent":                  {false, nil, "--accept-no-drill"},
+		"consent for another cluster": {false, []string{first}, "--accept-no-drill"},
+		"a driver that can drill":     {true, []string{second}, "lockstep drill"},
+		"consent":                     {false, []string{second}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, first, second)
+			abilities := fsm.Abilities{Testify: true, Drill: c.canDrill}
+			w.do(
+				fsm.SetPromise{Cluster: second, Promise: fsm.Promise{MaxLoss: time.Hour}}, // the sampled drill no longer counts
+				fsm.ReportAbilities{Host: "a@second", Abilities: abilities},
+				fsm.ReportAbilities{Host: "b@second", Abilities: abilities},
+			)
+			w.set(func(t *fsm.AutoTerms) { t.UndrilledClusters = c.consent })
+			w.pass(timeout)
+			acts := c.refusal == ""
+			for _, check := range w.policy().Verdict.Checks {
+				if check.Name == "drill" && (check.Passed || check.Unchecked != acts) {
+					t.Errorf("the check is %+v", check)
+				}
+			}
+
+			w.loseSite()
+			w.pass(3 * timeout)
+			if !acts {
+				w.is(fsm.AutoRefused, c.refusal)
+			}
+			if acted := w.fences == 1 && len(w.failovers) == 2; acted != acts {
+				t.Errorf("%d fences, and the failovers %v", w.fences, w.failovers)
+			}
+		})
+	}
+}

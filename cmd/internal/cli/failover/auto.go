@@ -34,6 +34,7 @@ func autoCommand(a *term.App) *cobra.Command {
 
 func autoSetCommand(a *term.App) *cobra.Command {
 	var asked client.AutoTerms
+	var acceptNoDrill bool
 	cmd := &cobra.Command{
 		Use: "set NAME", Short: "Create or change an auto-failover policy", Args: term.Arguments("NAME"),
 		Long: `Create or change an auto-failover policy. Settings without a flag keep their values.
@@ -44,7 +45,10 @@ itself. The RPO target ('lockstep promise set --max-loss') limits the data loss 
 except for the few volumes of --tolerate.
 
 If the fence would stop clusters or instances that the policy does not recover, --mode on
-is refused with their names. Repeat the command with --accept-downtime to consent.`,
+is refused with their names. Repeat the command with --accept-downtime to consent.
+
+--mode on also needs a passed drill. If a driver cannot run drills, --accept-no-drill
+consents to a failover to untested replicas.`,
 		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --servers --enable",
 	}
 	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
@@ -61,6 +65,9 @@ is refused with their names. Repeat the command with --accept-downtime to consen
 		if len(asked.Clusters) == 0 || asked.Target == "" {
 			return term.Usage("a new policy needs --clusters and --to; 'lockstep auto show' lists those that exist")
 		}
+		if cmd.Flags().Changed("accept-no-drill") {
+			asked.AcceptNoDrill = &acceptNoDrill
+		}
 		if err := c.SetAuto(ctx, args[0], asked); err != nil {
 			return err
 		}
@@ -75,6 +82,7 @@ is refused with their names. Repeat the command with --accept-downtime to consen
 	cmd.Flags().StringVar(&asked.Site, "site", "", "the physical site to fence, as its nodes name it (default: inferred)")
 	cmd.Flags().StringVar(&asked.Tolerate, "tolerate", "", "late or faulty replicas to accept per cluster, such as 3 (5% for a new policy)")
 	cmd.Flags().BoolVar(&asked.AcceptDowntime, "accept-downtime", false, "accept that the fence stops what the policy does not recover")
+	cmd.Flags().BoolVar(&acceptNoDrill, "accept-no-drill", false, "accept untested replicas if a driver cannot run drills; =false withdraws that")
 	return a.TakesReason(cmd)
 }
 
