@@ -499,6 +499,8 @@ ifeq ($(filter -short,$(MOVE)),)
 	$(INSTALL) $(CLOUD) $(BARBICAN)
 	$(MAKE) ceph-programs
 	bin/ceph-lab scripts/cloud/run move $(MOVE)
+	$(INSTALL) chromium=chromium
+	bin/ceph-lab scripts/cloud/run assess
 endif
 
 .PHONY: notifications

@@ -16,7 +16,7 @@ import rbdroster
 from imagecalls import GIB
 from lockstep_driver import Failed, allowed, copy_name, fits, pause, pb, report_progress
 from rbdcls import FEATURE_NON_PRIMARY
-from rbdinherit import SILENT, SPLIT, owners, silent_owners
+from rbdflaws import SILENT, SPLIT, owners, silent_owners
 from rbdnames import DRILL, image_of
 from rbdpool import is_primary, prove, send, whole
 

@@ -2,31 +2,20 @@
 
 A check returns what an operator must mend, or nothing. After an exception, the agent asks again.
 """
-import time
 from collections.abc import Callable
 from typing import Any
 
 import rbd
 
 import rbdparallel
-from imagecalls import GIB
 from inheritance import unchecked
 from lockstep_driver import Failed, allowed, token
+from rbdflaws import (ABSENT, BEHIND, BROKEN, LOST, NO_SNAPSHOT, SILENT, SIZE, SPLIT, STALE, USED, lock_owners, mirroring_flaw,
+                      silent_owners, size_flaw)
 from rbdnames import image_of
 from rbdpool import MARK, UNREPORTED, WHOLE, Pool, is_primary
 
 INHERITED = "lockstep.inherited"  # key in the metadata of a pool that came from Cinder
-ABSENT = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
-BEHIND = "is missing or behind: wait until rbd mirror image status shows that it has caught up"
-LOST = "cannot be checked, because the site does not answer: bring it back"
-STALE = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
-SPLIT = "accepts writes there too: find out which site has the newest data, then demote and resync the other image"
-BROKEN = "is not followed by rbd-mirror: see rbd mirror image status, then start the daemon or resync the image"
-NO_SNAPSHOT = "does not exist: check snapshot_name_template, or delete the snapshot in Cinder"
-USED = "is still written there by a server: stop it, save what it has written, and attach the volume again"
-SILENT = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
-MAX_HEADER = 32 << 20  # Cinder adds that of an encrypted volume to its size
-SIZE = "correct the size in Cinder, or grow the image"
 
 
 def report(id: str, name: str, site: str, flaw: str) -> dict[str, str]:
@@ -71,14 +60,11 @@ def originals(pool: Any, request: Any, has_target: bool, seals: bool = True) -> 
     volumes = {image_of(volume): volume for volume in request.volumes}
 
     def check(name: str, image: Any) -> str:
-        volume, size = volumes[name], max(1, -(-image.size() // GIB))
-        flaw = _mirroring(image, volume.replicated, has_target)
+        volume = volumes[name]
+        flaw = mirroring_flaw(image, volume.replicated, has_target)
         if not flaw and volume.replicated:
             flaw = _seal(pool, image, mark_of(request, name)) if seals else SILENT if silent_owners(pool, image) else ""
-        adds_header = 0 < image.size() - volume.size_gib * GIB <= MAX_HEADER and image.read(0, 4) == b"LUKS"
-        if not flaw and size != volume.size_gib and not adds_header:
-            flaw = f"has {size} GiB, not {volume.size_gib}: {SIZE}"
-        return flaw
+        return flaw or size_flaw(image, volume.size_gib)
     return _flaws(pool, list(volumes), check, ABSENT)
 
 
@@ -115,48 +101,6 @@ def _flaws(pool: Any, names: list[str], check: Callable[[str, Any], str], absent
         except rbd.ImageNotFound:
             return absent
     return {name: flaw for name, flaw in zip(names, rbdparallel.each(names, one)) if flaw}
-
-
-def _mirroring(image: Any, replicated: bool, has_target: bool) -> str:
-    if image.mirror_image_get_info()["state"] != rbd.RBD_MIRROR_IMAGE_ENABLED:
-        return "is not mirrored: retype the volume in Cinder, or run rbd mirror image enable" if replicated else ""
-    if not is_primary(image):
-        return STALE
-    if not replicated and has_target:
-        return "is mirrored, but its type is not replicated, so a failover would close it: retype it, or run rbd mirror image disable"
-    if replicated and image.mirror_image_get_mode() != rbd.RBD_MIRROR_IMAGE_MODE_JOURNAL:
-        return "is mirrored by snapshots: use lockstep-driver-rbd for this backend"
-    return ""
-
-
-def owners(image: Any) -> set[str]:
-    return {client for client, _, _ in (image.list_lockers() or {"lockers": []})["lockers"]}
-
-
-def silent_owners(pool: Any, image: Any) -> set[str]:
-    return lock_owners(pool, image)[1]
-
-
-def lock_owners(pool: Any, image: Any) -> tuple[set[str], set[str]]:
-    """Return the owners of an image's lock that answer, and those that are silent.
-
-    Look three times, because a client such as rbd-mirror may open and close the image again and again.
-    librbd lists the locks as they were when the image was opened, so each look needs its own handle.
-    """
-    heard, silent = _look(image)
-    for _ in range(2):
-        if silent:
-            time.sleep(0.5)
-            with rbd.Image(pool.io, image.get_name(), read_only=True) as anew:
-                heard, unheard = _look(anew)
-            silent &= unheard
-    return heard, silent
-
-
-def _look(image: Any) -> tuple[set[str], set[str]]:
-    locked = owners(image)
-    heard = locked and locked & {f"client.{watcher['id']}" for watcher in image.watchers_list()}
-    return heard, locked - heard
 
 
 def _seal(pool: Any, image: Any, mark: str) -> str:

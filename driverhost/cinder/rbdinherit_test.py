@@ -11,7 +11,7 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"
 import rados  # noqa: E402
 import rbd  # noqa: E402
 
-import rbdinherit  # noqa: E402
+import rbdflaws  # noqa: E402
 
 
 class Locks(unittest.TestCase):
@@ -23,8 +23,8 @@ class Locks(unittest.TestCase):
         with rbd.Image(pool.io, name) as writer:
             writer.write(b"1", 0)
             view = self.enterContext(rbd.Image(pool.io, name, read_only=True))
-        self.assertTrue(rbdinherit.owners(view))
-        self.assertEqual(rbdinherit.lock_owners(pool, view), (set(), set()))
+        self.assertTrue(rbdflaws.owners(view))
+        self.assertEqual(rbdflaws.lock_owners(pool, view), (set(), set()))
 
 
 if __name__ == "__main__":

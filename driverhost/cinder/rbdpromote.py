@@ -10,7 +10,7 @@ import rbdcls
 import rbdrollback
 from imagecalls import GIB
 from lockstep_driver import Failed, allowed, pause
-from rbdinherit import owners
+from rbdflaws import owners
 from rbdnames import image_of
 from rbdpool import UNANSWERED, arrived, prove, whole
 

@@ -21,12 +21,12 @@ type flawError string
 
 func (f flawError) Error() string { return string(f) }
 
-// driverhost/cinder/rbdinherit.py finds the same flaws.
+// driverhost/cinder/rbdflaws.py finds the same flaws.
 const (
 	errAbsent     flawError = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
 	errStale      flawError = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
 	errUnmirrored flawError = "is not mirrored: retype the volume in Cinder, or run rbd mirror image enable"
-	errMirrored   flawError = "is mirrored, but its type is not replicated, so a failover would close it: retype it, or run rbd mirror image disable"
+	errMirrored   flawError = "is mirrored, but the volume is recorded as unreplicated, so a failover would close it: retype it, or run rbd mirror image disable"
 	errLockless   flawError = "cannot be proved writable after a failover: enable its feature exclusive-lock"
 	errSilent     flawError = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
 	errSplit      flawError = "accepts writes there too: find out which site has the newest data, then demote and resync the other image"

@@ -14,6 +14,8 @@ from grow import grow
 from users import User
 
 FIRST_PASS, PAUSE, MEMORY = 120, 30, 1024  # the goals for 100,000 volumes: seconds, seconds, MiB
+ASSESSMENT = 1.5  # the goal for its time and memory, relative to the rehearsal of an import
+UNPROTECTED, UNCHECKED = 10, 11  # exit codes
 
 
 class Cost(NamedTuple):
@@ -31,6 +33,7 @@ def run(cloud: Cloud, volumes: int) -> None:
     cloud.operator.type("Start the nodes")
     read = f"python3 read-cinder.py --config-file {cloud.cinder.config} --output cinder.dump"
     first = [measure(cloud, "read", read), measure(cloud, "first pass", "lockstep import cinder.dump")]
+    compare_assessment(cloud, first)
     plan = measure(cloud, "plan", "lockstep import cinder.dump --plan")
     with cloud.database() as database:
         database.execute("UPDATE volumes SET display_name = 'changed' WHERE rowid % 100 = 0")
@@ -45,6 +48,18 @@ def run(cloud: Cloud, volumes: int) -> None:
     assert all(got < goal for _, got, goal in goals), "a goal is missed"
 
 
+def compare_assessment(cloud: Cloud, rehearsal: list[Cost]) -> None:
+    """The rehearsal is a dump and a first pass. Its memory is that of the command and of one node, which is the least that it needs."""
+    seconds = sum(cost.seconds for cost in rehearsal)
+    memory = rehearsal[-1].memory + max(server_peaks(cloud))
+    command = f"lockstep assess {cloud.cinder.config} --html report.html"
+    for name, flags in ("assess", ""), ("assess -o json", " -o json"):
+        cost = measure(cloud, name, command + flags, codes=(UNPROTECTED, UNCHECKED))
+        ratios = cost.seconds / seconds, cost.memory / memory
+        print(f"{'  relative to the rehearsal':42}{ratios[0]:7.2f}  {ratios[1]:6.2f}    goal {ASSESSMENT}", flush=True)
+        assert max(ratios) <= ASSESSMENT, "the assessment misses its goal"
+
+
 def baseline(cloud: Cloud) -> None:
     """Copying the same rows once, without checks or replication, shows how fast this machine is."""
     began = time.monotonic()
@@ -54,7 +69,7 @@ def baseline(cloud: Cloud) -> None:
     print(f"{'baseline: SQLite dumps and restores it':42}{time.monotonic() - began:7.1f} s")
 
 
-def measure(cloud: Cloud, name: str, command: str) -> Cost:
+def measure(cloud: Cloud, name: str, command: str, codes: tuple[int, ...] = (0,)) -> Cost:
     log, checking = cloud.dir / "measured.log", 0.0
     with log.open("w") as output, subprocess.Popen(command.split(), cwd=cloud.dir, env=cloud.env, stdout=output, stderr=output) as process:
         began = time.monotonic()
@@ -64,7 +79,7 @@ def measure(cloud: Cloud, name: str, command: str) -> Cost:
             if "finish" in command and cloud.progress()["phase"] == "checking":
                 checking += time.monotonic() - before
     _, status, usage = ended
-    assert status == 0, f"$ {command}\n{log.read_text()}"
+    assert os.waitstatus_to_exitcode(status) in codes, f"$ {command}\n{log.read_text()}"
     cost = Cost(time.monotonic() - began - checking, usage.ru_maxrss >> 10)
     print(f"{name:42}{cost.seconds:7.1f} s{cost.memory:6} MiB{usage.ru_utime + usage.ru_stime:7.1f} s of CPU", flush=True)
     if checking:

@@ -25,6 +25,9 @@ type Census struct {
 	Query  client.ProtectionQuery
 	Sees   func(project string) bool // whether the caller may list a project's volumes
 	Led    bool                      // whether the node hears from a leader
+
+	Unpaged      bool                                 // the lists have no limit
+	ServerCauses func(*servers.Server) []client.Cause // adds what the state cannot tell; may be nil
 }
 
 // Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.

@@ -40,7 +40,7 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 		}
 	}
 	slices.SortStableFunc(p.Servers, func(a, b client.ServerProtection) int { return rank(a.Verdict) - rank(b.Verdict) })
-	if limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers); len(p.Servers) > limit {
+	if limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers); !c.Unpaged && len(p.Servers) > limit {
 		p.Servers, p.NextServers = p.Servers[:limit], markerOf(&p.Servers[limit-1])
 	}
 	return p
@@ -80,8 +80,11 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	}
 	if known := f.servers[id]; known != nil {
 		s.Name, s.Project = known.Name, cmp.Or(known.Project, s.Project)
+		if c.ServerCauses != nil {
+			s.Causes = c.ServerCauses(known)
+		}
 	}
-	if len(disks) == 0 {
+	if len(disks) == 0 && len(s.Causes) == 0 {
 		s.Causes = []client.Cause{{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}}
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {

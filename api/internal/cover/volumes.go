@@ -23,7 +23,7 @@ func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 		if !c.Sees(v.ProjectID) || !c.lists(verdict, v.ID, v.Name) || c.Query.Cause != "" && c.Query.Cause != string(e.Cause) {
 			continue
 		}
-		if len(page.Volumes) == min(cmp.Or(c.Query.Limit, maxVolumes), maxVolumes) {
+		if !c.Unpaged && len(page.Volumes) == min(cmp.Or(c.Query.Limit, maxVolumes), maxVolumes) {
 			page.NextVolumes = strconv.FormatUint(marker, 10)
 			break
 		}

@@ -26,6 +26,7 @@ Routine tasks:
   lockstep protection                    what is not protected, and why
   lockstep drill CLUSTER --wait          test recovery without a failover
   lockstep doctor CONFIG                 diagnose this node
+  lockstep assess                        report on a cloud that runs Cinder
   lockstep init DIR NAME=HOST...         write the files of a new deployment
 
 More:

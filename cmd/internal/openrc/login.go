@@ -1,6 +1,7 @@
 package openrc
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -23,32 +24,49 @@ func (s *Settings) LogIn(ctx context.Context) (token string, err error) {
 	case kind == "admin_token" || kind == "token_endpoint":
 		return s.token(), s.need("token", s.token())
 	}
-	options, err := s.options()
+	session, err := s.Session(ctx)
 	if err != nil {
 		return "", err
 	}
+	return session.Token(), nil
+}
+
+// Region returns the region whose endpoints the user wants, or "".
+func (s *Settings) Region() string { return s.value("region_name") }
+
+// Interface returns the interface whose endpoints the user wants, as in "public".
+func (s *Settings) Interface() string {
+	return strings.TrimSuffix(cmp.Or(s.value("interface", "endpoint_type"), "public"), "URL")
+}
+
+// Session logs in to Keystone. The session has the catalog, and a transport with the user's TLS settings.
+func (s *Settings) Session(ctx context.Context) (*gophercloud.ProviderClient, error) {
+	options, err := s.options()
+	if err != nil {
+		return nil, err
+	}
 	if options.IdentityEndpoint, err = s.address(); err != nil {
-		return "", err
+		return nil, err
 	}
 	secure, err := s.keystoneTLS()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	provider, err := openstack.NewClient(options.IdentityEndpoint)
 	if err != nil {
-		return "", s.explain(err)
+		return nil, s.explain(err)
 	}
 	provider.HTTPClient.Transport, err = outbound.NewTransport(outbound.Options{TLS: secure, DisableKeepAlives: true})
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if err := openstack.Authenticate(ctx, provider, options); err != nil {
-		return "", s.explain(err)
+		return nil, s.explain(err)
 	}
 	if options.Scope != nil && *options.Scope == (gophercloud.AuthScope{}) && !hasProject(provider) {
-		return "", fmt.Errorf("%w, and the user has no default project", s.missing("project_name"))
+		return nil, fmt.Errorf("%w, and the user has no default project", s.missing("project_name"))
 	}
-	return provider.Token(), nil
+	return provider, nil
 }
 
 // hasProject is false if Keystone has made a token that is for no project.

@@ -1,6 +1,7 @@
 package openstack
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,8 @@ func (s *service) login(ctx context.Context) (session *gophercloud.ProviderClien
 		found = s.endpoints(session)
 	}
 	if len(found) != 1 {
-		return nil, "", fmt.Errorf("the catalog has %d %s endpoints of the type %s: check openstack.region and openstack.interface, or put a URL into %s",
-			len(found), s.Interface, s.kind, s.key())
+		settings := cmp.Or(s.Settings, "openstack.region and openstack.interface, or put a URL into "+s.key())
+		return nil, "", fmt.Errorf("the catalog has %d %s endpoints of the type %s: check %s", len(found), s.Interface, s.kind, settings)
 	}
 	return session, versioned.ReplaceAllString(strings.TrimRight(found[0], "/"), "") + s.version, nil
 }

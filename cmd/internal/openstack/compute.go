@@ -64,6 +64,9 @@ func (s *novaServer) server() servers.Server {
 func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, error) {
 	at := time.Now()
 	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, date: &at}, into)
+	if n.service.Settings != "" {
+		return at, err // the advice of classify is for a node
+	}
 	return at, classify(err)
 }
 

@@ -32,6 +32,9 @@ type Cloud struct {
 	Interface string                                                     // in the catalog
 	Placement string                                                     // its URL; empty: from the catalog
 	Transport http.RoundTripper                                          // see NewTransport
+
+	// Settings names what to check if a service is not found. It is empty for a node, whose errors name its keys.
+	Settings string
 }
 
 // service is one service of a cloud.
@@ -147,4 +150,4 @@ func (r request) build(ctx context.Context, root string) (*http.Request, error) 
 }
 
 // key returns the key of the configuration that names the service.
-func (s *service) key() string { return "openstack." + strings.ToLower(s.name) }
+func (s *service) key() string { return cmp.Or(s.Settings, "openstack."+strings.ToLower(s.name)) }

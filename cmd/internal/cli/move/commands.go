@@ -12,7 +12,7 @@ import (
 
 // Commands returns the commands of this package, in their group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupMove, importCommand(a), exportCommand(a))
+	return term.Under(term.GroupMove, assessCommand(a), importCommand(a), exportCommand(a))
 }
 
 // takesDrop adds the flag --drop, with the names that it allows.

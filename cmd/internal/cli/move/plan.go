@@ -58,17 +58,22 @@ func printFindings(w *term.Screen, findings []plan.Finding) {
 	for _, c := range chaptersOf(findings) {
 		w.Line(strings.ToUpper(c.title))
 		for _, f := range c.findings {
-			w.Printf("  %s: %d  [%s]\n", f.What, f.Count, f.Code)
-			for _, example := range f.Examples {
-				w.Line("    - " + example)
-			}
-			if more := len(f.Cases) - len(f.Examples); more > 0 {
-				w.Printf("    - and %d more, which --plan --all lists\n", more)
-			}
-			printHanging(w, "    ", remedyOf(&f))
-			w.Blank()
+			printFinding(w, &f, "--plan --all")
 		}
 	}
+}
+
+// printFinding prints the first cases of a finding, and the flags that list the others.
+func printFinding(w *term.Screen, f *plan.Finding, listFlags string) {
+	w.Printf("  %s: %d  [%s]\n", f.What, f.Count, f.Code)
+	for _, example := range f.Examples {
+		w.Line("    - " + example)
+	}
+	if more := len(f.Cases) - len(f.Examples); more > 0 {
+		w.Printf("    - and %d more, which %s lists\n", more, listFlags)
+	}
+	printHanging(w, "    ", remedyOf(f))
+	w.Blank()
 }
 
 // printHanging prints a paragraph that fits 80 columns, with all lines behind the width of lead.

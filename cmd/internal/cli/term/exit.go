@@ -40,8 +40,8 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again
   8  a data directory or a saved snapshot cannot be used as it is, or the other nodes refuse the agent; the message says what to do
   9  quorum simulate, node restartable: the loss or the restart would stop something
- 10  protection: a volume or an instance is not protected
- 11  protection: none is known to be unprotected, but some could not be checked
+ 10  protection, assess: a volume or an instance is not protected
+ 11  protection, assess: none is known to be unprotected, but some are unknown
 `
 
 // ExitCodesTopic returns the help topic that lists the exit codes.

@@ -21,6 +21,11 @@ type Cloud struct {
 	At      time.Time    // of the dump
 	Records []fsm.Record // arranged, with their secrets in clear
 	Plan    plan.Plan
+
+	// Volumes has all but Cinder's temporary volumes, including those that Records lacks because of a blocker.
+	Volumes []*fsm.Volume
+	// Config is [dump.Header.Config].
+	Config map[string]map[string]string
 }
 
 // Droppable returns the names of what an operator may leave behind, sorted.
@@ -67,6 +72,8 @@ func (c *converter) read(r io.Reader, drop []string) (*Cloud, error) {
 	}
 	c.convert()
 	cloud := &Cloud{ID: c.identity(), At: c.header.At, Records: c.records, Plan: c.notes.Judge(drop)}
+	cloud.Volumes = c.userVolumes
+	cloud.Config = c.header.Config
 	cloud.Plan.At, cloud.Plan.Release = c.header.At, c.header.Release
 	cloud.Plan.Backends = append(cloud.Plan.Backends, c.moving...)
 	for _, record := range c.records {
@@ -101,9 +108,10 @@ type converter struct {
 	groups         map[string]*fsm.Group
 	groupSnapshots map[string]bool
 
-	records []fsm.Record
-	moving  []plan.Backend
-	notes   plan.Notes
+	userVolumes []*fsm.Volume
+	records     []fsm.Record
+	moving      []plan.Backend
+	notes       plan.Notes
 }
 
 func newConverter() *converter {
@@ -135,7 +143,9 @@ func (c *converter) convert() {
 	c.addBackends()
 	c.addInitiators()
 	c.noteHeader()
-	*c = converter{header: c.header, rows: c.rows, records: c.records, moving: c.moving, notes: c.notes} // frees the large tables
+	*c = converter{ // frees the large tables
+		header: c.header, rows: c.rows, userVolumes: c.userVolumes, records: c.records, moving: c.moving, notes: c.notes,
+	}
 	c.checkRecords()
 }
 

@@ -25,10 +25,14 @@ func (c *converter) number(name string) (n int64, set bool) {
 	return n, err == nil
 }
 
-// targets returns the replication targets of a backend's section, if the dump's cinder.conf has it.
 func (c *converter) targets(section string) (sites []string, known bool) {
-	options, known := c.header.Config[section]
-	list := cmp.Or(options["replication_device"], c.header.Config["backend_defaults"]["replication_device"])
+	return Targets(c.header.Config, section)
+}
+
+// Targets returns the replication targets of a backend's section, if a [Cloud.Config] has that section.
+func Targets(config map[string]map[string]string, section string) (sites []string, known bool) {
+	options, known := config[section]
+	list := cmp.Or(options["replication_device"], config["backend_defaults"]["replication_device"])
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' }), known
 }
 

@@ -62,6 +62,9 @@ func (c *converter) addVolumes() {
 	for _, v := range c.inOrder {
 		v.Metadata, v.AdminMetadata = c.pairsOf("volume_metadata", v.ID), c.pairsOf("volume_admin_metadata", v.ID)
 		v.ImageMetadata = c.imageOf(v.ID)
+		if !v.temporary() {
+			c.userVolumes = append(c.userVolumes, v.Volume)
+		}
 		idle := c.idleFor(v.CreatedAt, v.UpdatedAt)
 		switch t := c.types[v.typeID]; {
 		case c.lockedIn(v) != "": //mutant:encrypted-volume-moves-as-plain

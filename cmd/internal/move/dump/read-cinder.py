@@ -249,6 +249,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--config-dir", metavar="DIR", dest="sources", action="append", type=lambda path: ("--config-dir", path),
                         help="as for Cinder (default: each FILE.d that exists)")
     parser.add_argument("--output", metavar="FILE", required=True, help="the dump; an earlier dump is replaced")
+    parser.add_argument("--pipe", action="store_true", help=argparse.SUPPRESS)  # lockstep assess reads standard output
     args = parser.parse_args()
     args.sources = args.sources or [("--config-file", "/etc/cinder/cinder.conf")]
     if all(flag == "--config-file" for flag, _ in args.sources):
@@ -266,14 +267,18 @@ def main() -> None:
             if flag == "--config-dir":
                 os.listdir(path)  # Cinder's library takes a forbidden directory for an empty one
         settings = Settings([f"{flag}={path}" for flag, path in args.sources])
-        with replacing(args.output) as out:
+        with contextlib.nullcontext(sys.stdout.buffer) if args.pipe else replacing(args.output) as out:
             counts = write(out, settings.url(), {"config": settings.public(), "policy": settings.policy()})
     except Refusal as error:
         sys.exit(f"read-cinder: {error}")
     except OSError as error:
+        if args.pipe:
+            sys.exit(f"read-cinder: {error}: check the path and its permissions")
         sys.exit(f"read-cinder: {error}: {args.output} is unchanged; check the path, its permissions and the free space")
     except Exception as error:  # the text of a library's error may quote a password
         sys.exit(f"read-cinder: {type(error).__name__} in Cinder's libraries: check that `cinder-manage db version` works with the same files")
+    if args.pipe:
+        return
     print(f"Wrote {args.output}: {counts['volumes']} volumes, {counts['snapshots']} snapshots, {counts['volume_attachment']} attachments. "
           "It holds secrets.")
 
