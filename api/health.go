@@ -12,7 +12,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const (
@@ -30,10 +32,27 @@ func (s *Server) livez(x *web.Exchange) error {
 // readyz answers 200 once the node has caught up and its services know the committed
 // sites.
 func (s *Server) readyz(x *web.Exchange) error {
-	if err := s.whyNotReady(); err != nil {
-		return web.NewFault(http.StatusServiceUnavailable, "not ready: %v", err)
+	err := s.whyNotReady()
+	if err == nil {
+		return s.livez(x)
 	}
-	return s.livez(x)
+	code := fsm.Code(client.CodeNotReady)
+	if errors.Is(err, fsm.ErrNoLeader) {
+		code = fsm.ErrNoLeader
+	}
+	return &web.Fault{Status: http.StatusServiceUnavailable, Code: code, Message: "not ready: " + publicReason(x, err)}
+}
+
+// publicReason says why the node is not ready to a caller without a token. The error itself may name storage
+// paths and addresses, so it is shown only if the whole API is open.
+func publicReason(x *web.Exchange, notReady error) string {
+	switch {
+	case x.TrustsClients():
+		return notReady.Error()
+	case errors.Is(notReady, fsm.ErrNoLeader):
+		return fsm.ErrNoLeader.Error()
+	}
+	return "the node or one of its drivers cannot serve: lockstep status shows the cause"
 }
 
 func (s *Server) whyNotReady() error {
@@ -53,7 +72,7 @@ func (s *Server) healthcheck(x *web.Exchange) error {
 	status, reason := http.StatusOK, healthyReason
 	servesUsers := s.cfg.ServesUsers != nil && s.cfg.ServesUsers()
 	if err := s.whyNotReady(); err != nil && !servesUsers {
-		status, reason = http.StatusServiceUnavailable, err.Error()
+		status, reason = http.StatusServiceUnavailable, publicReason(x, err)
 	}
 	if x.Request.Method == http.MethodHead {
 		if status == http.StatusOK {

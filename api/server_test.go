@@ -285,6 +285,7 @@ func TestHealthcheck(t *testing.T) {
 		fine = "{\n    \"detailed\": false,\n    \"reasons\": [\n        \"OK\"\n    ]\n}"
 		text = "text/plain; charset=UTF-8"
 	)
+	const unready = "the node or one of its drivers cannot serve: lockstep status shows the cause"
 	waiting := errors.New("<vol1@aa> was not told the site")
 	for name, tt := range map[string]struct {
 		method, accept    string
@@ -302,9 +303,9 @@ func TestHealthcheck(t *testing.T) {
 		"rather JSON":              {"GET", "text/*;q=0.3, application/json;q=0.7, */*;q=0.1", nil, 200, "application/json", fine},
 		"not text":                 {"GET", "text/plain;q=0, */*", nil, 200, "text/html; charset=UTF-8", page},
 		"only the head":            {"HEAD", "text/html", nil, 204, text, ""},
-		"not ready":                {"GET", "", waiting, 503, text, waiting.Error()},
-		"not ready, JSON":          {"GET", "application/json", waiting, 503, "application/json", strings.Replace(fine, "OK", waiting.Error(), 1)},
-		"not ready, page":          {"GET", "text/html", waiting, 503, "text/html; charset=UTF-8", strings.Replace(page, "OK", "&lt;vol1@aa&gt; was not told the site", 1)},
+		"not ready":                {"GET", "", waiting, 503, text, unready},
+		"not ready, JSON":          {"GET", "application/json", waiting, 503, "application/json", strings.Replace(fine, "OK", unready, 1)},
+		"not ready, page":          {"GET", "text/html", waiting, 503, "text/html; charset=UTF-8", strings.Replace(page, "OK", unready, 1)},
 		"not ready, head":          {"HEAD", "", waiting, 503, text, ""},
 	} {
 		s := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) {
@@ -324,6 +325,22 @@ func TestHealthcheck(t *testing.T) {
 	}
 	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
 	apitest.WantStatus(t, c.Do(http.MethodPost, "/healthcheck", nil), http.StatusMethodNotAllowed)
+}
+
+func TestReadyzTellsAStrangerOnlyTheKindOfProblem(t *testing.T) {
+	t.Parallel()
+	lost := errors.New("/srv/array is missing")
+	for code, reason := range map[string]error{"not_ready": lost, "no_leader": errors.Join(lost, fsm.ErrNoLeader)} {
+		s := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) {
+			c.Authenticator = apitest.EveryRole()
+			c.Ready = func() error { return reason }
+		})
+		stranger := &apitest.Client{T: t, Handler: apitest.Checked(t, s.Handler())}
+		got := stranger.Do(http.MethodGet, "/readyz", nil)
+		if got.At(t, "code") != code || strings.Contains(string(got.Body), "/srv") {
+			t.Errorf("got %s, want the code %s and no path", got.Body, code)
+		}
+	}
 }
 
 func TestOneFailedBackendKeepsANodeInTheLoadBalancer(t *testing.T) {

@@ -22,7 +22,8 @@ const (
 	CodeConflict    = "conflict"
 	CodeFailingOver = "failing_over"
 	CodeNoLeader    = "no_leader"
-	CodeMoving      = "moving" // from Cinder or back, so users cannot write
+	CodeNotReady    = "not_ready" // from /readyz, for any other cause than a missing leader
+	CodeMoving      = "moving"    // from Cinder or back, so users cannot write
 
 	CodeUnauthorized = "unauthorized"         // missing or invalid token
 	CodeForbidden    = "forbidden"            // a policy rejects the caller

@@ -173,4 +173,4 @@ components:
     problem_code:
       type: string
       enum: [invalid, not_found, exists, conflict, stale, failing_over, frozen, disabled, held, behind, foreign_storage, storage_ahead, not_leader, no_leader, too_large, no_space, over_quota, internal, key_reused, not_finalized, moving,
-             unauthorized, forbidden, identity_unavailable, nova_unavailable, node_unreachable, too_many_requests]
+             unauthorized, forbidden, identity_unavailable, nova_unavailable, node_unreachable, not_ready, too_many_requests]
