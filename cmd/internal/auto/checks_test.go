@@ -98,9 +98,21 @@ func TestG22_APolicyEvaluatesAgainBeforeEachStep(t *testing.T) {
 		"a member gets stuck before the fence": {fsm.AutoOpened, stick, nothing},
 		"a member gets stuck after the fence":  {fsm.AutoFenced, stick, "1 [c@first]"},
 		"the fence gets old":                   {fsm.AutoFenced, withoutQuorum, fenced},
-		"the verdict gets old":                 {fsm.AutoOpened, func(w *world) { w.pass(tick); withoutQuorum(w) }, nothing},
-		"the claim commits late":               {fsm.AutoOpened, func(w *world) { w.pass(tick); w.disk = tick; w.pass(tick); withoutQuorum(w) }, nothing},
-		"an operator pauses":                   {fsm.AutoOpened, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, nothing},
+		"the fence gets old for one cluster": {fsm.AutoFenced, func(w *world) {
+			stick(w)
+			w.pass(31 * time.Minute)
+			w.do(fsm.ReportStuck{Host: "a@second"})
+		}, "2 [c@first c@second]"},
+		"the other cluster is back by then": {fsm.AutoFenced, func(w *world) {
+			stick(w)
+			w.pass(31 * time.Minute)
+			w.lost[0] = false
+			w.unlinked = true
+			w.do(fsm.ReportStuck{Host: "a@second"})
+		}, "1 [c@first]"},
+		"the verdict gets old":   {fsm.AutoOpened, func(w *world) { w.pass(tick); withoutQuorum(w) }, nothing},
+		"the claim commits late": {fsm.AutoOpened, func(w *world) { w.pass(tick); w.disk = tick; w.pass(tick); withoutQuorum(w) }, nothing},
+		"an operator pauses":     {fsm.AutoOpened, func(w *world) { w.pass(tick); w.do(fsm.ArmAuto{Name: policy, Pause: time.Hour}) }, nothing},
 		"a pause overtakes the verdict": {fsm.AutoIdle, func(w *world) {
 			w.pass(timeout)
 			w.disk = 2 * tick
