@@ -121,6 +121,9 @@ func planSite(a *term.App, cmd *cobra.Command, order departure.Order, limit time
 		return nil, term.Usage("--%w", err)
 	}
 	moves.Check(ctx, c)
+	if cmd.Context().Err() != nil {
+		return nil, errors.New("interrupted before any failover was requested")
+	}
 	return moves, nil
 }
 
@@ -164,6 +167,9 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 	}
 	for _, m := range moves {
 		m.settle()
+		if m.Result == resultUnknown && cmd.Context().Err() != nil {
+			m.Why = "interrupted before a node answered"
+		}
 		if m.Result == resultRunning && !f.wait {
 			m.code = term.ExitDone
 		}
@@ -174,6 +180,10 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 // showAlarms names the clusters whose old site is still writable, or whose servers have not followed.
 func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*move) {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
+	if ctx.Err() != nil {
+		a.Err.Line("this command has stopped waiting, and the accepted failovers continue; to see them, type: lockstep status")
+		return
+	}
 	if err != nil {
 		a.Err.Printf("the state of the former primaries is unknown (%s); to see it, type: lockstep status\n", err)
 	}

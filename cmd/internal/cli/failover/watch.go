@@ -41,7 +41,7 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 		switch {
 		case stopped:
 			known = "was " + last.Phase + " when it was last seen; it continues once there is a leader"
-		case !errors.Is(err, term.ErrDeadline) && !errors.Is(err, context.Canceled):
+		case !errors.Is(err, term.ErrDeadline) && !errors.Is(ctx.Err(), context.Canceled):
 			known = fmt.Sprintf("was %s when it was last seen (%s); it continues", last.Phase, err)
 		}
 		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep failovers watch %s", last.ID, known, last.ID))
