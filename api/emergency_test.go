@@ -123,3 +123,29 @@ func TestARejectedServiceAccountIsNotCalledAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestAProbeFindsAKeystoneOutageAndItsEnd(t *testing.T) {
+	t.Parallel()
+	var statusByMethod map[string]int
+	k, _ := keystoneWithEmergencyToken(t, auth.RoleAdmin, func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(statusByMethod[r.Method])
+		_, _ = io.WriteString(w, `{"token": {}}`)
+	})
+	for _, step := range []struct {
+		name              string
+		login, validation int
+		isOutage          bool
+	}{
+		{"an outage at the start", 503, 503, true},
+		{"its end", 201, 200, false},
+		{"an outage after the login", 201, 500, true},
+		{"a wrong password", 401, 401, false},
+		{"no further login with that password", 503, 503, false},
+	} {
+		statusByMethod = map[string]int{http.MethodPost: step.login, http.MethodGet: step.validation}
+		k.Probe(t.Context())
+		if err := k.OutageError(); (err != nil) != step.isOutage {
+			t.Errorf("%s: got %v", step.name, err)
+		}
+	}
+}

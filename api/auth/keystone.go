@@ -47,6 +47,7 @@ type Keystone struct {
 	service    *gophercloud.ServiceClient // nil until the service account has logged in
 	cache      map[[sha256.Size]byte]answer
 	accountErr error // see [Keystone.AccountError]
+	outageErr  error // see [Keystone.OutageError]
 }
 
 // question asks Keystone about a token.

@@ -43,6 +43,8 @@ type AutoPolicy struct {
 
 	AcceptedClusters  []string `json:"accepted_clusters,omitempty"`  // its fence may stop their instances
 	UndrilledClusters []string `json:"undrilled_clusters,omitempty"` // they fail over without a drill, by consent
+
+	WaitsFor string `json:"waits_for,omitempty"` // the step that its run retries, and the fault
 }
 
 // AutoVerdict is what the leader has found. It is recorded when the result of a check changes.

@@ -22,6 +22,7 @@ type Upkeep struct {
 type Access struct {
 	NoEmergencyToken bool   `json:"no_emergency_token,omitempty"` // no operator could act while Keystone is down
 	AccountError     string `json:"account_error,omitempty"`      // why the service account has last failed
+	KeystoneError    string `json:"keystone_error,omitempty"`     // why the last probe of Keystone has failed
 }
 
 // Policies is the condition of a node's policy files.

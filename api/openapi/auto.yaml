@@ -48,6 +48,7 @@ components:
         paused_until?: {type: string, format: date-time}
         run?: {is: text, description: The last run that it has opened.}
         fence?: {enum: [failed, in_doubt], description: "Why that run waits for an operator. With `in_doubt`, the site does not count as silent any more."}
+        waits_for?: {is: text, description: "The step that this run retries, and the fault."}
         command: {is: text, description: Does its failover by hand.}
         state: {enum: ["off", unknown, ready, unready, paused, disarmed, waiting, refused, due, acting]}
         why?: text

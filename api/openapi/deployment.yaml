@@ -497,6 +497,7 @@ components:
               record:
                 no_emergency_token?: {is: boolean, description: "The node uses Keystone, and has no valid emergency token of an operator or administrator."}
                 account_error?: {is: text, description: Why its Keystone service account has last failed. Absent if it has worked since.}
+                keystone_error?: {is: text, description: Why its last probe of Keystone has failed.}
             down_compute_hosts?: {type: array, items: {type: string}, description: "Up to 1,000 compute hosts that Nova reports down, and that are neither disabled nor forced down."}
         last_term: {is: number, description: Term of the last entry in the node's log.}
         last_index: {is: number, description: Index of that entry. It may be uncommitted.}

@@ -1,14 +1,15 @@
 package advice
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// accessSteps returns the steps for nodes that cannot log in to Keystone, or that would let no operator
-// in without it.
-func accessSteps(peers []client.Peer) (steps []Step) {
+// Access returns the steps for nodes that cannot use Keystone, or that would let no operator in without it.
+func Access(peers []client.Peer) []Step {
+	steps := keystoneOutageSteps(peers)
 	var rejected, withoutToken []string
 	var accountError string
 	for _, p := range peers {
@@ -39,4 +40,38 @@ func accessSteps(peers []client.Peer) (steps []Step) {
 		})
 	}
 	return steps
+}
+
+func keystoneOutageSteps(peers []client.Peer) []Step {
+	var nodes []string
+	var lastError string
+	for _, p := range peers {
+		if p.Alive && p.Upkeep != nil && p.Upkeep.Access.KeystoneError != "" {
+			nodes = append(nodes, p.ID)
+			lastError = p.Upkeep.Access.KeystoneError
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []Step{{
+		Level: Bad,
+		Problem: "Keystone is unavailable from " + strings.Join(nodes, ", ") +
+			", so users' requests and instance recovery fail: " + lastError,
+		Action: "repair Keystone, and use an emergency token until then: see docs/runbooks.md#keystone-is-down",
+	}}
+}
+
+// addKeystoneCaveats adds a step to each outage whose advised failover depends on an unavailable Keystone.
+func addKeystoneCaveats(needs []need, peers []client.Peer) {
+	if len(keystoneOutageSteps(peers)) == 0 {
+		return
+	}
+	caveat := followUp("while Keystone is unavailable, fail over without --servers, and recover the instances later",
+		"lockstep servers follow CLUSTER --wait")
+	for i, n := range needs {
+		if n.rank == rankOutage && slices.Contains(strings.Fields(n.steps[0].Command), "--servers") {
+			needs[i].steps = append(needs[i].steps, caveat)
+		}
+	}
 }

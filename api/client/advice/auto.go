@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -106,13 +107,39 @@ func autoNeeds(policies []client.AutoPolicy) (needs []need) {
 			urgency = rankUpkeep
 		}
 		steps := AutoSteps(p)
-		if p.Fence != "" { // unlike its run, the policy knows whether the site is back
-			needs = append(needs, urgency.effectOf(ofPolicy(p.Run), steps...))
-		} else {
+		switch {
+		case p.Fence != "": // unlike its run, the policy knows whether the site is back
+			needs = append(needs, rankPolicy.effectOf(ofPolicy(p.Run), steps...))
+		case fsm.AutoState(p.State) == fsm.AutoActing && p.WaitsFor != "":
+		// The steps of its run say more.
+		default:
 			needs = append(needs, urgency.each(steps...)...)
 		}
 	}
 	return needs
+}
+
+// deferToPolicies withdraws the advice to fail over a cluster that a policy is failing over. A manual
+// failover would replace the policy's run, and would not wait for the fence.
+func deferToPolicies(needs []need, policies []client.AutoPolicy) {
+	for _, p := range policies {
+		if fsm.AutoState(p.State) != fsm.AutoActing {
+			continue
+		}
+		for i, n := range needs {
+			manual := n.steps[0].Failover
+			if n.rank != rankOutage || manual == nil || !slices.Contains(p.Clusters, manual.Cluster) {
+				continue
+			}
+			wait := Step{
+				Level:   Bad,
+				Problem: n.steps[0].Problem,
+				Action:  "let policy " + p.Name + " finish the failover",
+				Command: "lockstep auto show " + p.Name,
+			}
+			needs[i] = rankOutage.effectOf(wait.String(), wait)
+		}
+	}
 }
 
 // ofPolicy is the cause of all that waits for a run which a policy has opened.
@@ -121,7 +148,12 @@ func ofPolicy(run string) string { return "run " + run }
 func followingNeeds(cl client.Cluster) []need {
 	steps := Following(cl)
 	if len(steps) > 0 && cl.Run != nil && cl.Run.Policy != "" {
-		return []need{rankServers.effectOf(ofPolicy(cl.Run.ID), steps...)}
+		urgency := rankServers
+		waiting, _ := waitingStep(*cl.Run)
+		if waiting.Stage == client.StageFence || waiting.Stage == client.StageFailover {
+			urgency = rankPolicy
+		}
+		return []need{urgency.effectOf(ofPolicy(cl.Run.ID), steps...)}
 	}
 	return rankServers.together(steps...)
 }

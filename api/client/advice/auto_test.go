@@ -31,3 +31,26 @@ func TestAPolicyAdvisesOnItsFenceBeforeAllElseAndOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailingFenceComesFirstAndNoManualFailoverIsAdvised(t *testing.T) {
+	t.Parallel()
+	fenced := lostAtHome("c")
+	fenced.Run = &client.Run{ID: "r", Cluster: "c", Policy: "p", State: client.RunRunning, Steps: []client.RunStep{
+		{Name: "power", Stage: client.StageFence, State: client.StepFailed, Retries: 1, WaitsFor: "the BMC is busy"},
+	}}
+	unreplicated := client.Cluster{Name: "lvm", ActiveBackendID: "default", Members: members(client.StateDown)}
+	p := client.AutoPolicy{Name: "p", Run: "r", WaitsFor: "step power: the BMC is busy"}
+	p.State = "acting"
+	p.Clusters = []string{"c", "d"}
+
+	status := client.Status{Leader: "n1", Auto: []client.AutoPolicy{p}}
+	steps := advice.QuorumOf(status, nil).Next(fenced, lostAtHome("d"), unreplicated)
+	if !strings.Contains(steps[0].Problem, "the BMC is busy") {
+		t.Errorf("the first problem is %q", steps[0].Problem)
+	}
+	for _, step := range steps {
+		if step.String() == "" || strings.HasPrefix(step.Command, "lockstep failover") {
+			t.Errorf("for %q it advises %q", step.Problem, step)
+		}
+	}
+}

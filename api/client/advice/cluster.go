@@ -55,12 +55,23 @@ func awaitsTakeOver(cl client.Cluster) bool {
 	return len(standbys) > 0 && len(standbys)+len(down) == len(cl.Members)
 }
 
+// startingMember returns a live member whose driver has not reported yet, as just after a takeover, or "".
+func startingMember(cl client.Cluster) string {
+	m, _ := find(cl.Members, func(m client.ClusterMember) bool {
+		return m.State == client.StateBehind && m.Reported.ActiveBackendID == ""
+	})
+	return m.Host
+}
+
 func whyDown(cl client.Cluster) string {
 	if isActiveSiteLost(cl) {
 		return fmt.Sprintf("%s is down: site %s is lost", cl.Name, cl.ActiveBackendID)
 	}
 	if awaitsTakeOver(cl) {
 		return cl.Name + " is down until a standby member has taken over"
+	}
+	if host := startingMember(cl); host != "" {
+		return fmt.Sprintf("%s is down until %s has started its driver", cl.Name, host)
 	}
 	return fmt.Sprintf("%s is down: none of its %s works at %s",
 		cl.Name, explain.Count(len(cl.Members), "member"), cl.ActiveBackendID)

@@ -47,6 +47,15 @@ func awaitedMembers(f client.Failover) (text string) {
 	return "It waits for " + text + "."
 }
 
+// awaitsClaim reports whether the executor has yet to begin. A standby must first load its driver, which may take a minute.
+func awaitsClaim(f client.Failover) bool {
+	if len(f.Attempts) == 0 {
+		return false
+	}
+	last := f.Attempts[len(f.Attempts)-1]
+	return last.End == "" && last.ClaimedAt.IsZero()
+}
+
 // Phase says what a failover does in one of the phases before its end.
 func Phase(f client.Failover, phase string) string {
 	switch phase {
@@ -55,7 +64,11 @@ func Phase(f client.Failover, phase string) string {
 	case client.PhaseDraining:
 		return "members end their running calls on " + f.From
 	case client.PhasePromoting:
-		return fmt.Sprintf("%s makes %s writable, attempt %d", cmp.Or(f.Executor, "a member"), f.Target, f.Attempt)
+		text := fmt.Sprintf("%s makes %s writable, attempt %d", cmp.Or(f.Executor, "a member"), f.Target, f.Attempt)
+		if awaitsClaim(f) {
+			text += ", once its driver is ready"
+		}
+		return text
 	}
 	return f.Target + " is committed; members tell their drivers"
 }

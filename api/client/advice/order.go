@@ -16,6 +16,7 @@ const (
 	rankQuorum      rank = iota // every command is refused
 	rankSplitBrain              // two sites accept writes
 	rankStuck                   // every failover is refused
+	rankPolicy                  // an automatic failover is under way
 	rankOutage                  // volumes do not work
 	rankServers                 // instances do not work
 	rankEnable                  // users get no new volumes
@@ -86,7 +87,9 @@ func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
 	}
+	deferToPolicies(needs, q.status.Auto)
 	needs = combineBySite(needs, clusters)
+	addKeystoneCaveats(needs, q.peers)
 	needs = q.addNodeNeeds(needs)
 	return mergeNeeds(needs)
 }

@@ -164,13 +164,21 @@ func siteForHeldCluster(cl client.Cluster, source string) string {
 // failoverStep returns the step for a cluster that cannot work at its site.
 func failoverStep(cl client.Cluster) Step {
 	s := Step{Level: Bad, Problem: whyDown(cl)}
+	remedy := "fix what the members report"
+	if startingMember(cl) != "" {
+		remedy = "wait for the driver"
+	}
 	to, ok := Target(cl)
 	if !ok {
+		s.Action = remedy
+		if !slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.State != client.StateDown }) {
+			s.Action = "bring a member of " + cl.Name + " back, because no other site can take over now"
+		}
 		if isActiveSiteLost(cl) {
 			s.Action = fmt.Sprintf("bring %s back, because no other site can take over now", cl.ActiveBackendID)
 		}
 		if len(cl.Targets) == 0 && cl.Volumes > 0 {
-			s.Action = cmp.Or(s.Action, "fix what the members report") + "; if the storage is lost for good, " +
+			s.Action += "; if the storage is lost for good, " +
 				"restore its backups with `lockstep volume backup rescue " + cl.Name + " --all --into CLUSTER`"
 		}
 		return s
@@ -182,12 +190,12 @@ func failoverStep(cl client.Cluster) Step {
 	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
 	switch {
 	case to.Mode == client.Planned:
-		s.Action = "fix what the members report, or fail over without loss"
+		s.Action = remedy + ", or fail over without loss"
 		s.Command += " --mode planned"
 	case isActiveSiteLost(cl):
 		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.ActiveBackendID)
 	default:
-		s.Action = fmt.Sprintf("fix what the members report or, if %s is lost", cl.ActiveBackendID)
+		s.Action = fmt.Sprintf("%s or, if %s is lost", remedy, cl.ActiveBackendID)
 	}
 	return s
 }

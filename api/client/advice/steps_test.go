@@ -67,8 +67,10 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
 			down + "\nfix what the members report, or fail over without loss: lockstep failover c site-b --mode planned", "site-b planned",
 		},
-		"down, at an earlier release":                    {client.Cluster{Members: failing}, maybeLost, "site-b forced"},
-		"down, at an earlier release, without a way out": {client.Cluster{Members: failing, NotReady: []string{"site-b"}}, down, ""},
+		"down, at an earlier release": {client.Cluster{Members: failing}, maybeLost, "site-b forced"},
+		"down, at an earlier release, without a way out": {
+			client.Cluster{Members: failing, NotReady: []string{"site-b"}}, down + "\nfix what the members report", "",
+		},
 		"down, at an earlier release, with a target that answers": {
 			client.Cluster{Members: failing, NotReady: []string{"site-b"}, Replication: []client.Replication{{BackendID: "site-b", Reachable: true}}}, maybeLost, "site-b forced",
 		},

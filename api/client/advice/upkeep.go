@@ -21,7 +21,7 @@ const (
 // Upkeep returns the steps for expiring certificates, missing state backups, access policies that differ
 // between nodes, and problems with Keystone. Without a quorum, it returns only what may be the cause.
 func Upkeep(peers []client.Peer) []Step {
-	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers), accessSteps(peers))
+	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers), Access(peers))
 	if !votesOf(peers).Quorum() {
 		return slices.DeleteFunc(steps, func(s Step) bool { return s.Level != Bad })
 	}

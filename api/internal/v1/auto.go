@@ -39,6 +39,7 @@ func (h *Handlers) listAuto(x *web.Exchange) (any, error) {
 		}
 		v := AutoView(&p)
 		v.Site = t.SiteToFence(&p.Terms)
+		v.WaitsFor = retriedFault(t.State, p.Run)
 		all = append(all, v)
 	}
 	return map[string]any{"policies": all}, nil
@@ -53,10 +54,21 @@ func autoSummaries(state *fsm.State, leader string) []client.AutoPolicy {
 		}
 		v := AutoView(&p)
 		v.Site = state.SiteToFence(&p.Terms)
+		v.WaitsFor = retriedFault(state, p.Run)
 		v.Checks, v.History = nil, nil
 		all = append(all, v)
 	}
 	return all
+}
+
+// retriedFault returns the step that a run retries together with its fault, or "".
+func retriedFault(state *fsm.State, runID string) string {
+	run, _ := state.Run(runID)
+	step, waiting := run.WaitingStep()
+	if !waiting {
+		return ""
+	}
+	return "step " + step.Name + ": " + explain.Refusal(step.Fault)
 }
 
 // AutoView returns a policy as /v1 shows it.

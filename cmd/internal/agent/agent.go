@@ -108,6 +108,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 		node.members.CheckKeys = keeper.Check
 		parts.add("barbican", keeper.Run)
 	}
+	parts.add("keystone", known.monitorKeystone)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error {
 		node.hosts.Run(ctx)

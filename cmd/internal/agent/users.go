@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 // users holds how the API authenticates its users, and what they may do.
@@ -97,7 +100,23 @@ func (u *users) accessCondition() client.Access {
 	if err := keystone.AccountError(); err != nil {
 		access.AccountError = err.Error()
 	}
+	if err := keystone.OutageError(); err != nil {
+		access.KeystoneError = err.Error()
+	}
 	return access
+}
+
+const keystoneProbeInterval = 15 * time.Second
+
+// monitorKeystone probes Keystone until ctx ends. Requests with emergency tokens would never reveal an outage.
+func (u *users) monitorKeystone(ctx context.Context) error {
+	keystone, usesKeystone := u.authenticator.(*auth.Keystone)
+	for range ticks.Every(ctx, keystoneProbeInterval) {
+		if usesKeystone {
+			keystone.Probe(ctx)
+		}
+	}
+	return nil
 }
 
 // ignoredTokenWarnings warns of a token file that an operator may take for emergency access.

@@ -137,6 +137,9 @@ func printPolicies(w *term.Screen, all []client.AutoPolicy) {
 
 func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	w.Say(advice.Auto(p).Text)
+	if p.WaitsFor != "" {
+		w.Say("Its run is held up at " + p.WaitsFor)
+	}
 	w.Blank()
 	hasFailedOver := p.Site == p.Target
 	fences := cmp.Or(p.Site, "unknown")

@@ -163,6 +163,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	}
 	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
 		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)))
+	all = append(all, keystoneFindings(node, h.Peers)...)
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})
@@ -174,6 +175,19 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		}
 	}
 	return all
+}
+
+// keystoneFindings returns what a node's own agent reports about Keystone and emergency access.
+func keystoneFindings(node string, peers []client.Peer) []doctor.Finding {
+	own := slices.DeleteFunc(slices.Clone(peers), func(p client.Peer) bool { return p.ID != node })
+	steps := advice.Access(own)
+	findings := warnings("keystone", steps)
+	for i, step := range steps {
+		if step.Level == advice.Bad {
+			findings[i].Result = doctor.Broken
+		}
+	}
+	return findings
 }
 
 func warnings(check string, steps []advice.Step) (all []doctor.Finding) {

@@ -53,3 +53,15 @@ func TestDoctorNamesASlowDiskAndAFailingAgent(t *testing.T) {
 		t.Error("only an agent that fails is broken, and not one that refuses the user")
 	}
 }
+
+func TestDoctorFailsIfItsOwnNodeCannotUseKeystone(t *testing.T) {
+	t.Parallel()
+	report := &client.Upkeep{Access: client.Access{KeystoneError: "timeout"}}
+	h := &health{Peers: []client.Peer{{ID: "n1", Alive: true, Upkeep: report}}}
+	h.Ready = true
+	for node, want := range map[string]string{"n1": "keystone", "n2": ""} {
+		if got := doctor.Failed(diagnosis(node, h, nil)); got != want {
+			t.Errorf("on %s, the failed checks are %q", node, got)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -98,7 +99,14 @@ func noVote(p client.Peer) string {
 	return p.NoVote
 }
 
-func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
+// peerError rewords an error of Go's dialer, such as "dial tcp 192.0.2.1:9777: connect: connection refused".
+func peerError(p client.Peer) (name, text string) {
+	detail, isDialError := strings.CutPrefix(p.Error, "dial tcp ")
+	if !isDialError {
+		return p.ID, p.Error
+	}
+	return p.ID, p.ID + " is unreachable at " + strings.Replace(detail, "connect: ", "", 1)
+}
 
 func nodeRemoveCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
