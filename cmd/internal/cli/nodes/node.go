@@ -99,9 +99,12 @@ func noVote(p client.Peer) string {
 	return p.NoVote
 }
 
-// peerError rewords an error of Go's dialer, such as "dial tcp 192.0.2.1:9777: connect: connection refused".
+// peerError shortens Go's network errors, such as "dial tcp 192.0.2.1:9777: connect: connection refused".
 func peerError(p client.Peer) (name, text string) {
-	detail, isDialError := strings.CutPrefix(p.Error, "dial tcp ")
+	if strings.HasSuffix(p.Error, context.DeadlineExceeded.Error()) {
+		return p.ID, p.ID + " is unreachable: the request timed out"
+	}
+	_, detail, isDialError := strings.Cut(p.Error, "dial tcp ")
 	if !isDialError {
 		return p.ID, p.Error
 	}
