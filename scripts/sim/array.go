@@ -44,7 +44,9 @@ type Array struct {
 	touch func(node string) (since time.Duration, in bool)
 
 	name       string // name of the cluster, used in the identities of its sites
+	exclusive  bool   // its driver lacks active/active support
 	mu         sync.Mutex
+	lastOpener string      // the last service to open an exclusive driver
 	rnd        *rand.Rand  // random outcomes; nil: volume calls take opTime and succeed
 	next       []Behaviour // behaviour of the next promotions; later ones succeed
 	slow       time.Duration

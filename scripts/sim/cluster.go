@@ -82,6 +82,8 @@ type Options struct {
 
 	beside func(context.Context, *process) // runs in each process, as long as its drivers
 	drills bool                            // the drivers can drill
+
+	exclusive bool // the drivers lack active/active support, so all members but one are standbys
 }
 
 // Cluster is a deployment, with the storage arrays that its members share.
@@ -165,6 +167,7 @@ func Start(tb testing.TB, opts Options) *Cluster {
 			c.Arrays[name].copies = map[string]bool{}
 		}
 		c.Arrays[name].touch = c.inTouch
+		c.Arrays[name].exclusive = opts.exclusive
 	}
 	c.Array = c.Arrays[opts.Clusters[0]]
 	c.incarnation = &incarnation{oracle: newOracle(c.Arrays, newMoments(c.now), opts.Stats, c.now), History: history.NewRecorder(c.now)}

@@ -47,6 +47,9 @@ func (a *Array) opener(agent *process) driverhost.Opener {
 		if !agent.runs() {
 			return nil, errKilled
 		}
+		if a.exclusive && req.Cluster != "" {
+			return nil, errors.Join(errors.ErrUnsupported, driverhost.ErrNothingLeft)
+		}
 		d := &driver{array: a, host: req.Host, agent: agent, lease: req.Lease, report: req.OnStuck, found: map[uint64]uint64{}, killed: make(chan struct{}), gone: make(chan struct{})}
 		d.kill = sync.OnceFunc(func() { close(d.killed) })
 		d.exit = sync.OnceFunc(func() { a.unlock(d) })
@@ -62,6 +65,7 @@ func (a *Array) opener(agent *process) driverhost.Opener {
 			d.exit()
 			return nil, err
 		}
+		a.g23OneOpenDriver(d)
 		a.processes.Go(d.live)
 		a.processes.Go(func() { d.compete(req) }) //nolint:contextcheck // the process outlives ctx
 		return d, nil
@@ -282,6 +286,7 @@ func (d *driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	if err := d.array.promote(c, req); err != nil {
 		return none, err
 	}
+	d.switchIfExclusive(req.Target)
 	if b == Break {
 		return none, errBroken
 	}
@@ -309,7 +314,8 @@ func (d *driver) workInSteps(ctx context.Context, g *grant, wait time.Duration) 
 // Capabilities implements [driverhost.Driver].
 func (d *driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
-		Failover: true, ActiveActive: true, Demote: true, Groups: true, Reprotect: true, Manage: true, Retype: true, Drill: d.array.copies != nil,
+		Failover: true, ActiveActive: !d.array.exclusive, Demote: true, Groups: true,
+		Reprotect: true, Manage: true, Retype: true, Drill: d.array.copies != nil,
 	}
 }
 

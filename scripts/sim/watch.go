@@ -126,9 +126,19 @@ func (c *Cluster) AllServe() bool {
 func (c *Cluster) serves(m *Member) bool {
 	for name, array := range c.Arrays {
 		var cl fsm.Cluster
-		m.Node.View(func(s *fsm.State) { cl, _ = s.Cluster(name) })
+		var standsBy bool
 		host := m.HostIn(name)
-		if cl.Epoch == 0 || !cl.Held && (array.toldEpoch(host) != cl.Epoch || array.site(host) != cl.ActiveBackendID) {
+		m.Node.View(func(s *fsm.State) {
+			cl, _ = s.Cluster(name)
+			svc, _ := s.Service(host)
+			standsBy = svc.IsStandby() && s.HasMemberInRole(name, fsm.RoleActive)
+		})
+		if standsBy {
+			continue
+		}
+		knowsEpoch := array.exclusive || array.toldEpoch(host) == cl.Epoch // an exclusive driver is never told
+		switched := knowsEpoch && array.site(host) == cl.ActiveBackendID
+		if cl.Epoch == 0 || (!cl.Held && !switched) {
 			return false
 		}
 	}
