@@ -30,7 +30,7 @@ BATCH = 1000  # images that wait for a thread
 # In seconds:
 TIMEOUT = 20  # of each request
 COMMIT_MARGIN = 5  # as in rbdmonitor.py
-WATCH_FOR = 75  # rbd-mirror may save its position in a journal only every 30 s
+WATCH_FOR = 75  # rbd-mirror may save its position in a journal only every 30 s; ceph.go announces this wait
 WATCH_EVERY = 3
 REPORT_EXPIRES = 300  # rbd-mirror reports every 30 s
 
@@ -40,6 +40,10 @@ SITE_ERRORS = (rados.TimedOut, rbd.Timeout, rados.ConnectionShutdown, rbd.Connec
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
+
+
+class MissingPool(Exception):
+    """A site has accepted the login, but lacks the pool."""
 
 
 class Site:
@@ -53,7 +57,10 @@ class Site:
             options["keyring"] = settings["keyring"]
         self.cluster = rados.Rados(rados_id=settings["user"], clustername=settings["cluster"], conffile=settings["conf"], conf=options)
         self.cluster.connect()
-        self.io = self.cluster.open_ioctx(pool)
+        try:
+            self.io = self.cluster.open_ioctx(pool)
+        except rados.ObjectNotFound:
+            raise MissingPool(f'site {self.id} has no pool "{pool}": check rbd_pool in cinder.conf') from None
         self.mirror_mode = rbd.RBD().mirror_mode_get(self.io)
 
     def open(self, name: str) -> Any:
@@ -201,7 +208,8 @@ def measure(active: Site, target: Site, originals: list[Original]) -> list[dict[
     pending = [replica for replica in replicas if replica.is_pending()]
     if pending:
         watch_journals(active, rbd.RBD().mirror_uuid_get(target.io), pending)
-    return [{"id": one.original.volume["id"], "lag_seconds": one.lag, "broken": one.broken, "detail": one.detail} for one in replicas]
+    return [{"id": one.original.volume["id"], "lag_seconds": one.lag, "broken": one.broken, "detail": one.detail,
+             "from_journal": not one.original.uses_snapshots} for one in replicas]
 
 
 def flaws(originals: list[Original]) -> Iterator[str]:
@@ -223,6 +231,8 @@ def assess(request: dict[str, Any]) -> dict[str, Any]:
     try:
         active = Site(request["active"], request["pool"])
         originals = each(request.get("volumes", []), lambda volume: read_original(active, volume, bool(targets)))
+    except MissingPool as error:
+        sys.exit(str(error))
     except ERRORS as error:
         sys.exit(describe(request["active"], error))
 
@@ -234,6 +244,8 @@ def assess(request: dict[str, Any]) -> dict[str, Any]:
     for settings in targets:
         try:
             measured[settings["id"]] = {"replicas": measure(active, Site(settings, request["pool"]), originals)}
+        except MissingPool as error:
+            measured[settings["id"]] = {"error": str(error)}
         except ERRORS as error:
             measured[settings["id"]] = {"error": describe(settings, error)}
     return {"flaws": found, "unreadable": sum(bool(one.error) for one in originals), "targets": measured,

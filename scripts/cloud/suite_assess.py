@@ -121,6 +121,13 @@ def knows_nothing_without_a_key(lab: Lab) -> None:
     say("with a wrong key, the replicas are unknown")
 
 
+def names_a_missing_pool(lab: Lab) -> None:
+    (lab.dir / "wrong-pool.conf").write_text("[ceph]\nrbd_pool = mistyped\n")
+    report = assess(lab, "wrong-pool.conf")
+    expect(any("check rbd_pool" in cause.get("detail", "") for cause in report["causes"]), f"the causes are {report['causes']}")
+    say("it names a pool that does not exist")
+
+
 def finds_the_stalled_mirror(lab: Lab, ceph: nodes.Ceph, volume: str) -> None:
     """A long replay delay stalls one image, while rbd-mirror keeps reporting that it is up and replaying."""
     with ceph.clusters["default"].open_ioctx(POOL) as pool, ceph.rbd.Image(pool, f"volume-{volume}") as image:
@@ -159,5 +166,6 @@ def run(lab: Lab, _: argparse.Namespace) -> None:
 
     finds_the_unreplicated_volume_and_the_missing_capacity(lab)
     knows_nothing_without_a_key(lab)
+    names_a_missing_pool(lab)
     finds_the_stalled_mirror(lab, ceph, volumes["orders"])
     shows_names_as_text(lab)

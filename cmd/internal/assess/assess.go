@@ -43,6 +43,7 @@ type Options struct {
 	ComputeHosts map[string][]string // zones and aggregates, by site
 
 	Progress func(step string)
+	Warn     func(text string)
 }
 
 // backend is a backend of Cinder, with what is known about its storage.
@@ -60,7 +61,10 @@ type backend struct {
 	flaws      []string          // that would stop the cutover
 	unchecked  string            // why there may be further flaws
 
-	usesSnapshots bool // for mirroring
+	usesSnapshots bool              // for mirroring
+	images        map[string]string // POOL/IMAGE, by volume
+
+	hasActiveInstance bool // one of its instances runs on a compute host of the active site
 }
 
 // targets returns the sites to which the backend could fail over.
@@ -72,23 +76,25 @@ func (b *backend) targets() []string {
 type assessment struct {
 	Options
 
-	plan      plan.Plan
-	backends  map[string]*backend // by cluster
-	state     *fsm.State
-	omitted   []*fsm.Volume // that cannot be imported
-	hostNames []string      // of Nova's zones and aggregates
+	plan       plan.Plan
+	backends   map[string]*backend // by cluster
+	state      *fsm.State
+	omitted    []*fsm.Volume       // that cannot be imported
+	hostGroups map[string][]string // the hosts of Nova's zones and aggregates
 }
 
 // Run assesses a cloud. It takes the records out of cloud, so that they are not in memory twice.
 func Run(ctx context.Context, cloud *convert.Cloud, o Options) (*Report, error) {
 	a := &assessment{Options: o, plan: cloud.Plan, backends: findBackends(cloud), state: fsm.NewState()}
-	a.hostNames = listHostNames(ctx, o.Nova)
+	a.hostGroups = listHostGroups(ctx, o.Nova)
 	if err := a.checkNames(); err != nil {
 		return nil, err
 	}
 	if err := a.importRecords(cloud); err != nil {
 		return nil, fmt.Errorf("simulate the import: %w", err)
 	}
+	a.findActiveInstances(ctx)
+	a.warnAboutInstances()
 
 	evidence := map[string]preflight.Evidence{}
 	for _, b := range a.sortedBackends() {
@@ -132,6 +138,7 @@ func findBackends(cloud *convert.Cloud) map[string]*backend {
 			configured: configured,
 			sites:      slices.Concat([]string{fsm.DefaultBackendID}, targets),
 			unmeasured: map[string]string{},
+			images:     map[string]string{},
 		}
 	}
 	return all
@@ -155,11 +162,11 @@ func (a *assessment) checkNames() error {
 		requireKnown("--ceph-keyring", slices.Sorted(maps.Keys(a.CephKeyrings)), "the sites", sites),
 		requireKnown("--probe", slices.Sorted(maps.Keys(a.Probes)), "the replicated backends", probeable),
 	)
-	if err != nil || a.hostNames == nil {
+	if err != nil || a.hostGroups == nil {
 		return err
 	}
 	hosts := slices.Concat(slices.Collect(maps.Values(a.ComputeHosts))...)
-	return requireKnown("--compute-hosts", hosts, "Nova's zones and aggregates", a.hostNames)
+	return requireKnown("--compute-hosts", hosts, "Nova's zones and aggregates", a.hostGroupNames())
 }
 
 func requireKnown(flag string, names []string, kind string, known []string) error {

@@ -67,6 +67,13 @@ func TestOnlyWhatWasMeasuredCountsAsProtected(t *testing.T) {
 			func(c *cloud) { c.addVolume("cache", row{"volume_type_id": "plain"}) },
 			"unprotected ready unreplicated", "everything on 1 volume (10 GiB)",
 		},
+		"swapped sites": {
+			func(c *cloud) { c.options.ComputeHosts = map[string][]string{"default": {"west"}, "site-b": {"east"}} },
+			"unknown ready active_site_empty", "west at site default (active); east at site site-b",
+		},
+		"a journal's margin": {withReplica(`"lag_seconds": 61, "from_journal": true`), "unknown unknown syncing", "at most 1m1s"},
+		"a fractional lag":   {withReplica(`"lag_seconds": 66.1`), "unprotected ready lag", "the last 1m7s"},
+		"a broken replica":   {withReplica(`"broken": true`), "unprotected blocked replica_error", "status rbd/volume-root"},
 		"no target": {
 			func(c *cloud) { c.config["rbd"]["replication_device"] = ""; c.options.ComputeHosts = nil },
 			"unprotected ready no_target", "everything on 1 volume",
@@ -84,11 +91,11 @@ func TestOnlyWhatWasMeasuredCountsAsProtected(t *testing.T) {
 			for _, cause := range r.Causes {
 				got = append(got, cause.Code)
 			}
-			text := fmt.Sprint(r.Answers(), r.Causes, r.Limits)
+			text := fmt.Sprint(r.Scope(), r.Answers(), r.Causes, r.Limits)
 			if !strings.HasPrefix(strings.Join(got, " "), tc.want) || !strings.Contains(text, tc.says) {
 				t.Errorf("got %v, want %s with %q\n%s\n%+v", got, tc.want, tc.says, text, r.Migration.Blockers)
 			}
-			if strings.Contains(text, "lockstep ") {
+			if strings.Contains(text, "lockstep ") || strings.Contains(text, "lockstep:") {
 				t.Errorf("a remedy needs a deployment: %s", text)
 			}
 		})
@@ -129,6 +136,24 @@ func TestThePageShowsNamesAsTextAndSaysWhatItOmits(t *testing.T) {
 	} {
 		if strings.Contains(page.String(), text) != want {
 			t.Errorf("the page has %q: %t", text, !want)
+		}
+	}
+}
+
+//nolint:paralleltest // see cloud.assess
+func TestMissingOptionsAreReportedBeforeTheWait(t *testing.T) {
+	var lines []string
+	c := newCloud()
+	c.options.Nova = nil
+	delete(c.options.ComputeHosts, "site-b")
+	c.options.Warn = func(line string) { lines = append(lines, line) }
+	c.options.Progress = c.options.Warn
+	if _, err := c.assess(t); err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"without a login", "for: site-b", "up to 75 s"} {
+		if i >= len(lines) || !strings.Contains(lines[i], want) {
+			t.Errorf("line %d lacks %q: %q", i, want, lines)
 		}
 	}
 }

@@ -14,7 +14,12 @@ const (
 	causeUnknownVolume = "unknown_volume"
 	causeKeyUnchecked  = "key_unchecked"
 	causeNoSites       = "no_sites" // the forecast has it too, for a cloud with several zones
+
+	causeActiveSiteEmpty = "active_site_empty"
 )
+
+// causeNoRoom is the forecast's code for a lack of capacity.
+const causeNoRoom = "no_room"
 
 // wording replaces the words of a protection report, which speak of nodes and of commands that need
 // a deployment. An empty message stays as it is.
@@ -26,10 +31,10 @@ var wordings = map[string]wording{
 	string(preflight.Unreplicated): {"", "give each a replicated type with `openstack volume set --type TYPE --retype-policy on-demand VOLUME`"},
 	string(preflight.LeftBehind):   {"", "fail back with Cinder, or restore a backup"},
 	string(preflight.ReplicaError): {
-		"the replica at SITE is missing, or has stopped replicating",
+		"there is no working replica at SITE",
 		"check rbd-mirror and its log at SITE, starting with `rbd mirror image status POOL/IMAGE`",
 	},
-	string(preflight.Syncing):      {"the lag of the replica at SITE is unknown", "wait for the replica, and assess again"},
+	string(preflight.Syncing):      {"the lag of the replica at SITE is unknown", "see the detail, and assess again"},
 	string(preflight.NotFollowing): {"", "repair the replication on the storage"},
 	string(preflight.NeverCopied):  {"", "repair the replication on the storage"},
 	string(preflight.Lagging):      {"", "check the link to SITE and the replication schedule, or pass your RPO target with --max-loss"},
@@ -52,6 +57,11 @@ var wordings = map[string]wording{
 		"see the migration blockers, and assess again",
 	},
 	causeKeyUnchecked: {"the key of an encrypted volume was not checked", "make sure that Barbican survives the loss of the site"},
+	causeNoRoom:       {"", "free capacity at SITE, or add a compute host there"},
+	causeActiveSiteEmpty: {
+		"no instance was found on the compute hosts of the active site, so no capacity was checked",
+		"check that the sites in --compute-hosts are not swapped",
+	},
 	causeNoSites: {
 		"it is unknown which compute hosts would be lost with the site",
 		"name a zone or aggregate for each site with `--compute-hosts default=NAME --compute-hosts SITE=NAME`",
@@ -61,16 +71,38 @@ var wordings = map[string]wording{
 // reword gives a cause the words of an assessment.
 func (a *assessment) reword(c *client.Cause) {
 	c.Message = cmp.Or(strings.ReplaceAll(wordings[c.Code].message, "SITE", c.Site), c.Message)
+	if c.Code == causeNoRoom {
+		c.Message, _, _ = strings.Cut(c.Message, ": free capacity")
+	}
 	if c.Code == string(preflight.NotMeasured) {
 		c.Detail = a.backends[c.Cluster].unmeasured[c.Site]
 	}
 }
 
 // rewordShared also replaces the remedy. The forecast's own messages end with theirs.
-func (a *assessment) rewordShared(c *client.SharedCause) {
+func (a *assessment) rewordShared(c *client.SharedCause, volumes []client.VolumeProtection) {
 	a.reword(&c.Cause)
 	c.Remedy = strings.ReplaceAll(wordings[c.Code].remedy, "SITE", c.Site)
 	if c.Code == causeNoSites {
-		c.Detail = "Nova's zones and aggregates are: " + listNames(a.hostNames)
+		c.Detail = "Nova's zones and aggregates are: " + listNames(a.hostGroupNames())
 	}
+	if c.Code == string(preflight.ReplicaError) {
+		c.Remedy = strings.Replace(c.Remedy, "POOL/IMAGE", a.exampleImage(&c.Cause, volumes), 1)
+	}
+}
+
+// exampleImage returns the image of a volume that has a cause, preferably the one that its detail is about.
+func (a *assessment) exampleImage(c *client.Cause, volumes []client.VolumeProtection) string {
+	image := "POOL/IMAGE"
+	for i := range volumes {
+		v := &volumes[i]
+		if v.Cause.Code != c.Code || v.Cluster != c.Cluster || v.Cause.Site != c.Site {
+			continue
+		}
+		image = a.backends[v.Cluster].images[v.ID]
+		if v.Cause.Detail == c.Detail {
+			break
+		}
+	}
+	return image
 }

@@ -59,6 +59,8 @@ type cephReplica struct {
 	LagSeconds *float64 `json:"lag_seconds"` // nil if unknown
 	Broken     bool     `json:"broken"`
 	Detail     string   `json:"detail"`
+
+	FromJournal bool `json:"from_journal"` // then the lag is an upper bound, with a margin
 }
 
 // readCeph checks the images of a backend, and measures their replicas.
@@ -71,7 +73,7 @@ func (a *assessment) readCeph(ctx context.Context, b *backend) error {
 	if err != nil {
 		return err
 	}
-	a.Progress(fmt.Sprintf("Reading %s of %s from Ceph, and waiting for replicas that are behind",
+	a.Progress(fmt.Sprintf("Reading %s of %s from Ceph, and waiting up to 75 s for replicas that are behind",
 		explain.Count(len(request.Volumes), "image"), b.Cinder))
 	var result cephResult
 	decode := func(output io.Reader) error { return json.NewDecoder(output).Decode(&result) }
@@ -79,6 +81,9 @@ func (a *assessment) readCeph(ctx context.Context, b *backend) error {
 		return err
 	}
 
+	for _, v := range request.Volumes {
+		b.images[v.ID] = request.Pool + "/" + v.Image
+	}
 	b.flaws = result.Flaws
 	b.usesSnapshots = result.UsesSnapshots
 	b.unchecked = ""
@@ -86,7 +91,7 @@ func (a *assessment) readCeph(ctx context.Context, b *backend) error {
 		b.unchecked = explain.Count(result.Unreadable, "image") + " could not be read"
 	}
 	for _, site := range b.targets() {
-		b.addCephTarget(site, result.Targets[site])
+		b.addCephTarget(site, result.Targets[site], a.MaxLoss)
 	}
 	return nil
 }
@@ -137,14 +142,14 @@ func cephVolumesOf(batch *fsm.CheckBatch, ceph *cinderconf.Ceph) []cephVolume {
 	return volumes
 }
 
-func (b *backend) addCephTarget(site string, target cephTarget) {
+func (b *backend) addCephTarget(site string, target cephTarget, maxLoss time.Duration) {
 	// This machine may lack a route or a key, so a site that cannot be read is not known to be down.
 	if target.Error != "" {
 		b.unmeasured[site] = target.Error
 		b.unchecked = target.Error
 		return
 	}
-	report := newReplicaReport(b.evidence.Now, target.Replicas)
+	report := newReplicaReport(b.evidence.Now, target.Replicas, maxLoss)
 	b.evidence.Measured = append(b.evidence.Measured, preflight.Measurement{
 		BackendID: site, At: report.At, Reachable: true, Healthy: true, Lag: report.Lag, Replicas: report,
 	})
@@ -160,7 +165,7 @@ func (b *backend) addCephTarget(site string, target cephTarget) {
 	}
 }
 
-func newReplicaReport(at time.Time, replicas []cephReplica) *preflight.ReplicaReport {
+func newReplicaReport(at time.Time, replicas []cephReplica, maxLoss time.Duration) *preflight.ReplicaReport {
 	report := &preflight.ReplicaReport{At: at, Lag: -1, WorstLag: -1}
 	var broken, syncing, replicating []preflight.Replica
 	for _, r := range replicas {
@@ -169,8 +174,12 @@ func newReplicaReport(at time.Time, replicas []cephReplica) *preflight.ReplicaRe
 			broken = append(broken, preflight.Replica{VolumeID: r.ID, Problem: fsm.RecoveryBroken, Error: r.Detail})
 		case r.LagSeconds == nil:
 			syncing = append(syncing, preflight.Replica{VolumeID: r.ID, Problem: fsm.RecoverySyncing, Error: r.Detail})
+		case r.FromJournal && roundLag(*r.LagSeconds) > maxLoss:
+			detail := fmt.Sprintf("the lag is at most %s, and a Ceph journal cannot show whether it is within %s: raise --max-loss",
+				explain.Span(roundLag(*r.LagSeconds)), explain.Span(maxLoss))
+			syncing = append(syncing, preflight.Replica{VolumeID: r.ID, Problem: fsm.RecoverySyncing, Error: detail})
 		default:
-			lag := time.Duration(*r.LagSeconds * float64(time.Second))
+			lag := roundLag(*r.LagSeconds)
 			report.Lag = max(report.Lag, lag)
 			replicating = append(replicating, preflight.Replica{VolumeID: r.ID, RecoveryPoint: at.Add(-lag)})
 		}

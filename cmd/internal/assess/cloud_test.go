@@ -56,6 +56,7 @@ func newCloud() *cloud {
 		Nova:         c,
 		ComputeHosts: map[string][]string{"default": {"east"}, "site-b": {"west"}},
 		Progress:     func(string) {},
+		Warn:         func(string) {},
 	}
 	c.addVolume("root", row{"status": "in-use", "attach_status": "attached"})
 	c.setReplicas(healthy)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
@@ -21,7 +22,8 @@ func (a *assessment) measure(ctx context.Context, b *backend) {
 	var err error
 	switch {
 	case !b.configured:
-		err = fmt.Errorf("cinder.conf does not enable the backend [%s]: run the assessment on a host that serves it", b.section)
+		err = fmt.Errorf("the configuration does not enable the backend [%s]: "+
+			"pass cinder.conf too, or run the assessment on a host that serves it", b.section)
 		b.unchecked = err.Error()
 	case a.Probes[b.section] != nil:
 		a.Progress("Probing " + b.Cinder)
@@ -53,8 +55,18 @@ func (a *assessment) runProbe(ctx context.Context, b *backend) error {
 			continue
 		}
 		b.evidence.Measured = append(b.evidence.Measured, preflight.Measurement{
-			BackendID: target, At: b.evidence.Now, Reachable: true, Healthy: site.Replicating, Lag: site.Lag, Error: site.Message,
+			BackendID: target, At: b.evidence.Now, Reachable: true, Healthy: site.Replicating,
+			Lag: roundLag(site.Lag.Seconds()), Error: site.Message,
 		})
 	}
 	return nil
+}
+
+// roundLag rounds a measurement up to whole seconds, so that all parts of a report show the same number.
+// A negative lag is unknown, and stays so.
+func roundLag(seconds float64) time.Duration {
+	if seconds < 0 {
+		return -1
+	}
+	return time.Duration(math.Ceil(seconds)) * time.Second
 }

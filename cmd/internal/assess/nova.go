@@ -2,8 +2,11 @@ package assess
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/servers"
@@ -16,9 +19,9 @@ type Nova interface {
 	servers.Placer
 }
 
-// listHostNames returns the zones and aggregates that have hosts. It returns nil if Nova does not
+// listHostGroups returns the hosts of each zone and aggregate. It returns nil if Nova does not
 // answer, which the forecast then reports.
-func listHostNames(ctx context.Context, nova Nova) []string {
+func listHostGroups(ctx context.Context, nova Nova) map[string][]string {
 	if nova == nil {
 		return nil
 	}
@@ -30,16 +33,74 @@ func listHostNames(ctx context.Context, nova Nova) []string {
 	if err != nil {
 		return nil
 	}
-	var names []string
+	groups := map[string][]string{}
 	for _, host := range hosts {
-		names = append(names, host.Zone)
+		groups[host.Zone] = append(groups[host.Zone], host.Name)
 	}
 	for _, aggregate := range aggregates {
 		if len(aggregate.Hosts) > 0 {
-			names = append(names, aggregate.Name)
+			groups[aggregate.Name] = append(groups[aggregate.Name], aggregate.Hosts...)
 		}
 	}
-	return names
+	return groups
+}
+
+func (a *assessment) hostGroupNames() []string {
+	return slices.Collect(maps.Keys(a.hostGroups))
+}
+
+// findActiveInstances marks the backends that have an instance at their active site. Without one, the
+// forecast evacuates nothing and checks no capacity, so swapped sites would pass for protected.
+func (a *assessment) findActiveInstances(ctx context.Context) {
+	if a.hostGroups == nil || len(a.ComputeHosts) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime)
+	defer cancel()
+	all, _, err := a.Nova.Servers(ctx, time.Time{})
+	if err != nil {
+		a.Warn(fmt.Sprintf("the instances will be unknown, because Nova did not list them: %v", err))
+		return
+	}
+	for _, s := range all {
+		hasServer := func(group string) bool { return slices.Contains(a.hostGroups[group], s.Host) }
+		for _, id := range s.Volumes {
+			v, _ := a.state.Volume(id)
+			b := a.backends[v.Cluster]
+			if b != nil && slices.ContainsFunc(a.ComputeHosts[b.Site], hasServer) {
+				b.hasActiveInstance = true
+			}
+		}
+	}
+}
+
+// warnAboutInstances lets the user add a missing option before the slow measurements.
+func (a *assessment) warnAboutInstances() {
+	if a.Nova == nil {
+		a.Warn("the instances will be unknown without a login: " + wordings[client.CauseNoNova].remedy)
+	}
+	var missing []string
+	for _, b := range a.backends {
+		for _, site := range b.sites {
+			if b.configured && len(b.sites) > 1 && len(a.ComputeHosts[site]) == 0 {
+				missing = append(missing, site)
+			}
+		}
+	}
+	if len(missing) > 0 {
+		a.Warn("the instances will be unknown without --compute-hosts SITE=NAME for: " + listNames(missing))
+	}
+}
+
+// siteDoubt returns the code of the cause that makes the forecast for a backend unreliable, if any.
+func (a *assessment) siteDoubt(b *backend) string {
+	switch {
+	case a.computeHostsOf(b) == nil:
+		return causeNoSites
+	case !b.hasActiveInstance:
+		return causeActiveSiteEmpty
+	}
+	return ""
 }
 
 // computeHostsOf returns the compute hosts of a backend's sites, or nil unless each site has some.
@@ -76,9 +137,10 @@ func (a *assessment) serverDoubts(s *servers.Server) []client.Cause {
 		if v.KeyID != "" {
 			add(client.Cause{Code: causeKeyUnchecked})
 		}
-		if v.Replicated && a.computeHostsOf(b) == nil {
+		code := a.siteDoubt(b)
+		if v.Replicated && code != "" {
 			for _, target := range b.targets() {
-				add(client.Cause{Code: causeNoSites, Cluster: b.Cluster, Site: target})
+				add(client.Cause{Code: code, Cluster: b.Cluster, Site: target})
 			}
 		}
 	}

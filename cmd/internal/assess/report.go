@@ -3,7 +3,6 @@ package assess
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -20,6 +19,8 @@ type Report struct {
 	DumpedAt       time.Time `json:"dumped_at"`
 	Release        string    `json:"release"` // of OpenStack
 	MaxLossSeconds float64   `json:"max_loss_seconds"`
+
+	ComputeHosts map[string][]string `json:"compute_hosts"` // zones and aggregates by site, as the user gave them
 
 	VolumeCounts client.ProtectionCount `json:"volume_counts"`
 	ServerCounts client.ProtectionCount `json:"server_counts"`
@@ -82,6 +83,7 @@ func (a *assessment) newReport(found *client.Protection) *Report {
 		DumpedAt:       a.plan.At,
 		Release:        a.plan.Release,
 		MaxLossSeconds: a.MaxLoss.Seconds(),
+		ComputeHosts:   a.ComputeHosts,
 		VolumeCounts:   found.VolumeCounts,
 		ServerCounts:   found.ServerCounts,
 		NovaAnswered:   found.NovaAnswered,
@@ -97,7 +99,7 @@ func (a *assessment) newReport(found *client.Protection) *Report {
 	}
 
 	for i := range r.Causes {
-		a.rewordShared(&r.Causes[i])
+		a.rewordShared(&r.Causes[i], r.Volumes)
 	}
 	for i := range r.Volumes {
 		a.reword(&r.Volumes[i].Cause)
@@ -166,7 +168,7 @@ func (l Loss) with(v *client.VolumeProtection, lag time.Duration) Loss {
 	default:
 		l.Recent = l.Recent.with(v)
 		if l.LagSeconds == nil || lag.Seconds() > *l.LagSeconds {
-			l.LagSeconds = new(math.Ceil(lag.Seconds()))
+			l.LagSeconds = new(lag.Seconds())
 		}
 	}
 	return l
@@ -196,7 +198,7 @@ func (a *assessment) newMigration() Migration {
 				Count:    len(b.flaws),
 				Cases:    b.flaws,
 				Examples: b.flaws[:min(len(b.flaws), maxExamples)],
-				Remedy:   "Fix each before the cutover. A volume that Cinder has changed during the assessment needs no fix.",
+				Remedy:   "Fix each before the cutover. If a volume was created, resized or deleted meanwhile, assess again.",
 			})
 		}
 	}

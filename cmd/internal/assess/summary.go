@@ -3,6 +3,8 @@ package assess
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,8 +36,20 @@ func (r *Report) Answers() []Answer {
 
 // Scope says what was assessed.
 func (r *Report) Scope() string {
-	return fmt.Sprintf("Cinder (%s) as of %s UTC, with an RPO target of %s.",
+	scope := fmt.Sprintf("Cinder (%s) as of %s UTC, with an RPO target of %s.",
 		r.Release, r.DumpedAt.UTC().Format(time.DateTime), formatSeconds(r.MaxLossSeconds))
+	if len(r.ComputeHosts) == 0 {
+		return scope
+	}
+	var sites []string
+	for _, site := range slices.Sorted(maps.Keys(r.ComputeHosts)) {
+		text := listNames(r.ComputeHosts[site]) + " at site " + site
+		if slices.ContainsFunc(r.Backends, func(b Backend) bool { return b.Site == site }) {
+			text += " (active)"
+		}
+		sites = append(sites, text)
+	}
+	return scope + " Assumed compute hosts: " + strings.Join(sites, "; ") + "."
 }
 
 func countAnswer(topic string, n client.ProtectionCount) Answer {
@@ -128,7 +142,8 @@ func Affected(c client.SharedCause) string {
 	if c.Cluster != "" {
 		text += " of " + c.Cluster
 	}
-	if c.Remedy == "" && c.Servers > 1 && c.Example != "" { // the forecast's message is about one instance
+	isFromForecast := c.Remedy == "" || c.Code == causeNoRoom // then the message is about one instance
+	if isFromForecast && c.Servers > 1 && c.Example != "" {
 		text += fmt.Sprintf(", such as %.80s", c.Example)
 	}
 	return text

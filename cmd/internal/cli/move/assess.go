@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openrc"
@@ -38,6 +37,7 @@ type assessFlags struct {
 	dump, html, python, cephUser       string
 	maxLoss                            time.Duration
 	computeHosts, cephKeyrings, probes []string
+	configFiles                        []string
 }
 
 func assessCommand(a *term.App) *cobra.Command {
@@ -72,6 +72,7 @@ not protected, else 11 if any is unknown.`,
 	flags.StringVar(&f.html, "html", "", "also write the report as a self-contained page to this `FILE`")
 	flags.DurationVar(&f.maxLoss, "max-loss", preflight.LongLag, "the RPO target")
 	flags.StringArrayVar(&f.computeHosts, "compute-hosts", nil, "a Nova zone or aggregate at a site, as `SITE=NAME`; repeatable")
+	flags.StringArrayVar(&f.configFiles, "config-file", nil, "a `FILE` in place of the arguments, as for Cinder; repeatable")
 	flags.StringVar(&f.cephUser, "ceph-user", "", "read Ceph as this user instead of Cinder's")
 	flags.StringArrayVar(&f.cephKeyrings, "ceph-keyring", nil, "the Ceph keyring for a site, as `SITE=FILE`; repeatable")
 	flags.StringArrayVar(&f.probes, "probe", nil, "a replication probe for an array, as `BACKEND=PROGRAM`; repeatable")
@@ -87,12 +88,17 @@ func (f *assessFlags) assessCloud(ctx context.Context, a *term.App, paths []stri
 		return nil, err
 	}
 	options.Progress = func(step string) { a.Err.Line(step + "...") }
+	options.Warn = func(text string) { a.Err.Line("warning: " + text) }
+	if len(paths) > 0 && len(f.configFiles) > 0 {
+		return nil, term.Usage("the order of the files matters: pass all as arguments, or all with --config-file")
+	}
+	paths = append(paths, f.configFiles...)
 	if len(paths) == 0 && f.dump == "" {
 		paths = []string{defaultCinderConf}
 	}
-	options.Files, _, err = cinderconf.Read(paths)
+	options.Files, err = assess.ReadConfiguration(paths)
 	if err != nil {
-		return nil, fmt.Errorf("%w: name Cinder's configuration files, as a user who may read them", err)
+		return nil, err
 	}
 	if err := connectToNova(ctx, &options); err != nil {
 		return nil, fmt.Errorf("log in to Keystone: %w; to assess only the volumes, unset OS_AUTH_URL and OS_CLOUD", err)
@@ -140,6 +146,7 @@ func (f *assessFlags) options() (assess.Options, error) {
 		forEachPair("--compute-hosts", "SITE=NAME", f.computeHosts, addHosts),
 		forEachPair("--ceph-keyring", "SITE=FILE", f.cephKeyrings, addKeyring),
 		forEachPair("--probe", "BACKEND=PROGRAM", f.probes, addProbe),
+		assess.CheckKeyrings(o.CephKeyrings),
 		checkPagePath(f.html),
 	)
 }

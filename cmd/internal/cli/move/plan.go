@@ -141,13 +141,14 @@ func planContents(p *plan.Plan) string {
 }
 
 func planVerdict(p *plan.Plan) string {
+	const recordsOnly = "Cinder's records can be migrated. The plan has not checked the storage: 'lockstep assess' does so for Ceph. "
 	switch {
 	case p.CanFinish:
-		return "This cloud can be migrated, and this dump can finish the import until it is an hour old."
+		return recordsOnly + "This dump can finish the import until it is an hour old."
 	case p.CanImport && len(p.LastingBlockers()) > 0:
 		return "This dump serves for an early pass. Do not stop Cinder until you have fixed or dropped: " + codesOf(p.LastingBlockers()) + "."
 	case p.CanImport:
-		return "This cloud can be migrated. This dump serves for an early pass, and the finish needs a new one."
+		return recordsOnly + "This dump serves for an early pass, and the finish needs a new one."
 	}
 	return "This cloud cannot be migrated yet."
 }

@@ -24,6 +24,8 @@ try:
     import sqlalchemy
     from oslo_config import cfg
 except ImportError as missing:
+    if "--pipe" in sys.argv:  # lockstep assess has chosen the interpreter
+        sys.exit(f"{sys.executable} lacks {missing.name}: pass --python with the Python that runs Cinder, such as /usr/bin/python3")
     sys.exit(f"read-cinder: {sys.executable} lacks {missing.name}: use the Python that runs Cinder, in its container or virtual environment")
 
 VERSION = 2
