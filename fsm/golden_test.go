@@ -80,6 +80,9 @@ func (l *log) everything(format uint8) {
 	if format > 3 {
 		l.notifies()
 	}
+	if format > 4 {
+		l.fencesByGuards()
+	}
 }
 
 // administers applies the commands about nodes, services and types.

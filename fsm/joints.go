@@ -173,6 +173,7 @@ func (s *State) refuseMoving(cmd Command) error {
 	switch cmd.(type) {
 	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
 		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
+		AddGuard, SetGuardMode, ReadmitGuard, RemoveGuard, ReportGuard,
 		RegisterService, DeleteService, RemoveCluster, ForgetSite, TakeOver, ofService,
 		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents, SetNotifying, StrikeNotices:
 		return nil

@@ -464,6 +464,17 @@ const (
 	VolumeBeingPurged      Reason = "volume_being_purged"
 	RetentionPeriodInvalid Reason = "retention_period_invalid"
 
+	// Guards of compute hosts.
+	GuardNotFound         Reason = "guard_not_found"
+	GuardNotReleased      Reason = "guard_not_released"
+	GuardSiteUnknown      Reason = "guard_site_unknown"
+	TooManyGuards         Reason = "too_many_guards"
+	GuardIsFenced         Reason = "guard_is_fenced"
+	GuardFenceUnconfirmed Reason = "guard_fence_unconfirmed"
+	GuardFenceInUse       Reason = "guard_fence_in_use"
+	HostsUnguarded        Reason = "hosts_unguarded"
+	WriterSinceFence      Reason = "writer_since_fence"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

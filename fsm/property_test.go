@@ -313,6 +313,9 @@ func TestHistoriesReachEverything(t *testing.T) {
 	scheduled := backedUp(t) // a history is too short for a backup to expire, and has no encrypted volumes
 	scheduled.seen = moved.seen
 	scheduled.schedulesBackups()
+	guarded := settled(t) // a history has no compute hosts
+	guarded.seen = moved.seen
+	guarded.fencesByGuards()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}

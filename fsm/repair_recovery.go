@@ -33,6 +33,7 @@ func Recover(from *State, r Recovery, has Directory) (*State, Recovery) {
 	s.voidChecks(Meta{Index: r.Index, At: r.At})    // the storage may have served since
 	s.abandonCopies(Meta{Index: r.Index, At: r.At}) //mutant:recovery-overwrites-again
 	s.outdateRuns(Meta{Index: r.Index, At: r.At})
+	s.outdateGuards(Meta{Index: r.Index, At: r.At})
 	s.suspendExpiry(Meta{Index: r.Index, At: r.At}) //mutant:recovery-purges-an-undeleted-volume
 	if r.Backup {
 		s.dropOutdatedNotices(r.At) //mutant:backup-bills-again

@@ -153,7 +153,7 @@ func (s *State) beginStep(r *Run, st *Step, m Meta) {
 func (s *State) beginFailoverStep(r *Run, st *Step, m Meta) {
 	if st.Retries == 0 {
 		s.markBegun(st, m)
-	} else if st.mayOutlastFence(m) {
+	} else if st.mayOutlastFence(m) || s.hasWriterSinceFence(r.Auto.Policy) {
 		s.returnToPolicy(r)
 		return
 	}

@@ -94,7 +94,7 @@ func (s *State) FenceLapsed(name string, now Time) bool {
 	})
 }
 
-// Fences returns the fence steps of a cluster.
+// Fences returns the fence hooks of a cluster.
 func (s *State) Fences(cluster string) []Step { return s.programs(cluster, StepFence) }
 
 // awaitsRelease reports whether a policy's run is still limited to its fence steps.
@@ -142,7 +142,7 @@ func (c JudgeAuto) renewFenceApproval(s *State, p *AutoPolicy, m Meta) {
 
 // openFenceRun opens the run of the policy's first cluster with the fence, and disarms the policy.
 func (c JudgeAuto) openFenceRun(s *State, p *AutoPolicy, m Meta) error {
-	fences := s.Fences(p.Terms.Clusters[0])
+	fences := s.fenceSteps(p.Terms.Clusters...)
 	if p.Terms.Mode != AutoOn || p.Disarmed || len(fences) == 0 {
 		return overtaken()
 	}

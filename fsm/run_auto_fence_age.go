@@ -28,6 +28,9 @@ func (c JudgeAuto) fenceExpiredAt(s *State, now Time) bool {
 	}
 	p, _ := s.AutoPolicy(c.Name)
 	r, _ := s.Run(p.Run)
+	if c.Stage == AutoFenced && s.hasWriterSinceFence(c.Name) {
+		return true
+	}
 	return c.Stage == AutoFenced && r.anyFence(func(st Step) bool {
 		age := now.Sub(st.BegunAt).Abs()
 		if st.BegunTerm != c.Verdict.Term {
@@ -93,7 +96,7 @@ func (c JudgeAuto) expireFence(s *State, p *AutoPolicy, m Meta) {
 		s.abandonLapsedFence(p, m)
 	case old.awaitsRelease():
 		r := old.edit()
-		r.repeatFence(m)
+		r.repeatFence(s.whyFenceRepeats(&old), m)
 		s.putRun(r, m)
 	default:
 		c.reopenFenceRun(s, p, &old, m)
@@ -117,7 +120,7 @@ func (c JudgeAuto) reopenFenceRun(s *State, p *AutoPolicy, old *Run, m Meta) {
 		r := c.clusterRequest(p, name).unfencedRun(s, cl)
 		r.Auto = &RunAuto{Policy: p.Name, Clusters: old.Auto.Clusters, Checks: old.Auto.Checks}
 		r.Steps = slices.Concat(fences, r.Steps)
-		r.repeatFence(m)
+		r.repeatFence(s.whyFenceRepeats(old), m)
 		s.addRun(r, m)
 		p.Run = r.ID
 		return
@@ -125,15 +128,22 @@ func (c JudgeAuto) reopenFenceRun(s *State, p *AutoPolicy, old *Run, m Meta) {
 	s.abandonLapsedFence(p, m)
 }
 
+func (s *State) whyFenceRepeats(r *Run) *Refusal {
+	if s.hasWriterSinceFence(r.Auto.Policy) {
+		return refuse(ErrConflict, WriterSinceFence)
+	}
+	return refuse(ErrConflict, FenceRepeated, int(autoFenceLasts.Minutes()))
+}
+
 // repeatFence makes all fence hooks run again, once an evaluation has confirmed the outage.
-func (r *Run) repeatFence(m Meta) {
+func (r *Run) repeatFence(why *Refusal, m Meta) {
 	r.Fenced = nil
 	for i := range r.Steps {
 		if st := &r.Steps[i]; st.Kind == StepFence {
 			r.restartStep(st, m)
 			st.Retries++
 			st.SkippedBy = ""
-			st.Fault = refuse(ErrConflict, FenceRepeated, int(autoFenceLasts.Minutes()))
+			st.Fault = why
 		}
 	}
 }

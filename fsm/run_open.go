@@ -24,6 +24,9 @@ func (s *State) PlannedSteps(c RequestFailover) []Step {
 		if c.idle(s, cl) || kind == StepFence && c.targetSite(s) == cl.ActiveBackendID { // it would fence the target
 			return nil
 		}
+		if kind == StepFence {
+			return s.fenceSteps(cl.Name)
+		}
 		return s.programs(cl.Name, kind)
 	}
 	failover := []Step{builtIn(StepFailover)}

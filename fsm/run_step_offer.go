@@ -28,6 +28,9 @@ func (o Offer) Equal(other Offer) bool {
 
 // Runs reports whether a member with this offer can run a step.
 func (o Offer) Runs(st *Step) bool {
+	if st.isGuardFence() {
+		return true
+	}
 	if st.Kind.needsNova() {
 		return o.Nova
 	}

@@ -51,6 +51,7 @@ type State struct {
 	purgedKeyTable
 	migrationTable
 	autoTable
+	guardTable
 	retentionTable
 	operationTable
 	outboxTable
@@ -101,6 +102,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.moveTable, stays},
 		{&s.runTable, stays},
 		{&s.autoTable, stays},
+		{&s.guardTable, stays},
 		{&s.retentionTable, stays},
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},

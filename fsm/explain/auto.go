@@ -56,6 +56,7 @@ var (
 		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep servers list {cluster} {target}`",
 		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `steps` in the configuration of its nodes",
 		preflight.FenceMissing:       "no live member of {first} at {target} can run the fence hook {who}: install it there",
+		preflight.Unguarded:          "{cluster} has no fence hook, and {error}",
 		preflight.FenceFailed:        "the fence has failed, so nothing was promoted: see `lockstep run show {who}`",
 		preflight.SiteBack:           "the site of {cluster} answers again, and nothing was promoted: run `lockstep run cancel {who}`, power on the fenced hosts, and run `lockstep auto arm {policy}`",
 		preflight.NoThirdSite:        "the voters run at fewer than three sites: add a witness at a third one, and set `site` on every node",
@@ -77,6 +78,9 @@ var (
 func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 	if r.Check == "servers" && !p.Terms.Servers {
 		return "the policy recovers no instances"
+	}
+	if r.Fault == "" && r.Who == fsm.GuardFence {
+		return "every host with a replicated volume has an enforcing guard"
 	}
 	cause := ""
 	if r.Err != nil {

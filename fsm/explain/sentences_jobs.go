@@ -14,6 +14,17 @@ func withJobs(all map[fsm.Reason]string) map[fsm.Reason]string {
 
 //nolint:gochecknoglobals // as sentences
 var jobSentences = map[fsm.Reason]string{
+	// Guards of compute hosts.
+	fsm.GuardNotFound:         "compute host {value} has no guard. List the guards with: lockstep guard list",
+	fsm.GuardNotReleased:      "guard {value} has not confirmed a release, so it may pause its guests. Release it first, or if the host is gone, run: lockstep guard remove {value} --force",
+	fsm.GuardSiteUnknown:      "no node has the site {value}: give the `site` setting of the nodes beside this host",
+	fsm.TooManyGuards:         "site {value} already has {1} guards: remove those of retired hosts",
+	fsm.GuardIsFenced:         "compute host {value} is fenced. Once its instances are recovered, run: lockstep guard readmit {value}",
+	fsm.GuardFenceUnconfirmed: "guard {value} has not confirmed that its guests are destroyed: start the host and its guard, and try again",
+	fsm.GuardFenceInUse:       "run {1} relies on the fence of compute host {value}: finish or cancel that run first",
+	fsm.HostsUnguarded:        "no guard would stop the writes of {1}. See why with: lockstep guard list",
+	fsm.WriterSinceFence:      "another compute host has attached a replicated volume since the fence, so the fence is repeated",
+
 	// Retention of deleted volumes.
 	fsm.VolumeNotRetained:      "volume {value} is not among the deleted volumes that are retained. List them with: lockstep volume deleted list",
 	fsm.VolumeBeingPurged:      "volume {value} is being purged, and cannot be restored. Other volumes of its group can be restored once it is gone",

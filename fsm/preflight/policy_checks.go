@@ -180,9 +180,17 @@ func (c *policyCluster) checkComputeHosts() CheckResult {
 	return CheckResult{}
 }
 
-// checkFenceHooks passes if the cluster has fence hooks, and a surviving member can run each.
+// checkFenceHooks passes if guards cover all clusters, or else if the cluster has fence hooks, and a
+// surviving member can run each.
 func (c *policyCluster) checkFenceHooks() CheckResult {
+	guards := c.state.GuardCoverage(c.policy.Terms.Clusters, c.cluster.ActiveBackendID)
+	if guards.Complete() {
+		return CheckResult{Who: fsm.GuardFence}
+	}
 	hooks := c.state.Fences(c.cluster.Name)
+	if err := guards.Err(); err != nil && len(hooks) == 0 {
+		return CheckResult{Fault: Unguarded, Err: err}
+	}
 	if len(hooks) == 0 { //mutant:armed-without-a-fence
 		return CheckResult{Fault: NoFence}
 	}

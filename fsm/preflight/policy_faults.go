@@ -35,6 +35,7 @@ const (
 	NoHosts            Fault = "no_hosts"
 	NoFence            Fault = "no_fence"
 	FenceMissing       Fault = "fence_missing" // no surviving member can run a fence hook
+	Unguarded          Fault = "unguarded"     // there is no fence hook, and guards would miss a host
 	FenceFailed        Fault = "fence_failed"
 	SiteBack           Fault = "site_back" // the site responds again after an unsuccessful fence
 	NoThirdSite        Fault = "no_third_site"

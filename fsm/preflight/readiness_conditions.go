@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -164,6 +165,21 @@ var readinessConditions = []ReadinessCondition{
 		planCheck:  "replicas",
 	},
 
+	// A policy may have a fence hook instead, so its check "fence" decides.
+	{
+		Code:   "unguarded_hosts",
+		find:   subject.findUnguardedHosts,
+		Forced: Warns,
+	},
+
+	// The volumes can move, but these hosts would start none of their instances.
+	{
+		Code:    "fenced_hosts",
+		find:    when(subject.hasFencedTargetHost, "compute hosts at the target are fenced: run lockstep guard readmit --all"),
+		Forced:  Warns,
+		Planned: Warns,
+	},
+
 	// The failover works now, and would not after the loss of the whole site.
 	{
 		Code:       "no_surviving_member",
@@ -211,6 +227,24 @@ func (s subject) findWrongStorage() error {
 		return refusal
 	}
 	return nil
+}
+
+// findUnguardedHosts holds only in a deployment with guards. The failover of a group runs no fence.
+func (s subject) findUnguardedHosts() error {
+	if s.Group != "" {
+		return nil
+	}
+	return s.state.GuardCoverage([]string{s.Cluster}, s.cluster().ActiveBackendID).Err()
+}
+
+func (s subject) hasFencedTargetHost() bool {
+	var fencedSites []string
+	for g := range s.state.Guards() {
+		if g.Mode == fsm.GuardFenced {
+			fencedSites = append(fencedSites, g.Site)
+		}
+	}
+	return len(fencedSites) > 0 && slices.Contains(fencedSites, s.state.PhysicalSite(s.Cluster, s.To))
 }
 
 func (s subject) lacksLiveExecutor() bool {

@@ -1,0 +1,138 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// GuardGap says why revoking a lease would not stop a host's writes.
+type GuardGap string
+
+// Values of GuardGap. The API shows them.
+const (
+	GapNoGuard      GuardGap = "no-guard"
+	GapOtherSite    GuardGap = "other-site" // a fence must not stop the hosts that take over
+	GapNotEnforcing GuardGap = "not-enforcing"
+	GapExemptVolume GuardGap = "exempt-volume" // the guard does not know yet that a volume is replicated
+)
+
+// maxNamedHosts bounds the hosts in a refusal.
+const maxNamedHosts = 8
+
+// WriterHost is a host that has a replicated volume attached.
+type WriterHost struct {
+	Host string   // "attachment ID" for an attachment that names no host
+	Gap  GuardGap // empty if its guard would stop it
+}
+
+// GuardCoverage says whether guards can fence the storage of some clusters at one site.
+type GuardCoverage struct {
+	Writers []WriterHost // sorted; nil if the deployment has no guards
+
+	hasEnforcingGuard bool // at the site
+}
+
+// GuardCoverage returns the coverage of the storage with a backend ID. It looks at every attachment if
+// the deployment has guards, but only at a few volumes for each host.
+func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage {
+	var coverage GuardCoverage
+	if s.hostGuards.Len() == 0 {
+		return coverage
+	}
+	site := ""
+	for _, cluster := range clusters {
+		site = cmp.Or(site, s.PhysicalSite(cluster, backendID))
+	}
+	for g := range s.Guards() {
+		coverage.hasEnforcingGuard = coverage.hasEnforcingGuard || (g.Site == site && g.Enforcing)
+	}
+	failsOver := func(id string) bool {
+		v, _ := s.stored(id)
+		return v.Replicated && slices.Contains(clusters, v.clusterName())
+	}
+
+	seen := map[string]bool{}
+	for a := range values(s.attachments) {
+		connectedHere := a.Status != AttachReserved && (a.Site == backendID || a.Site == "")
+		if !connectedHere || seen[a.HostName] || !failsOver(a.VolumeID) {
+			continue
+		}
+		seen[a.HostName] = true
+		coverage.Writers = append(coverage.Writers, WriterHost{
+			Host: cmp.Or(a.HostName, "attachment "+a.ID),
+			Gap:  s.guardGap(a.HostName, site, failsOver),
+		})
+	}
+	slices.SortFunc(coverage.Writers, func(a, b WriterHost) int { return strings.Compare(a.Host, b.Host) })
+	return coverage
+}
+
+func (s *State) guardGap(host, site string, failsOver func(volumeID string) bool) GuardGap {
+	g, known := s.Guard(host)
+	switch {
+	case !known:
+		return GapNoGuard
+	case g.Site != site: //mutant:guards-fence-the-target
+		return GapOtherSite
+	case !g.Enforcing:
+		return GapNotEnforcing
+	case slices.ContainsFunc(g.Exempt, failsOver), slices.ContainsFunc(g.FormerExempt, failsOver):
+		return GapExemptVolume
+	}
+	return ""
+}
+
+// Complete reports whether a failover uses the built-in fence.
+func (c GuardCoverage) Complete() bool { return c.hasEnforcingGuard && c.Err() == nil }
+
+// Err names the writers that no guard would stop, or is nil.
+func (c GuardCoverage) Err() error {
+	var hosts []string
+	for _, w := range c.Writers {
+		if w.Gap != "" {
+			hosts = append(hosts, w.Host)
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	if len(hosts) > maxNamedHosts {
+		hosts = append(hosts[:maxNamedHosts], "...")
+	}
+	return refuse(ErrConflict, HostsUnguarded, strings.Join(hosts, ", "))
+}
+
+// AllStopped reports whether every writer is among some stopped hosts.
+func (c GuardCoverage) AllStopped(stopped []string) bool {
+	return !slices.ContainsFunc(c.Writers, func(w WriterHost) bool { return !slices.Contains(stopped, w.Host) })
+}
+
+// ExemptVolumes returns, by host, the attached volumes for which a guard need not stop a guest. An
+// unreplicated volume at another site is not among them, because a run may evacuate its instance.
+func (s *State) ExemptVolumes() map[string][]string {
+	type placement struct{ cluster, backendID, hostSite string }
+	staysWithHost := map[placement]bool{}
+	exempt := map[string][]string{}
+	for a := range values(s.attachments) {
+		g, guarded := s.hostGuards.Get(a.HostName)
+		if !guarded || len(exempt[g.Host]) >= maxExemptVolumes {
+			continue
+		}
+		v, exists := s.stored(a.VolumeID)
+		if !exists || v.Replicated {
+			continue
+		}
+		at := placement{v.clusterName(), a.Site, g.Site}
+		if _, decided := staysWithHost[at]; !decided {
+			staysWithHost[at] = len(s.Targets(at.cluster)) == 0 || s.PhysicalSite(at.cluster, at.backendID) == g.Site
+		}
+		if staysWithHost[at] {
+			exempt[g.Host] = append(exempt[g.Host], v.ID)
+		}
+	}
+	for g := range s.Guards() {
+		slices.Sort(exempt[g.Host])
+	}
+	return exempt
+}

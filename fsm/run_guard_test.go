@@ -1,0 +1,166 @@
+package fsm_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// guardedSite returns a log in which the host c1 has a replicated volume and an enforcing guard.
+func guardedSite(t *testing.T) *log {
+	t.Helper()
+	l := settled(t)
+	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node1", Site: "site-b"}}, fsm.RegisterNode{Node: fsm.Node{ID: "node2", Site: "default"}})
+	l.addsWriter("c1")
+	l.enforcesGuard("c1", "default")
+	return l
+}
+
+func (l *log) attachesAt(host, volume string) {
+	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: volume, VolumeID: volume, HostName: host, Status: fsm.AttachAttached}})
+}
+
+func (l *log) addsWriter(host string) {
+	l.volume("on-"+host, true)
+	l.attachesAt(host, "on-"+host)
+}
+
+func (l *log) enforcesGuard(host, site string) {
+	l.do(fsm.AddGuard{Host: host, Site: site, TokenHash: "hash"}, fsm.SetGuardMode{Host: host, Enforce: true})
+	l.do(l.guardReport(host))
+}
+
+func (l *log) guardReport(host string) fsm.ReportGuard {
+	g, _ := l.s.Guard(host)
+	return fsm.ReportGuard{Host: host, Version: g.Version, Enforcing: true, Exempt: l.s.ExemptVolumes()[host]}
+}
+
+func (l *log) writersAre(want string) {
+	l.tb.Helper()
+	equal(l.tb, "writers", fmt.Sprint(l.s.GuardCoverage([]string{dev}, "default").Writers), want)
+}
+
+// fencesByGuards applies every command of guards, in a cluster of its own.
+func (l *log) fencesByGuards() {
+	const member = "node9@guarded"
+	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node9", Site: "default"}}, fsm.RegisterNode{Node: fsm.Node{ID: "node8", Site: "far"}},
+		fsm.RegisterService{Host: member, Node: "node9", Targets: []string{"far"}},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: "guarded", Size: 1, Host: member, Replicated: true}})
+	l.finishOps(member)
+	l.attachesAt("c1", "guarded")
+	l.enforcesGuard("c1", "default")
+	l.enforcesGuard("c2", "default")
+
+	task := fsm.StepTask{Run: "guarded", Step: 1, Kind: fsm.StepFence, Name: fsm.GuardFence}
+	l.do(fsm.RequestFailover{ID: task.Run, Cluster: member, Mode: fsm.Forced},
+		fsm.AssignStep{Task: task, State: fsm.StepDue, Term: l.term, To: member})
+	task = l.s.StepsOf(member)[0].Task
+	l.do(fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task})
+	l.do(l.guardReport("c1"), fsm.ReadmitGuard{Host: "c1"}, fsm.RemoveGuard{Host: "c2", Force: true})
+}
+
+// fencingPolicy returns a log whose policy has begun the built-in fence.
+func fencingPolicy(t *testing.T) (*unattended, fsm.StepTask) {
+	t.Helper()
+	l := &unattended{log: guardedSite(t)}
+	l.do(fsm.SetAuto{Name: "p", Terms: fsm.AutoTerms{Clusters: []string{dev}, Target: "site-b", Mode: fsm.AutoOn, After: time.Minute}})
+	l.confirmOutage()
+	return l, l.claimStep(fsm.GuardFence)
+}
+
+func TestG24_TheFenceCountsOnlyIfEveryWriterIsGuarded(t *testing.T) {
+	t.Parallel()
+	l, task := fencingPolicy(t)
+	forced := fsm.RequestFailover{ID: "f", Cluster: dev, Target: "site-b", Mode: fsm.Forced}
+	equal(t, "the fence of a manual failover", l.s.PlannedSteps(forced)[1].Name, fsm.GuardFence)
+
+	for _, host := range []string{"c2", "c3", "c4"} {
+		l.addsWriter(host)
+	}
+	l.enforcesGuard("c3", "site-b")
+	l.do(fsm.AddGuard{Host: "c4", Site: "default"})
+	l.do(l.guardReport("c4"))
+	l.restart()
+	l.writersAre("[{c1 } {c2 no-guard} {c3 other-site} {c4 not-enforcing}]")
+	l.refused(fsm.RevokeGuards{Task: task}, fsm.ErrConflict)
+	equal(t, "the steps of a manual failover", len(l.s.PlannedSteps(forced)), 0)
+}
+
+func TestG24_AReleasedGuardCountsOnlyAfterANewConfirmation(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	late := l.guardReport("c1")
+	equal(t, "a repeated report is written", late.Changes(l.s), false)
+	l.do(fsm.SetGuardMode{Host: "c1"})
+	l.refused(fsm.RemoveGuard{Host: "c1"}, fsm.ErrConflict)
+	l.refused(fsm.AddGuard{Host: "c1", Site: "default", TokenHash: "other"}, fsm.ErrConflict)
+	l.do(fsm.SetGuardMode{Host: "c1", Enforce: true})
+	l.refused(late, fsm.ErrStale)
+	l.writersAre("[{c1 not-enforcing}]")
+	l.do(l.guardReport("c1"))
+	l.writersAre("[{c1 }]")
+}
+
+func TestG24_AnExemptionLastsUntilTheGuardConfirmsItsEnd(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	l.volume("plain", false)
+	l.attachesAt("c1", "plain")
+	l.do(l.guardReport("c1"))
+	l.writersAre("[{c1 }]")
+	l.do(fsm.CorrectReplication{ID: "plain", Replicated: true})
+	for range 2 { // one report gives the new order, and the next confirms it
+		l.writersAre("[{c1 exempt-volume}]")
+		l.do(l.guardReport("c1"))
+	}
+	l.writersAre("[{c1 }]")
+}
+
+func TestG24_AHostStaysFencedUntilItsGuestsAndTheRunHaveEnded(t *testing.T) {
+	t.Parallel()
+	l, task := fencingPolicy(t)
+	readmit := fsm.ReadmitGuard{Host: "c1"}
+	l.do(fsm.RevokeGuards{Task: task})
+	l.refused(fsm.SetGuardMode{Host: "c1"}, fsm.ErrConflict)
+	equal(t, "the refusal", l.refusal(readmit, fsm.ErrConflict).Reason, fsm.GuardFenceUnconfirmed)
+	l.do(l.guardReport("c1"))
+	l.refused(readmit, fsm.ErrConflict)
+	l.refused(fsm.RemoveGuard{Host: "c1", Force: true}, fsm.ErrConflict)
+
+	l.do(fsm.CancelRun{ID: task.Run})
+	l.refused(fsm.RevokeGuards{Task: task}, fsm.ErrStale)
+	l.do(fsm.EndStep{Task: task, Interrupted: true}, readmit)
+}
+
+func TestG24_APolicyRepeatsItsFenceForANewWriter(t *testing.T) {
+	t.Parallel()
+	l, task := fencingPolicy(t)
+	l.do(fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task, Fenced: []string{"c1"}})
+	l.addsWriter("c2")
+	l.confirmOutage()
+	equal(t, "the stage", l.s.AutoStage("p"), fsm.AutoFencing)
+	equal(t, "the failover", l.lastRun().Failover, "")
+}
+
+func TestG24_ARetriedPromotionWaitsForTheFenceOfANewWriter(t *testing.T) {
+	t.Parallel()
+	l, task := fencingPolicy(t)
+	l.volume("late", true)
+	l.do(fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task, Fenced: []string{"c1"}})
+	l.confirmOutage()
+	l.attachesAt("c2", "late")
+	l.failPromotion()
+	l.waitSeconds(60)
+	equal(t, "the policy decides again", l.s.HeldByPolicy(dev), true)
+}
+
+func TestG24_NoGuardCountsAfterAQuorumRecovery(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	recovered, _ := fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index + 1}, fsm.Directory{})
+	if g, _ := recovered.Guard("c1"); g.Enforcing || g.Confirmed || !g.Hold {
+		t.Errorf("the guard is %+v", g)
+	}
+}
