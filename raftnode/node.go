@@ -55,6 +55,8 @@ type Node struct {
 	stragglers   stragglers
 	reconfigured atomic.Int64 // when the voters may last have changed, on cfg.Clock
 
+	logged atomic.Pointer[loggedState] // the last result of stateOfWholeLog
+
 	mu           sync.Mutex
 	leadership   *leadership // nil unless this node leads
 	leases       []*Lease    // those of this node's services

@@ -78,17 +78,23 @@ func (r *Replica) apply(entry *raft.Log) error {
 		r.logger.Error("committed entry unreadable, start a newer release", "index", entry.Index, "error", err)
 		panic(fmt.Sprintf("raftnode: entry %d: %v", entry.Index, err))
 	}
+	meta = completeMeta(meta, entry)
+	r.wakeFor(cmd)
+	if id, ok := r.state.Expiring(cmd); ok {
+		return r.applyRequest(meta, cmd, id)
+	}
+	return r.state.Apply(meta, cmd)
+}
+
+// completeMeta adds what Raft knows about an entry.
+func completeMeta(meta fsm.Meta, entry *raft.Log) fsm.Meta {
 	meta.Index, meta.Term = entry.Index, entry.Term
 	if !entry.AppendedAt.IsZero() {
 		// Use the leader's clock, which also decides about deadlines, and not that of the
 		// node that received the request.
 		meta.At = fsm.TimeOf(entry.AppendedAt)
 	}
-	r.wakeFor(cmd)
-	if id, ok := r.state.Expiring(cmd); ok {
-		return r.applyRequest(meta, cmd, id)
-	}
-	return r.state.Apply(meta, cmd)
+	return meta
 }
 
 // Snapshot implements [raft.FSM]. Raft applies nothing while it runs, so it only clones
