@@ -34,6 +34,9 @@ const (
 // answerPeer answers a request from another node of the deployment. It returns a refusal
 // with its code, so that the caller can restore the same error.
 func (s *Server) answerPeer(x *web.Exchange) error {
+	if x.Param("method") == guardMethod && s.cfg.AnswerGuard != nil {
+		return s.answerGuard(x)
+	}
 	from, err := s.peerOf(x.Request)
 	if err != nil {
 		s.log.Debug("rejected request from non-member", "peer", x.Request.RemoteAddr, "error", err)

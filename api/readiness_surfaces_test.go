@@ -301,7 +301,9 @@ func (d *deployment) checkPlanAndRequest(mode fsm.Mode, want preflight.Effect) {
 		Cluster: apitest.ClusterAA, BackendID: "site-b", Mode: string(mode),
 	})
 	d.must(err)
-	objects := slices.ContainsFunc(plan.Checks, func(c client.Check) bool { return c.Result != "ok" && c.Message != "" })
+	objects := slices.ContainsFunc(plan.Checks, func(c client.Check) bool {
+		return c.Result != "ok" && c.Message != "" && c.Name != "attachments" // which is no readiness condition
+	})
 	if plan.Possible != (want < preflight.Refuses) || objects != (want >= preflight.Warns) {
 		d.Errorf("%s plan: got %+v", mode, plan)
 	}

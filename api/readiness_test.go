@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -93,12 +94,40 @@ var readinessScenarios = map[string]readinessScenario{
 			d.do(fsm.RegisterNode{Node: fsm.Node{ID: svc.Node, Site: fsm.DefaultBackendID}})
 		}
 	}},
+	"unguarded_hosts": {arrange: func(d *deployment) {
+		d.do(fsm.RegisterNode{Node: fsm.Node{ID: "witness", Site: "site-c"}}, fsm.AddGuard{Host: "c1", Site: "site-c"},
+			fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "v1", HostName: "c2", Status: fsm.AttachAttached}})
+	}},
+	"fenced_hosts": {arrange: (*deployment).fenceHostAtTarget},
 	"not_measured": {arrange: func(d *deployment) { d.target.Recalled = true }},
 	"broken_replicas": {arrange: func(d *deployment) {
 		d.target.Replicas = &preflight.ReplicaReport{
 			Replicating: 1, Broken: 1, Worst: []preflight.Replica{{VolumeID: "v1", Problem: fsm.RecoveryBroken}},
 		}
 	}},
+}
+
+// fenceHostAtTarget lets another cluster leave site-b, with the built-in fence.
+func (d *deployment) fenceHostAtTarget() {
+	const member = "vol9@other"
+	d.do(fsm.RegisterNode{Node: fsm.Node{ID: "vol9", Site: "site-b"}}, fsm.RegisterNode{Node: fsm.Node{ID: "far", Site: "far"}},
+		fsm.RegisterService{Host: member, Node: "vol9", Targets: []string{"far"}},
+		fsm.SetAuto{Name: "other", Terms: fsm.AutoTerms{
+			Clusters: []string{member}, Target: "far", Mode: fsm.AutoOff, After: time.Minute, Site: "site-b", SiteBackendID: "default",
+		}},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: "other", Size: 1, Host: member, Replicated: true}})
+	d.do(fsm.EndOperation{Operation: d.node.Known().Index(), Host: member, Epoch: 1},
+		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "other", HostName: "c1", Status: fsm.AttachAttached}},
+		fsm.AddGuard{Host: "c1", Site: "site-b"}, fsm.SetGuardMode{Host: "c1", Enforce: true})
+
+	task := fsm.StepTask{Run: "7f1d0b52-3c1e-4f0a-9d57-0a4c8e2b7a11", Step: 1, Kind: fsm.StepFence, Name: fsm.GuardFence}
+	d.do(fsm.ReportGuard{Host: "c1", Version: d.node.Known().Index(), Enforcing: true},
+		fsm.RequestFailover{ID: task.Run, Cluster: member, Mode: fsm.Forced},
+		fsm.AssignStep{Task: task, State: fsm.StepDue, Term: 1, To: member})
+	task = d.node.Known().StepsOf(member)[0].Task
+	d.do(fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task},
+		fsm.AbortFailover{ID: task.Run},
+		fsm.DeleteAttachments{VolumeID: "other"}, fsm.CorrectReplication{ID: "other"})
 }
 
 func TestEveryReadinessConditionReachesEverySurface(t *testing.T) {

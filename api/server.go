@@ -178,6 +178,10 @@ type Config struct {
 	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
 	RenewCertificate func(certificate []byte) error
 
+	// AnswerGuard answers the lease request of a compute host's guard, or returns [ErrUnknownGuard].
+	// If nil, guards are refused.
+	AnswerGuard func(request []byte) ([]byte, error)
+
 	// Keys returns the ids of the node's keys for the secrets of drivers. Nil means none.
 	Keys func() []string
 
@@ -228,6 +232,8 @@ type Server struct {
 	// asked counts the bytes of requests from nodes. Its own budget keeps users from
 	// delaying a lease renewal.
 	asked *web.Shares
+	// guardBodies does the same for the guards of compute hosts.
+	guardBodies *web.Shares
 
 	described func() (description, error) // built on first use
 }
@@ -246,6 +252,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	cfg.setDefaults()
 	s := &Server{cfg: cfg, node: cfg.Node, log: cfg.Logger.Named("api"), asked: web.BodyShares("questions of nodes"), decisions: web.NewDecisions()}
+	s.guardBodies = web.BodyShares("requests of guards")
 	var err error
 	if s.metrics, err = newMetrics(cfg.Metrics); err != nil {
 		return nil, fmt.Errorf("api: register metrics: %w", err)

@@ -107,6 +107,11 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.Offer(t)
 	case "mark": // the backup store belongs to another deployment, and fails
 		n.Do(t, fsm.ReportBackupStore{Host: "vol2@aa", Store: "backups", Marker: fsm.StoreMarker{Origin: 7}, Error: "no answer"})
+	case "site":
+		n.Do(t, fsm.RegisterNode{Node: fsm.Node{ID: "berlin1", Site: "berlin"}})
+	case "obey": // a guard confirms its order
+		g, _ := n.Known().Guard("c1")
+		n.Do(t, fsm.ReportGuard{Host: g.Host, Version: g.Version})
 	case "drillable":
 		n.Drillable(t)
 	case "test": // the drill gets to its clean-up

@@ -27,6 +27,7 @@ func defaults() map[string][]string {
 func administration() []string {
 	return []string{
 		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:auto:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
+		"lockstep:guards:register",
 		"lockstep:backup_stores:manage",
 		"lockstep:backups:schedule", "lockstep:volumes:set_key",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
@@ -48,6 +49,7 @@ func operation() []string {
 	return []string{
 		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update", "lockstep:drills:create", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
 		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue", "lockstep:jobs:get", "lockstep:jobs:update", "lockstep:auto:arm",
+		"lockstep:guards:set",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
 		"lockstep:deleted_volumes:get", "lockstep:deleted_volumes:restore", "lockstep:deleted_volumes:purge", "lockstep:retention:set",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
@@ -72,6 +74,7 @@ func operation() []string {
 func observation() []string {
 	return []string{
 		"lockstep:status", "lockstep:metrics", "lockstep:events", "lockstep:failovers:get", "lockstep:runs:get", "lockstep:servers:get", "lockstep:clusters:get", "lockstep:peers:get", "lockstep:autopilot:get", "lockstep:attachments:get", "lockstep:upgrade:get",
+		"lockstep:guards:get",
 		"volume_extension:services:index", "clusters:get_all", "clusters:get",
 		"scheduler_extension:scheduler_stats:get_pools", "volume_extension:capabilities",
 		"volume_extension:quotas:show", "volume_extension:quota_classes:get", "volume_extension:hosts",

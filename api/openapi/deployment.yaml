@@ -216,7 +216,7 @@ paths:
   /internal/v1/{method}:
     post:
       summary: Serve another node
-      description: For the nodes of the deployment only. A node authenticates with its certificate. Without TLS, the header X-Lockstep-Node names it.
+      description: For the nodes of the deployment only. A node authenticates with its certificate. Without TLS, the header X-Lockstep-Node names it. The method guard serves the guards of compute hosts, which authenticate with their tokens.
       requestBody: {required: true, content: {application/octet-stream: {}}}
       responses:
         "200": {description: The answer., content: {application/octet-stream: {}}}

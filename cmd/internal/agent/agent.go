@@ -68,6 +68,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
 	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
+	node.guards = newGuardVoter(cfg.Node, process, logger)
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
@@ -119,6 +120,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
+	parts.add("guards", node.guards.Run)
 	parts.add("schedules", (&schedules.Runner{Log: node.Process, Logger: logger.Named("schedules")}).Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
@@ -233,6 +235,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Lags: ask.Lags, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
 		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
+		AnswerGuard:   node.guards.Answer,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -20,6 +21,7 @@ type apiNode struct {
 	peers   *api.PeerClient
 	members *members.Members
 	upkeep  *members.Upkeep
+	guards  *guard.Voter
 }
 
 // Answer implements [api.PeerPort].

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -25,8 +26,9 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 		host := backend.Host(cfg.Node)
 		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied, Compute: compute}
 		offers := programs.Offers(logger.With("service", host))
+		fence := guard.Fence{Log: node, Hook: programs.Run, Logger: logger.With("service", host)}
 		member := &steps.Member{
-			Host: host, Log: node, Lease: held[backend.Name], Program: programs.Run, Logger: logger.With("service", host),
+			Host: host, Log: node, Lease: held[backend.Name], Program: fence.Run, Logger: logger.With("service", host),
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
 		}
 		twins, _ := compute.(drills.Nova)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/failover"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/guards"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/local"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/move"
@@ -70,7 +71,7 @@ id to its first 8 characters, or to 4 if the command only reads.`,
 		&cobra.Group{ID: term.GroupRun, Title: "Run nodes:"},
 		&cobra.Group{ID: term.GroupMove, Title: "Migrate from Cinder:"},
 	)
-	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a))...)
+	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), guards.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a))...)
 	root.AddCommand(term.ExitCodesTopic())
 	root.AddCommand(formerCommands(a)...)
 	shortenHelp(a, root)

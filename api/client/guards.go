@@ -1,0 +1,74 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+)
+
+// Guard is the self-fencing guard of a compute host.
+type Guard struct {
+	Host      string `json:"host"`
+	Site      string `json:"site"`
+	Mode      string `json:"mode"`      // observe, enforce or fenced
+	Confirmed bool   `json:"confirmed"` // the guard has carried out its latest order
+	Enforcing bool   `json:"enforcing"` // the built-in fence can rely on it
+	Problem   string `json:"problem,omitempty"`
+}
+
+// UnguardedHost is a host with a replicated volume that the built-in fence would not stop.
+type UnguardedHost struct {
+	Cluster string `json:"cluster"`
+	Host    string `json:"host"`
+	Reason  string `json:"reason"` // no-guard, other-site, not-enforcing or exempt-volume
+}
+
+// Guards lists the guards, and what they cover. Without guards, all lists are empty.
+type Guards struct {
+	Guards    []Guard         `json:"guards"`
+	Covered   []string        `json:"covered_clusters"` // their forced failovers use the built-in fence
+	Unguarded []UnguardedHost `json:"unguarded_hosts"`
+}
+
+// GuardRegistration describes a new guard.
+type GuardRegistration struct {
+	Site      string `json:"site"`
+	TokenHash string `json:"token_sha256"` // in hex
+}
+
+func guardPath(host string) string { return "/v1/guards/" + url.PathEscape(host) }
+
+// Guards returns all guards.
+func (c *Client) Guards(ctx context.Context) (Guards, error) {
+	return ask[Guards](ctx, c, request{method: http.MethodGet, path: "/v1/guards"})
+}
+
+// AddGuard registers the guard of a host. Repeating it changes nothing.
+func (c *Client) AddGuard(ctx context.Context, host string, as GuardRegistration) error {
+	return c.do(ctx, request{method: http.MethodPut, path: guardPath(host), body: as}, nil)
+}
+
+// EnforceGuard orders a guard to pause guests when its lease expires.
+func (c *Client) EnforceGuard(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/enforce"}, nil)
+}
+
+// ReleaseGuard orders a guard to only observe. It may enforce until it is [Guard.Confirmed].
+func (c *Client) ReleaseGuard(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/release"}, nil)
+}
+
+// ReadmitGuard lets a fenced host run guests again.
+func (c *Client) ReadmitGuard(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/readmit"}, nil)
+}
+
+// RemoveGuard removes a guard that has confirmed its release.
+func (c *Client) RemoveGuard(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: guardPath(host)}, nil)
+}
+
+// ForgetGuard removes the guard of a host that is gone. A guard that still enforces pauses its guests.
+func (c *Client) ForgetGuard(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/forget"}, nil)
+}

@@ -1,0 +1,74 @@
+package v1
+
+import (
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func (h *Handlers) guardRoutes() []web.Route {
+	const one = "/v1/guards/:host"
+	register := web.Needs("lockstep:guards:register")
+	set := web.Needs("lockstep:guards:set")
+	change := func(method, path string, access web.Access, command func(host string) fsm.Command) web.Route {
+		handle := func(x *web.Exchange) error { return commitOnGuard(x, command(x.Param("host"))) }
+		return web.Route{Method: method, Path: path, Access: access, Done: http.StatusNoContent, Handle: handle}
+	}
+	return []web.Route{
+		{Method: http.MethodGet, Path: "/v1/guards", Access: web.Needs("lockstep:guards:get"), Handle: shown(listGuards)},
+		{Method: http.MethodPut, Path: one, Access: register, Done: http.StatusNoContent, Handle: h.addGuard},
+		change(http.MethodDelete, one, register, func(host string) fsm.Command { return fsm.RemoveGuard{Host: host} }),
+		change(http.MethodPost, one+"/forget", register, func(host string) fsm.Command {
+			return fsm.RemoveGuard{Host: host, Force: true}
+		}),
+		change(http.MethodPost, one+"/enforce", set, func(host string) fsm.Command {
+			return fsm.SetGuardMode{Host: host, Enforce: true}
+		}),
+		change(http.MethodPost, one+"/release", set, func(host string) fsm.Command { return fsm.SetGuardMode{Host: host} }),
+		change(http.MethodPost, one+"/readmit", set, func(host string) fsm.Command { return fsm.ReadmitGuard{Host: host} }),
+	}
+}
+
+// listGuards answers GET /v1/guards.
+func listGuards(x *web.Exchange) (any, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return nil, err
+	}
+	list := client.Guards{Guards: []client.Guard{}, Covered: []string{}, Unguarded: []client.UnguardedHost{}}
+	for g := range x.State.Guards() {
+		list.Guards = append(list.Guards, client.Guard{
+			Host: g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
+		})
+	}
+	for cl := range x.State.Clusters() {
+		coverage := x.State.GuardCoverage([]string{cl.Name}, cl.ActiveBackendID)
+		if coverage.Complete() && len(x.State.Targets(cl.Name)) > 0 {
+			list.Covered = append(list.Covered, cl.Name)
+		}
+		for _, w := range coverage.Writers {
+			if w.Gap != "" {
+				list.Unguarded = append(list.Unguarded, client.UnguardedHost{Cluster: cl.Name, Host: w.Host, Reason: string(w.Gap)})
+			}
+		}
+	}
+	return list, nil
+}
+
+// addGuard answers PUT /v1/guards/{host}.
+func (h *Handlers) addGuard(x *web.Exchange) error {
+	var asked client.GuardRegistration
+	if err := x.Decode(h.schemas, "guard_add", &asked); err != nil {
+		return err
+	}
+	return commitOnGuard(x, fsm.AddGuard{Host: x.Param("host"), Site: asked.Site, TokenHash: asked.TokenHash})
+}
+
+func commitOnGuard(x *web.Exchange, cmd fsm.Command) error {
+	if err := x.Commit(x.Param("host"), cmd); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,49 @@
+tag: deployment
+paths:
+  /v1/guards:
+    get:
+      summary: List the guards of compute hosts, and the hosts that the built-in fence would miss
+      query: [consistency]
+      answers: {200: {record: {guards: [guard], covered_clusters: [text], unguarded_hosts: [unguarded_host]}}}
+  /v1/guards/{host}:
+    put:
+      summary: Register a guard
+      description: A new guard only observes. Changing the site or the token needs a released guard.
+      body: guard_add
+      answers: {204: }
+    delete:
+      summary: Remove a guard that has confirmed its release
+      answers: {204: }
+  /v1/guards/{host}/forget:
+    post:
+      summary: Remove the guard of a host that is gone
+      description: A guard that still enforces loses its lease, and pauses its guests.
+      answers: {204: }
+  /v1/guards/{host}/enforce:
+    post:
+      summary: Order a guard to pause guests when its lease expires
+      answers: {204: }
+  /v1/guards/{host}/release:
+    post:
+      summary: Order a guard to only observe
+      description: The guard may enforce until it has confirmed the order.
+      answers: {204: }
+  /v1/guards/{host}/readmit:
+    post:
+      summary: Let a fenced host run guests again
+      answers: {204: }
+components:
+  schemas:
+    guard:
+      record:
+        host: text
+        site: text
+        mode: {type: string, enum: [observe, enforce, fenced]}
+        confirmed: {type: boolean, description: The guard has carried out its latest order.}
+        enforcing: {type: boolean, description: The built-in fence can rely on the guard.}
+        problem?: text
+    unguarded_host:
+      record:
+        cluster: text
+        host: text
+        reason: {type: string, enum: [no-guard, other-site, not-enforcing, exempt-volume]}

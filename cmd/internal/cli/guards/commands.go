@@ -1,0 +1,16 @@
+// Package guards has the commands that run and manage the self-fencing guards of compute hosts.
+package guards
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// Commands returns the commands of this package, each in its group of the help.
+func Commands(a *term.App) []*cobra.Command {
+	return term.Under(term.GroupLook, term.Parent("guard", "Let compute hosts fence themselves",
+		listCommand(a), addCommand(a), enforceCommand(a), releaseCommand(a), readmitCommand(a), removeCommand(a),
+		runCommand(a), overrideCommand(a), admitCommand(),
+	))
+}

@@ -1,0 +1,91 @@
+package guards
+
+import (
+	"fmt"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/host"
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+)
+
+// onHost completes a command that runs on a compute host.
+func onHost(cmd *cobra.Command, run func(host.Config, host.Machine, []string) error) *cobra.Command {
+	path := cmd.Flags().String("config", "/etc/lockstep-guard/guard.yaml", "the guard's configuration file")
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		cfg, err := host.LoadConfig(*path)
+		if err != nil {
+			return err
+		}
+		machine, err := cfg.Machine(hclog.NewNullLogger())
+		if err != nil {
+			return err
+		}
+		return run(cfg, machine, args)
+	}
+	return cmd
+}
+
+func runCommand(a *term.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "run", Short: "Run this host's guard until it is interrupted", Args: cobra.NoArgs}
+	check := cmd.Flags().Bool("check", false, "only check the configuration, the token file and the CA")
+	return onHost(cmd, func(cfg host.Config, machine host.Machine, _ []string) error {
+		var trust host.Trust
+		if !cfg.Insecure {
+			if _, err := tlsfiles.Pool(cfg.CA); err != nil {
+				return fmt.Errorf("ca: %w", err)
+			}
+			trust = tlsfiles.Trust{CA: cfg.CA, Deployment: cfg.Deployment}
+		}
+		client, err := host.NewClient(cfg, trust)
+		if err != nil {
+			return err
+		}
+		if *check {
+			return a.Done("the configuration of guard %s is valid", cfg.Host)
+		}
+		machine.Logger = a.Err.Logger(hclog.LoggerOptions{Level: hclog.Info})
+		return host.Run(cmd.Context(), cfg, machine, client)
+	})
+}
+
+func overrideCommand(a *term.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "override on|off", Short: "Let this host's guests run without a lease", Args: term.Arguments("on|off"),
+		Long: `Let this host's guests run without a lease, until 'override off' or the next reboot.
+
+Voters that cannot hear this host still rely on its guard. If they fail over, an instance
+runs at both sites, and its writes here are lost. First make sure that the other sites'
+nodes are off, and stay off until they can reach this host.`,
+	}
+	accepted := cmd.Flags().Bool("accept-split-brain", false, "accept that instances may run at two sites")
+	return onHost(cmd, func(cfg host.Config, machine host.Machine, args []string) error {
+		on := args[0] == "on"
+		switch {
+		case !on && args[0] != "off":
+			return term.Usage("%q: must be on or off", args[0])
+		case on && !*accepted:
+			return term.Usage("another site may run this host's instances: make sure that none does, and add --accept-split-brain")
+		}
+		if err := machine.SetOverride(on); err != nil {
+			return err
+		}
+		return a.Done("the override of guard %s is %s", cfg.Host, args[0])
+	})
+}
+
+func admitCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "admit", Short: "Tell libvirt's hook whether a guest may start", Args: cobra.NoArgs,
+		Long: "Read a domain's XML from standard input, and fail if that guest must not start.",
+	}
+	return onHost(cmd, func(_ host.Config, machine host.Machine, _ []string) error {
+		guest, err := host.ReadGuest(cmd.InOrStdin())
+		if err != nil {
+			return err
+		}
+		return machine.Admit(guest)
+	})
+}

@@ -1,0 +1,120 @@
+package guards
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// confirmTimeout covers several renewals: one brings the order, and a later one confirms it.
+const confirmTimeout = 45 * time.Second
+
+// modeChange is a command that gives guards an order, and waits until they have carried it out.
+type modeChange struct {
+	verb, short string
+	send        func(*client.Client, context.Context, string) error
+	from        []fsm.GuardMode // the guards that --all means
+	to          fsm.GuardMode
+}
+
+func enforceCommand(a *term.App) *cobra.Command {
+	return modeChange{
+		verb: "enforce", short: "Make guards pause their guests when a lease expires", send: (*client.Client).EnforceGuard,
+		from: []fsm.GuardMode{fsm.GuardObserve, fsm.GuardEnforce}, to: fsm.GuardEnforce,
+	}.command(a)
+}
+
+func releaseCommand(a *term.App) *cobra.Command {
+	return modeChange{
+		verb: "release", short: "Make guards only observe, before maintenance", send: (*client.Client).ReleaseGuard,
+		from: []fsm.GuardMode{fsm.GuardObserve, fsm.GuardEnforce}, to: fsm.GuardObserve,
+	}.command(a)
+}
+
+func readmitCommand(a *term.App) *cobra.Command {
+	return modeChange{
+		verb: "readmit", short: "Let fenced hosts run guests again", send: (*client.Client).ReadmitGuard,
+		from: []fsm.GuardMode{fsm.GuardFenced}, to: fsm.GuardEnforce,
+	}.command(a)
+}
+
+func (m modeChange) command(a *term.App) *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use: m.verb + " [HOST...]", Short: m.short, Args: cobra.ArbitraryArgs,
+		Long: m.short + ".\n\nThe command succeeds once every guard has confirmed, and gives up after 45 s.",
+	}
+	cmd.RunE = func(_ *cobra.Command, hosts []string) error {
+		if all == (len(hosts) > 0) {
+			return term.Usage("give either host names or --all")
+		}
+		c, ctx, cancel, err := a.ClientFor(cmd, 2*confirmTimeout)
+		if err != nil {
+			return err
+		}
+		defer cancel()
+		list, err := c.Guards(ctx)
+		if err != nil {
+			return err
+		}
+		for _, g := range list.Guards {
+			if all && slices.Contains(m.from, fsm.GuardMode(g.Mode)) {
+				hosts = append(hosts, g.Host)
+			}
+		}
+
+		// One dead host must not keep the order from the others.
+		var errs []error
+		for _, host := range hosts {
+			errs = append(errs, m.send(c, ctx, host))
+		}
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+		if err := m.awaitGuards(ctx, c, hosts); err != nil {
+			return err
+		}
+		return a.Done("%s confirmed the mode %s", explain.Count(len(hosts), "guard"), m.to)
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "every guard to which the command applies")
+	return a.TakesReason(cmd)
+}
+
+func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []string) error {
+	deadline := time.Now().Add(confirmTimeout)
+	for {
+		list, err := c.Guards(ctx)
+		if err != nil {
+			return err
+		}
+		// A guard is crossed off for good, because a new attachment may give it another order.
+		var pending []string
+		var reasons []error
+		for _, g := range list.Guards {
+			obeys := g.Confirmed && fsm.GuardMode(g.Mode) == m.to && g.Enforcing == (m.to == fsm.GuardEnforce)
+			if !obeys && slices.Contains(hosts, g.Host) {
+				pending = append(pending, g.Host)
+				reasons = append(reasons, fmt.Errorf("guard %s has not confirmed the mode %s: %s", g.Host, m.to,
+					cmp.Or(g.Problem, "check 'systemctl status lockstep-guard' on that host")))
+			}
+		}
+		hosts = pending
+		if len(hosts) == 0 || time.Now().After(deadline) {
+			return errors.Join(reasons...)
+		}
+		if err := ticks.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}

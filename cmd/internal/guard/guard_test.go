@@ -1,0 +1,190 @@
+package guard_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+const member = "node1@files"
+
+// memoryLog commits each command at once.
+type memoryLog struct {
+	t     *testing.T
+	mu    sync.Mutex
+	state *fsm.State
+}
+
+func (l *memoryLog) Applied() *fsm.State {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state.Clone()
+}
+
+func (l *memoryLog) Propose(_ context.Context, _ string, cmd fsm.Command) (uint64, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	index := l.state.Index() + 1
+	return index, l.state.Apply(fsm.Meta{Index: index, Term: 1, At: fsm.TimeOf(time.Now())}, cmd)
+}
+
+func (l *memoryLog) do(commands ...fsm.Command) {
+	for _, cmd := range commands {
+		if _, err := l.Propose(l.t.Context(), "", cmd); err != nil {
+			l.t.Errorf("%T: %v", cmd, err)
+		}
+	}
+}
+
+func (l *memoryLog) attach(host string) {
+	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: host, VolumeID: host, HostName: host, Status: fsm.AttachAttached}})
+}
+
+// newFence returns a running fence step. The hosts c1 and c2 have enforcing guards, and c1 has a volume.
+func newFence(t *testing.T) (*memoryLog, fsm.StepTask) {
+	l := &memoryLog{t: t, state: fsm.NewState()}
+	l.do(fsm.FinalizeFormat{Format: fsm.Format},
+		fsm.RegisterNode{Node: fsm.Node{ID: "node1", Site: "default"}}, fsm.RegisterNode{Node: fsm.Node{ID: "node2", Site: "site-b"}},
+		fsm.RegisterService{Host: member, Node: "node1", Targets: []string{"site-b"}},
+		fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "bmc", Kind: fsm.StepFence}}}})
+	for _, host := range []string{"c1", "c2"} {
+		l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: host, Size: 1, Host: member, Replicated: true}})
+		l.do(fsm.EndOperation{Operation: l.state.Index(), Host: member, Epoch: 1},
+			fsm.AddGuard{Host: host, Site: "default", TokenHash: guard.TokenHash("token of " + host)},
+			fsm.SetGuardMode{Host: host, Enforce: true})
+		l.do(fsm.ReportGuard{Host: host, Version: l.state.Index(), Enforcing: true})
+	}
+	l.attach("c1")
+	task := fsm.StepTask{Run: "f", Step: 1, Kind: fsm.StepFence, Name: fsm.GuardFence}
+	l.do(fsm.RequestFailover{ID: "f", Cluster: member, Mode: fsm.Forced},
+		fsm.AssignStep{Task: task, State: fsm.StepDue, Term: 1, To: member})
+	task = l.state.StepsOf(member)[0].Task
+	l.do(fsm.ClaimStep{Task: task})
+	return l, task
+}
+
+func TestG24_WhenTheFenceEnds(t *testing.T) {
+	release := func(host string) func(*memoryLog) {
+		return func(l *memoryLog) {
+			l.do(fsm.SetGuardMode{Host: host})
+			l.attach(host)
+		}
+	}
+	for name, tc := range map[string]struct {
+		hookTakes time.Duration
+		hookNames string
+		hookErr   error
+		meanwhile func(*memoryLog)
+		wantAfter time.Duration
+		want      string // the fenced hosts; empty if the step fails
+	}{
+		"the BMC hangs":         {hookTakes: time.Hour, wantAfter: lease.FenceWait, want: "c1"},
+		"the hook fails":        {hookNames: "c1", hookErr: errors.New("exit 1"), wantAfter: lease.FenceWait, want: "c1"},
+		"the hook is faster":    {hookTakes: time.Second, hookNames: "c1", wantAfter: time.Second, want: "c1"},
+		"the hook omits a host": {hookNames: "c2", wantAfter: lease.FenceWait, want: "c1"},
+		"a new writer":          {meanwhile: func(l *memoryLog) { l.attach("c2") }, wantAfter: 2 * lease.FenceWait, want: "c1 c2"},
+		"an unguarded writer":   {meanwhile: release("c2"), wantAfter: lease.FenceWait},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l, task := newFence(t)
+				hook := func(ctx context.Context, _ fsm.StepTask) (steps.Result, error) {
+					return steps.Result{Fenced: strings.Fields(tc.hookNames)}, errors.Join(ticks.Sleep(ctx, tc.hookTakes), tc.hookErr)
+				}
+				if tc.meanwhile != nil {
+					time.AfterFunc(time.Minute, func() { tc.meanwhile(l) })
+				}
+				began := time.Now()
+				result, err := guard.Fence{Log: l, Hook: hook, Logger: hclog.NewNullLogger()}.Run(t.Context(), task)
+				if strings.Join(result.Fenced, " ") != tc.want || time.Since(began) != tc.wantAfter || (err != nil) != (tc.want == "") {
+					t.Errorf("got %v and %v after %v, want %q after %v", result, err, time.Since(began), tc.want, tc.wantAfter)
+				}
+			})
+		})
+	}
+}
+
+func newVoter(committed *memoryLog, logged *raftnode.Logged) *guard.Voter {
+	began := time.Now()
+	return &guard.Voter{
+		Log: committed, Logged: func() (raftnode.Logged, error) { return *logged, nil }, Leads: func() bool { return true },
+		Clock: func() time.Duration { return time.Since(began) }, Logger: hclog.NewNullLogger(),
+	}
+}
+
+func askAsC1(t *testing.T, v *guard.Voter, report lease.Report) (answer lease.Answer) {
+	t.Helper()
+	request, errRequest := json.Marshal(lease.Request{Host: "c1", Token: "token of c1", Report: report})
+	body, err := v.Answer(request)
+	if err := errors.Join(errRequest, err, json.Unmarshal(body, &answer)); err != nil {
+		t.Fatal(err)
+	}
+	return answer
+}
+
+func TestG24_AVoterGrantsByItsLogAndOrdersByItsCommits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		committed, task := newFence(t)
+		ahead := &memoryLog{t: t, state: committed.Applied()}
+		ahead.do(fsm.RevokeGuards{Task: task})
+		var logged raftnode.Logged
+		v := newVoter(committed, &logged)
+		for i, now := range []raftnode.Logged{
+			{State: committed.Applied(), Counts: true}, {State: ahead.Applied(), Counts: true}, {State: committed.Applied()},
+		} {
+			logged = now
+			if answer := askAsC1(t, v, lease.Report{}); answer.Granted != (i == 0) || answer.Order.Mode != lease.Enforce {
+				t.Errorf("log %d: granted %t with the order %+v", i, answer.Granted, answer.Order)
+			}
+			time.Sleep(lease.MaxStateAge)
+		}
+	})
+}
+
+func TestG24_ATokenIsGoodForOneGuard(t *testing.T) {
+	l, _ := newFence(t)
+	v := newVoter(l, &raftnode.Logged{State: l.Applied(), Counts: true})
+	for _, body := range []string{`{"host": "c2", "token": "token of c1"}`, `{"host": "c3"}`, `{}`, `[`} {
+		if _, err := v.Answer([]byte(body)); !errors.Is(err, api.ErrUnknownGuard) {
+			t.Errorf("%s: got %v", body, err)
+		}
+	}
+}
+
+func TestG24_OnlyAChangedReportOfThisLineageIsWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newFence(t)
+		v := newVoter(l, &raftnode.Logged{State: l.Applied(), Counts: true})
+		go func() { _ = v.Run(t.Context()) }()
+		version := askAsC1(t, v, lease.Report{}).Order.Version
+		entriesFor := func(report lease.Report) uint64 {
+			before := l.Applied().Index()
+			askAsC1(t, v, report)
+			time.Sleep(lease.RenewInterval)
+			return l.Applied().Index() - before
+		}
+		got := [...]uint64{
+			entriesFor(lease.Report{Obeyed: version, Enforcing: true}),
+			entriesFor(lease.Report{Obeyed: lease.Version{Lineage: 7, Index: version.Index}}),
+			entriesFor(lease.Report{Obeyed: version}),
+		}
+		if got != [...]uint64{0, 0, 1} {
+			t.Errorf("the reports have written %v entries", got)
+		}
+	})
+}

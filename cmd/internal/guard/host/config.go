@@ -1,0 +1,125 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+)
+
+// Config is the configuration file of a guard. The mode is not here, because the voters must know it.
+type Config struct {
+	Host       string   `yaml:"host"` // as Nova names it
+	Deployment string   `yaml:"deployment"`
+	Nodes      []string `yaml:"nodes"` // host:port of APIs; the guard learns of further voters
+	TokenFile  string   `yaml:"token_file"`
+	CA         string   `yaml:"ca"`
+	Insecure   bool     `yaml:"insecure"` // for nodes without TLS
+	Watchdog   string   `yaml:"watchdog"` // no default, because opening a device arms it
+	Libvirt    string   `yaml:"libvirt"`
+	Hook       string   `yaml:"hook"`
+	OnFence    []string `yaml:"on_fence"` // a program and its arguments
+	StateDir   string   `yaml:"state_dir"`
+	RunDir     string   `yaml:"run_dir"`
+}
+
+// LoadConfig reads and checks a configuration file. It names a program for root, so it must be private.
+func LoadConfig(path string) (Config, error) {
+	c := Config{
+		TokenFile: "/etc/lockstep-guard/token",
+		CA:        "/etc/lockstep-guard/ca.pem",
+		Libvirt:   "qemu:///system",
+		Hook:      "/etc/libvirt/hooks/qemu.d/lockstep-guard",
+		StateDir:  "/var/lib/lockstep-guard",
+		RunDir:    "/run/lockstep-guard",
+	}
+	content, err := secretfile.Read(path)
+	if err != nil {
+		return c, err
+	}
+	if err := c.decode(content); err != nil {
+		return c, fmt.Errorf("%s: %w", path, err)
+	}
+	return c, nil
+}
+
+func (c *Config) decode(content []byte) error {
+	document, err := yamlfile.Parse(content)
+	if err != nil {
+		return err
+	}
+	if err := yamlfile.Decode(document, c); err != nil {
+		return err
+	}
+	switch {
+	case c.Host == "":
+		return errors.New("host is missing: give the name that Nova has for this compute host")
+	case c.Deployment == "":
+		return errors.New("deployment is missing: give the name from the nodes' configuration")
+	case len(c.Nodes) == 0 || len(c.Nodes) > maxAddresses:
+		return fmt.Errorf("nodes has %d entries: give the API addresses of 1 to %d nodes", len(c.Nodes), maxAddresses)
+	case !filepath.IsAbs(c.StateDir) || !filepath.IsAbs(c.RunDir):
+		return errors.New("state_dir and run_dir must be absolute paths")
+	}
+	for i, address := range c.Nodes {
+		if _, port, err := net.SplitHostPort(address); err != nil || port == "" || strings.Contains(address, "/") {
+			return fmt.Errorf("nodes[%d] is %q: must be HOST:PORT", i, address)
+		}
+	}
+	return nil
+}
+
+// Machine returns the real host, and creates the guard's directories. It does not open the watchdog.
+func (c Config) Machine(logger hclog.Logger) (Machine, error) {
+	// A lease is a reading of this boot's clock, even if run_dir survives a reboot.
+	bootID, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return Machine{}, err
+	}
+	thisBoot := filepath.Join(c.RunDir, strings.TrimSpace(string(bootID)))
+	if err := errors.Join(os.MkdirAll(c.StateDir, 0o700), os.MkdirAll(thisBoot, 0o700)); err != nil {
+		return Machine{}, err
+	}
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, new(unix.Timespec)); err != nil {
+		return Machine{}, fmt.Errorf("read CLOCK_BOOTTIME: %w", err)
+	}
+	return Machine{
+		Clock:      bootTime,
+		Hypervisor: libvirt{uri: c.Libvirt, hook: c.Hook, onFence: c.OnFence},
+		Watchdog:   &watchdogDevice{path: c.Watchdog},
+		Durable:    directory(c.StateDir),
+		Volatile:   directory(thisBoot),
+		Logger:     logger,
+	}, nil
+}
+
+func bootTime() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // Machine has checked that the clock works
+	return time.Duration(now.Nano())
+}
+
+// lockState keeps a second guard from the state directory until the file is closed.
+func (c Config) lockState() (*os.File, error) {
+	if err := atomicfile.SyncDir(filepath.Dir(c.StateDir)); err != nil { // the directory may be new
+		return nil, err
+	}
+	dir, err := os.Open(c.StateDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w: another guard is running", c.StateDir, err), dir.Close())
+	}
+	return dir, nil
+}

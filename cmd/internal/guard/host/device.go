@@ -1,0 +1,85 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+)
+
+// watchdogDevice is a Linux watchdog. It holds a raw descriptor, which no finalizer closes.
+type watchdogDevice struct {
+	path   string
+	fd     int
+	isOpen bool
+}
+
+func (w *watchdogDevice) Feed() error {
+	if w.isOpen {
+		return w.wrap("feed", unix.IoctlWatchdogKeepalive(w.fd))
+	}
+	if err := w.open(); err != nil {
+		return err
+	}
+	if err := w.setTimeout(); err != nil {
+		return errors.Join(w.wrap("set the timeout of", err), w.close())
+	}
+	return nil
+}
+
+// Disarm uses the ioctl, because closing does not tell whether the driver has stopped.
+func (w *watchdogDevice) Disarm() error {
+	if err := w.Feed(); err != nil {
+		return err
+	}
+	if err := unix.IoctlSetPointerInt(w.fd, unix.WDIOC_SETOPTIONS, unix.WDIOS_DISABLECARD); err != nil {
+		return fmt.Errorf("%w: keep the guard running, or the host is reset", w.wrap("stop", err))
+	}
+	return w.close()
+}
+
+func (w *watchdogDevice) open() error {
+	if w.path == "" {
+		return errors.New("no watchdog is configured: set watchdog in the guard's configuration")
+	}
+	fd, err := unix.Open(w.path, unix.O_WRONLY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return fmt.Errorf("%w: load its driver, and let no other program use it", w.wrap("open", err))
+	}
+	if _, err := unix.IoctlGetWatchdogInfo(fd); err != nil {
+		return errors.Join(fmt.Errorf("%s is not a watchdog device: correct the setting watchdog", w.path), unix.Close(fd))
+	}
+	w.fd = fd
+	w.isOpen = true
+	return nil
+}
+
+// setTimeout reads the timeout back, because a driver may round it.
+func (w *watchdogDevice) setTimeout() error {
+	const seconds = int(lease.WatchdogTimeout / time.Second)
+	if err := unix.IoctlSetPointerInt(w.fd, unix.WDIOC_SETTIMEOUT, seconds); err != nil {
+		return err
+	}
+	actual, err := unix.IoctlGetUint32(w.fd, unix.WDIOC_GETTIMEOUT)
+	if err == nil && int(actual) != seconds {
+		return fmt.Errorf("the driver uses %d s instead of %d s: choose another device", actual, seconds)
+	}
+	return err
+}
+
+// close writes the character that tells the driver to stop.
+func (w *watchdogDevice) close() error {
+	w.isOpen = false
+	_, err := unix.Write(w.fd, []byte("V"))
+	return w.wrap("close", errors.Join(err, unix.Close(w.fd)))
+}
+
+func (w *watchdogDevice) wrap(action string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s watchdog %s: %w", action, w.path, err)
+}

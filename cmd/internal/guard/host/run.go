@@ -1,0 +1,105 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+)
+
+const (
+	checkInterval = time.Second
+	// stopTimeout leaves most of the watchdog's timeout to the next process.
+	stopTimeout = 3 * time.Second
+	// maxAddresses bounds the configured nodes, and again the voters that a node names.
+	maxAddresses = 32
+)
+
+// Run guards a machine until ctx ends.
+func Run(ctx context.Context, cfg Config, m Machine, client *Client) error {
+	lock, err := cfg.lockState()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Close() }() // nothing was written to it
+	g, err := New(m)
+	if err != nil {
+		return err
+	}
+	_ = g.TendWatchdog() // reads the override before any guest is paused; the loop logs an error
+	m.Logger.Info("guard started", "host", cfg.Host, "enforcing", g.current().enforcing())
+
+	var loops sync.WaitGroup
+	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("watchdog"), g.TendWatchdog) })
+	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("guests"), func() error { return g.Reconcile(ctx) }) })
+	loops.Go(func() { g.followVoters(ctx, cfg.Nodes, client) })
+	loops.Wait()
+
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	return g.Stop(stopping)
+}
+
+// followVoters runs one loop for each address, so that a slow node delays no other.
+func (g *Guard) followVoters(ctx context.Context, configured []string, client *Client) {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	running := map[string]context.CancelFunc{}
+	start := func(address string) {
+		asking, stop := context.WithCancel(ctx)
+		running[address] = stop
+		loops.Go(func() { g.renewAt(asking, address, client) })
+	}
+	for ctx.Err() == nil {
+		learned := g.current().addresses
+		wanted := slices.Concat(configured, learned[:min(len(learned), maxAddresses)])
+		for _, address := range wanted {
+			if running[address] == nil {
+				start(address)
+			}
+		}
+		for address, stop := range running {
+			if !slices.Contains(wanted, address) {
+				stop()
+				delete(running, address)
+			}
+		}
+		_ = ticks.Sleep(ctx, checkInterval) // the loop checks ctx
+	}
+}
+
+func (g *Guard) renewAt(ctx context.Context, address string, client *Client) {
+	repeat(ctx, lease.RenewInterval, g.machine.Logger.Named("lease").With("address", address), func() error {
+		askedAt := g.machine.Clock()
+		answer, err := client.Ask(ctx, address, g.Report())
+		if err == nil {
+			g.Receive(answer, askedAt)
+		}
+		return err
+	})
+}
+
+// repeat calls attempt at once and then at intervals, until ctx ends. It logs each change of the outcome.
+func repeat(ctx context.Context, interval time.Duration, logger hclog.Logger, attempt func() error) {
+	var last error
+	attemptAndLog := func() {
+		err := attempt()
+		switch {
+		case ctx.Err() != nil:
+		case err == nil && last != nil:
+			logger.Info("working again")
+		case err != nil && (last == nil || err.Error() != last.Error()):
+			logger.Warn("attempt failed", "error", err)
+		}
+		last = err
+	}
+	attemptAndLog()
+	for range ticks.Every(ctx, interval) {
+		attemptAndLog()
+	}
+}

@@ -1,0 +1,81 @@
+package host
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+)
+
+// Store keeps small records, which libvirt's hook and later processes read.
+type Store interface {
+	// Load leaves into unchanged if there is no such record.
+	Load(name string, into any) error
+	Save(name string, record any) error
+}
+
+// Only the commitment is durable.
+const (
+	commitmentFile = "commitment.json"
+	permitFile     = "permit.json"
+	pausedFile     = "paused.json"
+	overrideFile   = "override.json"
+)
+
+// commitment is what the voters may rely on, whatever happens to the host.
+type commitment struct {
+	Order     lease.Order `json:"order"`
+	Enforcing bool        `json:"enforcing"`
+	Addresses []string    `json:"addresses"`
+}
+
+func (c commitment) equal(other commitment) bool {
+	return c.Order.Version == other.Order.Version && c.Enforcing == other.Enforcing &&
+		slices.Equal(c.Addresses, other.Addresses)
+}
+
+// permit says which guests may start on an enforcing host.
+type permit struct {
+	Armed    bool          `json:"armed"`
+	LeaseEnd time.Duration `json:"lease_end"`
+}
+
+// directory is a [Store] with one file for each record.
+type directory string
+
+func (d directory) Load(name string, into any) error {
+	path := filepath.Join(string(d), name)
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, into); err != nil {
+		return fmt.Errorf("%s is damaged: %w: release the guard, and then delete the file", path, err)
+	}
+	return nil
+}
+
+func (d directory) Save(name string, record any) error {
+	content, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	if err := atomicfile.Write(filepath.Join(string(d), name), content); err != nil {
+		// The name of the temporary file would make each report differ, and cost a log entry.
+		if cause, ok := errors.AsType[*fs.PathError](err); ok {
+			err = cause.Err
+		}
+		return fmt.Errorf("write %s in %s: %w", name, d, err)
+	}
+	return atomicfile.SyncDir(string(d))
+}

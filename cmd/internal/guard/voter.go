@@ -1,0 +1,164 @@
+// Package guard is a node's part in self-fencing. A [Voter] grants leases to the guards of compute
+// hosts, and a [Fence] revokes them. docs/design/guards.md has the argument for their safety.
+package guard
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+const (
+	// recordInterval also bounds how often one guard can cause a log entry.
+	recordInterval = 2 * time.Second
+	commitTimeout  = time.Minute
+)
+
+// Log is the replicated log, as a node sees it.
+type Log interface {
+	Applied() *fsm.State
+	// Propose returns nil once the local state includes cmd.
+	Propose(ctx context.Context, request string, cmd fsm.Command) (index uint64, err error)
+}
+
+// Voter answers guards. It needs no leader and remembers no grant.
+type Voter struct {
+	Node   string
+	Log    Log
+	Logged func() (raftnode.Logged, error)
+	Leads  func() bool
+	Clock  func() time.Duration
+	Logger hclog.Logger
+
+	mu          sync.Mutex
+	view        view
+	viewExpires time.Duration
+	reports     map[string]lease.Report // the newest of each registered guard
+}
+
+// view is what a voter answers from. It is shared, because each copy of the state slows the next write.
+type view struct {
+	logged    raftnode.Logged
+	committed *fsm.State
+}
+
+// TokenHash returns what the log keeps of a guard's token.
+func TokenHash(token string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(token))) }
+
+// Answer answers a [lease.Request] in JSON.
+func (v *Voter) Answer(body []byte) ([]byte, error) {
+	var request lease.Request
+	if json.Unmarshal(body, &request) != nil {
+		return nil, api.ErrUnknownGuard
+	}
+	now, err := v.recentView()
+	if err != nil {
+		return nil, err
+	}
+	logged, _ := now.logged.State.Guard(request.Host)
+	if subtle.ConstantTimeCompare([]byte(logged.TokenHash), []byte(TokenHash(request.Token))) != 1 { //mutant:any-token-is-a-guard
+		return nil, api.ErrUnknownGuard
+	}
+	v.keepReport(request)
+
+	// A revocation counts as soon as it is in the log. An order counts only once it is committed.
+	answer := lease.Answer{
+		Node:      v.Node,
+		State:     lease.Version{Lineage: now.committed.Lineage(), Index: now.committed.Index()},
+		Voters:    now.logged.Voters,
+		Addresses: now.logged.Addresses,
+	}
+	answer.Granted = now.logged.Counts && logged.Mode != fsm.GuardFenced //mutant:fenced-host-gets-a-grant,forgetful-voter-grants
+
+	g, known := now.committed.Guard(request.Host) //mutant:uncommitted-order-is-sent
+	version := lease.Version{Lineage: answer.State.Lineage, Index: g.Version}
+	if known && version.After(request.Obeyed) {
+		answer.Order = &lease.Order{Version: version, Mode: lease.Mode(g.Mode), Hold: g.Hold, Exempt: g.Exempt}
+	}
+	return json.Marshal(answer)
+}
+
+// recentView returns a view that was at most [lease.MaxStateAge] old when the call began.
+func (v *Voter) recentView() (view, error) {
+	arrived := v.Clock()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if arrived < v.viewExpires { //mutant:voter-keeps-an-old-view
+		return v.view, nil
+	}
+	expires := v.Clock() + lease.MaxStateAge
+	logged, err := v.Logged()
+	if err != nil {
+		return view{}, err
+	}
+	v.view = view{logged: logged, committed: v.Log.Applied()}
+	v.viewExpires = expires
+	return v.view, nil
+}
+
+func (v *Voter) keepReport(request lease.Request) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.reports == nil {
+		v.reports = map[string]lease.Report{}
+	}
+	v.reports[request.Host] = request.Report
+}
+
+// takeReports also drops the view, which would otherwise keep an old state in memory.
+func (v *Voter) takeReports() map[string]lease.Report {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	reports := v.reports
+	v.reports = nil
+	v.view = view{}
+	v.viewExpires = 0
+	return reports
+}
+
+// Run commits the changes that guards report while this node leads, until ctx ends.
+func (v *Voter) Run(ctx context.Context) error {
+	for range ticks.Every(ctx, recordInterval) {
+		reports := v.takeReports()
+		if len(reports) > 0 && v.Leads() {
+			v.recordReports(ctx, reports)
+		}
+	}
+	return nil
+}
+
+// recordReports needs no retry, because each request repeats its guard's report.
+func (v *Voter) recordReports(ctx context.Context, reports map[string]lease.Report) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	state := v.Log.Applied()
+	exempt := state.ExemptVolumes()
+	for host, report := range reports {
+		cmd := fsm.ReportGuard{
+			Host:      host,
+			Version:   report.Obeyed.Index,
+			Enforcing: report.Enforcing,
+			Problem:   fmt.Sprintf("%.255s", visible.Text(report.Problem)),
+			Exempt:    exempt[host],
+		}
+		if report.Obeyed.Lineage != state.Lineage() || !cmd.Changes(state) { //mutant:report-of-another-lineage
+			continue
+		}
+		if _, err := v.Log.Propose(ctx, "", cmd); err != nil {
+			v.Logger.Debug("guard's report not recorded", "host", host, "error", err)
+		}
+	}
+}
