@@ -51,7 +51,9 @@ BARBICAN         := $(PYTHON_LIBRARIES)/barbican=python3-barbican openstack=pyth
 NEEDS_tempest    := $(CLOUD) $(BARBICAN) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
 NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
 NEEDS_nova       := $(CLOUD) $(BARBICAN) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
-NEEDS_decide     := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmitool jq=jq /usr/lib/python3/dist-packages/pyghmi=python3-pyghmi
+NEEDS_decide     := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmitool jq=jq /usr/lib/python3/dist-packages/pyghmi=python3-pyghmi \
+	/usr/sbin/libvirtd=libvirt-daemon virt-qemu-run=libvirt-daemon-driver-qemu virsh=libvirt-clients qemu-system-x86_64=qemu-system-x86 \
+	/usr/share/doc/busybox-static=busybox-static cpio=cpio /usr/share/doc/linux-image-amd64=linux-image-amd64
 NEEDS_follow     := $(CLOUD)
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
@@ -254,7 +256,7 @@ lint-scripts: ## Lint JavaScript, new Python and shell files, and check the type
 lint-ansible: ## Lint the role, its playbook and the inventories
 	$(INSTALL) $(NEEDS_ansible)
 	yamllint --strict -c scripts/ansible/.yamllint scripts/ansible scripts/deploy
-	cd scripts/ansible && LC_ALL=C.UTF-8 ansible-lint --offline --strict --nocolor deploy.yml roles/lockstep </dev/null 2>&1 | cat
+	cd scripts/ansible && LC_ALL=C.UTF-8 ansible-lint --offline --strict --nocolor deploy.yml guards.yml roles/lockstep roles/lockstep_guard </dev/null 2>&1 | cat
 
 .PHONY: sim
 sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
@@ -532,8 +534,9 @@ OUTAGE_SEEDS ?= 1 2 3 4 5 6 7 8 9 10
 .PHONY: decide
 decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, between network namespaces, and under a real Nova on Ceph
 	$(INSTALL) $(NEEDS_decide)
-	go test -count=1 -timeout=0 ./cmd/internal/auto -histories=10000
-	go test -count=1 -tags=decide -timeout=20m ./scripts/decide -bin=$(CURDIR)/bin/lockstep
+	go test -count=1 -timeout=0 ./cmd/internal/auto ./cmd/internal/guard/host -histories=10000
+	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
+	go test -count=1 -tags=decide -timeout=1h ./scripts/decide -bin=$(CURDIR)/bin/lockstep
 	bin/ceph-lab scripts/cloud/run decide
 	bin/ceph-lab scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
 	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done
@@ -742,3 +745,4 @@ ansible-test: ## The playbook installs, changes and upgrades hosts with systemd,
 	scripts/packages/build '$(VERSION)' "$$(go env GOHOSTARCH)" bin/deploy/new deb
 	scripts/packages/build-previous bin/deploy/old deb
 	scripts/deploy/hosts scripts/deploy/test $(DEPLOY)
+	scripts/deploy/hosts scripts/deploy/guard bin/deploy/new/lockstep_*.deb

@@ -68,30 +68,45 @@ func (s sites) lose(node int, site string) {
 	s.must(syscall.Unmount(s.path("%d-%s", node, site), syscall.MNT_DETACH))
 }
 
-func start(t *testing.T) sites {
+func newSites(t *testing.T) sites {
 	t.Helper()
 	s := sites{T: t, dir: t.TempDir()}
 	var err error
 	s.Lab, err = lab.New(t.Context(), lab.Options{Dir: s.dir, Binary: *binary, Nodes: 3})
 	s.must(err)
 	t.Cleanup(func() { s.must(s.Close(t.Context())) })
+	return s
+}
+
+func start(t *testing.T) sites {
+	t.Helper()
+	s := newSites(t)
 	s.installFence()
+	s.startNodes(func(n *lab.Node, site string) string {
+		text := "site: " + site + "\n"
+		if n.ID != witness {
+			text += fmt.Sprintf("steps: [{name: power, when: fence, exec: %s}]\n"+
+				"backends: [{name: aa, cluster: %s, driver: file, options: {sites: {default: %s-default, site-b: %[3]s-site-b}}}]\n", s.path("fence"), lab.Cluster, s.path("%d", n.ID))
+		}
+		return text
+	})
+	return s
+}
+
+// startNodes starts each node with further settings in place of its backends.
+func (s sites) startNodes(settings func(n *lab.Node, site string) string) {
 	for i, n := range s.Nodes {
 		text, err := os.ReadFile(n.Config())
 		s.must(err)
 		text, _, _ = bytes.Cut(text, []byte("backends:"))
-		if text = fmt.Appendf(text, "site: %s\n", lab.Sites()[i]); n.ID != witness {
-			text = fmt.Appendf(text, "steps: [{name: power, when: fence, exec: %s}]\n"+
-				"backends: [{name: aa, cluster: %s, driver: file, options: {sites: {default: %s-default, site-b: %[3]s-site-b}}}]\n", s.path("fence"), lab.Cluster, s.path("%d", n.ID))
-		}
+		text = append(text, settings(n, lab.Sites()[i])...)
 		for _, site := range lab.Sites()[:2] {
 			s.must(os.MkdirAll(s.SiteDir(site), 0o750))
 			s.reach(n.ID, site)
 		}
 		s.must(os.WriteFile(n.Config(), text, 0o600))
-		s.must(n.Start(t.Context()))
+		s.must(n.Start(s.Context()))
 	}
-	return s
 }
 
 // installFence takes the program from the manual, and starts the BMC of one host.

@@ -24,6 +24,7 @@ overrides:
 contents:
   - {src: lockstep, dst: /usr/bin/lockstep, file_info: {mode: 0755}}
   - {src: lockstep.service, dst: /usr/lib/systemd/system/lockstep.service, file_info: {mode: 0644}}
+  - {src: lockstep-guard.service, dst: /usr/lib/systemd/system/lockstep-guard.service, file_info: {mode: 0644}}
   # Certificates, keys and lockstep.yaml, which the operator writes.
   - {dst: /etc/lockstep, type: dir, file_info: {mode: 0755}}
   # Other drivers, as docs/drivers.md names them.
