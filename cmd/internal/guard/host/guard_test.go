@@ -200,8 +200,9 @@ func TestG24_ALeaseNeedsAMajorityThatAgreesOnTheVoters(t *testing.T) {
 	}
 	got := []time.Duration{
 		add("b", 1, "b", "d", "e"), add("d", 2, "a", "b", "c"), add("a", 3, "a", "b", "c"), add("c", 4, "a", "b", "c"),
+		add("a", 5, "a", "b"), // half is no majority
 	}
-	if want := []time.Duration{0, 0, 0, 3 + lease.Duration}; !slices.Equal(got, want) {
+	if want := []time.Duration{0, 0, 0, 3 + lease.Duration, 0}; !slices.Equal(got, want) {
 		t.Errorf("the leases end at %v, want %v", got, want)
 	}
 }
