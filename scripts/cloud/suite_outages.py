@@ -6,9 +6,10 @@ from datetime import datetime
 from typing import Any
 
 import outages
+from busy_pool import BusyPool
 from fleet import Fleet, Server
 from lab import PATIENCE, Lab, expect, say, until
-from nodes import NAMES, TARGET
+from nodes import NAMES, TARGET, Ceph
 from sites import HOME, HOSTS, ZONES, Sites
 from story_follow import Story, configure_steps
 from suite_decide import AFTER, arm
@@ -16,11 +17,13 @@ from suite_decide import AFTER, arm
 LOSS_AFTER = 15  # seconds for which outages can precede the loss of the site
 RESUMES_WITHIN = 60  # seconds after the last outage
 RECOVERY_TIMEOUT = 15 * 60
+ACCEPTED = r"20\d"
+UNANSWERED = "499"  # Lockstep has stopped waiting, but Nova may still carry the action out
 
 
-def action_times(lab: Lab) -> list[float]:
-    """Returns when Nova has accepted an action from Lockstep."""
-    found = re.findall(r"^(\S+) POST /v2.1/servers/\S+/action 20\d .* Go-http", lab.log("requests"), re.MULTILINE)
+def action_times(lab: Lab, status: str) -> list[float]:
+    """Returns when those of Lockstep's server actions have ended whose HTTP status matches a pattern."""
+    found = re.findall(rf"^(\S+) POST /v2.1/servers/\S+/action {status} .* Go-http", lab.log("requests"), re.MULTILINE)
     return [datetime.fromisoformat(at).timestamp() for at in found]
 
 
@@ -56,8 +59,8 @@ def lose_site_during(sites: Sites, planned: list[outages.Outage]) -> None:
         if NAMES[0] in lab.running and now >= began + LOSS_AFTER:
             lab.kill(NAMES[0])
             sites.lose()
-        if first_evacuation is None and action_times(lab):
-            say("Nova has accepted the first evacuation")
+        if first_evacuation is None and (action_times(lab, ACCEPTED) or action_times(lab, UNANSWERED)):
+            say("Nova has received the first evacuation")
             first_evacuation = now
         for outage in planned:
             reference = first_evacuation if outage.in_evacuation else began
@@ -110,6 +113,8 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     (lab.dir / "powered-off").write_text("".join(host + "\n" for host in HOSTS[HOME]))
     sites = Sites(lab, 0.25 if lab.ceph else 1, cross_az_attach=False)
     story = create_servers(sites)
+    first = sites.backends[0]
+    load = BusyPool(first, story.fleet.tenant) if isinstance(first, Ceph) else None
     arm(sites)
 
     say(f"the outages of seed {options.seed} begin")
@@ -122,8 +127,10 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     runs = await_runs(sites)
 
     # If Lockstep has sent nothing more, Nova has finished the evacuations that it had.
-    resumed = min([at for at in action_times(lab) if at >= int(ended)], default=healthy)
+    resumed = min([at for at in action_times(lab, ACCEPTED) if at >= int(ended)], default=healthy)
     story.have_followed(TARGET, runs, began)
     sites.stayed_apart()
+    if load:
+        load.expect_failed_over()
     say(f"the recovery resumed {max(resumed - healthy, 0):.0f} s after the last outage")
     expect(resumed - healthy <= RESUMES_WITHIN, f"that is more than {RESUMES_WITHIN} s")
