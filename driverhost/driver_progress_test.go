@@ -77,6 +77,25 @@ func TestLostWritesTimeOutOnlyWithoutProgress(t *testing.T) {
 	})
 }
 
+func TestManageableListTimesOutOnlyWithoutProgress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDriver()
+		d.can.Manage = true
+		n := start(newWorld(t), d)
+		n.lease.grant()
+		synctest.Wait()
+		n.on("manageable", advancesFor(5*time.Minute))
+		if _, err := n.host.Manageable(t.Context(), clusterName, "", 1); err != nil {
+			t.Errorf("with progress: %v", err)
+		}
+		n.on("manageable", untilCancelled)
+		if _, err := n.host.Manageable(t.Context(), clusterName, "", 1); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("without progress: %v", err)
+		}
+	})
+}
+
 func TestCallsThatAdvanceDoNotTimeOut(t *testing.T) {
 	t.Parallel()
 	bubble(t, "CloseSite", func(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// lostWritesTimeout is how long a list of lost writes may make no progress.
-const lostWritesTimeout = 30 * time.Second
+// listTimeout is how long a driver that lists what its storage holds may make no progress.
+const listTimeout = 30 * time.Second
 
 // LostWrites lists a page of the copies that only one site of a cluster has.
 func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesRequest) (found []LostCopy, err error) {
@@ -15,7 +15,7 @@ func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesReq
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := WithProgressTimeout(ctx, lostWritesTimeout)
+	ctx, cancel := WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
 	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) error {
 		rescuer, err := offered[Rescuer](driver, driver.Capabilities().Rescue, "rescue")

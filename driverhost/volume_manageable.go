@@ -16,6 +16,8 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := WithProgressTimeout(ctx, listTimeout)
+	defer cancel()
 	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
 		if !driver.Capabilities().Manage {
 			return errCannotManage
@@ -41,6 +43,8 @@ func (h *Host) ManageableSnapshots(ctx context.Context, cluster, after string, l
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := WithProgressTimeout(ctx, listTimeout)
+	defer cancel()
 	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
 		adopter, ok := driver.(SnapshotAdopter)
 		if !ok || !driver.Capabilities().ManageSnapshots {

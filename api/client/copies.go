@@ -75,6 +75,9 @@ type RescueRequest struct {
 // lost writes. The driver may have to look at every volume of the site.
 const LostWritesTime = 10 * time.Minute
 
+// ManageableTime is the same for a list of the volumes or snapshots that could be managed.
+const ManageableTime = 10 * time.Minute
+
 func lostWritesPath(cluster, site string) string {
 	return "/v1/clusters/" + segment(cluster) + "/sites/" + segment(site) + "/lost-writes"
 }

@@ -139,7 +139,10 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 				return fmt.Errorf("list the images: %w", err)
 			}
 			names = slices.DeleteFunc(names, func(name string) bool { return !utf8.ValidString(name) }) // a reference is text
-			all = each(driverhost.NamesAfter(names, req.After, req.Limit), p.manageable)
+			all = each(driverhost.NamesAfter(names, req.After, req.Limit), func(name string) driverhost.Manageable {
+				defer driverhost.ReportProgress(ctx)
+				return p.manageable(name)
+			})
 			return nil
 		})
 		return all, err

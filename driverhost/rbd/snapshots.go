@@ -126,7 +126,7 @@ func (d *Driver) UnmanageSnapshot(ctx context.Context, req driverhost.SnapshotRe
 func (d *Driver) ManageableSnapshots(ctx context.Context, req driverhost.ManageableSnapshotsRequest) ([]driverhost.ManageableSnapshot, error) {
 	all, err := ask(ctx, func() (all []driverhost.ManageableSnapshot, err error) {
 		err = d.current().use(ctx, func(p *pool) error {
-			all, err = p.snapshots()
+			all, err = p.snapshots(ctx)
 			return err
 		})
 		return all, err
@@ -142,13 +142,14 @@ func (d *Driver) ManageableSnapshots(ctx context.Context, req driverhost.Managea
 }
 
 // snapshots returns the users' snapshots of all volumes, in any order.
-func (p *pool) snapshots() (all []driverhost.ManageableSnapshot, err error) {
+func (p *pool) snapshots(ctx context.Context) (all []driverhost.ManageableSnapshot, err error) {
 	names, err := p.volumes()
 	if err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex
 	errs := each(names, func(name string) error {
+		defer driverhost.ReportProgress(ctx)
 		return p.view(name, func(i *rbd.Image) error {
 			sizes, err := userSnapshots(i)
 			mu.Lock()

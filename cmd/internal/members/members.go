@@ -65,9 +65,9 @@ type Members struct {
 func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
 	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
 	m.timeouts = map[string]time.Duration{}
-	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
-	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
-	m.lost = declare(m, "lost_writes", anyNode, m.lostHere)
+	m.manageable = declare(m, "manageable", anyNode, m.manageableHere).withTimeout(client.ManageableTime)
+	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere).withTimeout(client.ManageableTime)
+	m.lost = declare(m, "lost_writes", anyNode, m.lostHere).withTimeout(client.LostWritesTime)
 	m.backupCheck = declare(m, "check_backup", anyNode, m.checkBackupHere)
 	m.preview = declare(m, "preview_import", anyNode, m.previewHere).withTimeout(client.PreviewTime)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -37,10 +38,15 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 	if q.byReference() {
 		from, most = after, min(q.offset+q.limit+1, mostFound)
 	}
-	rows, cut, err := find(x, svc.ClusterName(), from, most)
-	if err == nil && most < mostFound && hasNamesakes(rows) { // the page may have to grow
-		rows, cut, err = find(x, svc.ClusterName(), from, mostFound)
-	}
+	var rows []manageable
+	var cut bool
+	err = x.Outlast(client.ManageableTime, func(func() bool) error {
+		rows, cut, err = find(x, svc.ClusterName(), from, most)
+		if err == nil && most < mostFound && hasNamesakes(rows) { // the page may have to grow
+			rows, cut, err = find(x, svc.ClusterName(), from, mostFound)
+		}
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("list what could be adopted by %s: %w", svc.ClusterName(), err)
 	}

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
@@ -223,6 +225,22 @@ func TestManageableListOmitsKnownVolumes(t *testing.T) {
 	if list.At(t, "manageable-volumes", 0, "reference", "source-name") != unknown || strings.Contains(string(list.Body), made) {
 		t.Errorf("got %s", list.Body)
 	}
+}
+
+func TestManageableListOfALargePoolOutlastsTheRequestTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) {
+			cfg.Manageable = func(ctx context.Context, _, _ string, _ int) ([]api.Existing, error) {
+				time.Sleep(2 * time.Minute)
+				return []api.Existing{{Reference: "lun", SizeGiB: 1}}, ctx.Err()
+			}
+		}))
+		list := c.Do(http.MethodGet, "/v3/manageable_volumes?host=vol1@aa", nil)
+		if !strings.Contains(string(list.Body), `"lun"`) {
+			t.Errorf("got %s", list.Body)
+		}
+	})
 }
 
 // A storage may have more volumes than fit into one answer between nodes.
