@@ -251,6 +251,12 @@ func Passing(err error) bool {
 	return ok && refused.Temporary() || unreachable
 }
 
+// IdentityUnavailable reports whether a node could not check the token, because Keystone is slow or down.
+func IdentityUnavailable(err error) bool {
+	refused, ok := errors.AsType[*Error](err)
+	return ok && refused.Code == CodeIdentity
+}
+
 // networkPause is the delay before the client retries nodes that did not answer.
 const networkPause = 200 * time.Millisecond
 

@@ -37,6 +37,8 @@ func follow[T any](ctx context.Context, c *Client, path string, progress func(T)
 				if !yield(record, nil) || last {
 					return
 				}
+			case wait > 0 && IdentityUnavailable(err) && pause(ctx, networkPause) == nil:
+				// The token has worked, and the record keeps changing without Keystone.
 			case err != nil && (!Passing(err) || !c.answered.Load() || pause(ctx, networkPause) != nil): //mutant:following-ends-with-the-node
 				yield(seen, err)
 				return

@@ -83,6 +83,32 @@ func TestWaitingContinuesThroughARestart(t *testing.T) {
 	}
 }
 
+func TestWatchOutlastsASlowKeystone(t *testing.T) {
+	t.Parallel()
+	var probes atomic.Int64
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		r := client.Run{ID: "r1", Cluster: "dev@files", Kind: client.KindDrill, Drill: &client.Drill{}, State: client.RunRunning}
+		switch {
+		case req.URL.Path == "/readyz":
+			probes.Add(1)
+		case req.URL.Path == "/v1/status":
+			<-req.Context().Done()
+		case probes.Load() > 1:
+			r.State = client.RunDone
+		case req.URL.Query().Has("index"):
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_ = json.NewEncoder(w).Encode(map[string]string{"code": client.CodeIdentity, "detail": "Keystone is slow."})
+			return
+		}
+		_ = json.NewEncoder(w).Encode(r)
+	}))
+	defer s.Close()
+	code, _, errs := run(t, s.URL, "drills", "watch", "r1")
+	if code != 0 || !strings.Contains(errs, "emergency token") {
+		t.Errorf("exit code %d\n%s", code, errs)
+	}
+}
+
 func TestATimeoutOfARunBlamesNoNode(t *testing.T) {
 	t.Parallel()
 	for command, kind := range map[string]string{"run watch r1": "run", "drills watch r1": "drill"} {

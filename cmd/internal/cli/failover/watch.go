@@ -156,16 +156,19 @@ const leaderCheck = time.Second
 // whyNoLeader returns why there is no leader, and what to do. It returns nothing if there is
 // one, or if the user may not know.
 func whyNoLeader(ctx context.Context, c *client.Client) []string {
-	ctx, cancel := context.WithTimeout(ctx, term.Probe)
+	probe, cancel := context.WithTimeout(ctx, term.Probe)
 	defer cancel()
-	s, err := c.Status(ctx)
+	s, err := c.Status(probe)
+	if client.IdentityUnavailable(err) || (client.Passing(err) && answersWithoutToken(ctx, c)) {
+		return []string{"The nodes are up, but have not checked the token in time.", "next: wait; if Keystone is down, use an emergency token"}
+	}
 	if client.Passing(err) {
 		return []string{"No node answers.", "next: start the agents, or name other nodes with --addr"}
 	}
 	if err != nil || s.Leader != "" && s.FailureTolerance >= 0 { // a leader outlasts its majority for a while
 		return nil
 	}
-	peers, err := c.Peers(ctx)
+	peers, err := c.Peers(probe)
 	if err != nil {
 		return []string{"There is no leader."}
 	}
@@ -178,4 +181,11 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 		return []string{reason.Text, "next: " + steps[0].String()}
 	}
 	return []string{reason.Text, "next: lockstep status"}
+}
+
+// answersWithoutToken tells nodes that wait for Keystone from nodes that are down.
+func answersWithoutToken(ctx context.Context, c *client.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, term.Probe)
+	defer cancel()
+	return c.Ready(ctx) == nil
 }

@@ -19,6 +19,7 @@ func AwaitStatus(ctx context.Context, what, passing string, look func() (string,
 	for {
 		status, err := look()
 		switch {
+		case client.IdentityUnavailable(err): // the work continues without Keystone
 		case err != nil && ctx.Err() == nil && !client.Passing(err): //mutant:waiting-ends-with-the-node
 			return err
 		case err == nil && status != passing:
