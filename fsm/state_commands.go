@@ -191,12 +191,12 @@ var commands = [...]declaration{
 	170: bounded(theLeader[ExpireBackup]).since(5),
 	171: bounded(theLeader[ForgetPurgedKey]).since(5),
 
-	180: grows(aUser[AddGuard]).since(5),
-	181: bounded(aUser[SetGuardMode]).since(5),
-	182: bounded(aUser[ReadmitGuard]).since(5),
-	183: bounded(aUser[RemoveGuard]).since(5),
-	184: bounded(theLeader[ReportGuard]).since(5),
-	185: bounded(theService[RevokeGuards]).since(5),
+	172: grows(aUser[AddGuard]).since(5),
+	173: bounded(aUser[SetGuardMode]).since(5),
+	174: bounded(aUser[ReadmitGuard]).since(5),
+	175: bounded(aUser[RemoveGuard]).since(5),
+	176: bounded(theLeader[ReportGuard]).since(5),
+	177: bounded(theService[RevokeGuards]).since(5),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -13,8 +13,8 @@ import (
 func TestEveryCommandIsDeclared(t *testing.T) {
 	t.Parallel()
 	for k, d := range commands {
-		if k == 0 || (k > 171 && k < 180 && d.decode == nil) {
-			continue // 0 marks a command that is not declared, and the others are still free
+		if k == 0 {
+			continue // marks a command that is not declared
 		}
 		if d.decode == nil {
 			t.Errorf("kind %d is not declared", k)

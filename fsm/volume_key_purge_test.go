@@ -13,7 +13,7 @@ func TestAPurgeQueuesTheKeysThatNothingNeeds(t *testing.T) {
 	l := withKeys(t)
 	queued := func() []fsm.PurgedKey { return slices.Collect(restored(t, l.s).PurgedKeys()) }
 	l.done(encrypted("ordinary", "k0"), fsm.DeleteVolume{ID: "ordinary"})
-	l.done(retainAll(), encrypted("db", "former"), backUpWithKey("b", "v", "k1"))
+	l.done(retainAll(), encrypted("db", "former"), backUpWithKey("k1"))
 	l.done(fsm.RestoreVolume{ID: "db", BackupID: "b", KeyID: "present"})
 	l.done(fsm.DeleteVolume{ID: "db"}, fsm.DeleteVolume{ID: "v"})
 	equal(t, "keys before the purge", len(queued()), 0)

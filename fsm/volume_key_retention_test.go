@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-func backUpWithKey(id, volume, key string) fsm.CreateVolumeBackup {
-	cmd := backUp(id, volume)
+func backUpWithKey(key string) fsm.CreateVolumeBackup {
+	cmd := backUp("b", "v")
 	cmd.Backup.KeyID = key
 	cmd.Backup.TypeID = "luks"
 	return cmd
@@ -21,7 +21,7 @@ func TestUnreplicatedWritesKeepTheirKey(t *testing.T) {
 	l := withKeys(t)
 	create := encrypted("db", "before")
 	create.Volume.Replicated = true
-	l.done(create, backUpWithKey("b", "v", "k1"))
+	l.done(create, backUpWithKey("k1"))
 	lastWrite := l.now
 	l.done(fsm.RestoreVolume{ID: "db", BackupID: "b", KeyID: "lost"})
 	l.claimed("f", "site-b")
@@ -42,7 +42,7 @@ func TestAKeyStaysForDataWithoutARecord(t *testing.T) {
 	t.Parallel()
 	l := withKeys(t)
 	l.conflict(fsm.SetVolumeKey{ID: "plain", KeyID: "k2"}, fsm.VolumeNotEncrypted)
-	l.done(fsm.SetVolumeKey{ID: "v", KeyID: "k2"}, backUpWithKey("b", "v", "k2"))
+	l.done(fsm.SetVolumeKey{ID: "v", KeyID: "k2"}, backUpWithKey("k2"))
 	l.done(fsm.DeleteVolumeBackup{ID: "b", Forget: true}, fsm.DeleteVolume{ID: "v"})
 	before := backup(t, l.s)
 	l.done(encrypted("later", "k3"))
@@ -56,6 +56,6 @@ func TestARestoreNeedsTheSameEncryptionFormat(t *testing.T) {
 	other := fsm.VolumeType{ID: "dm", Name: "dm", Encryption: fsm.Encryption{ID: "e2", Provider: "plain"}}
 	create := encrypted("w", "k2")
 	create.Volume.VolumeType = other.Name
-	l.done(fsm.CreateVolumeType{Type: other}, create, backUpWithKey("b", "v", "k3"))
+	l.done(fsm.CreateVolumeType{Type: other}, create, backUpWithKey("k3"))
 	l.conflict(fsm.RestoreVolume{ID: "w", BackupID: "b"}, fsm.EncryptionDiffers)
 }
