@@ -19,7 +19,7 @@ const (
 	// maxSecret bounds a key or a certificate, in bytes.
 	maxSecret = 64 << 10
 	// secretTimeout is shorter than a user's request, so the user learns that Barbican is to blame.
-	secretTimeout = 8 * time.Second
+	secretTimeout = 20 * time.Second
 	binary        = "application/octet-stream"
 )
 
