@@ -9,14 +9,15 @@ import (
 )
 
 // listedMessages returns the source of a list's rows: failures, warnings about groups, and the outcomes
-// of failovers, newest first.
+// of failovers, newest first. Messages about retained volumes precede them.
 func listedMessages(x *kit.Exchange, p kit.Page) func(before uint64) iter.Seq[message] {
 	return func(before uint64) iter.Seq[message] {
 		var marker message
 		if before != 0 { // the messages about one failover share a number, which therefore is no position
 			marker, _ = messageWith(x.State, p.Marker)
 		}
-		warnings := slices.DeleteFunc(groupMessages(x.State), func(m message) bool { return before != 0 && m.Number >= before })
+		warnings := slices.Concat(retentionMessages(x.State, p.Filters["project_id"]), groupMessages(x.State))
+		warnings = slices.DeleteFunc(warnings, func(m message) bool { return before != 0 && m.Number >= before })
 		outcomes := newSwitchHistory(x.State).messagesAfter(marker, candidateVolumes(x, p))
 		return mergeNewestFirst(outcomes, mergeNewestFirst(failureMessages(x.State, before), slices.Values(warnings)))
 	}

@@ -26,11 +26,12 @@ type message struct {
 	project string
 	group   string // set for a warning about a group, whose Failure has only a number and a time
 
-	outcome *failoverOutcome // set for a message about a failover, whose Failure also has the volume
+	outcome   *failoverOutcome // set for a message about a failover, whose Failure also has the volume
+	retention *retentionNotice // likewise for a message about a retained volume
 }
 
 func (m message) level() string {
-	if m.group != "" || (m.outcome != nil && !m.outcome.leftBehind) {
+	if m.group != "" || m.retention != nil || (m.outcome != nil && !m.outcome.leftBehind) {
 		return "WARNING"
 	}
 	return "ERROR"
@@ -41,7 +42,7 @@ func (m message) dismissal() fsm.Command {
 	if m.group != "" {
 		return fsm.EditGroup{ID: m.group, DismissWarning: true}
 	}
-	if m.outcome != nil {
+	if m.outcome != nil || m.retention != nil { // both are derived, and share one time of dismissal
 		return fsm.DismissFailoverMessages{VolumeID: m.VolumeID, SwitchedAt: m.At}
 	}
 	return fsm.DismissFailure{Number: m.Number}
@@ -55,6 +56,9 @@ func (m message) event() (id, text string) {
 	}
 	if m.outcome != nil {
 		return m.outcome.event(m.VolumeID)
+	}
+	if m.retention != nil {
+		return retainedEvent, m.retention.text()
 	}
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
@@ -172,7 +176,11 @@ func messageWith(state *fsm.State, id string) (message, bool) {
 	if m := messageOf(state, f); ok && m.id() == id {
 		return m, isShown(state, &f)
 	}
-	for _, m := range groupMessages(state) {
+	warnings := groupMessages(state)
+	if key >= retainedNumberBase {
+		warnings = append(warnings, retentionMessages(state, "")...)
+	}
+	for _, m := range warnings {
 		if m.id() == id {
 			return m, true
 		}
