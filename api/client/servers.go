@@ -15,7 +15,7 @@ type RunServer struct {
 	NewHost  string    `json:"new_host"` // compute host after the move
 	Priority int64     `json:"priority"`
 	Running  bool      `json:"running"` // before any run touched it
-	Way      string    `json:"way"`     // evacuate, shelve or migrate; empty if it does not move
+	Way      string    `json:"way"`     // evacuate, shelve, migrate or delete; empty if it does not move
 	State    string    `json:"state"`   // one of the Server constants
 	Problem  string    `json:"problem"` // cause and remedy
 	EndedAt  time.Time `json:"ended_at,omitzero"`

@@ -99,7 +99,7 @@ components:
         ended_at?: instant
         end: {type: string, enum: ["", done, failed, lost], description: Empty while the attempt is under way.}
         error: text
-    server_way: {type: string, enum: ["", evacuate, shelve, migrate]}
+    server_way: {type: string, enum: ["", evacuate, shelve, migrate, delete]}
     server_progress: {type: string, enum: [waiting, stopping, stopped, moving, followed, current, left, blocked, failed, restarted]}
     run_server:
       record:

@@ -71,6 +71,7 @@ const (
 	Confirm  Action = "confirmResize"
 	Evacuate Action = "evacuate"
 	Reset    Action = "os-resetState" // to ERROR, which ends the task
+	Delete   Action = "delete"        // only through a [Deleter]
 )
 
 // choosesHost reports whether an action puts a server on a host.

@@ -83,8 +83,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		}
 	}
 	if t.server.State == Deleted {
-		t.finish(fsm.ServerLeft, "the instance was deleted")
-		return noAction, nil
+		return noAction, w.finishDeleted(ctx, t)
 	}
 
 	// The operator may have named the wrong host, or the host may be on again. An evacuation would
@@ -157,6 +156,8 @@ func showsEffect(s *Server, action Action) bool {
 		return s.State == Resized
 	case Reset:
 		return s.State == Broken
+	case Delete:
+		return s.State == Deleted
 	case Confirm, Evacuate, verify, noAction:
 	}
 	return s.State != Resized
@@ -226,6 +227,9 @@ func (t *trackedServer) recordResponse(action Action, err error) {
 }
 
 func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Action) error {
+	if deleter, ok := w.Compute.(Deleter); ok && action == Delete {
+		return deleter.DeleteKeepingVolumes(ctx, t.ID)
+	}
 	placer, ok := w.Compute.(Placer)
 	if !ok || !action.choosesHost() || t.destination.Host == "" {
 		return w.Compute.Act(ctx, t.ID, action)

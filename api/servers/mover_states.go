@@ -57,6 +57,8 @@ func restartTransitions() []transition {
 // moveTransitions makes Nova replace the attachments of a server, by the method that the planner chose.
 func moveTransitions() []transition {
 	return []transition{
+		{anyState, methodIs(fsm.WayDelete), perform(Delete)},
+
 		// Continue a method that has begun.
 		{Offloaded, shelvedByOwner, finishAs(fsm.ServerCurrent)},
 		{Offloaded, always, perform(Unshelve)},

@@ -60,6 +60,9 @@ func (w *stepWorker) restartProblem(t *trackedServer) string {
 
 // moveAll is the move step, which recovers the servers after a failover.
 func (w *stepWorker) moveAll(ctx context.Context) error {
+	if err := w.retryNova(ctx, w.openActiveAggregates); err != nil {
+		return err
+	}
 	if err := w.retryNova(ctx, w.forceDownLostHosts); err != nil {
 		return err
 	}
@@ -107,7 +110,9 @@ func (w *stepWorker) reassess(t *trackedServer) {
 	case Current:
 		t.finish(fsm.ServerCurrent, "")
 	case Left:
-		t.finish(fsm.ServerLeft, "")
+		if !c.Deletes() {
+			t.finish(fsm.ServerLeft, "")
+		}
 	case Blocked:
 		w.block(t, c)
 	}

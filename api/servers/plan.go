@@ -55,7 +55,7 @@ type Verdict struct {
 	Priority  int64    `json:"priority"` // the highest moves first
 	Running   bool     `json:"running"`
 	Volumes   []string `json:"volumes"`       // those in the cluster
-	Way       string   `json:"way,omitempty"` // evacuate, shelve or migrate
+	Way       string   `json:"way,omitempty"` // evacuate, shelve, migrate or delete
 	Outlook   string   `json:"outlook"`
 	Obstacles []Note   `json:"obstacles,omitempty"`
 	Losses    []Note   `json:"losses,omitempty"`

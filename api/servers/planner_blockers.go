@@ -12,7 +12,7 @@ func serverBlockers(c *candidate) []Note {
 	s := c.server
 	var blockers []Note
 	if s.Locked { // Nova would let an administrator ignore the lock
-		blockers = append(blockers, Note{"locked", "the instance is locked: run `openstack server unlock " + s.ID + "`"})
+		blockers = append(blockers, lockedBlocker(s))
 	}
 	if s.TPM {
 		blockers = append(blockers, tpmBlocker())
@@ -52,6 +52,10 @@ func stateBlocker(s *Server) Note {
 			"check its cell with `openstack server show " + s.ID + "`"}
 	}
 	return Note{"state", "the instance status is " + s.Status + ": make it ACTIVE, SHUTOFF or SHELVED_OFFLOADED"}
+}
+
+func lockedBlocker(s *Server) Note {
+	return Note{"locked", "the instance is locked: run `openstack server unlock " + s.ID + "`"}
 }
 
 func tpmBlocker() Note {
@@ -118,7 +122,8 @@ func (p *planner) localDiskBlocker(s *Server) Note {
 }
 
 func markDisposable(s *Server) string {
-	return "accept the loss with `openstack server set --property " + localDiskKey + "=" + disposable + " " + s.ID + "`"
+	return "accept the loss with `openstack server set --property " + localDiskKey + "=" + disposable + " " + s.ID + "`" +
+		" (the value " + deleteInstance + " only releases the volumes, by deleting the instance)"
 }
 
 // placementBlocker explains why the ledger has no host for a server.

@@ -47,7 +47,7 @@ func (p *planner) zoneChangeLosses(c *candidate) []Note {
 
 // shelvedWarning warns about a server that needs no move now, but may later be unshelved at the wrong site.
 func (p *planner) shelvedWarning(c *candidate) []Note {
-	if !c.route.changesHosts() || p.Target == "" {
+	if !c.route.changesHosts() || p.Target == "" || c.route.sourceHosts.intersects(p.isolatedHosts) {
 		return nil
 	}
 	return []Note{{"shelved", "the instance stays shelved: " +

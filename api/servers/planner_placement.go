@@ -121,7 +121,7 @@ func (p *planner) hostRanking(c *candidate) func(string) int {
 	zone := p.zoneOf(c)
 	original := p.originalHosts[c.ID]
 	return func(name string) int {
-		if !allowed(name) {
+		if !allowed(name) || p.isolatedHosts[name] {
 			return rankExcluded
 		}
 		h := p.hosts.byName[name]
@@ -156,7 +156,7 @@ func (p *planner) allowedHosts(c *candidate) func(string) bool {
 	// A failback returns the server to its original site and zone. Any other zone would change its pin.
 	original, known := p.hosts.byName[p.originalHosts[c.ID]]
 	canReturn := c.method != Evacuate && original.Up && !p.hostLost(original.Name)
-	if known && (!p.Forced || canReturn) {
+	if known && !p.isolatedHosts[original.Name] && (!p.Forced || canReturn) {
 		return func(name string) bool { return r.sameSite(name, original.Name) && inZone(name, original.Zone) }
 	}
 

@@ -54,6 +54,7 @@ type topology struct {
 	hostsAt          map[site]hostSet
 	routes           map[string]*route // by cluster
 	originalHosts    map[string]string // by server: its host before it left the primary site
+	isolatedHosts    hostSet           // see findIsolatedHosts
 	siteHostsUnknown bool              // a dry run cannot tell which hosts would be lost with the site
 	multiZone        bool              // Nova has several zones
 	warnings         []Note
@@ -88,6 +89,7 @@ func (p *planner) buildTopology() {
 	hostsConfigured := len(p.state.ComputeHosts(p.Cluster, from)) > 0 && len(p.warnings) == 0
 	p.siteHostsUnknown = p.cloud != nil && p.assumesSiteLost() && !own.changesHosts() && !hostsConfigured
 	p.multiZone = p.hosts.spansZones()
+	p.isolatedHosts = p.findIsolatedHosts()
 	p.collectLostHosts()
 }
 

@@ -70,6 +70,8 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	case slices.Contains(p.leaveIDs, s.ID):
 		c.Outlook = Left
 		c.Losses = []Note{{"left", "the instance keeps its connection to the former primary, and may lose writes"}}
+	case p.shouldDelete(c):
+		p.planDeletion(c)
 	default:
 		c.method = p.chooseMethod(c)
 		c.Obstacles = slices.Concat(c.diskBlockers, serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID])

@@ -70,10 +70,12 @@ func (v *Survey) read(ctx context.Context) error {
 	return err
 }
 
-func (v *Survey) readAggregates(ctx context.Context, placer Placer) (err error) {
-	if v.cloud.Aggregates, err = placer.Aggregates(ctx); err != nil {
+func (v *Survey) readAggregates(ctx context.Context, placer Placer) error {
+	aggregates, err := placer.Aggregates(ctx)
+	if err != nil {
 		return fmt.Errorf("list aggregates: %w", err)
 	}
+	v.cloud.Aggregates = withoutStandbyTrait(aggregates)
 	return nil
 }
 

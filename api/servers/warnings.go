@@ -7,6 +7,7 @@ const (
 	warnHostsOff       = "hosts_off"
 	warnNoSites        = "no_sites"
 	warnNoVolumes      = "no_volumes"
+	warnStandbyOpen    = "standby_open"
 	warnTestInstances  = "twins"
 )
 
@@ -26,6 +27,8 @@ func (n Note) Remedy() string {
 		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",
 		warnTestInstances:  "end it with `lockstep drills cancel`",
+		warnStandbyOpen: "set " + standbyKey + "=" + standbyIsolate + " on the sites' aggregates, " +
+			"and keep all clusters at one site (docs/sites.md)",
 	}
 	return remedies[n.Code]
 }

@@ -105,6 +105,9 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 			add(n, client.Unprotected)
 		}
 	}
+	if v.Deletes() {
+		add(v.Losses[0], client.Unprotected)
+	}
 	for _, n := range v.Doubts {
 		add(n, client.ProtectionUnknown)
 	}

@@ -165,7 +165,10 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 
 // caveatsOf names what keeps a plan from passing, although no server is blocked.
 func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
-	if p.Count(servers.Left) > 0 {
+	if slices.ContainsFunc(p.Servers, servers.Verdict.Deletes) {
+		all = append(all, "instances that are marked for it are deleted to release their volumes")
+	}
+	if slices.ContainsFunc(p.Servers, func(v servers.Verdict) bool { return v.Outlook == servers.Left && !v.Deletes() }) {
 		all = append(all, "an instance that is left behind may lose writes")
 	}
 	if n := p.Count(servers.Unknown); n > 0 {

@@ -30,7 +30,7 @@ func rule(action servers.Action) (task string, from []string) {
 		return "", []string{servers.Resized}
 	case servers.Evacuate:
 		return "rebuilding", []string{servers.Active, servers.Stopped, servers.Broken}
-	case servers.Reset:
+	case servers.Reset, servers.Delete:
 	}
 	return "", nil
 }
@@ -85,7 +85,7 @@ func (n *Nova) finish(g *Guest) {
 		return
 	}
 	switch action {
-	case servers.Reset:
+	case servers.Reset, servers.Delete:
 	case servers.Stop:
 		g.State, g.PoweredOn = servers.Stopped, false
 	case servers.Start:

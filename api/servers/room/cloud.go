@@ -69,6 +69,7 @@ type Aggregate struct {
 	Name     string
 	Hosts    []string
 	Metadata map[string]string
+	ID       int64
 }
 
 // Group is a server group of Nova.

@@ -108,6 +108,13 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	if keeper := known.cloud.keys; keeper != nil {
 		node.members.CheckKeys = keeper.Check
 		parts.add("barbican", keeper.Run)
+		parts.add("purged keys", func(ctx context.Context) error { return keeper.DeletePurgedKeys(ctx, node.Process) })
+	}
+	if nova := known.cloud.nova; nova != nil {
+		isolator := &openstack.StandbyIsolator{
+			Nova: nova, Leads: node.Process.Leads, State: node.Process.Applied, Logger: logger.Named("nova"),
+		}
+		parts.add("aggregates", isolator.Run)
 	}
 	parts.add("keystone", known.monitorKeystone)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)

@@ -156,6 +156,8 @@ func (o *outlook) add(plan servers.Plan, users map[string]string) {
 		case users[s.ID] == "":
 		case s.Outlook == servers.Blocked:
 			o.servers[s.ID] = because(s.Obstacles[0].Message)
+		case s.Deletes():
+			o.servers[s.ID] = because(s.Losses[0].Message)
 		case s.Outlook == servers.Unknown:
 			o.unknown[s.ID] = because(s.Doubts[0].Message)
 		}

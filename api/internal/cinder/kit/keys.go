@@ -154,10 +154,15 @@ func (k Keys) Settle(outcome error, record string, keys ...string) error {
 	return outcome
 }
 
+// maxPurgedKeysPerDeletion bounds the keys of purged volumes that one request releases.
+const maxPurgedKeysPerDeletion = 64
+
 // DeleteWithKeys commits the deletion of some volumes, and releases their present and retired keys. No other
 // request releases a key that a volume has had, see [fsm.RetiredKey]. Record is the volume or its group.
 func (x *Exchange) DeleteWithKeys(record string, volumes []string, commit func() error) error {
-	var ofOwner, ofNodes []string
+	// By default, Barbican lets only the project delete the keys that its purged volumes have left.
+	ofOwner := x.State.PurgedKeysOf(x.Project, maxPurgedKeysPerDeletion)
+	var ofNodes []string
 	for _, id := range volumes {
 		ofOwner = append(ofOwner, x.State.KeysOf(id)...)
 		for _, retired := range x.State.RetiredKeysOf(id) {

@@ -1,7 +1,10 @@
 package volume
 
 import (
+	"slices"
+
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -20,6 +23,10 @@ func volumeOrCopy(x *kit.Exchange, id string) (fsm.Volume, error) {
 		ID: c.ID, Name: "drill-" + c.Volume, Status: fsm.StatusAvailable, ProjectID: x.Project, CreatedAt: c.Run.RequestedAt,
 		Cluster: c.Run.Cluster, Site: c.Run.Target, Bootable: true,
 		Host: of.Host, Size: of.Size, VolumeType: of.VolumeType, Multiattach: of.Multiattach, ImageMetadata: of.ImageMetadata, KeyID: of.KeyID,
+	}
+	if len(x.State.ComputeHosts(c.Run.Cluster, c.Run.Target)) > 0 { // the target's aggregates may be isolated
+		admission := fsm.Property{Key: servers.StandbyTrait, Value: servers.StandbyTraitValue}
+		v.ImageMetadata = append(slices.Clone(v.ImageMetadata), admission)
 	}
 	if c.Twin.ID != "" {
 		v.Status = fsm.StatusInUse
