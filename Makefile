@@ -520,10 +520,12 @@ backups: build ## Cinder's backup drivers restore Lockstep's chains, and Lockste
 .PHONY: follow
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills
 	$(INSTALL) $(NEEDS_follow)
+	go build -o bin/terraform-requests ./scripts/terraform
 ifeq ($(filter -short,$(FOLLOW)),)
 	$(INSTALL) $(BARBICAN)
 	$(MAKE) ceph-programs
 	bin/ceph-lab scripts/cloud/run follow $(FOLLOW)
+	$(if $(FOLLOW),,bin/ceph-lab scripts/cloud/run follow -run retention)
 else
 	scripts/cloud/run follow $(FOLLOW)
 endif

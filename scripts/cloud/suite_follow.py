@@ -7,6 +7,8 @@ import fleet
 import nodes
 import story_drill
 import story_follow_keys
+import story_retention
+import story_stretched_zone
 from console import Console
 from lab import Lab
 from sites import HOME, HOSTS, Sites
@@ -74,7 +76,8 @@ def one_zone(lab: Lab, options: argparse.Namespace) -> None:
             story.fail_back()
 
 
-PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell}
+PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell,
+         "stretched-zone": story_stretched_zone.tell, "retention": story_retention.tell}
 
 
 def chosen(options: argparse.Namespace) -> list[str]:
