@@ -87,6 +87,9 @@ func (c Config) location() string {
 	case S3:
 		return strings.TrimSuffix(c.S3.URL, "/") + "/" + cmp.Or(c.S3.Bucket, s3.DefaultBucket)
 	case Swift:
+		if c.Swift.URL == swift.FromCatalog {
+			return "Keystone's object-store endpoint"
+		}
 		return c.Swift.URL
 	case Ceph:
 		return fmt.Sprintf("pool %s of %s", cmp.Or(c.Ceph.Pool, ceph.DefaultPool), c.Ceph.Conf)

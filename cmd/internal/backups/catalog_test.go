@@ -113,3 +113,12 @@ func TestABadCatalogIsNamed(t *testing.T) {
 	_, err = s.Locate(b)
 	refused(t, err, "reserved")
 }
+
+func TestASwiftStoreFromKeystoneSaysWhereItIs(t *testing.T) {
+	t.Parallel()
+	var cfg backups.Config
+	cfg.Swift.URL = "catalog"
+	if got := cfg.Offer().Location; got != "Keystone's object-store endpoint" {
+		t.Errorf("the location is %q", got)
+	}
+}
