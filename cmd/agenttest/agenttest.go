@@ -24,3 +24,8 @@ type (
 func DirectoryStore(dir string) (driverhost.BackupStore, error) {
 	return backups.Open(backups.Config{Directory: dir})
 }
+
+// DirectoryCatalog returns the catalog of a [DirectoryStore].
+func DirectoryCatalog(dir string) (driverhost.StoreCatalog, error) {
+	return backups.OpenCatalog(backups.Config{Directory: dir})
+}

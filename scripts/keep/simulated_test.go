@@ -80,6 +80,9 @@ type simulation struct {
 	far    *file.Config // of a second cluster, on a node of its own
 	flaw   func(written []byte) error
 
+	storeDir    string
+	missingKeys sync.Map // by id
+
 	mu      sync.Mutex
 	s       *fsm.State
 	changed chan struct{}
@@ -92,7 +95,8 @@ func simulate(t *testing.T, sites *storage, members int) *simulation {
 	t.Helper()
 	d := &simulation{t: t, images: &images{dir: sites.dir}, cfg: file.DefaultConfig(), s: fsm.NewState(), changed: make(chan struct{})}
 	d.cfg.Sites, d.cfg.ReplicationInterval, d.cfg.BlockSize = sites.paths(), interval, file.MinBlockSize
-	store, err := agenttest.DirectoryStore(storageIn(t, "/dev/shm").dir)
+	d.storeDir = storageIn(t, "/dev/shm").mount("default")
+	store, err := agenttest.DirectoryStore(d.storeDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,6 +117,15 @@ func simulate(t *testing.T, sites *storage, members int) *simulation {
 	}
 	d.start()
 	return d
+}
+
+// addCatalog makes the members identify and probe their store from their next start on.
+func (d *simulation) addCatalog() {
+	catalog, err := agenttest.DirectoryCatalog(d.storeDir)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	d.vault.Catalogs = map[string]driverhost.StoreCatalog{"vault": catalog}
 }
 
 func (d *simulation) start() {
@@ -140,6 +153,7 @@ func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host,
 	read := file.NewReader()
 	h, err := driverhost.New(driverhost.Config{
 		State: d, Proposer: d, Images: d.images, Backups: d.vault, SourcePeers: others, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
+		Key: d.readKey,
 		Services: []driverhost.Service{{
 			Host: host, Node: strings.TrimSuffix(host, "@files"), Cluster: in, Targets: cfg.Targets(), Lease: endless{ctx},
 			Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
