@@ -48,6 +48,7 @@ NEEDS_images     := qemu-img=qemu-utils
 CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nova pymysql,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
 	curl=curl /usr/sbin/nginx=nginx-light /usr/sbin/mariadbd=mariadb-server-core /usr/lib/rabbitmq/bin=rabbitmq-server
 BARBICAN         := $(PYTHON_LIBRARIES)/barbican=python3-barbican openstack=python3-openstackclient /usr/share/doc/qemu-block-extra=qemu-block-extra openssl=openssl
+NEEDS_backups    += $(BARBICAN) keystone-manage=python3-keystone
 NEEDS_tempest    := $(CLOUD) $(BARBICAN) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
 NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
 NEEDS_nova       := $(CLOUD) $(BARBICAN) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
@@ -515,7 +516,8 @@ backups: build ## Cinder's backup drivers restore Lockstep's chains, and Lockste
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
 	go test -count=1 -vet=off -tags=backups -timeout=25m ./cmd/internal/backups -rbd=$(CURDIR)/bin/lockstep-driver-rbd $(BACKUPS)
-	go test -count=1 -vet=off -tags=backups -timeout=25m ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	go test -count=1 -vet=off -tags=backups -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	scripts/cloud/run backups
 
 .PHONY: follow
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills
@@ -625,7 +627,7 @@ bench-migration: build ## Fail if a migration to Ceph takes 1.5 times as long as
 bench-backups: build ## Fail if a backup or a restore is slower than with Cinder's driver, or takes 256 MiB; BACKUPS=-gib=10
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
-	go test -vet=off -tags=backups -run='^$$' -bench=BesideCinder -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	go test -vet=off -tags=backups -run='^$$' -bench='BesideCinder|RefusedRequests' -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
 	go test -vet=off -run='^$$' -bench=RefusedRequests -benchtime=1x ./cmd/internal/backups
 
 .PHONY: bench-move

@@ -35,10 +35,7 @@ func BenchmarkBesideCinder(b *testing.B) {
 				race(b, "restore", 1, func() { ours = l.typed("volume backup restore --wait " + ours) }, func() { cinder("restore", "", theirs, l.emptyFile(theirs.Size)) })
 				l.same(source, l.address(ours))
 			}
-			grown := l.peakMiB() - idle
-			if b.ReportMetric(grown, "job-MiB"); grown > 256 {
-				b.Errorf("a job takes %.0f MiB", grown)
-			}
+			checkJobMemory(b, l.peakMiB()-idle)
 		})
 	}
 }
@@ -59,6 +56,15 @@ func BenchmarkIncrementBesideCinder(b *testing.B) {
 	for b.Loop() {
 		theirs := &driverhost.Backup{ID: uuid.NewString(), VolumeID: id, Size: full.Size, Parent: full}
 		race(b, "increment", 5, func() { l.typed("volume backup create --incremental --wait " + id) }, func() { cinder("save", "zstd", theirs, l.address(id)) })
+	}
+}
+
+// checkJobMemory fails if a node and its driver have grown by more than a job may need.
+func checkJobMemory(b *testing.B, grownMiB float64) {
+	b.Helper()
+	b.ReportMetric(grownMiB, "job-MiB")
+	if grownMiB > 256 {
+		b.Errorf("a job takes %.0f MiB", grownMiB)
 	}
 }
 

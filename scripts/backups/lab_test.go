@@ -32,6 +32,8 @@ type setup struct {
 	driver        string // "ceph" or "hosted"; default: files
 	compression   string // of a directory
 	bandwidth     int    // MiB a second
+
+	proxy *refusingProxy // optional
 }
 
 // lab is three nodes with the default timing and one store.
@@ -58,6 +60,9 @@ func newLab(t testing.TB, s setup) *lab {
 	text, err := os.ReadFile(l.Path("store", l.kind+".yaml"))
 	l.Must(err)
 	store := strings.NewReplacer("\n", "\n      ", "ceph: {", "ceph: {program: "+filepath.Dir(*binary)+"/lockstep-driver-rbd, ").Replace(string(text))
+	if s.proxy != nil {
+		store = s.proxy.insertInto(l, store)
+	}
 	backend := l.backend()
 	for range 3 {
 		l.Configure(l.Add(""), fmt.Sprintf(`deployment: backups

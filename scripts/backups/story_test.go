@@ -33,6 +33,7 @@ func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 			l.same(l.Path("want"), l.cinderRestores(newest))
 
 			l.typed("volume backup restore " + newest + " --over copy --yes")
+			l.interruptVerification(l.killMember)
 			l.interrupt(l.killMember, l.failOver("default", "planned"))
 			l.AwaitOutput(l.Nodes[0], 0, "available", "volume", "show", "copy")
 			l.same(l.Path("want"), l.address(copied))
@@ -55,6 +56,7 @@ func TestJobsOfOtherDriversOutliveTheirMember(t *testing.T) {
 			newest := l.typed("volume backup create --incremental " + db)
 			l.interrupt()
 			l.typed("volume backup restore " + newest + " --yes --over " + copied)
+			l.interruptVerification()
 			l.interrupt(l.killMember)
 			l.same(l.address(db), l.address(copied))
 			l.Run(l.Nodes[0], "volume", "delete", db, "--wait") // nothing of the jobs is in the way
@@ -95,10 +97,27 @@ func (l *lab) awaitJob(what string, wanted func(client.Job) bool) (job client.Jo
 	return job
 }
 
-// interrupt lets faults meet a job that has committed a part of its work, and then lets it finish.
+const phaseVerifying = "verifying"
+
+func isPartlyDone(j client.Job) bool { return j.Done > 0 && j.Done < j.Total }
+
+// interruptVerification lets faults meet an overwrite that has not written yet, and waits until it writes.
+// The job stays throttled, or it could finish before the next fault.
+func (l *lab) interruptVerification(faults ...func(client.Job)) {
+	l.Helper()
+	job := l.awaitJob("the job verifies", func(j client.Job) bool { return j.Phase == phaseVerifying && isPartlyDone(j) })
+	for _, fault := range faults {
+		fault(job)
+	}
+	l.Run(l.Nodes[0], "volume", "job", "throttle", job.ID, "4")
+	l.awaitJob("the job writes", func(j client.Job) bool { return j.Phase != phaseVerifying })
+	l.Run(l.Nodes[0], "volume", "job", "throttle", job.ID, fmt.Sprint(l.bandwidth))
+}
+
+// interrupt lets faults meet a job that has committed a part of its copy, and then lets it finish.
 func (l *lab) interrupt(faults ...func(client.Job)) {
 	l.Helper()
-	job := l.awaitJob("the job is under way", func(j client.Job) bool { return j.Done > 0 && j.Done < j.Total })
+	job := l.awaitJob("the job copies", func(j client.Job) bool { return j.Phase != phaseVerifying && isPartlyDone(j) })
 	for _, fault := range faults {
 		fault(job)
 	}

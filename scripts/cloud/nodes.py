@@ -172,8 +172,9 @@ def configure(lab: Lab, backends: list[Backend]) -> None:
     (lab.dir / "password").write_text(lab.password)
     (lab.dir / "backups").mkdir(exist_ok=True)
     listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
+    stores = json.dumps(lab.values.get("stores", [{"name": "backups", "directory": lab.dir / "backups"}]), default=str)
     for node in NAMES:
-        lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed,
+        lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed, stores=stores,
                    more=lab.values.get("more_configuration", ""), token_cache=lab.values.get("token_cache", ", cache_ttl: 1h"),
                    api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
 

@@ -13,15 +13,12 @@ FLAVOR = "small"
 def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor", barbican: bool = False) -> User:
     """Returns the administrator when all services answer. Without backends, no node starts. The hypervisor is a module with a Driver."""
     say("starting Keystone, Glance, Placement and Nova")
-    lab.values["account"] = lab.render("account.conf").read_text()
-    lab.values["common"] = lab.render("common.conf").read_text()
+    start_keystone(lab)
     lab.values.setdefault("cross_az_attach", True)
     lab.values.setdefault("store", "rbd" if lab.ceph else "file")
-    for name in "openrc", "paste.ini", "placement.conf", "nova.conf":
+    for name in "paste.ini", "placement.conf", "nova.conf":
         lab.render(name)
     lab.render("glance.conf", ceph=lab.ceph)
-    lab.start("keystone", HERE.parent / "keystone/run", "sleep", "infinity", KEYSTONE_PASSWORD=lab.password, KEYSTONE_CACHE="true",
-              KEYSTONE_PORTS=f"{lab.port('keystone')} {lab.port('brief_keystone')}", KEYSTONE_SHORT_SECONDS="3")
     lab.start("nginx", "nginx", "-e", "stderr", "-p", lab.dir, "-c", lab.render("nginx.conf"))
     start_database(lab)
     start_bus(lab)
@@ -30,9 +27,7 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     lab.start("glance", *python("serve_glance.py", "--config-file", "glance.conf"))
     lab.start("placement", *python("serve_placement.py", lab.port("placement")), OS_PLACEMENT_CONFIG_DIR=str(lab.dir))
     if barbican:
-        (lab.dir / "barbican-policy.yaml").touch()
-        lab.render("barbican.conf", kek=base64.urlsafe_b64encode(os.urandom(32)).decode())
-        lab.start("barbican", *python("serve_barbican.py", lab.port("barbican")))
+        start_barbican(lab)
     for n in range(1, computes + 1):
         lab.start(f"compute{n}", *python("serve_nova.py", f"compute{n}"), HYPERVISOR=hypervisor)
 
@@ -54,6 +49,21 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     lab.wait("Barbican", lambda: not barbican or answers(lab.url("barbican")))
     say("Glance and Nova answer")
     return admin
+
+
+def start_keystone(lab: Lab) -> None:
+    """Starts Keystone, and renders the settings by which clients and services reach it."""
+    lab.values["account"] = lab.render("account.conf").read_text()
+    lab.values["common"] = lab.render("common.conf").read_text()
+    lab.render("openrc")
+    lab.start("keystone", HERE.parent / "keystone/run", "sleep", "infinity", KEYSTONE_PASSWORD=lab.password, KEYSTONE_CACHE="true",
+              KEYSTONE_PORTS=f"{lab.port('keystone')} {lab.port('brief_keystone')}", KEYSTONE_SHORT_SECONDS="3")
+
+
+def start_barbican(lab: Lab) -> None:
+    (lab.dir / "barbican-policy.yaml").touch()
+    lab.render("barbican.conf", kek=base64.urlsafe_b64encode(os.urandom(32)).decode())
+    lab.start("barbican", *python("serve_barbican.py", lab.port("barbican")))
 
 
 def start_database(lab: Lab) -> None:

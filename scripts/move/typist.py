@@ -9,11 +9,11 @@ PATIENCE = 600  # seconds for one command
 ASKS = re.compile(r"lockstep (import finish|export cancel|export .*--sql)")
 
 
-def commands(heading: str) -> list[str]:
-    """Return the indented lines between a heading and the next."""
-    section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", MANUAL.read_text(), re.MULTILINE | re.DOTALL)
-    lines = re.findall(r"^    (\S.*)", section[1], re.MULTILINE) if section else []
-    assert lines, f"{MANUAL} has no commands under {heading!r}"
+def commands(heading: str, manual: Path = MANUAL) -> list[str]:
+    """Return the indented lines between a heading and the next, also those in a numbered list."""
+    section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", manual.read_text(), re.MULTILINE | re.DOTALL)
+    lines = re.findall(r"^(?: {4}| {7})(\S.*)", section[1], re.MULTILINE) if section else []
+    assert lines, f"{manual} has no commands under {heading!r}"
     return lines
 
 

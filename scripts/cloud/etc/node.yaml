@@ -12,6 +12,6 @@ gossip:
   listen: 127.0.0.1:$gossip
   join: ["127.0.0.1:$node1_gossip_port", "127.0.0.1:$node2_gossip_port", "127.0.0.1:$node3_gossip_port"]
 raft: {listen: "127.0.0.1:$raft"}
-volume_backups: {stores: [{name: backups, directory: "$dir/backups"}]}
+volume_backups: {stores: $stores}
 backends: $backends
 $more
