@@ -48,6 +48,7 @@ func BenchmarkRefusedRequests(b *testing.B) {
 		b.Run(kind, func(b *testing.B) {
 			proxy := &refusingProxy{}
 			l := newLab(b, setup{kind: kind, starter: starter, proxy: proxy})
+			l.Pace.For = time.Hour // for one whole job
 			id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
 			idle := l.peakMiB()
 			l.fill(id)
@@ -57,6 +58,7 @@ func BenchmarkRefusedRequests(b *testing.B) {
 				proxy.enabled.Store(true)
 				for job, took := range l.timeBackupAndRestore(id) {
 					ratio := took.Seconds() / undisturbed[job].Seconds()
+					b.ReportMetric(undisturbed[job].Seconds(), job+"-s")
 					b.ReportMetric(ratio, job+"-ratio")
 					if ratio > 1.5 {
 						b.Errorf("a %s takes %s with refusals, and %s without", job, took, undisturbed[job])

@@ -121,7 +121,7 @@ func (l *lab) interrupt(faults ...func(client.Job)) {
 	for _, fault := range faults {
 		fault(job)
 	}
-	l.Run(l.Nodes[0], "volume", "job", "throttle", job.ID, "1000") // fails if the faults came too late
+	l.Try(l.Nodes[0], "volume", "job", "throttle", job.ID, "1000") // the job may have ended while a node restarted
 	l.awaitJob("the job has ended", func(j client.Job) bool { return j.ID == "" })
 	if b, err := l.api.VolumeBackup(l.Context(), job.BackupID); b.Status != "available" {
 		l.Fatalf("got %+v, %v", b, err)
@@ -131,7 +131,8 @@ func (l *lab) interrupt(faults ...func(client.Job)) {
 func (l *lab) killMember(job client.Job) {
 	name, _, _ := strings.Cut(job.Member, "@")
 	l.Kill(l.Node(name))
-	if moved := l.awaitJob("another member has the job", func(j client.Job) bool { return j.Member != job.Member }); moved.Done < job.Done {
+	moved := l.awaitJob("another member has the job", func(j client.Job) bool { return j.Member != job.Member })
+	if moved.ID != job.ID || moved.Phase != job.Phase || moved.Done < job.Done {
 		l.Errorf("the job went from %+v to %+v", job, moved)
 	}
 	l.Start(l.Node(name))
@@ -139,5 +140,8 @@ func (l *lab) killMember(job client.Job) {
 }
 
 func (l *lab) failOver(site, mode string) func(client.Job) {
-	return func(client.Job) { l.Run(l.Nodes[0], "failover", "prod@files", site, "--mode", mode, "--yes", "--wait") }
+	return func(job client.Job) {
+		l.Run(l.Nodes[0], "failover", "prod@files", site, "--mode", mode, "--yes", "--wait")
+		l.awaitJob("the failover has met the job", func(j client.Job) bool { return j.ID == job.ID })
+	}
 }
