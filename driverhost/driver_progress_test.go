@@ -82,7 +82,7 @@ func TestManageableListTimesOutOnlyWithoutProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDriver()
 		d.can.Manage = true
-		n := start(newWorld(t), d)
+		n := start(newWorld(t), d, func(*driverhost.Config, *driverhost.Service) {})
 		n.lease.grant()
 		synctest.Wait()
 		n.on("manageable", advancesFor(5*time.Minute))
