@@ -83,8 +83,6 @@ class Retention:
         say("ok   a purge removes the data at both sites")
 
     def purged_keys_are_deleted(self) -> None:
-        # Barbican's first secret can take longer than a node waits.
-        self.tenant.user.ask("barbican", "POST", "/secrets", {"payload": "warm-up", "payload_content_type": "text/plain"})
         keys = Keys(self.tenant)
         first, second = keys.volume(), keys.volume()
         first_key, second_key = keys.of(first), keys.of(second)
