@@ -130,7 +130,7 @@ func (c *cloud) server(id string) object {
 func (c *cloud) evacuate(w http.ResponseWriter, r *http.Request) {
 	if body, _ := io.ReadAll(r.Body); !bytes.Contains(body, []byte("evacuate")) {
 		c.t.Errorf("Nova was asked for %s", body)
-	} else if err := c.place(r.PathValue("id"), newHost); err != nil {
+	} else if err := c.place(r.PathValue("id"), newHost); err != nil { //nolint:contextcheck // an evacuation outlasts its request
 		c.t.Error(err)
 	}
 	fmt.Fprint(w, "{}")

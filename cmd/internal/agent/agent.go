@@ -112,7 +112,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	}
 	if nova := known.cloud.nova; nova != nil {
 		isolator := &openstack.StandbyIsolator{
-			Nova: nova, Leads: node.Process.Leads, State: node.Process.Applied, Logger: logger.Named("nova"),
+			Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("nova"),
 		}
 		parts.add("aggregates", isolator.Run)
 	}
