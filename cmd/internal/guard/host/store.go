@@ -16,7 +16,7 @@ import (
 
 // Store keeps small records, which libvirt's hook and later processes read.
 type Store interface {
-	// Load changes nothing if there is no such record.
+	// Load changes nothing if the record does not exist.
 	Load(name string, into any) error
 	Save(name string, record any) error
 }
