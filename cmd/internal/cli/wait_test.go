@@ -95,6 +95,7 @@ func TestWatchOutlastsASlowKeystone(t *testing.T) {
 			<-req.Context().Done()
 		case probes.Load() > 1:
 			r.State = client.RunDone
+			r.Steps = []client.RunStep{{Name: "clean", State: client.StepDone}}
 		case req.URL.Query().Has("index"):
 			w.WriteHeader(http.StatusServiceUnavailable)
 			_ = json.NewEncoder(w).Encode(map[string]string{"code": client.CodeIdentity, "detail": "Keystone is slow."})
