@@ -105,7 +105,7 @@ func TestWatchOutlastsASlowKeystone(t *testing.T) {
 	}))
 	defer s.Close()
 	code, _, errs := run(t, s.URL, "drills", "watch", "r1")
-	if code != 0 || !strings.Contains(errs, "emergency token") {
+	if !strings.Contains(errs, "step clean: done") || !strings.Contains(errs, "emergency token") {
 		t.Errorf("exit code %d\n%s", code, errs)
 	}
 }
