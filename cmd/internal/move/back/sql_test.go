@@ -156,6 +156,9 @@ func (db *database) testDrops(t *testing.T) {
 	name := map[string]string{dump.SQLite: d.volume("native").Name, dump.MariaDB: strings.Repeat("\ufffd", 255)}[db.dialect]
 	db.expect(t, "SELECT status, host, replication_driver_data, display_name FROM volumes WHERE id = 'native'",
 		`available|b@ceph#other|{"had_exclusive_lock":true,"had_journaling":true}|`+name)
+
+	// Only SQLite stores so long a name. The next import would leave the volume behind as invalid.
+	db.exec(t, "UPDATE volumes SET display_name = 'native' WHERE id = 'native';")
 }
 
 func (db *database) testDeletions(t *testing.T) {
