@@ -37,7 +37,7 @@ func (s *story) runWithStandbys() {
 		// Some faults end before the lease does, some during the takeover, and some after it.
 		<-time.After(time.Duration(s.rnd.Int64N(int64(8 * time.Second))))
 		if s.rnd.IntN(3) == 0 {
-			s.c.Eventually("a standby takes over", func() bool { return s.c.activeMember() != active })
+			s.c.Eventually("a standby takes over", func() bool { return s.c.hasStuckDriver() || s.c.activeMember() != active })
 		}
 		repair()
 		s.c.Eventually("the active member serves", s.c.Quiet)
@@ -63,10 +63,10 @@ func (s *story) disruptMember(m *Member) (repair func()) {
 	return func() { fault.end(m) }
 }
 
-// activeMember waits until the leader shows an active member in the first cluster.
+// activeMember waits until the log shows an active member in the first cluster.
 func (c *Cluster) activeMember() (active *Member) {
 	c.Eventually("a member is active", func() bool {
-		state := c.Leader().Node.Applied()
+		state := c.newestState()
 		for _, m := range c.Members {
 			if svc, _ := state.Service(m.Host()); svc.Role == fsm.RoleActive {
 				active = m
@@ -75,4 +75,28 @@ func (c *Cluster) activeMember() (active *Member) {
 		return active != nil
 	})
 	return active
+}
+
+// newestState does not ask the leader, because a suspended one still believes that it leads.
+func (c *Cluster) newestState() *fsm.State {
+	newest := fsm.NewState()
+	for _, m := range c.Members {
+		if m.Node == nil {
+			continue
+		}
+		if state := m.Node.Applied(); state.Index() > newest.Index() {
+			newest = state
+		}
+	}
+	return newest
+}
+
+// hasStuckDriver reports whether a driver could not be killed. No standby may then take over.
+func (c *Cluster) hasStuckDriver() bool {
+	for svc := range c.newestState().Services() {
+		if svc.Stuck {
+			return true
+		}
+	}
+	return false
 }
