@@ -141,6 +141,7 @@ func (c JudgeAuto) apply(s *State, m Meta) error {
 	if !c.Verdict.Like(&p.Verdict) {
 		c.recordChange(s, &p, m)
 	}
+	p.PausedUntil = p.OnClockOf(&c.Verdict).PausedUntil
 	p.Verdict = c.Verdict
 	s.putPolicy(&p)
 	return nil

@@ -27,12 +27,13 @@ import (
 //
 // This file only evaluates. [fsm.JudgeAuto] commits the result, and takes the action.
 
-// The checks that a [ReadinessCondition] can fail, and the check that reports on a running fence.
+// The checks that other code refers to by name.
 const (
 	policyCheckArmed   = "armed"
 	policyCheckRequest = "request"
 	policyCheckTarget  = "target"
 	policyCheckFence   = "fence"
+	policyCheckDrill   = "drill"
 )
 
 // policyChecks returns the checks of a policy. Their names and their order are part of the API.
@@ -49,7 +50,7 @@ func policyChecks() []policyCheck {
 		{"servers", (*policyCluster).checkComputeHosts, beforeFence},
 		{policyCheckFence, (*policyCluster).checkFenceHooks, prerequisite},
 		{"sites", (*policyCluster).checkThirdSite, prerequisite},
-		{"drill", (*policyCluster).checkDrillPassed, prerequisite},
+		{policyCheckDrill, (*policyCluster).checkDrillPassed, prerequisite},
 		{"exclusive", (*policyCluster).checkNoOpposingFence, untilFenced},
 		{"scope", (*policyCluster).checkFenceScope, untilFenced},
 	}

@@ -192,6 +192,10 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 // drilledBeforeOutage reports whether a drill had its findings before the site became unreachable. Later
 // findings may only show the loss of the site, and must not prevent its failover.
 func (c *policyCluster) drilledBeforeOutage(drillID string) bool {
+	// The leader that committed the refusal may have had another clock, so its result stands.
+	if committed := &c.policy.Verdict; committed.Version == c.policy.Version && committed.Fails(policyCheckDrill) {
+		return true
+	}
 	responseAge, _ := c.reports.lastResponse()
 	drill, _ := c.state.Run(drillID) // a drill that the history has dropped is old, and has no steps
 	for _, step := range drill.Steps {

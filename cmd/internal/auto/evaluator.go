@@ -36,11 +36,12 @@ func (e *Evaluator) Next(
 	if awaitsOwnFailover(private, p) {
 		return nil, ""
 	}
-	evaluation := preflight.EvaluatePolicy(private, p, in)
+	now := fsm.AutoVerdict{Term: term, At: fsm.TimeOf(in.Now), Clocks: clockReadings(private, p, in.Reports)}
+	evaluation := preflight.EvaluatePolicy(private, p.OnClockOf(&now), in)
 	cmd = newCommand(private, p, evaluation, runID)
-	cmd.Verdict.Term = term
-	cmd.Verdict.At = fsm.TimeOf(in.Now)
-	addClockReadings(private, p, cmd, in.Reports)
+	cmd.Verdict.Term = now.Term
+	cmd.Verdict.At = now.At
+	cmd.Verdict.Clocks = now.Clocks
 	newTerm := term != e.previous.Term
 
 	// A leader that cannot reach the member at the target could never finish a failover.
@@ -93,23 +94,25 @@ func newCommand(state *fsm.State, p *fsm.AutoPolicy, e preflight.Evaluation, run
 	return cmd
 }
 
-// addClockReadings adds the time on the members' clocks, by which a later leader tells the age of the fence.
-func addClockReadings(state *fsm.State, p *fsm.AutoPolicy, cmd *fsm.JudgeAuto, reports []preflight.ProbeReport) {
+// clockReadings returns the time on the members' clocks, by which a later leader tells how much has passed.
+func clockReadings(state *fsm.State, p *fsm.AutoPolicy, reports []preflight.ProbeReport) []fsm.ClockReading {
 	const formatWithClocks = 5
 	if state.Format() < formatWithClocks {
-		return
+		return nil
 	}
 	fencingCluster := p.Terms.Clusters[0]
-	if cmd.Stage != fsm.AutoIdle {
+	if state.AutoStage(p.Name) != fsm.AutoIdle {
 		fenceRun, _ := state.Run(p.Run)
 		fencingCluster = fenceRun.Cluster
 	}
+	var readings []fsm.ClockReading
 	for _, r := range reports {
-		if r.Cluster == fencingCluster && r.ProbedAt != 0 && len(cmd.Verdict.Clocks) < fsm.MaxClockReadings {
+		if r.Cluster == fencingCluster && r.ProbedAt != 0 && len(readings) < fsm.MaxClockReadings {
 			now := fsm.TimeOf(r.ProbedAt.Time().Add(r.Age))
-			cmd.Verdict.Clocks = append(cmd.Verdict.Clocks, fsm.ClockReading{Host: r.Host, At: now})
+			readings = append(readings, fsm.ClockReading{Host: r.Host, At: now})
 		}
 	}
+	return readings
 }
 
 // awaitsOwnFailover reports whether a policy has started all its failovers, and one is still running. The

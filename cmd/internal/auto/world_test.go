@@ -40,8 +40,9 @@ type node struct {
 
 	name, site       string
 	dead, stalled    bool
-	cut              [3]bool // its questions to these nodes get no answer
-	noHome, noTarget bool    // it does not reach that storage
+	cut              [3]bool       // its questions to these nodes get no answer
+	noHome, noTarget bool          // it does not reach that storage
+	skew             time.Duration // of the clock that it uses as the leader
 	leasedAt         time.Time
 	contact          fsm.Contact              // on its disk
 	replicas         *preflight.ReplicaReport // of that contact
@@ -145,7 +146,14 @@ func (w *world) set(change func(*fsm.AutoTerms)) {
 }
 
 func (w *world) meta() fsm.Meta {
-	return fsm.Meta{Index: w.state.Index() + 1, Term: w.term, At: fsm.TimeOf(w.now)}
+	return fsm.Meta{Index: w.state.Index() + 1, Term: w.term, At: fsm.TimeOf(w.leaderTime())}
+}
+
+func (w *world) leaderTime() time.Time {
+	if w.leader == nil {
+		return w.now
+	}
+	return w.now.Add(w.leader.skew)
 }
 
 func (w *world) do(cmds ...fsm.Command) {
@@ -359,7 +367,7 @@ func (w *world) execute(task fsm.StepTask) fsm.EndStep {
 }
 
 func (w *world) inputs(leader *node) *preflight.PolicyInputs {
-	h := &preflight.PolicyInputs{Now: w.now, Live: map[string]bool{}, Reports: leader.reports.All(w.now)}
+	h := &preflight.PolicyInputs{Now: w.leaderTime(), Live: map[string]bool{}, Reports: leader.reports.All(w.now)}
 	h.JustReturned = leader.reports.JustReturned(w.now)
 	for _, n := range w.nodes {
 		h.Nodes = append(h.Nodes, preflight.Node{ID: n.name, Site: n.site, Voter: true, Alive: leader.reports.RespondedRecently(n.name, w.now)})
@@ -372,7 +380,7 @@ func (w *world) inputs(leader *node) *preflight.PolicyInputs {
 
 func (w *world) lead(n *node) {
 	h := w.inputs(n)
-	o := fsm.Observation{Term: w.term, Now: fsm.TimeOf(w.now), Node: n.name, Live: h.Live, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits()}
+	o := fsm.Observation{Term: w.term, Now: fsm.TimeOf(h.Now), Node: n.name, Live: h.Live, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits()}
 	for host, live := range h.Live {
 		o.LeaseExpired[host] = !live
 	}

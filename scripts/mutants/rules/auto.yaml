@@ -64,6 +64,12 @@
   new: 'if true {'
   tests: [./cmd/internal/auto G22_A(Policy|Stall)]
 
+- name: policy-compares-two-clocks
+  guarantee: G22
+  rule: a leader with another clock neither ends a pause nor forgets a long lag
+  new: 'if true {'
+  tests: [./cmd/internal/auto UnderAnotherClock]
+
 - name: paused-policy-acts
   guarantee: G22
   rule: a paused policy does not act
