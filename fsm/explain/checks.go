@@ -215,6 +215,12 @@ func attachmentsWords(a preflight.Attachments) Words {
 
 func stepsWords(s preflight.Steps) Words {
 	parts := []string{strings.Join(s.Names, ", ")}
+	if len(s.Fenced) > 0 {
+		const maxNamed = 5
+		hosts := listOf(s.Fenced[:min(len(s.Fenced), maxNamed)], len(s.Fenced), "host")
+		parts = append(parts, "guards power off every instance with a replicated volume of any cluster on "+hosts+
+			": if the site is healthy, use a planned failover")
+	}
 	if len(s.Unable) > 0 {
 		parts = append(parts, fmt.Sprintf("no member that is up can run %s: start a node that has the hook, or openstack.nova for instances", strings.Join(s.Unable, ", ")))
 	}

@@ -13,9 +13,10 @@ type Steps struct {
 	Names   []string // in their order
 	Unable  []string // no member that is up can run them
 	Missing []string // members that lack the program of a step in their configuration
+	Fenced  []string // compute hosts whose guards would destroy guests
 }
 
-func (f Steps) warns() bool         { return len(f.Unable)+len(f.Missing) > 0 }
+func (f Steps) warns() bool         { return len(f.Unable)+len(f.Missing)+len(f.Fenced) > 0 }
 func (f Steps) fingerprint() string { return fmt.Sprint(f.Names, f.Unable) }
 
 func (s subject) checkSteps() Finding {
@@ -36,6 +37,11 @@ func (s subject) checkSteps() Finding {
 		found.Names = append(found.Names, st.Name)
 		if !able {
 			found.Unable = append(found.Unable, st.Name)
+		}
+	}
+	if slices.Contains(found.Names, fsm.GuardFence) {
+		for _, writer := range s.state.GuardCoverage([]string{s.Cluster}, s.cluster().ActiveBackendID).Writers {
+			found.Fenced = append(found.Fenced, writer.Host)
 		}
 	}
 	slices.Sort(found.Missing)
