@@ -27,7 +27,7 @@ func (s *Server) answerGuard(x *web.Exchange) error {
 	}
 	answer, err := s.cfg.AnswerGuard(body)
 	if errors.Is(err, ErrUnknownGuard) {
-		return web.NewFault(http.StatusForbidden, "No guard has this host and token: run 'lockstep guard add'.")
+		return web.NewFault(http.StatusForbidden, "No guard has this host and token: check host and token_file, or run 'lockstep guard add'.")
 	}
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func autoSetCommand(a *term.App) *cobra.Command {
 		Long: `Create or change an auto-failover policy. Settings without a flag keep their values.
 
 With --mode advise, the policy only reports what it would do. With --mode on, the policy
-powers off an unreachable site through your fence hook, forces one failover, and disarms
+fences an unreachable site with your hook or guards, forces one failover, and disarms
 itself. The RPO target ('lockstep promise set --max-loss') limits the data loss it accepts,
 except for the few volumes of --tolerate.
 

@@ -44,6 +44,9 @@ func runCommand(a *term.App) *cobra.Command {
 			return err
 		}
 		if *check {
+			if err := cfg.CheckPaths(); err != nil {
+				return err
+			}
 			return a.Done("the configuration of guard %s is valid", cfg.Host)
 		}
 		machine.Logger = a.Err.Logger(hclog.LoggerOptions{Level: hclog.Info})

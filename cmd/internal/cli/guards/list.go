@@ -30,7 +30,11 @@ func printGuards(w *term.Screen, list client.Guards) {
 		w.Say("No compute host has a guard. See 'lockstep guard add --help'.")
 		return
 	}
-	w.Say("Guards can fence the active site of " + cmp.Or(strings.Join(list.Covered, ", "), "no cluster") + ".")
+	if len(list.Covered) == 0 {
+		w.Say("Guards cannot fence the active site of any cluster.")
+	} else {
+		w.Say("Guards can fence the active site of " + strings.Join(list.Covered, ", ") + ".")
+	}
 	guards := term.Table{Header: []string{"HOST", "SITE", "MODE", "CONFIRMED", "ENFORCING", "PROBLEM"}}
 	for _, g := range list.Guards {
 		guards.Add(g.Host, g.Site, g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), g.Problem)
@@ -44,7 +48,7 @@ func printGuards(w *term.Screen, list client.Guards) {
 	advice := map[fsm.GuardGap]string{
 		fsm.GapNoGuard:      "no guard: install one, and run 'lockstep guard add'",
 		fsm.GapOtherSite:    "not at the cluster's active site: move its instances, or name that site with 'lockstep auto set --site'",
-		fsm.GapNotEnforcing: "not enforcing: run 'lockstep guard enforce'",
+		fsm.GapNotEnforcing: "not enforcing: fix its problem above, or else run 'lockstep guard enforce'",
 		fsm.GapExemptVolume: "has not heard yet that a volume is replicated: check that its guard runs",
 	}
 	gaps := term.Table{Header: []string{"UNGUARDED HOST", "CLUSTER", "WHY"}}

@@ -69,8 +69,11 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 			return err
 		}
 		for _, g := range list.Guards {
-			if all && slices.Contains(m.from, fsm.GuardMode(g.Mode)) {
+			switch mode := fsm.GuardMode(g.Mode); {
+			case all && slices.Contains(m.from, mode):
 				hosts = append(hosts, g.Host)
+			case all && mode == fsm.GuardFenced:
+				a.Err.Printf("guard %s is fenced and was skipped: it enforces again after 'lockstep guard readmit'\n", g.Host)
 			}
 		}
 
@@ -82,6 +85,7 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		if err := cmp.Or(errs...); err != nil {
 			return err
 		}
+		a.Err.Printf("waiting up to %v for %s to confirm\n", confirmTimeout, explain.Count(len(hosts), "guard"))
 		if err := m.awaitGuards(ctx, c, hosts); err != nil {
 			return err
 		}
@@ -105,7 +109,7 @@ func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []s
 			obeys := g.Confirmed && fsm.GuardMode(g.Mode) == m.to && g.Enforcing == (m.to == fsm.GuardEnforce)
 			if !obeys && slices.Contains(hosts, g.Host) {
 				pending = append(pending, g.Host)
-				reasons = append(reasons, fmt.Errorf("guard %s has not confirmed the mode %s: %s", g.Host, m.to,
+				reasons = append(reasons, fmt.Errorf("guard %s will %s as soon as it can: %s", g.Host, m.to,
 					cmp.Or(g.Problem, "check 'systemctl status lockstep-guard' on that host")))
 			}
 		}

@@ -169,7 +169,7 @@ func adviceOnMissing(kind, command string) string {
 	if list, ok := listCommands[kind]; ok {
 		return fmt.Sprintf("'%s' shows the valid ids", list)
 	}
-	if strings.HasPrefix(command, "lockstep volume backup store ") {
+	if strings.HasPrefix(command, "lockstep volume backup store ") || strings.HasPrefix(command, "lockstep guard ") {
 		return "" // the message has the next step
 	}
 	if strings.HasPrefix(command, "lockstep site ") {

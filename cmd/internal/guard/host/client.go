@@ -42,6 +42,9 @@ func NewClient(cfg Config, trust Trust) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("token_file: %w", err)
 	}
+	if token == "" {
+		return nil, fmt.Errorf("token_file %s is empty: copy the file from 'lockstep guard add'", cfg.TokenFile)
+	}
 	transport := &http.Transport{ // no proxy: a lease must not depend on one
 		DialContext:         (&net.Dialer{Timeout: lease.RenewInterval}).DialContext,
 		TLSHandshakeTimeout: requestTimeout,

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/goccy/go-yaml"
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 
@@ -47,7 +49,11 @@ func LoadConfig(path string) (Config, error) {
 	if err != nil {
 		return c, err
 	}
-	if err := c.decode(content); err != nil {
+	err = c.decode(content)
+	if mistake, ok := errors.AsType[yaml.Error](err); ok { // its own text has several lines
+		return c, fmt.Errorf("%s: %s", path, strings.TrimSpace(mistake.FormatError(false, false)))
+	}
+	if err != nil {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
@@ -68,12 +74,28 @@ func (c *Config) decode(content []byte) error {
 		return errors.New("deployment is missing: give the name from the nodes' configuration")
 	case len(c.Nodes) == 0 || len(c.Nodes) > maxAddresses:
 		return fmt.Errorf("nodes has %d entries: give the API addresses of 1 to %d nodes", len(c.Nodes), maxAddresses)
-	case !filepath.IsAbs(c.StateDir) || !filepath.IsAbs(c.RunDir):
-		return errors.New("state_dir and run_dir must be absolute paths")
+	case !filepath.IsAbs(c.StateDir) || !filepath.IsAbs(c.RunDir) || !filepath.IsAbs(c.TokenFile) || !filepath.IsAbs(c.CA):
+		return errors.New("token_file, ca, state_dir and run_dir must be absolute paths")
 	}
 	for i, address := range c.Nodes {
 		if _, port, err := net.SplitHostPort(address); err != nil || port == "" || strings.Contains(address, "/") {
 			return fmt.Errorf("nodes[%d] is %q: must be HOST:PORT", i, address)
+		}
+	}
+	return nil
+}
+
+// CheckPaths returns an error if the watchdog or the program of on_fence is missing. It opens neither. A
+// guard starts without this check, because a failed restart would reset its host.
+func (c Config) CheckPaths() error {
+	if c.Watchdog != "" {
+		if _, err := os.Stat(c.Watchdog); err != nil {
+			return fmt.Errorf("watchdog: %w: correct the path, or load the device's driver", err)
+		}
+	}
+	if len(c.OnFence) > 0 {
+		if _, err := exec.LookPath(c.OnFence[0]); err != nil {
+			return fmt.Errorf("on_fence: %w: give the program and each argument as separate items", err)
 		}
 	}
 	return nil

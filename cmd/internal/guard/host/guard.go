@@ -36,6 +36,8 @@ type Guard struct {
 	paused      []string      // the guests that the guard has paused
 	loggedLease time.Duration // the end of the last lease whose loss was logged without enforcing
 	startedAt   time.Duration
+	nextCheck   time.Duration // of the hypervisor, while the guard observes
+	checkErr    error
 
 	published permit // only TendWatchdog and Stop use it
 

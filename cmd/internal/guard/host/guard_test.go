@@ -237,14 +237,32 @@ func TestBadConfigurationsNameTheirField(t *testing.T) {
 		named:                                  "nodes has 0 entries",
 		named + "nodes: ['https://a']":         "nodes[0]",
 		named + "nodes: ['a:1']\nrun_dir: run": "absolute",
-		named + "mode: enforce":                "mode",
+		named + "nodes: ['a:1']\nca: ca.pem":   "absolute",
+		named + "nodes: ['a:1']\nwatchdog: /missing":   "watchdog: ",
+		named + "nodes: ['a:1']\non_fence: [true now]": "separate items",
+		named + "mode: enforce":                        "mode",
 	} {
 		path := filepath.Join(t.TempDir(), "guard.yaml")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := host.LoadConfig(path); err == nil || !strings.Contains(err.Error(), want) {
+		cfg, err := host.LoadConfig(path)
+		if err == nil {
+			err = cfg.CheckPaths()
+		}
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestAnObservingGuardReportsThatLibvirtFails(t *testing.T) {
+	s := newScene(t, lease.Observe)
+	for _, down := range []bool{true, false} {
+		s.libvirtDown = down
+		s.run(90)
+		if problem := s.guard.Report().Problem; (problem != "") != down {
+			t.Errorf("libvirt is down: %t, and the problem is %q", down, problem)
 		}
 	}
 }

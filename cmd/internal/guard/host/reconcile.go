@@ -16,6 +16,8 @@ import (
 const (
 	// stoppedFor is how long a look at stopped guests lets the watchdog be fed.
 	stoppedFor = 15 * time.Second
+	// observerCheckInterval is how often a guard that only observes checks that it could control the guests.
+	observerCheckInterval = time.Minute
 	// parallelCalls stays below the 20 workers that libvirt has by default.
 	parallelCalls = 16
 )
@@ -56,7 +58,7 @@ func (g *Guard) Reconcile(ctx context.Context) error {
 	s := g.current()
 	errGuests := g.handleGuests(ctx, s)
 
-	err := errors.Join(errStore, errGuests)
+	err := errors.Join(errStore, errGuests, g.checkWhileObserving(ctx, s))
 	g.update(func(next *status) {
 		next.reconcileErr = err
 		if errGuests == nil || !s.fenced() { //mutant:guard-confirms-before-destroying
@@ -98,6 +100,18 @@ func (g *Guard) checkReady(ctx context.Context, s status) error {
 		return errors.New("the watchdog is not armed yet")
 	}
 	return g.machine.Hypervisor.Check(ctx)
+}
+
+// checkWhileObserving returns what would keep the guard from enforcing, so that operators learn of it early.
+func (g *Guard) checkWhileObserving(ctx context.Context, s status) error {
+	if s.stored.Order.Mode != lease.Observe {
+		return nil
+	}
+	if now := g.machine.Clock(); now >= g.nextCheck {
+		g.nextCheck = now + observerCheckInterval
+		g.checkErr = g.machine.Hypervisor.Check(ctx)
+	}
+	return g.checkErr
 }
 
 func (g *Guard) handleGuests(ctx context.Context, s status) error {

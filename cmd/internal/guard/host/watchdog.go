@@ -35,6 +35,10 @@ func (g *Guard) TendWatchdog() error {
 	var overridden bool
 	errOverride := g.machine.Volatile.Load(overrideFile, &overridden)
 
+	if overridden != g.current().overridden {
+		g.machine.Logger.Warn("local override changed", "on", overridden)
+	}
+
 	// The watchdog stops counting as armed before it is disarmed, so that no report claims too much.
 	var wasArmed bool
 	s := g.update(func(s *status) {
