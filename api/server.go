@@ -182,6 +182,9 @@ type Config struct {
 	// If nil, guards are refused.
 	AnswerGuard func(request []byte) ([]byte, error)
 
+	// GuardIsDown reports whether a compute host's guard has stopped renewing its lease here. It may be nil.
+	GuardIsDown func(host string) bool
+
 	// Keys returns the ids of the node's keys for the secrets of drivers. Nil means none.
 	Keys func() []string
 
@@ -300,7 +303,8 @@ func (s *Server) addSurfaces() error {
 	if s.v1, err = v1.New(v1.Config{
 		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey,
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
-		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
+		GuardIsDown: s.cfg.GuardIsDown,
+		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
 		BackupCatalogs: s.cfg.BackupCatalogs,
 	}); err != nil {

@@ -48,6 +48,8 @@ type Status struct {
 	StalledJobs   int            `json:"stalled_jobs,omitempty"`  // see [Job].Waits
 
 	UnavailableStores []string `json:"unavailable_stores,omitempty"` // backup stores that some member cannot use
+
+	Guards GuardCounts `json:"guards,omitzero"`
 }
 
 // Quorum counts the voters, as one node sees them. It needs no leader.

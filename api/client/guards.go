@@ -16,6 +16,13 @@ type Guard struct {
 	Problem   string `json:"problem,omitempty"`
 }
 
+// GuardCounts sums up the guards. A fenced guard counts only as fenced.
+type GuardCounts struct {
+	Enforcing int `json:"enforcing"`
+	Fenced    int `json:"fenced"`
+	Faulty    int `json:"faulty"` // these have a problem, and may also be enforcing
+}
+
 // UnguardedHost is a host with a replicated volume that the built-in fence would not stop.
 type UnguardedHost struct {
 	Cluster string `json:"cluster"`

@@ -216,6 +216,8 @@ func TestG24_ASiteThatLosesPowerRecovers(t *testing.T) {
 	kill(s.hosts[oldHost].daemon)
 	failoverAt := s.awaitRecovery(lostAt)
 
+	s.await("guard list", "not responding")
+	s.await("status", "lockstep guard readmit --all")
 	s.hosts[oldHost].powerOn()
 	s.awaitRefusedStarts("has not armed its watchdog")
 	s.startGuard()
@@ -278,6 +280,7 @@ func TestG24_OnlyTheLossOfTheMajorityPausesGuests(t *testing.T) {
 
 	s.Nodes[witness-1].Kill()
 	s.hosts[oldHost].awaitGuests("--state-paused", guestCount)
+	s.await("status", "guards pause instances on 1 compute host")
 	restart(home, witness)
 	for _, disk := range s.disks {
 		s.awaitWrite(disk)
@@ -285,7 +288,7 @@ func TestG24_OnlyTheLossOfTheMajorityPausesGuests(t *testing.T) {
 
 	// An operator's failover uses the same fence.
 	s.await("auto remove berlin", "")
-	s.await("failover chaos@aa site-b --mode forced --plan", "builtin:guards")
+	s.await("failover chaos@aa site-b --mode forced --plan", "guards power off every instance")
 	s.await("failover chaos@aa site-b --mode forced --yes", "")
 	s.hosts[oldHost].awaitGuests("--all", 0)
 }

@@ -83,6 +83,7 @@ func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
 	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
 	needs = append(needs, rankUpkeep.each(BackupStores(q.status.UnavailableStores)...)...)
+	needs = append(needs, guardNeeds(q.status.Guards)...)
 	needs = append(needs, autoNeeds(q.status.Auto)...)
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
@@ -102,7 +103,7 @@ func (q Quorum) addNodeNeeds(needs []need) []need {
 	maintenance := slices.Concat(q.maintenanceNeeds(), rankFault.each(q.Slow()...), rankFault.each(q.thirdVoterSteps()...))
 	voterSteps := q.voterSteps()
 	if !q.Holds() {
-		return slices.Concat(maintenance, rankQuorum.together(voterSteps...), needs)
+		return slices.Concat(maintenance, rankQuorum.together(voterSteps...), pausedGuestsNeeds(q.status.Guards), needs)
 	}
 
 	// If the missing voters were lost with a site, their restart follows that site's most urgent step.

@@ -17,7 +17,7 @@ func (h *Handlers) guardRoutes() []web.Route {
 		return web.Route{Method: method, Path: path, Access: access, Done: http.StatusNoContent, Handle: handle}
 	}
 	return []web.Route{
-		{Method: http.MethodGet, Path: "/v1/guards", Access: web.Needs("lockstep:guards:get"), Handle: shown(listGuards)},
+		{Method: http.MethodGet, Path: "/v1/guards", Access: web.Needs("lockstep:guards:get"), Handle: shown(h.listGuards)},
 		{Method: http.MethodPut, Path: one, Access: register, Done: http.StatusNoContent, Handle: h.addGuard},
 		change(http.MethodDelete, one, register, func(host string) fsm.Command { return fsm.RemoveGuard{Host: host} }),
 		change(http.MethodPost, one+"/forget", register, func(host string) fsm.Command {
@@ -32,16 +32,11 @@ func (h *Handlers) guardRoutes() []web.Route {
 }
 
 // listGuards answers GET /v1/guards.
-func listGuards(x *web.Exchange) (any, error) {
+func (h *Handlers) listGuards(x *web.Exchange) (any, error) {
 	if err := x.EnsureFresh(); err != nil {
 		return nil, err
 	}
-	list := client.Guards{Guards: []client.Guard{}, Covered: []string{}, Unguarded: []client.UnguardedHost{}}
-	for g := range x.State.Guards() {
-		list.Guards = append(list.Guards, client.Guard{
-			Host: g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
-		})
-	}
+	list := client.Guards{Guards: h.describeGuards(x.State), Covered: []string{}, Unguarded: []client.UnguardedHost{}}
 	for cl := range x.State.Clusters() {
 		coverage := x.State.GuardCoverage([]string{cl.Name}, cl.ActiveBackendID)
 		if coverage.Complete() && len(x.State.Targets(cl.Name)) > 0 {
@@ -54,6 +49,36 @@ func listGuards(x *web.Exchange) (any, error) {
 		}
 	}
 	return list, nil
+}
+
+func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
+	guards := []client.Guard{}
+	for g := range state.Guards() {
+		if h.GuardIsDown != nil && h.GuardIsDown(g.Host) {
+			g.Problem = "not responding: check 'systemctl status lockstep-guard' on that host, and its network"
+		}
+		guards = append(guards, client.Guard{
+			Host: g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
+		})
+	}
+	return guards
+}
+
+func countGuards(guards []client.Guard) client.GuardCounts {
+	var counts client.GuardCounts
+	for _, g := range guards {
+		if fsm.GuardMode(g.Mode) == fsm.GuardFenced {
+			counts.Fenced++
+			continue
+		}
+		if g.Enforcing {
+			counts.Enforcing++
+		}
+		if g.Problem != "" {
+			counts.Faulty++
+		}
+	}
+	return counts
 }
 
 // addGuard answers PUT /v1/guards/{host}.

@@ -80,6 +80,9 @@ type Config struct {
 	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
 	RenewCertificate func(certificate []byte) error
 
+	// GuardIsDown reports whether a compute host's guard has stopped renewing its lease here. It may be nil.
+	GuardIsDown func(host string) bool
+
 	// Keys returns the ids of the node's keys for the secrets of drivers.
 	Keys func() []string
 

@@ -188,3 +188,21 @@ func TestG24_OnlyAChangedReportOfThisLineageIsWritten(t *testing.T) {
 		}
 	})
 }
+
+func TestAVoterNoticesAGuardThatStopsAsking(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newFence(t)
+		v := newVoter(l, &raftnode.Logged{State: l.Applied(), Voters: []string{"node1"}})
+		v.Node = "node1"
+		nonVoter := newVoter(l, &raftnode.Logged{State: l.Applied()})
+		time.Sleep(lease.Duration)
+		askAsC1(t, v, lease.Report{})
+		if v.IsDown("c2") {
+			t.Error("a guard is down before it could ask a restarted voter")
+		}
+		time.Sleep(lease.Duration)
+		if v.IsDown("c1") || !v.IsDown("c2") || nonVoter.IsDown("c2") {
+			t.Error("want only c2 to be down, and only at the voter")
+		}
+	})
+}

@@ -8,6 +8,8 @@ import (
 	"crypto/subtle"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -46,7 +48,9 @@ type Voter struct {
 	mu          sync.Mutex
 	view        view
 	viewExpires time.Duration
-	reports     map[string]lease.Report // the newest of each registered guard
+	reports     map[string]lease.Report  // the newest of each registered guard
+	askedAt     map[string]time.Duration // by host, for about the length of a lease
+	startedAt   time.Duration
 }
 
 // view is what a voter answers from. It is shared, because each copy of the state slows the next write.
@@ -116,7 +120,25 @@ func (v *Voter) keepReport(request lease.Request) {
 		v.reports = map[string]lease.Report{}
 	}
 	v.reports[request.Host] = request.Report
+	if v.askedAt == nil {
+		v.askedAt = map[string]time.Duration{}
+	}
+	v.askedAt[request.Host] = v.Clock()
 }
+
+// IsDown reports whether a guard has not asked for the length of a lease. Only a voter can tell, because
+// guards need not ask other nodes. The result is for operators, and no fence relies on it.
+func (v *Voter) IsDown(host string) bool {
+	now, err := v.recentView()
+	if err != nil || !slices.Contains(now.logged.Voters, v.Node) {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.isOverdue(max(v.askedAt[host], v.startedAt))
+}
+
+func (v *Voter) isOverdue(askedAt time.Duration) bool { return v.Clock()-askedAt > lease.Duration }
 
 // takeReports also drops the view, which would otherwise keep an old state in memory.
 func (v *Voter) takeReports() map[string]lease.Report {
@@ -124,6 +146,7 @@ func (v *Voter) takeReports() map[string]lease.Report {
 	defer v.mu.Unlock()
 	reports := v.reports
 	v.reports = nil
+	maps.DeleteFunc(v.askedAt, func(_ string, at time.Duration) bool { return v.isOverdue(at) })
 	v.view = view{}
 	v.viewExpires = 0
 	return reports
@@ -131,6 +154,9 @@ func (v *Voter) takeReports() map[string]lease.Report {
 
 // Run commits the changes that guards report while this node leads, until ctx ends.
 func (v *Voter) Run(ctx context.Context) error {
+	v.mu.Lock()
+	v.startedAt = v.Clock()
+	v.mu.Unlock()
 	for range ticks.Every(ctx, recordInterval) {
 		reports := v.takeReports()
 		if len(reports) > 0 && v.Leads() {

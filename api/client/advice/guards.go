@@ -1,0 +1,40 @@
+package advice
+
+import (
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// guardNeeds returns what the guards of compute hosts need. Both needs rank before a failback.
+func guardNeeds(guards client.GuardCounts) []need {
+	var steps []Step
+	if guards.Faulty > 0 {
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: "the guard has a problem on " + explain.Count(guards.Faulty, "compute host"),
+			Action:  "see where, and why",
+			Command: "lockstep guard list",
+		})
+	}
+	if guards.Fenced > 0 {
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: "a fence keeps instances from starting on " + explain.Count(guards.Fenced, "compute host"),
+			Action:  "once the instances are recovered and the hosts are back, readmit the hosts",
+			Command: "lockstep guard readmit --all",
+		})
+	}
+	return rankFault.each(steps...)
+}
+
+// pausedGuestsNeeds warns that the loss of the quorum also stops instances.
+func pausedGuestsNeeds(guards client.GuardCounts) []need {
+	if guards.Enforcing == 0 {
+		return nil
+	}
+	return rankServers.each(Step{
+		Level:   Bad,
+		Problem: "without a majority of the voters, guards pause instances on " + explain.Count(guards.Enforcing, "compute host"),
+		Action:  "to resume the instances, see docs/guards.md#guests-are-paused",
+	})
+}
