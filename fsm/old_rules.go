@@ -64,6 +64,7 @@ const (
 	rechecksReplicas   rule = 5 // the faulty replicas of a policy are drilled again
 	comparesNoClocks   rule = 5 // what a run inherits does not depend on the clocks of two leaders
 	retriesSteps       rule = 5 // see run_retry.go and run_auto_fence_age.go
+	leavesBehindOnce   rule = 5 // a failover counts no unreplicated volume twice
 )
 
 // has reports whether a rule applies.

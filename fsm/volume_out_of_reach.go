@@ -161,7 +161,14 @@ func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
 			more = yield(FailedVolume{ID: id, Reason: cause + ", so it stays at " + at})
 			return more
 		}
-		s.boundVolumes.Ascend(all, each) // up to those at the site, which may be many
+
+		// Two passes skip the volumes at the site, which may be many.
+		s.boundVolumes.Ascend(all, func(key string, value struct{}) bool {
+			if key > here && s.has(leavesBehindOnce) {
+				return false
+			}
+			return each(key, value)
+		})
 		if more {
 			s.boundVolumes.Ascend(here[:len(here)-1]+"0", each) // the character after "/"
 		}
