@@ -143,7 +143,7 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		With:         slices.DeleteFunc(clusters, func(name string) bool { return name == p.Cluster }),
 		UnknownHosts: p.hosts.unknownNames(p.LostHosts),
 		NoSite:       p.HostsOff && len(vacated) == 0,
-		Warnings:     slices.Concat(p.warnings, p.standbyWarnings()),
+		Warnings:     slices.Concat(p.warnings, p.aggregateWarnings(), p.standbyWarnings()),
 	}
 	if p.assumesSiteLost() {
 		plan.AssumedLost = vacated.sorted()

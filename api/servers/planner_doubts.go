@@ -49,7 +49,8 @@ func (p *planner) placementDoubts(c *candidate, host string) []Note {
 	}
 	if c.changesZone && c.route.zone == p.zoneOf(c) && c.route.zone != fsm.DefaultZone {
 		add("zone", "the instance's volumes stay in zone "+c.route.zone+
-			", which Nova refuses with cross_az_attach = false: set target_zones of the backend")
+			", which Nova refuses with cross_az_attach = false: set target_zones of the backend, "+
+			"or add host "+host+" to that zone")
 	}
 	return doubts
 }

@@ -150,3 +150,30 @@ func (p *planner) standbyWarnings() []Note {
 	}
 	return nil
 }
+
+// aggregateWarnings names mistakes in the aggregates of a cluster for which an operator has asked for isolation.
+func (p *planner) aggregateWarnings() []Note {
+	if p.cloud == nil {
+		return nil
+	}
+	r := p.routes[p.Cluster]
+	names := slices.Concat(p.state.ComputeHosts(p.Cluster, r.from), p.state.ComputeHosts(p.Cluster, r.to))
+	own := slices.DeleteFunc(slices.Clone(p.cloud.Aggregates), func(a room.Aggregate) bool { return !slices.Contains(names, a.Name) })
+	if !slices.ContainsFunc(own, isManagedAggregate) {
+		return nil
+	}
+
+	var warnings []Note
+	for _, a := range own {
+		if !isManagedAggregate(a) {
+			warnings = append(warnings, newWarning(warnStandbyOpen, fmt.Sprintf("aggregate %q lacks the isolation of the others", a.Name)))
+		}
+	}
+	for _, name := range r.targetHosts.sorted() {
+		if p.isolatedHosts[name] {
+			problem := "compute host " + name + " is in the aggregates of both sites, so Nova never uses it"
+			return append(warnings, newWarning(warnAlwaysIsolated, problem))
+		}
+	}
+	return warnings
+}

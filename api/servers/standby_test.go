@@ -88,3 +88,20 @@ func TestAPlanWarnsIfTheStandbySiteStaysOpen(t *testing.T) {
 		s.wantIsolated("")
 	})
 }
+
+func TestAPlanNamesMistakesInTheAggregates(t *testing.T) {
+	for want, mistake := range map[string]func(standby *room.Aggregate){
+		`aggregate "b" lacks`: func(standby *room.Aggregate) { standby.Metadata["lockstep:standby"] = "isolated" },
+		"host a2 is in":       func(standby *room.Aggregate) { standby.Hosts = append(standby.Hosts, "a2") },
+	} {
+		t.Run(want, func(t *testing.T) {
+			atTwoSites(t, func(t *testing.T, s *twoSites) {
+				s.stretchZone("isolate")
+				mistake(&s.HostAggregates[1])
+				if got := fmt.Sprint(s.look(servers.Question{SiteLost: true}).Warnings); !strings.Contains(got, want) {
+					t.Errorf("the warnings are %s", got)
+				}
+			})
+		})
+	}
+}

@@ -2,6 +2,7 @@ package servers
 
 // The codes of the warnings about a whole [Plan].
 const (
+	warnAlwaysIsolated = "always_isolated"
 	warnEmptyAggregate = "compute_hosts"
 	warnShares         = "shares"
 	warnHostsOff       = "hosts_off"
@@ -21,6 +22,7 @@ func newWarning(code, problem string) Note {
 // Remedy returns the part of a warning's message that says what to do. It is empty for other codes.
 func (n Note) Remedy() string {
 	remedies := map[string]string{
+		warnAlwaysIsolated: "remove it from the aggregate of the other site",
 		warnEmptyAggregate: "take the name from `openstack aggregate list`",
 		warnShares:         "ask again, because an instance with a share cannot be recovered",
 		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",
