@@ -3,6 +3,8 @@ package v1
 import (
 	"fmt"
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -50,10 +52,14 @@ func (h *Handlers) setAutopilot(x *web.Exchange) error {
 	return x.JSON(http.StatusOK, autopilotOf(x.State.Autopilot(), node, configured))
 }
 
-// durationOf returns the duration in a field of a body, or nil if the field is absent.
+// durationOf returns the duration in a field of a body, or nil if the field is absent. It also takes
+// whole days, as in 7d.
 func durationOf(field, text string) (*time.Duration, error) {
 	if text == "" {
 		return nil, nil //nolint:nilnil // the rule is not set
+	}
+	if days, err := strconv.ParseInt(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
+		return new(time.Duration(days) * 24 * time.Hour), nil
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {

@@ -2,8 +2,6 @@ package v1
 
 import (
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -102,11 +100,8 @@ func (h *Handlers) setPromise(x *web.Exchange) error {
 	return x.Show(h.namedCluster)
 }
 
-// spanOf is durationOf with zero for an absent field. It also takes whole days, as in 7d.
+// spanOf is durationOf with zero for an absent field.
 func spanOf(field, text string) (time.Duration, error) {
-	if days, err := strconv.ParseInt(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
-		return time.Duration(days) * 24 * time.Hour, nil
-	}
 	d, err := durationOf(field, text)
 	if d == nil {
 		return 0, err

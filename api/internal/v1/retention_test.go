@@ -81,7 +81,8 @@ func TestMistakesInTheRetentionPolicyAreRefused(t *testing.T) {
 	}
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"scope", set("scope", "some"), 400, "zone-changed"},
-		{"no duration", set("period", "7d"), 400, "such as"},
+		{"no duration", set("period", "7"), 400, "such as"},
+		{"days", set("period", "3d"), 200, `"period":"72h0m0s"`},
 		{"zero", set("period", "0s"), 400, "set scope to none"},
 		{"negative", set("period", "-1h"), 400, "between"},
 		{"only the period", set("period", "1h"), 200, `"scope":"zone-changed","period":"1h0m0s"`},

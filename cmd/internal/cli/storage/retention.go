@@ -43,7 +43,7 @@ func retentionSetCommand(a *term.App) *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&change.Scope, "scope", "", "which deleted volumes to retain: zone-changed, all or none")
-	cmd.Flags().StringVar(&change.Period, "period", "", "how long to retain them, such as 168h")
+	cmd.Flags().StringVar(&change.Period, "period", "", "how long to retain them, such as 7d or 36h")
 	return a.TakesReason(cmd)
 }
 
