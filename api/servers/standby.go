@@ -157,7 +157,8 @@ func (p *planner) aggregateWarnings() []Note {
 		return nil
 	}
 	r := p.routes[p.Cluster]
-	names := slices.Concat(p.state.ComputeHosts(p.Cluster, r.from), p.state.ComputeHosts(p.Cluster, r.to))
+	atTarget := p.state.ComputeHosts(p.Cluster, r.to)
+	names := slices.Concat(p.state.ComputeHosts(p.Cluster, r.from), atTarget)
 	own := slices.DeleteFunc(slices.Clone(p.cloud.Aggregates), func(a room.Aggregate) bool { return !slices.Contains(names, a.Name) })
 	if !slices.ContainsFunc(own, isManagedAggregate) {
 		return nil
@@ -170,7 +171,10 @@ func (p *planner) aggregateWarnings() []Note {
 		}
 	}
 	for _, name := range r.targetHosts.sorted() {
-		if p.isolatedHosts[name] {
+		isolatesHost := func(a room.Aggregate) bool {
+			return isManagedAggregate(a) && slices.Contains(a.Hosts, name) && !slices.Contains(atTarget, a.Name)
+		}
+		if slices.ContainsFunc(own, isolatesHost) {
 			problem := "compute host " + name + " is in the aggregates of both sites, so Nova never uses it"
 			return append(warnings, newWarning(warnAlwaysIsolated, problem))
 		}
