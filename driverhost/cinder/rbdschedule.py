@@ -49,7 +49,8 @@ class Schedule:
                 _ensure(pool, minutes=max(1, int(rpo_target / 2 / 60)))  # the other half is for the copy and its report
         except (rados.Error, rbd.Error) as error:
             faults.append(Fault("schedule", self._site, f"the mirror snapshot schedule of pool {pool.io.name} cannot be set: {error}",
-                                "check that ceph-mgr runs, and that the Ceph user has the capability mgr 'profile rbd'"))
+                                "check that ceph-mgr runs with its module rbd_support, "
+                                "and that the Ceph user has the capability mgr 'profile rbd'"))
         if not faults and rpo_target < SHORTEST_RPO:
             message = f"Ceph's fastest mirror snapshot schedule, once a minute, cannot meet the RPO target of {rpo_target:g}s"
             faults.append(Fault("schedule", self._site, message, f"raise the RPO target to {SHORTEST_RPO}s, or use journal mirroring"))
