@@ -97,8 +97,9 @@ type stepWorker struct {
 
 	surveyedAt     time.Time // when Nova first answered
 	placement      placementHealth
-	novaFault      string // why the whole step waits
-	committedFault string // see [fsm.ReportServers.Fault]
+	novaFault      string    // why the whole step waits
+	advancedAt     time.Time // see noteAdvances
+	committedFault string    // see [fsm.ReportServers.Fault]
 }
 
 func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask) *stepWorker {

@@ -20,6 +20,9 @@ const (
 	requestTimeout = 30 * time.Second
 	// unansweredEvacuationTimeout is longer, because Nova would accept a second evacuation during the first.
 	unansweredEvacuationTimeout = 2 * time.Minute
+	// offloadTimeout is how long Nova may take to clear the host of an offloaded server, which it does after the
+	// task has ended. If Placement fails in between, it never does.
+	offloadTimeout = 3 * time.Minute
 )
 
 // prepareAction decides on the next action for a server, and writes that intent into its record.
@@ -135,7 +138,7 @@ func (w *stepWorker) novaIsBusy(t *trackedServer) bool {
 	switch {
 	case w.hostLost(s.Host) || w.hostDown(s.Host): // no task can end there, except an evacuation
 		return s.rebuilding()
-	case s.Task != "", s.State == Offloaded && s.Host != "": // Nova clears the host after the task
+	case s.Task != "", s.State == Offloaded && s.Host != "" && time.Since(t.progressAt) < offloadTimeout:
 		return true
 	}
 	return t.requestInFlight() && !showsEffect(s, t.lastAction()) && time.Since(t.requestedAt) < requestTimeout

@@ -26,6 +26,9 @@ const (
 	abandonedAfter = 35 * time.Second
 	// taskTimeout applies once a host has taken the task. It outlasts two of Nova's RPC timeouts.
 	taskTimeout = 130 * time.Second
+	// backlogTimeout applies while other servers advance. A host claims resources for one server at a time, and
+	// a queued evacuation looks like a dropped one. If it fails late, it also breaks its repetition.
+	backlogTimeout = 4 * time.Minute
 	// spawnTimeout outlasts the 300 s for which Nova waits for Neutron.
 	spawnTimeout = 6 * time.Minute
 	// destinationTimeout is how long an evacuation waits for a destination that is down.
@@ -96,10 +99,14 @@ func (w *stepWorker) isUnchanged(ctx context.Context, t *trackedServer) (bool, e
 func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action, error) {
 	s := &t.server
 	evacuating := s.rebuilding() && w.hostLost(s.Host) && !w.hosts.alive[s.Host] && t.Way == fsm.WayEvacuate
-	restoringPower := strings.HasPrefix(s.Task, "powering-") && t.evacuationIntended() && !t.localDisk
+	taskLeftOver := s.rebuilding() && s.State == Broken && !w.hostLost(s.Host) // after two evacuations have collided
+	finishing := (strings.HasPrefix(s.Task, "powering-") || taskLeftOver) && t.evacuationIntended() && !t.localDisk
 	stalled := min(time.Since(t.progressAt), time.Since(t.requestedAt)) >= stalledAfter
-	if w.task.Kind != fsm.StepMove || !stalled || (!evacuating && !restoringPower) {
+	if w.task.Kind != fsm.StepMove || !stalled || (!evacuating && !finishing) {
 		return noAction, nil
+	}
+	if t.fault == "" && w.mayBeQueued(t) && time.Since(t.progressAt) < taskTimeout {
+		return noAction, nil // it keeps its place in the rounds, so that a slow Nova gets no further work
 	}
 
 	work := Evacuation{Host: s.Host, Building: true}
@@ -118,6 +125,21 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 	return noAction, nil
 }
 
+// mayBeQueued reports whether a server may only be waiting behind others, which Nova is still advancing.
+func (w *stepWorker) mayBeQueued(t *trackedServer) bool {
+	novaAdvances := w.advancedAt.After(t.progressAt) && time.Since(w.advancedAt) < abandonedAfter
+	return novaAdvances && time.Since(t.progressAt) < backlogTimeout
+}
+
+// noteAdvances records when Nova last advanced a server. Repairs do not count, or each would delay the next.
+func (w *stepWorker) noteAdvances() {
+	for _, t := range w.tracked {
+		if t.tries[Reset] == 0 && t.changedAt.After(w.advancedAt) {
+			w.advancedAt = t.changedAt
+		}
+	}
+}
+
 // isAbandoned reports whether Nova has had enough time to advance a task, while its services were working.
 func (w *stepWorker) isAbandoned(ctx context.Context, t *trackedServer, work Evacuation) bool {
 	since, err := w.checkPlacement(ctx)
@@ -130,17 +152,18 @@ func (w *stepWorker) isAbandoned(ctx context.Context, t *trackedServer, work Eva
 
 	// Each reset doubles the wait, in case Nova is only slow.
 	hasWorked := func(b heartbeats) bool { return b.steadyAfter(since) >= abandonedAfter<<t.tries[Reset] }
+	overdue := time.Since(t.progressAt) >= t.timeForTask(work) && !w.mayBeQueued(t)
 	name := cmp.Or(work.Host, t.NewHost)
 	host, known := w.hosts.byName[name]
 	switch {
 	case !known, w.hostLost(name):
-		return w.hosts.anyHeartbeats(hasWorked) && time.Since(t.progressAt) >= t.timeForTask(work)
+		return w.hosts.anyHeartbeats(hasWorked) && overdue
 	case !host.Up: // a host that may have spawned the guest is the only possible destination
 		return t.server.Task != taskSpawning && host.Silent >= destinationTimeout && w.hosts.anyHeartbeats(hasWorked)
 	case !hasWorked(w.hosts.beats[name]):
 		return false
 	}
-	return w.hosts.restartedAfter(name, t.progressAt) || time.Since(t.progressAt) >= t.timeForTask(work)
+	return w.hosts.restartedAfter(name, t.progressAt) || overdue
 }
 
 // timeForTask returns how long a working host may need for the server's current task.

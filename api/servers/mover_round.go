@@ -31,6 +31,7 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 	for {
 		// Decide on an action for each active server.
 		w.refreshState()
+		w.noteAdvances()
 		active := w.selectActive()
 		forEachParallel(active, func(t *trackedServer) { w.prepareAction(ctx, t, inProgress, next) })
 		w.retryTransientFaults(active)

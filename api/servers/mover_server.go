@@ -19,6 +19,7 @@ type trackedServer struct {
 	server     Server    // as Nova last showed it
 	observedAt time.Time // when that was; zero after an action, which forces a new read
 	progressAt time.Time // when the server last changed; zero while it is queued or delayed
+	changedAt  time.Time // like progressAt, but only Nova sets it
 
 	intent      Action         // to be sent in this round, once the record is committed
 	requestedAt time.Time      // of the last request, by this node's clock
@@ -64,6 +65,7 @@ func (t *trackedServer) applyVerdict(c *candidate) {
 func (t *trackedServer) observe(s Server) {
 	if !s.sameProgress(&t.server) && !t.progressAt.IsZero() {
 		t.progressAt = time.Now()
+		t.changedAt = t.progressAt
 	}
 	t.server = s
 	t.observedAt = time.Now()

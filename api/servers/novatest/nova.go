@@ -22,7 +22,9 @@ const VolumeDevice = "/dev/vdb"
 // Nova implements [servers.Compute]. It has no goroutine: each call first ends the tasks that are due.
 type Nova struct {
 	// Takes is the duration of a task.
-	Takes time.Duration
+	Takes    time.Duration
+	Serial   bool         // each action begins when the earlier ones have ended
+	Finished func(*Guest) // if set, it may change the result of an action
 	// Disturb decides how an evacuation ends. It may be nil, and must not call the Nova.
 	Disturb func(server string) Fault
 
@@ -70,6 +72,9 @@ func (n *Nova) enter() (leave func()) {
 	for _, g := range n.guests {
 		if g.action != "" && !time.Now().Before(g.due) && g.worker.died.IsZero() && !n.stalled() {
 			n.finish(g)
+			if n.Finished != nil {
+				n.Finished(g)
+			}
 		}
 	}
 	return func() { <-n.lock }

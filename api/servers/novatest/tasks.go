@@ -60,7 +60,7 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error
 		g.evacuation = servers.Evacuation{ID: n.newID()}
 	}
 	g.Accepted = append(g.Accepted, action)
-	g.action, g.Task, g.due, g.worker = action, task, time.Now().Add(n.Takes), n.schedule(g, action)
+	g.action, g.Task, g.due, g.worker = action, task, n.nextStart().Add(n.Takes), n.schedule(g, action)
 	return nil
 }
 
@@ -174,4 +174,15 @@ func (n *Nova) connect(g *Guest, to string) error {
 		}
 	}
 	return nil
+}
+
+// nextStart returns when a new action begins.
+func (n *Nova) nextStart() time.Time {
+	start := time.Now()
+	for _, g := range n.guests {
+		if n.Serial && g.due.After(start) {
+			start = g.due
+		}
+	}
+	return start
 }

@@ -1,0 +1,55 @@
+package servers_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+)
+
+func TestAnEvacuationThatWaitsBehindOthersIsNotReset(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		const count = 10
+		for i := range count {
+			s.add(fmt.Sprint("plain-", i))
+		}
+		s.Takes = 20 * time.Second
+		s.Serial = true
+		s.recoverFromLoss(nil)
+		for i := range count {
+			s.want(fmt.Sprint("plain-", i), "followed active az2/ [evacuate]")
+		}
+	})
+}
+
+// recoverWithLeftover changes a server once, as soon as an action of Nova has taken it off its host.
+func (s *twoSites) recoverWithLeftover(host string, change func(*novatest.Guest)) {
+	s.Finished = func(g *novatest.Guest) {
+		if g.Host != host {
+			change(g)
+			s.Finished = nil
+		}
+	}
+	s.recoverFromLoss(nil)
+}
+
+func TestATaskThatOutlastsItsEvacuationIsReset(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.recoverWithLeftover("a1", func(g *novatest.Guest) {
+			g.State = servers.Broken
+			g.Task = "rebuilding"
+		})
+		s.want("plain", "followed active az2/ [evacuate os-resetState os-stop os-start]")
+	})
+}
+
+func TestAnOffloadedServerThatKeepsItsHostIsUnshelved(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("b1")
+		s.recoverWithLeftover("b1", func(g *novatest.Guest) { g.Host = "b1" })
+		s.want("b1", "followed active az2/ [shelve unshelve]")
+	})
+}
