@@ -53,3 +53,12 @@ func TestAnOffloadedServerThatKeepsItsHostIsUnshelved(t *testing.T) {
 		s.want("b1", "followed active az2/ [shelve unshelve]")
 	})
 }
+
+func TestG18_AnUnshelveThatMayHaveStartedTheGuestIsNotRepeated(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("b1")
+		s.Finished = func(g *novatest.Guest) { g.State = servers.Offloaded }
+		s.recoverFromLoss(nil)
+		s.log.want("b1", "blocked shelved_offloaded [shelve unshelve]", "openstack server unshelve b1")
+	})
+}

@@ -83,6 +83,7 @@ func reconnectedTransitions() []transition {
 		{Active, always, perform(verify)},
 		{Stopped, wasRunning, perform(Start)},
 		{Stopped, always, perform(verify)},
+		{Offloaded, always, blockAfterFailedUnshelve},
 	}
 }
 
@@ -138,6 +139,13 @@ func finishAs(state fsm.ServerState) nextAction {
 
 func finishUnchanged(t *trackedServer) Action {
 	t.done = true
+	return noAction
+}
+
+// blockAfterFailedUnshelve needs an operator, because Nova does not show whether the guest had started.
+func blockAfterFailedUnshelve(t *trackedServer) Action {
+	t.finish(fsm.ServerBlocked, "an unshelve has failed after connecting the volumes: make sure that compute host "+
+		t.server.Host+" has no guest of the instance, run `openstack server unshelve "+t.ID+"`, and retry")
 	return noAction
 }
 
