@@ -83,8 +83,9 @@ def await_control_plane(sites: Sites, planned: list[outages.Outage]) -> None:
             return False
         if not services.ok or not placement.ok:
             return False
-        heartbeats = [s["updated_at"] for s in services.json()["services"] if s["host"] in HOSTS[TARGET]]
-        return all(datetime.fromisoformat(at + "Z").timestamp() > since for at in heartbeats)
+        # Nova omits the time while it cannot reach the database of a cell.
+        heartbeats = [s.get("updated_at") for s in services.json()["services"] if s["host"] in HOSTS[TARGET]]
+        return all(at and datetime.fromisoformat(at + "Z").timestamp() > since for at in heartbeats)
 
     until("the control plane", works, 3 * PATIENCE)
     say("the control plane works again")
