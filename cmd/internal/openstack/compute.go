@@ -156,12 +156,17 @@ func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
 	}
 	now, err := n.read(ctx, "/os-services?binary=nova-compute", &found)
 	var all []servers.Host
+	allCellsDown := len(found.Services) > 0
 	for _, s := range found.Services {
+		allCellsDown = allCellsDown && s.Status == "UNKNOWN"
 		updated, _ := time.Parse(novaTime, s.Updated) // null before the first heartbeat
 		all = append(all, servers.Host{
 			ID: s.ID, Name: s.Host, Zone: s.Zone, Up: s.State == "up", Disabled: s.Status != "enabled", ForcedDown: s.ForcedDown,
 			Updated: updated, Silent: now.Sub(updated),
 		})
+	}
+	if allCellsDown {
+		return nil, fmt.Errorf("%w: the state of all compute hosts is unknown: check Nova's cell database", servers.ErrUnavailable)
 	}
 	return all, err
 }

@@ -52,3 +52,14 @@ func TestGroupsAreReadFromPagesOfAnyLength(t *testing.T) {
 		t.Errorf("got %v, %v; want %s", got, err, want)
 	}
 }
+
+func TestHostsAreNotDownOnlyBecauseNovaLacksItsDatabase(t *testing.T) {
+	t.Parallel()
+	const unknown, up = `{"host": "c1", "status": "UNKNOWN"}`, `{"host": "c2", "status": "enabled", "state": "up"}`
+	for services, wantError := range map[string]bool{unknown: true, unknown + "," + up: false, "": false} {
+		nova := novaWith(map[string]string{"binary=nova-compute": `{"services": [` + services + `]}`})
+		if _, err := nova.Hosts(t.Context()); (err != nil) != wantError {
+			t.Errorf("[%s]: got the error %v", services, err)
+		}
+	}
+}
