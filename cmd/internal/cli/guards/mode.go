@@ -109,7 +109,7 @@ func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []s
 			obeys := g.Confirmed && fsm.GuardMode(g.Mode) == m.to && g.Enforcing == (m.to == fsm.GuardEnforce)
 			if !obeys && slices.Contains(hosts, g.Host) {
 				pending = append(pending, g.Host)
-				reasons = append(reasons, fmt.Errorf("guard %s will %s as soon as it can: %s", g.Host, m.to,
+				reasons = append(reasons, fmt.Errorf("guard %s does not %s yet, and the order remains: %s", g.Host, m.to,
 					cmp.Or(g.Problem, "check 'systemctl status lockstep-guard' on that host")))
 			}
 		}
