@@ -102,7 +102,7 @@ func (w *stepWorker) delayByCluster(t *trackedServer, v *fsm.Volume) *delay {
 		policy, _ := w.state.AutoPolicyOf(cluster)
 		awaitsRelease := w.unattended() && slices.Contains(policy.Pending, cluster)
 		requestOverdue := !awaitsRelease && time.Since(w.began) > peerRequestTimeout
-		return &delay{reason: w.otherClusterBlocker(v).Message, permanent: alreadyTried || requestOverdue}
+		return &delay{reason: w.otherClusterBlocker(&t.server, v).Message, permanent: alreadyTried || requestOverdue}
 	}
 	return nil
 }

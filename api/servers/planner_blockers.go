@@ -2,6 +2,7 @@ package servers
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/servers/room"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -150,18 +151,22 @@ func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
 		"start one, and run `openstack compute service set --enable --up HOST nova-compute`"}
 }
 
-func volumeStaysBlocker(v *fsm.Volume) Note {
-	if v.Replicated {
-		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: "+
-			"detach it, or return to that site", v.ID, v.Site)}
+func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
+	detach := "detach it, or "
+	if slices.ContainsFunc(p.attachments(s.ID, v.ID), s.bootsFrom) { // Nova refuses to detach a root volume
+		detach = ""
 	}
-	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: "+
-		"detach it, or retype it while that site is active", v.ID, v.Site)}
+	if v.Replicated {
+		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: ", v.ID, v.Site) +
+			detach + "return to that site"}
+	}
+	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: ", v.ID, v.Site) +
+		detach + "retype it while that site is active"}
 }
 
-func (p *planner) otherClusterBlocker(v *fsm.Volume) Note {
+func (p *planner) otherClusterBlocker(s *Server, v *fsm.Volume) Note {
 	if !v.Replicated {
-		return volumeStaysBlocker(v)
+		return p.volumeStaysBlocker(s, v)
 	}
 	flags := " --mode planned"
 	if p.Forced {

@@ -73,7 +73,7 @@ func (p *planner) addUnmovedVolume(d *disks, s *Server, v *fsm.Volume) {
 	switch {
 	case p.isFailingOver(cluster): // the mover waits for that failover
 	case departs && d.route.leavesBehind(at), slices.Contains(p.With, cluster): //mutant:server-leaves-its-other-volume
-		d.diskBlockers = append(d.diskBlockers, p.otherClusterBlocker(v))
+		d.diskBlockers = append(d.diskBlockers, p.otherClusterBlocker(s, v))
 	case departs && !known:
 		d.diskDoubts = append(d.diskDoubts, Note{"other_cluster", "the instance also uses cluster " + cluster +
 			", which may be at the same site: set compute_hosts of its backend"})
@@ -98,7 +98,7 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 		d.image = v.ImageMetadata
 	}
 	if stays { // Nova would destroy the guest, and then fail to connect the volume
-		d.diskBlockers = append(d.diskBlockers, volumeStaysBlocker(v))
+		d.diskBlockers = append(d.diskBlockers, p.volumeStaysBlocker(s, v))
 	}
 	requestsTPM := func(property fsm.Property) bool { return property.Key == "hw_tpm_version" }
 	if !s.TPM && slices.ContainsFunc(v.ImageMetadata, requestsTPM) { // serverBlockers covers s.TPM

@@ -309,3 +309,21 @@ func TestARepeatedFailbackKeepsThePins(t *testing.T) {
 		s.begins("b1-pinned", "followed active az2/az2")
 	})
 }
+
+func TestTheRemedyForARootVolumeIsNotToDetachIt(t *testing.T) {
+	for name, wantDetach := range map[string]bool{"plain": false, "local": true} {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			s.log.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "stays", Host: member, ProjectID: name, Size: 1}})
+			s.log.do(fsm.EndOperation{Operation: s.log.Applied().Owed(member, 1)[0].ID, Host: member, Epoch: 1})
+			server := described(name)
+			server.Volumes = []string{"stays"}
+			if err := s.Add(server); err != nil {
+				t.Fatal(err)
+			}
+			got := fmt.Sprint(s.look(servers.Question{}).Servers[0].Obstacles)
+			if !strings.Contains(got, "retype it") || strings.Contains(got, "detach") != wantDetach {
+				t.Errorf("%s: the blockers are %s", name, got)
+			}
+		})
+	}
+}

@@ -138,10 +138,7 @@ func (p *planner) findIsolatedHosts() hostSet {
 // standbyWarnings warns if neither a zone nor an isolated aggregate keeps servers from the site that is left.
 func (p *planner) standbyWarnings() []Note {
 	r := p.routes[p.Cluster]
-	targetZones := map[string]bool{}
-	for name := range r.targetHosts {
-		targetZones[p.hosts.byName[name].Zone] = true
-	}
+	targetZones := p.zonesOf(r.targetHosts)
 	for _, name := range r.sourceHosts.sorted() {
 		if targetZones[p.hosts.byName[name].Zone] && !p.isolatedHosts[name] {
 			problem := fmt.Sprintf("Nova may put instances on compute host %s while their volumes are at %s", name, r.to)
@@ -164,7 +161,7 @@ func (p *planner) aggregateWarnings() []Note {
 		return nil
 	}
 
-	var warnings []Note
+	warnings := p.unassignedHostWarnings(p.zonesOf(r.targetHosts))
 	for _, a := range own {
 		if !isManagedAggregate(a) {
 			warnings = append(warnings, newWarning(warnStandbyOpen, fmt.Sprintf("aggregate %q lacks the isolation of the others", a.Name)))
@@ -180,4 +177,32 @@ func (p *planner) aggregateWarnings() []Note {
 		}
 	}
 	return warnings
+}
+
+// unassignedHostWarnings warns of a host in one of the zones that belongs to no site, and so is never isolated.
+func (p *planner) unassignedHostWarnings(zones map[string]bool) []Note {
+	siteAggregates := StandbyAggregates(p.state)
+	assigned := hostSet{}
+	for _, a := range p.cloud.Aggregates {
+		if _, ofSite := siteAggregates[a.Name]; ofSite {
+			for _, name := range a.Hosts {
+				assigned[name] = true
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.hosts.byName)) {
+		if host := p.hosts.byName[name]; zones[host.Zone] && !host.Disabled && !assigned[name] {
+			problem := "compute host " + name + " is in neither site's aggregate, so Nova may use it at any time"
+			return []Note{newWarning(warnNeverIsolated, problem)}
+		}
+	}
+	return nil
+}
+
+func (p *planner) zonesOf(hosts hostSet) map[string]bool {
+	zones := map[string]bool{}
+	for name := range hosts {
+		zones[p.hosts.byName[name].Zone] = true
+	}
+	return zones
 }

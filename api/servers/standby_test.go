@@ -93,6 +93,7 @@ func TestAPlanNamesMistakesInTheAggregates(t *testing.T) {
 	for want, mistake := range map[string]func(standby *room.Aggregate){
 		`aggregate "b" lacks`: func(standby *room.Aggregate) { standby.Metadata["lockstep:standby"] = "isolated" },
 		"host a2 is in":       func(standby *room.Aggregate) { standby.Hosts = append(standby.Hosts, "a2") },
+		"b2 is in neither":    func(standby *room.Aggregate) { standby.Hosts = []string{"b1"} },
 	} {
 		t.Run(want, func(t *testing.T) {
 			atTwoSites(t, func(t *testing.T, s *twoSites) {

@@ -6,6 +6,7 @@ const (
 	warnEmptyAggregate = "compute_hosts"
 	warnShares         = "shares"
 	warnHostsOff       = "hosts_off"
+	warnNeverIsolated  = "never_isolated"
 	warnNoSites        = "no_sites"
 	warnNoVolumes      = "no_volumes"
 	warnStandbyOpen    = "standby_open"
@@ -26,6 +27,7 @@ func (n Note) Remedy() string {
 		warnEmptyAggregate: "take the name from `openstack aggregate list`",
 		warnShares:         "ask again, because an instance with a share cannot be recovered",
 		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",
+		warnNeverIsolated:  "add it to the aggregate of its site",
 		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",
 		warnTestInstances:  "end it with `lockstep drills cancel`",
