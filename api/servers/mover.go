@@ -96,7 +96,8 @@ type stepWorker struct {
 	byID    map[string]*trackedServer // every listed server
 
 	surveyedAt     time.Time // when Nova first answered
-	placement      placementHealth
+	placement      serviceHealth
+	keystone       serviceHealth
 	novaFault      string    // why the whole step waits
 	advancedAt     time.Time // see noteAdvances
 	committedFault string    // see [fsm.ReportServers.Fault]

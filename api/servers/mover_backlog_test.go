@@ -1,6 +1,7 @@
 package servers_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -21,6 +22,55 @@ func TestAnEvacuationThatWaitsBehindOthersIsNotReset(t *testing.T) {
 		for i := range count {
 			s.want(fmt.Sprint("plain-", i), "followed active az2/ [evacuate]")
 		}
+	})
+}
+
+func TestAnEvacuationThatWaitsForKeystoneIsNotReset(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.Takes = 3 * time.Minute
+		s.NoKeystone = errors.New("no answer from Keystone")
+		s.recoverFromLoss(func(passed time.Duration) {
+			if passed == s.Takes {
+				s.wantFault("no answer from Keystone")
+				s.Edit("plain", func(*novatest.Guest) { s.NoKeystone = nil }) // Edit holds Nova's lock
+			}
+		})
+		s.want("plain", "followed active az2/ [evacuate]")
+	})
+}
+
+func TestTwoOutagesInARowDoNotCountAsWorkingTime(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.Takes = 6 * time.Minute
+		s.recoverFromLoss(func(passed time.Duration) {
+			switch passed {
+			case 30 * time.Second:
+				s.StallConductor(3 * time.Minute)
+			case 217 * time.Second: // after a single heartbeat
+				s.StallConductor(140 * time.Second)
+			}
+		})
+		s.want("plain", "followed active az2/ [evacuate]")
+	})
+}
+
+func TestAServerThatAResetEvacuationBreaksLateIsRepaired(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.disturbOnce(novatest.Dropped)
+		s.Finished = func(g *novatest.Guest) {
+			if g.Host == "a1" {
+				return
+			}
+			s.Finished = nil
+			time.AfterFunc(5*time.Second, func() {
+				s.Edit("plain", func(g *novatest.Guest) { g.State = servers.Broken })
+			})
+		}
+		s.recoverFromLoss(nil)
+		s.want("plain", "followed active az2/ [evacuate os-resetState evacuate os-stop os-start]")
 	})
 }
 

@@ -35,6 +35,8 @@ const (
 	destinationTimeout = 5 * time.Minute
 	// resetSettleTime lets a surviving evacuation notice the reset before the next one begins.
 	resetSettleTime = 10 * time.Second
+	// lateFailureTimeout is the least time for which the mover watches a server that has recovered after a reset.
+	lateFailureTimeout = 15 * time.Second
 
 	taskRebuilding = "rebuilding" // the first task of an evacuation
 	taskSpawning   = "rebuild_spawning"
@@ -109,6 +111,10 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 		return noAction, nil // it keeps its place in the rounds, so that a slow Nova gets no further work
 	}
 
+	if _, err := w.checkServices(ctx); err != nil {
+		return noAction, fmt.Errorf("task %s makes no progress: %w", s.Task, err)
+	}
+
 	work := Evacuation{Host: s.Host, Building: true}
 	if evacuating {
 		var err error
@@ -123,6 +129,21 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 		w.postpone(t, "Nova's task "+s.Task+" makes no progress: it is reset and repeated if Nova has dropped it")
 	}
 	return noAction, nil
+}
+
+// watchResetServers reopens the servers that Nova has set to ERROR after their recovery, because an evacuation
+// that was reset has arrived after all. It reports whether the step must keep watching.
+func (w *stepWorker) watchResetServers() (watching bool) {
+	for _, t := range w.tracked {
+		switch {
+		case t.State != fsm.ServerFollowed || t.tries[Reset] == 0:
+		case t.server.State == Broken:
+			t.reopen()
+		case time.Since(t.progressAt) < lateFailureTimeout:
+			watching = true
+		}
+	}
+	return watching
 }
 
 // mayBeQueued reports whether a server may only be waiting behind others, which Nova is still advancing.
@@ -142,13 +163,11 @@ func (w *stepWorker) noteAdvances() {
 
 // isAbandoned reports whether Nova has had enough time to advance a task, while its services were working.
 func (w *stepWorker) isAbandoned(ctx context.Context, t *trackedServer, work Evacuation) bool {
-	since, err := w.checkPlacement(ctx)
+	failedAt, err := w.checkServices(ctx)
 	if err != nil {
 		return false
 	}
-	if t.progressAt.After(since) {
-		since = t.progressAt
-	}
+	since := later(failedAt, t.progressAt)
 
 	// Each reset doubles the wait, in case Nova is only slow.
 	hasWorked := func(b heartbeats) bool { return b.steadyAfter(since) >= abandonedAfter<<t.tries[Reset] }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -152,38 +151,4 @@ func (w *stepWorker) retryNova(ctx context.Context, call func(context.Context) e
 			return err
 		}
 	}
-}
-
-// PlacementChecker is a [Placer] that can tell cheaply whether Placement works.
-type PlacementChecker interface {
-	// CheckPlacement returns an error unless Placement answers.
-	CheckPlacement(ctx context.Context) error
-}
-
-// placementHealth is the last check of Placement, which the servers of a round share.
-type placementHealth struct {
-	mu                  sync.Mutex
-	err                 error
-	checkedAt, failedAt time.Time
-}
-
-// checkPlacement returns when Placement last failed, and an error if it still does. Nova accepts an evacuation
-// without Placement, and then drops it.
-func (w *stepWorker) checkPlacement(ctx context.Context) (failedAt time.Time, err error) {
-	checker, ok := w.Compute.(PlacementChecker)
-	if !ok || w.capacityErr != nil { // only this node may be unable to reach it, see placementTimeout
-		return time.Time{}, nil
-	}
-	h := &w.placement
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if time.Since(h.checkedAt) >= time.Second {
-		h.err = checker.CheckPlacement(ctx)
-		h.checkedAt = time.Now()
-	}
-	if h.err == nil || errors.Is(h.err, ErrRefused) {
-		return h.failedAt, nil
-	}
-	h.failedAt = h.checkedAt
-	return h.failedAt, h.err
 }

@@ -51,7 +51,8 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		if err := w.commitRecords(ctx); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(w.tracked, (*trackedServer).keepsStepOpen) {
+		watching := w.watchResetServers()
+		if !watching && !slices.ContainsFunc(w.tracked, (*trackedServer).keepsStepOpen) {
 			return nil
 		}
 

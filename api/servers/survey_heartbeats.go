@@ -28,7 +28,8 @@ func (b *heartbeats) add(stamp time.Time) {
 	if b.count > 0 && interval < heartbeatInterval/2 {
 		return
 	}
-	if interval >= max(heartbeatGap, b.interval*3/2) { // a cloud may have a longer report_interval
+	regular := (interval - b.interval).Abs() < heartbeatInterval/2 // a cloud may have a longer report_interval
+	if interval >= heartbeatGap && !regular {
 		b.steadySince = time.Now()
 	}
 	b.count++

@@ -19,6 +19,7 @@ type Sites struct {
 	ServerGroups   []room.Group
 	NoGroups       error
 	NoPlacement    error
+	NoKeystone     error
 }
 
 // Hosts implements [servers.Compute].
@@ -54,10 +55,16 @@ func (s *Sites) Capacity(context.Context) (*room.Capacity, error) {
 	return c, nil
 }
 
-// CheckPlacement implements [servers.PlacementChecker].
+// CheckPlacement implements [servers.ServiceChecker].
 func (s *Sites) CheckPlacement(context.Context) error {
 	defer s.enter()()
 	return s.NoPlacement
+}
+
+// CheckKeystone implements [servers.ServiceChecker].
+func (s *Sites) CheckKeystone(context.Context) error {
+	defer s.enter()()
+	return s.NoKeystone
 }
 
 func (s *Sites) free(h *host) int64 {

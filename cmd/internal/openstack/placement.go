@@ -113,7 +113,7 @@ func (n *Nova) evacuated(ctx context.Context) (map[string]bool, error) {
 	return all, classify(err)
 }
 
-// CheckPlacement implements [servers.PlacementChecker]. The request needs Placement's database and its login.
+// CheckPlacement implements [servers.ServiceChecker]. The request needs Placement's database and its login.
 func (n *Nova) CheckPlacement(ctx context.Context) error {
 	return n.askPlacement(ctx, "/resource_providers?name=lockstep-health-check", nil)
 }
