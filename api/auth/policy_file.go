@@ -157,7 +157,7 @@ func pairsOf(path string, content []byte) ([]pair, error) {
 	}
 	root, err := yamlfile.ParseRepeating(content)
 	if err != nil {
-		return nil, located(path, err)
+		return nil, yamlfile.Locate(path, err)
 	}
 	if root.Type() == ast.NullType {
 		return nil, nil

@@ -116,7 +116,7 @@ func ParseTokens(path string, content []byte) ([]Entry, error) {
 	var file struct {
 		Tokens []Entry `yaml:"tokens"`
 	}
-	if err := decode(path, content, &file); err != nil {
+	if err := yamlfile.Unmarshal(path, content, &file); err != nil {
 		if _, named := errors.AsType[*yamlfile.Error](err); named || bytes.Contains(content, []byte("tokens:")) {
 			return nil, err
 		}

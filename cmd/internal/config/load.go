@@ -131,23 +131,7 @@ func (e *yamlError) Error() string {
 	if wrong, ok := errors.AsType[*yaml.TypeError](e.cause); ok {
 		return mistyped(wrong)
 	}
-	if known, ok := errors.AsType[yaml.Error](e.cause); ok {
-		return unquoted(known)
-	}
-	return e.cause.Error()
-}
-
-// quoted matches what a message of the library repeats of the file.
-var quoted = regexp.MustCompile(`:? ".*"`)
-
-// unquoted returns a message of the library. Unless it is about a key, it lacks the text of the
-// mistake: a password that begins with * or | is one.
-func unquoted(err yaml.Error) string {
-	message := err.GetMessage()
-	if at := err.GetToken(); at == nil || at.NextType() == token.MappingValueType || !strings.Contains(message, `"`) {
-		return message
-	}
-	return quoted.ReplaceAllString(message, "") + "; put quotes around a value with special characters" //mutant:yaml-error-quotes-a-value
+	return yamlfile.Message(e.cause)
 }
 
 // Unwrap lets [located] find the position of the mistake.
@@ -171,7 +155,7 @@ func located(path string, root ast.Node, err error) error {
 		return newError(path, unknownKey(root, unknown), unknown.Token)
 	}
 	if known, ok := errors.AsType[yaml.Error](err); ok {
-		return newError(path, unquoted(known), known.GetToken())
+		return newError(path, yamlfile.Message(known), known.GetToken())
 	}
 	if field, ok := errors.AsType[*FieldError](err); ok {
 		return newError(path, field.Error(), at(root, field.Field))

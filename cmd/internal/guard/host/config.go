@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 
@@ -49,24 +48,16 @@ func LoadConfig(path string) (Config, error) {
 	if err != nil {
 		return c, err
 	}
-	err = c.decode(content)
-	if mistake, ok := errors.AsType[yaml.Error](err); ok { // its own text has several lines
-		return c, fmt.Errorf("%s: %s", path, strings.TrimSpace(mistake.FormatError(false, false)))
+	if err := yamlfile.Unmarshal(path, content, &c); err != nil {
+		return c, err
 	}
-	if err != nil {
+	if err := c.validate(); err != nil {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
 }
 
-func (c *Config) decode(content []byte) error {
-	document, err := yamlfile.Parse(content)
-	if err != nil {
-		return err
-	}
-	if err := yamlfile.Decode(document, c); err != nil {
-		return err
-	}
+func (c *Config) validate() error {
 	switch {
 	case c.Host == "":
 		return errors.New("host is missing: give the name that Nova has for this compute host")
