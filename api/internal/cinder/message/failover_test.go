@@ -66,14 +66,13 @@ func wantTexts(t *testing.T, user *apitest.Client, query string, want map[string
 	return ids
 }
 
-// wantGuarantee checks that only a message about lost writes is guaranteed to last.
+// wantGuarantee checks that only a message about lost writes or a retained volume is guaranteed to last.
 func wantGuarantee(t *testing.T, m map[string]any) {
 	t.Helper()
 	const layout = "2006-01-02T15:04:05.000000"
 	want, err := time.Parse(layout, fmt.Sprint(m["created_at"]))
-	if m["event_id"] == "VOLUME_VOLUME_FAILOVER_FORCED" {
-		want = want.AddDate(0, 0, 30)
-	}
+	days := map[any]int{"VOLUME_VOLUME_FAILOVER_FORCED": 30, "VOLUME_VOLUME_DELETE_RETAINED": 7}
+	want = want.AddDate(0, 0, days[m["event_id"]])
 	if err != nil || m["guaranteed_until"] != want.Format(layout) {
 		t.Errorf("got %v, %v, want a guarantee until %s", m, err, want)
 	}

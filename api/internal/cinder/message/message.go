@@ -201,9 +201,12 @@ func messageInPath(x *kit.Exchange, policy string) (message, error) {
 	return m, x.Also(policy, &auth.Target{Project: m.project, User: x.User})
 }
 
-// guaranteedUntil returns when a message about lost writes expires. Any other message lasts as long as
-// its problem, so no time after its creation is guaranteed.
+// guaranteedUntil returns when a message about lost writes or a retained volume expires. Any other message
+// lasts as long as its problem, so no time after its creation is guaranteed.
 func (m message) guaranteedUntil() fsm.Time {
+	if m.retention != nil {
+		return max(m.At, m.retention.expiresAt)
+	}
 	if m.outcome == nil || m.outcome.leftBehind {
 		return m.At
 	}

@@ -29,6 +29,6 @@ components:
         resource_type: {type: string, enum: [VOLUME, VOLUME_SNAPSHOT, GROUP]}
         resource_uuid: uuid
         created_at: nullable_stamp
-        guaranteed_until: {is: nullable_stamp, description: "30 days after `created_at` for a message about lost writes. Otherwise equal to it, because the message ends with its problem."}
+        guaranteed_until: {is: nullable_stamp, description: "30 days after `created_at` for a message about lost writes, and the end of retention for one about a deleted volume. Otherwise equal to `created_at`, because the message ends with its problem."}
         request_id: {is: nullable_text, description: Always empty.}
         links: links
