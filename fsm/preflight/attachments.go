@@ -6,15 +6,22 @@ import "strconv"
 type Attachments struct {
 	Reconnect int // they must connect again
 	Cut       int // their volumes stay behind
+	Hosts     int // those of Reconnect that name no instance, so that Nova cannot reconnect them
 
 	Nova   bool // a member can move Nova's servers
 	Follow bool // the request asks for that
 }
 
-func (a Attachments) warns() bool { return a.Reconnect+a.Cut > 0 }
+// warns leaves instances to the plan of the servers, which names those that Nova does not know.
+func (a Attachments) warns() bool {
+	if a.Follow && a.Nova {
+		return a.Hosts+a.Cut > 0
+	}
+	return a.Reconnect+a.Cut > 0
+}
 
 func (a Attachments) fingerprint() string {
-	if !a.warns() {
+	if a.Reconnect+a.Cut == 0 {
 		return ""
 	}
 	return strconv.Itoa(a.Cut)
@@ -24,21 +31,28 @@ func (s subject) checkAttachments() Finding {
 	found := Attachments{Nova: s.state.HasNova(s.Cluster) && s.Group == "", Follow: s.Run != nil && s.Run.Servers}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		if !s.missed(&v) {
-			found.Reconnect += s.connections(v.ID)
+			all, hosts := s.connections(v.ID)
+			found.Reconnect += all
+			found.Hosts += hosts
 		}
 	}
 	for v := range s.leftBehind() {
-		found.Cut += s.connections(v.ID)
+		all, _ := s.connections(v.ID)
+		found.Cut += all
 	}
 	return found
 }
 
-// connections returns how many servers are connected to a volume.
-func (s subject) connections(volume string) (n int) {
+// connections returns how many servers are connected to a volume, and how many of them name no instance.
+func (s subject) connections(volume string) (all, hosts int) {
 	for _, a := range s.state.Attachments(volume) {
-		if a.Site != "" {
-			n++
+		if a.Site == "" {
+			continue
+		}
+		all++
+		if a.Instance == "" {
+			hosts++
 		}
 	}
-	return n
+	return all, hosts
 }

@@ -172,7 +172,7 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 		if _, isLive := c.state.VisibleVolume(f.VolumeID); !isLive {
 			continue // a deleted volume must not prevent the recovery of the others
 		}
-		if c.arming || c.drilledBeforeOutage(cmp.Or(f.FirstDrill, f.Drill)) { //mutant:faulty-replica-promoted-by-a-policy
+		if c.arming || c.drillCounts(cmp.Or(f.FirstDrill, f.Drill)) { //mutant:faulty-replica-promoted-by-a-policy
 			faulty = append(faulty, f.VolumeID)
 			drill = f.Drill
 		}
@@ -189,9 +189,9 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 	return result
 }
 
-// drilledBeforeOutage reports whether a drill had its findings before the site became unreachable. Later
-// findings may only show the loss of the site, and must not prevent its failover.
-func (c *policyCluster) drilledBeforeOutage(drillID string) bool {
+// drillCounts reports whether the findings of a drill count against the policy. Those from after the site became
+// unreachable may only show the loss of the site, and must not prevent its failover.
+func (c *policyCluster) drillCounts(drillID string) bool {
 	// The leader that committed the refusal may have had another clock, so its result stands.
 	if committed := &c.policy.Verdict; committed.Version == c.policy.Version && committed.Fails(policyCheckDrill) {
 		return true

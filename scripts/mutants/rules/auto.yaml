@@ -91,7 +91,7 @@
 - name: faulty-replica-promoted-by-a-policy
   guarantee: G17
   rule: a policy promotes no replica that a drill has found faulty
-  new: 'if false && c.drilledBeforeOutage(cmp.Or(f.FirstDrill, f.Drill)) {'
+  new: 'if false && c.drillCounts(cmp.Or(f.FirstDrill, f.Drill)) {'
   tests: [./cmd/internal/auto G22_APolicyPromotesNo]
 
 - name: fence-despite-a-stuck-member
