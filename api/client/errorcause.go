@@ -26,16 +26,19 @@ const (
 
 // Values of [Error].Subject for [CodeNotFound]: the kind of object that is missing.
 const (
-	SubjectAutoPolicy = "auto_policy"
-	SubjectBackup     = "backup"
-	SubjectFailover   = "failover"
-	SubjectGroup      = "group"
-	SubjectJob        = "job"
-	SubjectNode       = "node"
-	SubjectRun        = "run"
-	SubjectSnapshot   = "snapshot"
-	SubjectVolume     = "volume"
-	SubjectVolumeType = "volume_type"
+	SubjectAutoPolicy  = "auto_policy"
+	SubjectBackup      = "backup"
+	SubjectBackupStore = "backup_store"
+	SubjectFailover    = "failover"
+	SubjectGroup       = "group"
+	SubjectGuard       = "guard"
+	SubjectJob         = "job"
+	SubjectNode        = "node"
+	SubjectRun         = "run"
+	SubjectSite        = "site"
+	SubjectSnapshot    = "snapshot"
+	SubjectVolume      = "volume"
+	SubjectVolumeType  = "volume_type"
 )
 
 // readCause sets Cause and Subject. It needs Code and Message for the responses of older nodes.

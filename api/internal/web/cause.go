@@ -49,10 +49,13 @@ func subjectOfRefusal(r *fsm.Refusal) string {
 	}
 	missingKinds := map[fsm.Reason]string{
 		fsm.AutoNotFound:         client.SubjectAutoPolicy,
+		fsm.BackupStoreNotFound:  client.SubjectBackupStore,
 		fsm.FailoverNotFound:     client.SubjectFailover,
 		fsm.GroupNotFound:        client.SubjectGroup,
+		fsm.GuardNotFound:        client.SubjectGuard,
 		fsm.JobNotFound:          client.SubjectJob,
 		fsm.RunNotFound:          client.SubjectRun,
+		fsm.SiteNotBound:         client.SubjectSite,
 		fsm.SnapshotNotFound:     client.SubjectSnapshot,
 		fsm.VolumeBackupNotFound: client.SubjectBackup,
 		fsm.VolumeNotFound:       client.SubjectVolume,

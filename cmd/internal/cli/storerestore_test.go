@@ -128,7 +128,8 @@ func TestRestoringADeletedVolumeWarnsOfADuplicateName(t *testing.T) { //nolint:p
 	n := startVaultNode(t)
 	n.create("volume create --size 1 --name db")
 	n.expect("volume retention set --scope all --period 720h", term.ExitDone)
-	n.expect("volume delete db --wait", term.ExitDone)
+	n.expect("volume delete db --wait", term.ExitDone, "is retained until")
+	n.expect("volume show db", term.ExitRefused, "lockstep volume deleted restore")
 	if strings.Contains(n.expect("volume deleted restore db", term.ExitDone), "warning") {
 		t.Error("want no warning about a unique name")
 	}

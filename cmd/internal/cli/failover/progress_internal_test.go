@@ -160,3 +160,18 @@ func TestTheEndOfAForcedFailoverNamesTheLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestProgressTellsInstancesOfOneNameApart(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	newJournal(term.NewScreen(&out), time.Now()).note(client.Run{Servers: []client.RunServer{
+		{ID: "11111111-1", Name: "web", State: client.ServerMoving},
+		{ID: "22222222-2", Name: "web", State: client.ServerMoving},
+		{ID: "33333333-3", Name: "db", State: client.ServerMoving},
+	}})
+	for _, want := range []string{"instance web (11111111):", "instance web (22222222):", "instance db:"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	}
+}

@@ -64,7 +64,8 @@ func (j *journal) show(f client.Failover, elapsed time.Duration) {
 
 // note prints what has changed. At the first look, it leaves out the servers that need nothing more.
 func (j *journal) note(r client.Run) {
-	for _, s := range r.Servers {
+	labels := serverLabels(r.Servers)
+	for i, s := range r.Servers {
 		said := advice.Server(s)
 		if s.State == client.ServerMoving {
 			said.Text = term.WithReason(said.Text, s.Way)
@@ -73,7 +74,7 @@ func (j *journal) note(r client.Run) {
 			j.said[s.ID] = said.Text + said.More
 		}
 		if s.State != client.ServerWaiting || s.Problem != "" {
-			j.say(r, s.ID, "instance "+cmp.Or(s.Name, s.ID), said)
+			j.say(r, s.ID, "instance "+labels[i], said)
 		}
 	}
 	for _, s := range r.Steps {
@@ -85,6 +86,22 @@ func (j *journal) note(r client.Run) {
 		}
 	}
 	j.run = r
+}
+
+// serverLabels returns the name of each server, with the start of its id if the name is not unique.
+func serverLabels(servers []client.RunServer) []string {
+	uses := map[string]int{}
+	for _, s := range servers {
+		uses[s.Name]++
+	}
+	labels := make([]string, len(servers))
+	for i, s := range servers {
+		labels[i] = cmp.Or(s.Name, s.ID)
+		if s.Name != "" && uses[s.Name] > 1 {
+			labels[i] = fmt.Sprintf("%s (%.8s)", s.Name, s.ID)
+		}
+	}
+	return labels
 }
 
 func (j *journal) say(r client.Run, key, subject string, s advice.Sentence) {

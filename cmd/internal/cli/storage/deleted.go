@@ -93,6 +93,23 @@ func findDeleted(ctx context.Context, c *client.Client, typed string) (client.De
 	return client.DeletedVolume{}, term.Exit(term.ExitRefused, err)
 }
 
+// noteRetained says if a deleted volume can be restored. It ignores errors, because only operators may ask.
+func noteRetained(ctx context.Context, a *term.App, c *client.Client, typed string) {
+	if a.Output != term.FormatTable {
+		return
+	}
+	v, err := findDeleted(ctx, c, typed)
+	if err != nil || v.State != "retained" {
+		return
+	}
+	until := "it is purged"
+	if !v.ExpiresAt.IsZero() {
+		until = term.Clock(v.ExpiresAt)
+	}
+	a.Err.Say("note: the data of the deleted volume is retained until " + until)
+	a.Err.Say("hint: to restore it, type: lockstep volume deleted restore " + v.ID)
+}
+
 func deletedRestoreCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "restore DELETED", Short: "Give a deleted volume back to its owner, by id or name", Args: term.Arguments("DELETED"),

@@ -130,6 +130,9 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 		}
 		return "pass a token with --token-file or " + tokenVariable + "; 'lockstep token create' creates one"
 	case client.CodeForbidden:
+		if command == "lockstep protection" {
+			return "this command is for operators; to check your own volumes, see docs/tenants.md"
+		}
 		return "'lockstep policy list' shows which roles may do that"
 	case client.CodeFailingOver:
 		if refused.Subject != "" {
@@ -147,13 +150,13 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 	case client.CodeUnknownRoute:
 		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
 	case client.CodeNotFound:
-		return adviceOnMissing(refused.Subject, command)
+		return adviceOnMissing(refused.Subject)
 	}
 	return ""
 }
 
 // adviceOnMissing names the command that lists the kind of object that was not found.
-func adviceOnMissing(kind, command string) string {
+func adviceOnMissing(kind string) string {
 	listCommands := map[string]string{
 		client.SubjectAutoPolicy: "lockstep auto show",
 		client.SubjectBackup:     "lockstep volume backup list",
@@ -169,10 +172,10 @@ func adviceOnMissing(kind, command string) string {
 	if list, ok := listCommands[kind]; ok {
 		return fmt.Sprintf("'%s' shows the valid ids", list)
 	}
-	if strings.HasPrefix(command, "lockstep volume backup store ") || strings.HasPrefix(command, "lockstep guard ") {
+	if kind == client.SubjectBackupStore || kind == client.SubjectGuard {
 		return "" // the message has the next step
 	}
-	if strings.HasPrefix(command, "lockstep site ") {
+	if kind == client.SubjectSite {
 		return "'lockstep site list' shows the valid names"
 	}
 	return "'lockstep cluster list' and 'lockstep member list' show the valid names"
