@@ -117,6 +117,13 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	c.sites(out, state)
 	c.failovers(out, state)
 	collectBackupHealth(out, state)
+	collectGuards(out, c.server.v1.GuardCounts(state))
+}
+
+func collectGuards(out chan<- prometheus.Metric, guards client.GuardCounts) {
+	gauge(out, "lockstep_guards_enforcing", "Guards that pause their host's instances without a lease.", float64(guards.Enforcing))
+	gauge(out, "lockstep_guards_faulty", "Guards that report a problem, or do not renew their lease at this node.", float64(guards.Faulty))
+	gauge(out, "lockstep_guards_fenced", "Guards whose host is fenced, and not yet readmitted.", float64(guards.Fenced))
 }
 
 func collectRetained(out chan<- prometheus.Metric, state *fsm.State) {

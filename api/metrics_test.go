@@ -92,3 +92,15 @@ func hasMetric(t *testing.T, c *apitest.Client, want string) {
 		t.Errorf("no %s in\n%s", want, got.Body)
 	}
 }
+
+func TestASilentGuardIsCountedAsFaulty(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Upgraded(t)
+	n.Do(t, fsm.RegisterNode{Node: fsm.Node{ID: "vol1", Site: "north"}})
+	n.Do(t, fsm.AddGuard{Host: "silent", Site: "north"}, fsm.AddGuard{Host: "healthy", Site: "north"})
+	s := apitest.NewServer(t, n, func(cfg *api.Config) {
+		cfg.GuardIsDown = func(host string) bool { return host == "silent" }
+	})
+	hasMetric(t, apitest.NewClient(t, s), "lockstep_guards_faulty 1")
+}

@@ -203,6 +203,13 @@ groups:
         annotations:
           summary: "A run of cluster {{ $labels.cluster }} is retrying a step, and instances may be down. lockstep status names the fault."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-keeps-retrying
+      - alert: LockstepGuardFaulty
+        expr: 'max by (job) (lockstep_guards_faulty) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The guard of a compute host has a problem, so it may pause instances or fail to fence. lockstep guard list names it."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-guard-has-a-problem
       - alert: LockstepRunSlow
         expr: 'max by (job, cluster) (lockstep_run{state="running"}) == 1'
         for: 30m

@@ -488,6 +488,19 @@ tests:
             exp_annotations:
               summary: "A run of cluster prod@files is retrying a step, and instances may be down. lockstep status names the fault."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-keeps-retrying
+  - name: LockstepGuardFaulty
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_guards_faulty{instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepGuardFaulty}
+      - eval_time: 17m
+        alertname: LockstepGuardFaulty
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep}
+            exp_annotations:
+              summary: "The guard of a compute host has a problem, so it may pause instances or fail to fence. lockstep guard list names it."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-guard-has-a-problem
   - name: LockstepRunSlow
     interval: 1m
     input_series:

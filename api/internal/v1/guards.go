@@ -64,9 +64,10 @@ func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
 	return guards
 }
 
-func countGuards(guards []client.Guard) client.GuardCounts {
+// GuardCounts sums up the guards, as this node sees them.
+func (h *Handlers) GuardCounts(state *fsm.State) client.GuardCounts {
 	var counts client.GuardCounts
-	for _, g := range guards {
+	for _, g := range h.describeGuards(state) {
 		if fsm.GuardMode(g.Mode) == fsm.GuardFenced {
 			counts.Fenced++
 			continue

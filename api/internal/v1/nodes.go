@@ -41,8 +41,8 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if stores := unavailableStores(state); len(stores) > 0 {
 		answer["unavailable_stores"] = stores
 	}
-	if guards := h.describeGuards(state); len(guards) > 0 {
-		answer["guards"] = countGuards(guards)
+	if guards := h.GuardCounts(state); guards != (client.GuardCounts{}) {
+		answer["guards"] = guards
 	}
 	if st.NotStarted != "" {
 		answer["awaited_nodes"] = st.AwaitedNodes
