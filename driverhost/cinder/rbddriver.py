@@ -69,6 +69,7 @@ class RBD(CinderDriver):
         self.measured = rbdreplication.Measurement()
         self.enrolled = False
         self.options, self.identities, self.waits, self.resyncs = options, dict(request.identities), {}, {}
+        self.initial_images = {}  # of each unfinished resync, by site and token
         super().__init__(request, options)
         self.driver._demote_volumes = lambda volumes: [False] * len(volumes)  # force has closed the old site, if it answers
         self.driver._get_mon_addrs = self.monitors  # RBDDriver starts a program for each connection
@@ -555,7 +556,13 @@ class RBD(CinderDriver):
                     rbddrill.remove_copy(old, rbdaside.set_aside(old, name))
             for pool, found in (old, copies), (active, images):  # volumes may have been deleted meanwhile
                 pool.remove([name for name, image in found.items() if not image["primary"] and name not in keep])
-            return {"left": old.follow(in_use & set(self.names(request)), self.resyncs), "note": "rbd-mirror copies the images"}
+            # Newer volumes replicate by themselves. On a busy pool, one of them is always in its first copy.
+            resync = (request.backend_id, *token(request))
+            initial = self.initial_images.setdefault(resync, set(map(image_of, [*request.volumes, *request.others])))
+            left = old.follow(in_use & initial & set(self.names(request)), self.resyncs)
+            if not left:
+                del self.initial_images[resync]
+            return {"left": left, "note": "rbd-mirror copies the images"}
 
 
 def unreplicated(volume):

@@ -77,6 +77,31 @@ func lostDuringAFirstCopy(t *testing.T, driver program) {
 	}
 }
 
+func TestAResyncDoesNotWaitForNewerVolumes(t *testing.T) {
+	withEach(t, func(t *testing.T, driver program) {
+		l := newLab(t)
+		hosting := l.open(driver, "default")
+		d, token := l.primary()
+		wantLeft := func(want uint64, existing []driverhost.Volume) {
+			t.Helper()
+			req := driverhost.SiteRequest{Token: token, BackendID: target, ActiveBackendID: "default", Volumes: existing}
+			got, err := hosting.ResyncSite(driverhost.WithDeadline(t.Context(), hour{}), req)
+			if err != nil || got.Left != want {
+				t.Errorf("got %+v, %v; want %d left", got, err, want)
+			}
+		}
+		resume := l.stall("b", "mirror", time.Hour)
+		defer resume()
+		all := volumes(2)
+		l.create(d, token, all)
+
+		wantLeft(1, all[:1])
+		wantLeft(1, all)
+		wantLeft(0, all[1:]) // the only initial volume is gone
+		wantLeft(1, all[1:]) // another resync begins
+	})
+}
+
 // fill writes so much that the first copy takes seconds.
 func fill(image *ceph.Image) error {
 	data := bytes.Repeat([]byte("data"), 1<<20)

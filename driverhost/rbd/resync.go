@@ -46,6 +46,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 // resyncPlan is the result of the last full comparison of both sites.
 type resyncPlan struct {
 	token   driverhost.Token
+	initial []string // the images of the volumes that existed when the resync began
 	images  []string // those that must replicate from the active site
 	expires time.Time
 }
@@ -101,14 +102,29 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 	if err := d.removeInterrupted(ctx, p, active, req, all, volumes); err != nil {
 		return left, err
 	}
+	initial := d.initialImages(req)
+	volumes = only(initial).of(volumes)
 	left, err = d.follow(ctx, p, all, volumes)
 	if err != nil {
 		return left, err
 	}
+	if left.Left == 0 {
+		d.resyncPlan.Store(nil)
+		return left, nil
+	}
 
 	validFor := min(resyncPlanReuse*time.Since(began), longestResyncPlan)
-	d.resyncPlan.Store(&resyncPlan{token: req.Token, images: volumes, expires: time.Now().Add(validFor)})
+	d.resyncPlan.Store(&resyncPlan{token: req.Token, initial: initial, images: volumes, expires: time.Now().Add(validFor)})
 	return left, nil
+}
+
+// initialImages returns the images that existed when the resync began. It waits for no newer ones, which
+// replicate by themselves: on a busy pool, one of them is always in its first copy.
+func (d *Driver) initialImages(req driverhost.SiteRequest) []string {
+	if plan := d.resyncPlan.Load(); plan != nil && plan.token == req.Token {
+		return plan.initial
+	}
+	return d.imagesOf(slices.Concat(req.Volumes, req.Others))
 }
 
 // removeInterrupted removes what creations have left at the old site before they were repeated at the active one.
