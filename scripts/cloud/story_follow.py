@@ -77,13 +77,14 @@ class Story:
 
     def switch(self, site: str, stranded: set[str], *command: str) -> list[Any]:
         """Types the one command, and expects that the servers work at the site. Only a forced failover has stranded ones. Returns the runs."""
-        earlier, began = self.fleet.evacuations(self.reset), time.monotonic()
+        interrupted = stranded if self.strikes and self.strikes.kills_nova else set()  # Lockstep resets these itself
+        earlier, began = self.fleet.evacuations(self.reset | interrupted), time.monotonic()
         command += "--servers", "--enable", "--yes", "--wait"
         if self.strikes:
             runs = self.under_kills(self.strikes, site, len(stranded), *command)
         else:
             runs = list(runs_in(self.console.type(*command, codes=(PARTLY if self.blocked else 0,))[1]).values())
-        extra = self.fleet.evacuations(self.reset) - earlier - Counter(stranded)
+        extra = self.fleet.evacuations(self.reset | interrupted) - earlier - Counter(stranded)
         expect(not extra, f"these servers were evacuated twice, or from a host that lives: {list(extra)}")
         self.have_followed(site, runs, began)
         for run in runs:
