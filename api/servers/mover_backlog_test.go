@@ -45,10 +45,10 @@ func TestTwoOutagesInARowDoNotCountAsWorkingTime(t *testing.T) {
 		s.add("plain")
 		s.Takes = 6 * time.Minute
 		s.recoverFromLoss(func(passed time.Duration) {
-			switch passed {
-			case 30 * time.Second:
+			if passed == 30*time.Second {
 				s.StallConductor(3 * time.Minute)
-			case 217 * time.Second: // after a single heartbeat
+			}
+			if passed == 217*time.Second { // after a single heartbeat
 				s.StallConductor(140 * time.Second)
 			}
 		})

@@ -40,7 +40,8 @@ func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) e
 // checkPlacement precedes an evacuation. Nova accepts one without Placement, and then drops it.
 func (w *stepWorker) checkPlacement(ctx context.Context) (failedAt time.Time, err error) {
 	checker, ok := w.Compute.(ServiceChecker)
-	if !ok || w.capacityErr != nil { // only this node may be unable to reach it, see placementTimeout
+	surveyed := w.capacityErr == nil // otherwise only this node may be unable to reach it, see placementTimeout
+	if !ok || !surveyed {
 		return time.Time{}, nil
 	}
 	return w.placement.check(ctx, checker.CheckPlacement)
