@@ -37,7 +37,11 @@ func Locate(path string, err error) error {
 		return fmt.Errorf("%s:%d: %w", path, max(own.Line, 1), own)
 	}
 	if known, ok := errors.AsType[yaml.Error](err); ok {
-		return Locate(path, mistake(known.GetToken(), "%s", Message(known)))
+		line := 1
+		if at := known.GetToken(); at != nil && at.Position != nil {
+			line = at.Position.Line
+		}
+		return fmt.Errorf("%s:%d: %s", path, line, Message(known))
 	}
 	return fmt.Errorf("%s: is not valid YAML", path) // the text of another error may quote a value
 }
