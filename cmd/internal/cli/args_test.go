@@ -112,7 +112,8 @@ func TestUnknownNameGetsAHint(t *testing.T) {
 	for line, says := range map[string]string{
 		"volume create --size 1 --type nope": "lockstep type list",
 		"volume show nope":                   "lockstep volume list",
-		"site forget nope x -y":              "lockstep site list",
+		"site forget nope x -y":              "lockstep cluster list",
+		"site forget dev@files nope -y":      "lockstep site list",
 		"node remove nope --yes":             "lockstep node list",
 		"freeze nope@x":                      "lockstep cluster list",
 		"failovers list --cluster nope":      "lockstep cluster list",

@@ -152,6 +152,12 @@ func node(t *testing.T) string {
 	says("PUT /v3/clusters/enable", 200, nil)
 	says("GET /v1/failovers/old", 200, client.Failover{ID: "old", Cluster: "dev@files", From: "default", Phase: "aborted"})
 	says("DELETE /v1/clusters/nope/sites/x", 404, refusal(404, "not_found", `cluster "nope" could not be found`))
+	mux.HandleFunc("DELETE /v1/clusters/dev@files/sites/nope", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(client.HeaderErrorCause, client.CodeNotFound)
+		w.Header().Set(client.HeaderErrorSubject, client.SubjectSite)
+		w.WriteHeader(http.StatusNotFound)
+		_ = json.NewEncoder(w).Encode(refusal(404, "not_found", "no such site"))
+	})
 	says("DELETE /v1/peers/nope", 404, refusal(404, "not_found", `node "nope" could not be found`))
 	says("GET /v3/types", 200, m{"volume_types": []m{
 		{"id": "t1", "name": "replicated", "is_public": true, "extra_specs": m{"replication_enabled": "<is> True"}},
