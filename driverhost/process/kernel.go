@@ -67,6 +67,9 @@ const lifeline = 0
 // lockDescriptor is the file descriptor of the service's lock, which the agent passes on.
 const lockDescriptor = 3
 
+// spareLockDescriptor is where [keepLock] puts its copy of the lock, if that descriptor is free.
+const spareLockDescriptor = 100
+
 // dieWithAgent makes the kernel kill this process and its group when the agent dies,
 // because closing the lifeline raises a signal. As a fallback, one thread does nothing but
 // wait for the lifeline to close.
@@ -139,8 +142,7 @@ func signalAtEnd(pipe uintptr, owner int) error {
 // keepLock duplicates the lock to a high descriptor. Processes that the driver starts then
 // inherit the lock, even if the driver passes its own files as descriptor 3.
 func keepLock() error {
-	const high = 100
-	if _, err := unix.FcntlInt(lockDescriptor, unix.F_DUPFD, high); err != nil {
+	if _, err := unix.FcntlInt(lockDescriptor, unix.F_DUPFD, spareLockDescriptor); err != nil {
 		return fmt.Errorf("descriptor %d is not a lock of an agent: %w: %w", lockDescriptor, err, errNotStarted)
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -87,7 +86,17 @@ func (r *remote) await(renewed <-chan struct{}, d time.Duration) bool {
 
 // busy reports whether the agent knows of work of the driver: a call, or a process that it has started.
 func (r *remote) busy() bool {
-	return r.working.Load() > 0 || slices.ContainsFunc(Holders(r.cfg.Lock), func(pid int) bool { return pid != r.child.cmd.Process.Pid }) //mutant:idle-driver-keeps-its-daemon
+	return r.working.Load() > 0 || r.hasOtherProcesses() //mutant:idle-driver-keeps-its-daemon
+}
+
+// hasOtherProcesses returns at the first process that it finds, because that one must end in time.
+func (r *remote) hasOtherProcesses() bool {
+	for pid := range holders(r.cfg.Lock) {
+		if pid != r.child.cmd.Process.Pid {
+			return true
+		}
+	}
+	return false
 }
 
 // changes reports whether a call that needs a lease may change the storage. A measurement may hang

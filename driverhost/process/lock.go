@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -56,19 +56,50 @@ func Ended(path string) bool {
 
 // Holders returns the ids of the processes that have a lock file open: a driver and
 // everything that it started. It finds only processes that this user may inspect.
-func Holders(path string) (pids []int) {
-	links, err := filepath.Glob("/proc/[0-9]*/fd/*")
-	if err != nil {
-		return nil
-	}
-	for _, link := range links {
-		if target, err := os.Readlink(link); err != nil || target != path {
-			continue
+func Holders(path string) []int {
+	return slices.Compact(slices.Sorted(holders(path)))
+}
+
+// holders yields the processes of [Holders], some of them repeatedly. Reading every descriptor of a
+// busy machine takes seconds, so it begins with those under which a driver passes the lock on.
+func holders(path string) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		pids := otherProcesses()
+		inherited := []int{lockDescriptor, spareLockDescriptor}
+		for _, pid := range pids {
+			if hasOpen(pid, inherited, path) && !yield(pid) {
+				return
+			}
 		}
-		pid, err := strconv.Atoi(filepath.Base(filepath.Dir(filepath.Dir(link))))
-		if err == nil && pid != os.Getpid() && !slices.Contains(pids, pid) {
-			pids = append(pids, pid)
+		for _, pid := range pids {
+			descriptors := numberedEntries(fmt.Sprintf("/proc/%d/fd", pid))
+			if hasOpen(pid, descriptors, path) && !yield(pid) {
+				return
+			}
 		}
 	}
-	return pids
+}
+
+func otherProcesses() []int {
+	self := os.Getpid()
+	return slices.DeleteFunc(numberedEntries("/proc"), func(pid int) bool { return pid == self })
+}
+
+// hasOpen reports whether one of a process's descriptors refers to path.
+func hasOpen(pid int, descriptors []int, path string) bool {
+	return slices.ContainsFunc(descriptors, func(descriptor int) bool {
+		target, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", pid, descriptor))
+		return err == nil && target == path
+	})
+}
+
+// numberedEntries returns the numbers among the names in a directory of /proc.
+func numberedEntries(dir string) (numbers []int) {
+	entries, _ := os.ReadDir(dir) // the process may have exited, or belong to another user
+	for _, entry := range entries {
+		if number, err := strconv.Atoi(entry.Name()); err == nil {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
 }

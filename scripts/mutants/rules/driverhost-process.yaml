@@ -106,7 +106,7 @@
 - name: idle-driver-keeps-its-daemon
   guarantee: G3, G4
   rule: a driver with another process is not idle
-  new: 'return r.working.Load() > 0 || slices.Contains([]int{}, 0)'
+  new: 'return r.working.Load() > 0'
   tests: [./driverhost/process TestG4_DriverThatMayIdle]
 
 - name: frozen-driver-lives-on
