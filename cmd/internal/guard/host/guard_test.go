@@ -266,3 +266,17 @@ func TestAnObservingGuardReportsThatLibvirtFails(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOrderThatPrecedesTheWatchdogIsNoProblem(t *testing.T) {
+	s := newScene(t, lease.Observe)
+	s.order.Mode = lease.Enforce
+	s.order.Version.Index++
+	s.guard.Receive(lease.Answer{Node: "a", Voters: []string{"a"}, Granted: true, State: s.order.Version, Order: &s.order}, s.uptime)
+	if err := s.guard.Reconcile(t.Context()); err != nil || s.guard.Report().Enforcing {
+		t.Errorf("before the watchdog is armed: got %v and %+v, want no error and no enforcing", err, s.guard.Report())
+	}
+	s.run(1)
+	if report := s.guard.Report(); !report.Enforcing {
+		t.Errorf("with a watchdog: got %+v, want an enforcing guard", report)
+	}
+}

@@ -74,7 +74,7 @@ func (g *Guard) storeOrder(ctx context.Context) error {
 	next := commitment{Order: s.order, Addresses: s.addresses}
 	next.Enforcing = s.stored.Enforcing && s.order.Mode != lease.Observe
 	var errUnready error
-	if s.order.Mode == lease.Enforce && !next.Enforcing {
+	if s.order.Mode == lease.Enforce && !next.Enforcing && s.armed { // TendWatchdog reports a failure to arm
 		errUnready = g.checkReady(ctx, s)
 		next.Enforcing = errUnready == nil
 	}
@@ -95,9 +95,6 @@ func (g *Guard) storeOrder(ctx context.Context) error {
 func (g *Guard) checkReady(ctx context.Context, s status) error {
 	if !s.hasLease(g.machine.Clock() + lease.Duration/2) {
 		return errors.New("the guard does not reach a majority of the voters: check its log")
-	}
-	if !s.armed {
-		return errors.New("the watchdog is not armed yet")
 	}
 	return g.machine.Hypervisor.Check(ctx)
 }
