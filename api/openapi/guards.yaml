@@ -8,7 +8,7 @@ paths:
   /v1/guards/{host}:
     put:
       summary: Register a guard
-      description: A new guard only observes. Changing the site or the token needs a released guard.
+      description: A new guard only observes, and needs a token of its own. Changing the site or the token needs a released guard.
       body: guard_add
       answers: {204: }
     delete:
