@@ -62,8 +62,9 @@ func printDeleted(w *term.Screen, all client.DeletedVolumes) {
 }
 
 // findDeleted finds a retained volume by its id, or else by its name, or else by the start of its id.
-func findDeleted(ctx context.Context, c *client.Client, typed string) (client.DeletedVolume, error) {
-	all, err := c.DeletedVolumes(ctx, "")
+// An empty project stands for all.
+func findDeleted(ctx context.Context, c *client.Client, project, typed string) (client.DeletedVolume, error) {
+	all, err := c.DeletedVolumes(ctx, project)
 	if err != nil {
 		return client.DeletedVolume{}, err
 	}
@@ -94,11 +95,11 @@ func findDeleted(ctx context.Context, c *client.Client, typed string) (client.De
 }
 
 // noteRetained says if a deleted volume can be restored. It ignores errors, because only operators may ask.
-func noteRetained(ctx context.Context, a *term.App, c *client.Client, typed string) {
+func noteRetained(ctx context.Context, a *term.App, c *client.Client, project, typed string) {
 	if a.Output != term.FormatTable {
 		return
 	}
-	v, err := findDeleted(ctx, c, typed)
+	v, err := findDeleted(ctx, c, project, typed)
 	if err != nil || v.State != "retained" {
 		return
 	}
@@ -116,7 +117,7 @@ func deletedRestoreCommand(a *term.App) *cobra.Command {
 		Long: "Give a deleted volume back to its owner, with the same id, data and snapshots, even beyond the quota.\n" +
 			"A volume that was deleted with its group brings back the whole group.",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
-			v, err := findDeleted(ctx, c, args[0])
+			v, err := findDeleted(ctx, c, "", args[0])
 			if err != nil {
 				return err
 			}
@@ -150,7 +151,7 @@ func warnOfDuplicateName(ctx context.Context, a *term.App, c *client.Client, res
 func deletedPurgeCommand(a *term.App) *cobra.Command {
 	var consent term.Consent
 	purge := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
-		v, err := findDeleted(ctx, c, args[0])
+		v, err := findDeleted(ctx, c, "", args[0])
 		if err != nil {
 			return err
 		}

@@ -85,7 +85,7 @@ func volumeDeleteCommand(a *term.App) *cobra.Command {
 			if err := c.DeleteVolume(ctx, v.ID); err != nil {
 				return err
 			}
-			noteRetained(ctx, a, c, v.ID)
+			noteRetained(ctx, a, c, v.Project, v.ID)
 			if wait {
 				_, err := awaitVolume(ctx, c, v, "deleting")
 				if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeNotFound {
@@ -273,7 +273,7 @@ func awaitVolume(ctx context.Context, c *client.Client, v client.Volume, passing
 func volumeShow(ctx context.Context, a *term.App, c *client.Client, name string) error {
 	v, err := findVolume(ctx, c, name, term.ToRead)
 	if term.Missing(err) || term.ExitCode(err) == term.ExitRefused {
-		noteRetained(ctx, a, c, name)
+		noteRetained(ctx, a, c, "", name)
 	}
 	if err != nil {
 		return err
