@@ -70,124 +70,145 @@ var (
 	}
 )
 
+// cannedAPI answers requests with fixed documents.
+type cannedAPI struct{ *http.ServeMux }
+
+func (mux cannedAPI) says(pattern string, status int, body any) {
+	mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		_ = json.NewEncoder(w).Encode(body)
+	})
+}
+
+type jsonObject map[string]any
+
+func refusalBody(status int, code, detail string) jsonObject {
+	return jsonObject{"status": status, "code": code, "detail": detail}
+}
+
 // node serves the API of a deployment of two nodes after a failover.
 func node(t *testing.T) string {
 	t.Helper()
-	mux := http.NewServeMux()
-	says := func(pattern string, status int, body any) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(status)
-			_ = json.NewEncoder(w).Encode(body)
-		})
-	}
-	type m map[string]any
-	refusal := func(status int, code, detail string) m { return m{"status": status, "code": code, "detail": detail} }
+	mux := cannedAPI{http.NewServeMux()}
+	mux.addDeployment()
+	mux.addVolumes()
+	mux.addAdministration()
+	s := httptest.NewServer(mux)
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func (mux cannedAPI) addDeployment() {
 	for _, f := range []client.Failover{done, failed, partial, running} {
-		says("GET /v1/failovers/"+f.ID, 200, f)
+		mux.says("GET /v1/failovers/"+f.ID, 200, f)
 	}
 	mux.HandleFunc("GET /v1/failovers", func(w http.ResponseWriter, r *http.Request) {
 		list := []client.Failover{failed, done}
 		if r.URL.Query().Get("cluster") == "nope" {
 			list = nil
 		}
-		_ = json.NewEncoder(w).Encode(m{"failovers": list})
+		_ = json.NewEncoder(w).Encode(jsonObject{"failovers": list})
 	})
-	says("GET /v1/failovers/none", 404, refusal(404, "not_found", `failover "none" could not be found`))
-	says("POST /v1/failovers/f1/abort", 409, refusal(409, "conflict", "failover f1 is done already"))
+	mux.says("GET /v1/failovers/none", 404, refusalBody(404, "not_found", `failover "none" could not be found`))
+	mux.says("POST /v1/failovers/f1/abort", 409, refusalBody(409, "conflict", "failover f1 is done already"))
 	mux.HandleFunc("POST /v1/failovers", request)
-	says("GET /v1/clusters", 200, m{"clusters": []client.Cluster{truth}})
-	says("GET /v1/clusters/dev@files", 200, truth)
-	says("POST /v1/clusters/dev@files/reprotect", 409, refusal(409, "conflict", "site default is still writable"))
-	says("GET /v1/clusters/nope", 404, refusal(404, "not_found", `cluster "nope" could not be found`))
-	says("GET /v1/status", 200, client.Status{
+	mux.says("GET /v1/clusters", 200, jsonObject{"clusters": []client.Cluster{truth}})
+	mux.says("GET /v1/clusters/dev@files", 200, truth)
+	mux.says("POST /v1/clusters/dev@files/reprotect", 409, refusalBody(409, "conflict", "site default is still writable"))
+	mux.says("GET /v1/clusters/nope", 404, refusalBody(404, "not_found", `cluster "nope" could not be found`))
+	mux.says("GET /v1/status", 200, client.Status{
 		Node: "node1", Deployment: "dev-1", Version: "v1", Leader: "node1", Leading: true, LastContact: "20ms", Term: 3, AppliedIndex: 42, CommitIndex: 42,
 		Ready: true, Clusters: 1, Services: 2, Volumes: 1, FailureTolerance: 1, UnfinishedFailovers: []string{"f4"},
 	})
-	says("GET /v1/peers", 200, m{"peers": []client.Peer{
+	mux.says("GET /v1/peers", 200, jsonObject{"peers": []client.Peer{
 		{ID: "node1", Raft: "h:1", Dialled: "h:1", API: "http://h:2", Gossip: "h:3", Suffrage: "voter", Site: "north", Leader: true, Alive: true, Version: "v1", Format: 1},
 		{
 			ID: "node2", Raft: "i:1", Dialled: "j:1", Error: "raft peer node2 at j:1: connection refused", API: "http://i:2", Gossip: "i:3", Suffrage: "nonvoter", NoVote: "does not answer", Version: "v1", Format: 1,
 		},
 	}})
 	configured := client.AutopilotRules{Voters: 7, ReplaceVoterAfter: "10s", RemoveNodeAfter: "0s"}
-	says("GET /v1/autopilot", 200, client.Autopilot{AutopilotRules: configured, Set: []string{"remove_node_after"}, Node: "node1", Configured: configured})
+	mux.says("GET /v1/autopilot", 200, client.Autopilot{AutopilotRules: configured, Set: []string{"remove_node_after"}, Node: "node1", Configured: configured})
 	mux.HandleFunc("PUT /v1/autopilot", setAutopilot)
-	says("GET /v1/upgrade", 200, client.Upgrade{Finalized: 1, Next: 2, Nodes: []client.NodeFormat{
+	mux.says("GET /v1/upgrade", 200, client.Upgrade{Finalized: 1, Next: 2, Nodes: []client.NodeFormat{
 		{ID: "node1", Version: "v2", Format: 2, Alive: true}, {ID: "node2", Version: "v1", Format: 1, Alive: true, Problem: "install the new release"}, {ID: "node3"},
 	}})
-	says("POST /v1/upgrade/finalize", 409, refusal(409, "conflict", "install the new release"))
-	says("GET /v3/clusters/detail", 200, m{"clusters": []client.ClusterSummary{{
+	mux.says("POST /v1/upgrade/finalize", 409, refusalBody(409, "conflict", "install the new release"))
+	mux.says("GET /v3/clusters/detail", 200, jsonObject{"clusters": []client.ClusterSummary{{
 		Name: "dev@files", State: "up", Status: "disabled", DisabledReason: "failed-over", NumHosts: 2, NumDownHosts: 1,
 		ReplicationStatus: "failed-over", ActiveBackendID: "site-b",
 	}}})
-	says("GET /v3/os-services", 200, m{"services": []client.Service{
+	mux.says("GET /v3/os-services", 200, jsonObject{"services": []client.Service{
 		{Host: "node1@files", Binary: "cinder-volume", Cluster: "dev@files", Status: "enabled", State: "up", ReplicationStatus: "enabled"},
 	}})
-	says("GET /v3/volumes/detail", 200, m{"volumes": []client.Volume{volume}})
-	says("GET /v3/volumes/"+volume.ID, 200, m{"volume": volume})
-	says("GET /v1/volumes/"+volume.ID, 200, client.VolumeProblem{ID: volume.ID, Status: volume.Status})
+}
+
+func (mux cannedAPI) addVolumes() {
+	mux.says("GET /v3/volumes/detail", 200, jsonObject{"volumes": []client.Volume{volume}})
+	mux.says("GET /v3/volumes/"+volume.ID, 200, jsonObject{"volume": volume})
+	mux.says("GET /v1/volumes/"+volume.ID, 200, client.VolumeProblem{ID: volume.ID, Status: volume.Status})
 	mux.HandleFunc("POST /v3/volumes", func(w http.ResponseWriter, r *http.Request) {
 		var body struct{ Volume client.VolumeRequest }
 		_ = json.NewDecoder(r.Body).Decode(&body)
 		if body.Volume.VolumeType == "nope" {
 			w.WriteHeader(http.StatusNotFound)
-			_ = json.NewEncoder(w).Encode(m{"itemNotFound": m{"code": 404, "message": "Volume type with name nope could not be found."}})
+			_ = json.NewEncoder(w).Encode(jsonObject{"itemNotFound": jsonObject{"code": 404, "message": "Volume type with name nope could not be found."}})
 			return
 		}
-		_ = json.NewEncoder(w).Encode(m{"volume": volume})
+		_ = json.NewEncoder(w).Encode(jsonObject{"volume": volume})
 	})
-	says("POST /v3/volumes/"+volume.ID+"/action", 202, nil)
-	says("DELETE /v3/volumes/"+volume.ID, 202, nil)
-	says("GET /v3/snapshots/detail", 200, m{"snapshots": []client.Snapshot{{ID: "s1", Name: "snap", VolumeID: volume.ID, Size: 2, Status: "available"}}})
-	says("POST /v3/snapshots", 202, m{"snapshot": client.Snapshot{ID: "s1", VolumeID: volume.ID, Size: 2, Status: "creating"}})
+	mux.says("POST /v3/volumes/"+volume.ID+"/action", 202, nil)
+	mux.says("DELETE /v3/volumes/"+volume.ID, 202, nil)
+	mux.says("GET /v3/snapshots/detail", 200, jsonObject{"snapshots": []client.Snapshot{{ID: "s1", Name: "snap", VolumeID: volume.ID, Size: 2, Status: "available"}}})
+	mux.says("POST /v3/snapshots", 202, jsonObject{"snapshot": client.Snapshot{ID: "s1", VolumeID: volume.ID, Size: 2, Status: "creating"}})
+}
+
+func (mux cannedAPI) addAdministration() {
 	mux.HandleFunc("PUT /v3/os-services/freeze", func(w http.ResponseWriter, r *http.Request) {
 		var body client.Subject
 		_ = json.NewDecoder(r.Body).Decode(&body)
 		if body.Cluster+body.Host == "nope@x" {
 			w.WriteHeader(http.StatusBadRequest)
-			_ = json.NewEncoder(w).Encode(m{"badRequest": m{"code": 400, "message": "No service found with cluster=nope@x"}})
+			_ = json.NewEncoder(w).Encode(jsonObject{"badRequest": jsonObject{"code": 400, "message": "No service found with cluster=nope@x"}})
 		}
 	})
-	says("PUT /v3/os-services/thaw", 503, refusal(503, "no_leader", "there is no leader"))
-	says("PUT /v3/clusters/enable", 200, nil)
-	says("GET /v1/failovers/old", 200, client.Failover{ID: "old", Cluster: "dev@files", From: "default", Phase: "aborted"})
-	says("DELETE /v1/clusters/nope/sites/x", 404, refusal(404, "not_found", `cluster "nope" could not be found`))
+	mux.says("PUT /v3/os-services/thaw", 503, refusalBody(503, "no_leader", "there is no leader"))
+	mux.says("PUT /v3/clusters/enable", 200, nil)
+	mux.says("GET /v1/failovers/old", 200, client.Failover{ID: "old", Cluster: "dev@files", From: "default", Phase: "aborted"})
+	mux.says("DELETE /v1/clusters/nope/sites/x", 404, refusalBody(404, "not_found", `cluster "nope" could not be found`))
 	mux.HandleFunc("DELETE /v1/clusters/dev@files/sites/nope", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(client.HeaderErrorCause, client.CodeNotFound)
 		w.Header().Set(client.HeaderErrorSubject, client.SubjectSite)
 		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(refusal(404, "not_found", "no such site"))
+		_ = json.NewEncoder(w).Encode(refusalBody(404, "not_found", "no such site"))
 	})
-	says("DELETE /v1/peers/nope", 404, refusal(404, "not_found", `node "nope" could not be found`))
-	says("GET /v3/types", 200, m{"volume_types": []m{
-		{"id": "t1", "name": "replicated", "is_public": true, "extra_specs": m{"replication_enabled": "<is> True"}},
-		{"id": "t2", "name": "ordinary", "is_public": true, "extra_specs": m{}},
+	mux.says("DELETE /v1/peers/nope", 404, refusalBody(404, "not_found", `node "nope" could not be found`))
+	mux.says("GET /v3/types", 200, jsonObject{"volume_types": []jsonObject{
+		{"id": "t1", "name": "replicated", "is_public": true, "extra_specs": jsonObject{"replication_enabled": "<is> True"}},
+		{"id": "t2", "name": "ordinary", "is_public": true, "extra_specs": jsonObject{}},
 	}})
 	mux.HandleFunc("POST /v3/types", func(w http.ResponseWriter, r *http.Request) {
-		var body map[string]m
+		var body map[string]jsonObject
 		_ = json.NewDecoder(r.Body).Decode(&body)
 		body["volume_type"]["id"] = "t3"
 		_ = json.NewEncoder(w).Encode(body)
 	})
-	says("GET /v3/os-quota-sets/shop", 200, m{"quota_set": m{
+	mux.says("GET /v3/os-quota-sets/shop", 200, jsonObject{"quota_set": jsonObject{
 		"id": "shop", "volumes": client.Quota{Limit: 50, InUse: 3}, "gigabytes": client.Quota{Limit: -1, InUse: 7}, "volumes_gold": client.Quota{Limit: -1},
 	}})
-	says("PUT /v3/os-quota-sets/shop", 200, nil)
-	says("DELETE /v3/os-quota-sets/shop", 200, nil)
-	says("PUT /v3/os-services/get-log", 200, m{"log_levels": []m{{"host": "node1@files", "binary": "cinder-volume", "levels": m{"lockstep": "INFO"}}}})
-	says("PUT /v3/os-services/set-log", 202, nil)
+	mux.says("PUT /v3/os-quota-sets/shop", 200, nil)
+	mux.says("DELETE /v3/os-quota-sets/shop", 200, nil)
+	mux.says("PUT /v3/os-services/get-log", 200, jsonObject{"log_levels": []jsonObject{{"host": "node1@files", "binary": "cinder-volume", "levels": jsonObject{"lockstep": "INFO"}}}})
+	mux.says("PUT /v3/os-services/set-log", 202, nil)
 	for _, pattern := range []string{
 		"PUT /v3/os-services/enable", "PUT /v3/os-services/disable", "PUT /v3/os-services/disable-log-reason", "DELETE /v1/services/node2@files",
 		"DELETE /v1/clusters/dev@files", "DELETE /v1/clusters/dev@files/sites/site-c", "DELETE /v1/peers/node2", "POST /v1/peers/node2/promote", "POST /v1/peers/node2/demote", "POST /v1/peers/node2/lead", "DELETE /v3/snapshots/s1",
 		"DELETE /v1/volumes/" + volume.ID + "/sites/default",
 	} {
-		says(pattern, 200, nil)
+		mux.says(pattern, 200, nil)
 	}
-	says("POST /v1/peers", 200, m{"id": "node4"})
-	says("PUT /v3/clusters/disable", 500, refusal(500, "internal", "broken"))
-	s := httptest.NewServer(mux)
-	t.Cleanup(s.Close)
-	return s.URL
+	mux.says("POST /v1/peers", 200, jsonObject{"id": "node4"})
+	mux.says("PUT /v3/clusters/disable", 500, refusalBody(500, "internal", "broken"))
+	mux.says("GET /v1/protection", 403, refusalBody(403, "forbidden", "the policy does not allow that"))
 }
 
 // request answers according to the name of the cluster. n@b is a standalone member.

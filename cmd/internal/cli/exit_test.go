@@ -121,3 +121,11 @@ func TestExitCodesAreDocumented(t *testing.T) {
 		}
 	}
 }
+
+func TestProtectionSendsOwnersToTheirManual(t *testing.T) {
+	t.Parallel()
+	_, _, stderr := run(t, node(t), "protection")
+	if !strings.Contains(stderr, "docs/tenants.md") {
+		t.Errorf("got %q, want a hint for owners", stderr)
+	}
+}
