@@ -45,6 +45,10 @@ func (l *Logger) Warn(msg string, args ...any) {
 
 // Error implements [hclog.Logger].
 func (l *Logger) Error(msg string, args ...any) {
+	if slices.Contains(args, any(errNear)) { // only an error makes Raft end a pipeline
+		l.Debug(msg, args...)
+		return
+	}
 	if args, says := l.says(msg, args); says {
 		l.Logger.Error(msg, args...)
 	}

@@ -47,3 +47,13 @@ func TestRaftRepeatsItselfRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestEndingAPipelineOnPurposeIsNoError(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	l := NewLogger(hclog.New(&hclog.LoggerOptions{Output: &out}))
+	l.Error("failed to pipeline appendEntries", "peer", "node2", "error", errNear)
+	if out.Len() > 0 {
+		t.Errorf("got %q, want no line at the default level", out.String())
+	}
+}
