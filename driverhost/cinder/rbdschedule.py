@@ -45,7 +45,7 @@ class Schedule:
 
         faults = []
         try:
-            with pool:
+            with pool:  # closed at once: an answer of ceph-mgr after a timeout would crash librados
                 _ensure(pool, minutes=max(1, int(rpo_target / 2 / 60)))  # the other half is for the copy and its report
         except (rados.Error, rbd.Error) as error:
             faults.append(Fault("schedule", self._site, f"the mirror snapshot schedule of pool {pool.io.name} cannot be set: {error}",

@@ -8,6 +8,8 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +100,19 @@ func TestBusyPool(t *testing.T) {
 		p.failBack()
 	}
 	p.writeTracked()
+	p.verifyNoDriverCrashed()
+}
+
+// verifyNoDriverCrashed reads the logs, because an agent replaces a crashed driver within seconds.
+func (p *busyPool) verifyNoDriverCrashed() {
+	crash := regexp.MustCompile(`the driver's process has ended: (signal: (segmentation fault|aborted|bus error)|exit status 2)`)
+	for _, one := range p.all {
+		log, err := os.ReadFile(one.path + ".log")
+		p.check(err)
+		if found := crash.Find(log); found != nil {
+			p.Errorf("%s.log: %s", one.path, found)
+		}
+	}
 }
 
 // startClients writes to every volume at the active site, and starts the clients there.

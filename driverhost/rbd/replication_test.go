@@ -3,6 +3,7 @@
 package rbd_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -170,6 +171,41 @@ func TestBothSitesScheduleSnapshotsForTheRPOTarget(t *testing.T) {
 		}
 		if got := schedule("a", "ls", "--image", "volume-"+v.ID); !strings.Contains(got, "every 1m") {
 			t.Errorf("the image has the schedule %q, which overrides that of the pool", got)
+		}
+		d.must(d.driver.DeleteVolume(d.leased(), driverhost.VolumeRequest{Token: token, Volume: v}))
+	})
+}
+
+func TestAManagerThatAnswersLateIsReportedAndSurvived(t *testing.T) {
+	withEach(t, func(t *testing.T, driver program) {
+		d := newDrilled(t, driver)
+		v := volumes(1)[0]
+		d.create(d.driverWith("default", snapshotMode), d.token(), []driverhost.Volume{v})
+		token := d.serveAtPrimary()
+		d.awaitReplica(v, "the volume is measured", func(r driverhost.ReplicaStats) bool { return r.State != "" })
+		tender, _ := d.driver.(driverhost.Tender)
+		tendUntil := func(what string, wantFault bool) {
+			d.awaitStats(what, func(stats driverhost.Stats) bool {
+				ctx, cancel := context.WithTimeout(d.leased(), 6*time.Second) // as the agent does
+				defer cancel()
+				err := tender.Tend(ctx, driverhost.TendRequest{Token: token, RPOTarget: time.Hour})
+				if errors.Is(err, driverhost.ErrDriverLost) {
+					t.Fatal(err)
+				}
+				return wantFault == slices.ContainsFunc(stats.SetupFaults, func(f driverhost.SetupFault) bool {
+					return f.Code == driverhost.SetupSchedule
+				})
+			})
+		}
+
+		resume := d.stall("a", "mgr", time.Minute)
+		defer resume()
+		tendUntil("the silent manager is reported", true)
+		resume()
+		tendUntil("the schedule is set", false)
+
+		for _, site := range []string{"a", "b"} {
+			d.toolAt(site, "rbd", "mirror", "snapshot", "schedule", "remove", "--pool", "volumes")
 		}
 		d.must(d.driver.DeleteVolume(d.leased(), driverhost.VolumeRequest{Token: token, Volume: v}))
 	})

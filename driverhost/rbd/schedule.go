@@ -21,6 +21,8 @@ import (
 const (
 	// scheduleEvery is how often the driver checks the mirror snapshot schedules of a site.
 	scheduleEvery = 30 * time.Second
+	// managerTimeout bounds a command to ceph-mgr. It is long because of the hazard in [site.checkSchedule].
+	managerTimeout = 10 * time.Minute
 	// scheduleKey is the pool metadata with the interval that the driver has added, and may remove again.
 	scheduleKey = "lockstep.schedule"
 )
@@ -30,6 +32,16 @@ type siteSchedule struct {
 	checked time.Time
 	target  time.Duration // the RPO target
 	err     error
+
+	runningSince time.Time // of the next check; zero if none is under way
+}
+
+// problem returns why the schedule may be missing, or may not run.
+func (s siteSchedule) problem() error {
+	if !s.runningSince.IsZero() && time.Since(s.runningSince) > operationTimeout {
+		return errors.New("ceph-mgr does not answer")
+	}
+	return s.err
 }
 
 // tendSchedules makes Ceph's managers take mirror snapshots often enough for the RPO target. Both
@@ -50,28 +62,49 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 	last := s.schedule
 	s.mu.Unlock()
 	if last.target == target && time.Since(last.checked) < scheduleEvery {
-		return last.err
+		return last.problem()
 	}
 	if answers(ctx, s) != nil {
 		return nil // Sites reports a lost site
 	}
+	if !s.beginScheduleCheck() {
+		return last.problem()
+	}
 
 	// A failover does not wait for a manager that is down. A schedule that arrives late does no harm.
 	_, err := ask(ctx, func() (struct{}, error) {
-		return struct{}{}, s.use(ctx, func(p *pool) error {
-			if err := p.is(s.bound()); err != nil {
-				return err
-			}
-			return p.ensureSchedule(s.cfg.Pool, replica.SnapshotInterval(target))
-		})
+		err := s.checkSchedule(target)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.schedule = siteSchedule{checked: time.Now(), target: target, err: err}
+		return struct{}{}, err
 	})
-	if ctx.Err() != nil {
-		return err
-	}
+	return err
+}
+
+// beginScheduleCheck reports false if a check is still under way.
+func (s *site) beginScheduleCheck() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.schedule = siteSchedule{checked: time.Now(), target: target, err: err}
-	return err
+	if !s.schedule.runningSince.IsZero() {
+		return false
+	}
+	s.schedule.runningSince = time.Now()
+	return true
+}
+
+// checkSchedule uses a connection of its own, and closes it at once. If ceph-mgr answers a command
+// that has timed out, librados writes the answer into freed memory, which crashes the driver.
+func (s *site) checkSchedule(target time.Duration) error {
+	p, err := open(s.cfg, s.names, managerTimeout)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	if err := p.is(s.bound()); err != nil {
+		return err
+	}
+	return explained(p.ensureSchedule(s.cfg.Pool, replica.SnapshotInterval(target)))
 }
 
 // ensureSchedule adds an interval wherever a volume's schedule is slower. It never removes an
@@ -142,8 +175,8 @@ func (s *site) scheduleFaults() []driverhost.SetupFault {
 	defer s.mu.Unlock()
 	fault := driverhost.SetupFault{Code: driverhost.SetupSchedule, BackendID: s.id}
 	switch last := s.schedule; {
-	case last.err != nil:
-		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, last.err)
+	case last.problem() != nil:
+		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, last.problem())
 		fault.Remedy = fmt.Sprintf("check that ceph-mgr runs with its module rbd_support, and that client.%s has the capability mgr 'profile rbd'", s.cfg.User)
 	case last.target > 0 && last.target < replica.ShortestSnapshotRPO:
 		fault.Message = fmt.Sprintf("Ceph's fastest mirror snapshot schedule, once a minute, cannot meet the RPO target of %v", last.target)

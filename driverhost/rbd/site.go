@@ -82,7 +82,7 @@ func (s *site) connect(ctx context.Context) (*pool, error) {
 }
 
 func (s *site) dial(d *dial) {
-	p, err := open(s.cfg, s.names)
+	p, err := open(s.cfg, s.names, operationTimeout)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -104,8 +104,8 @@ func (s *site) errClosed() error {
 	return nil
 }
 
-// open connects to a pool.
-func open(cfg SiteConfig, names naming) (*pool, error) {
+// open connects to a pool. commandTimeout bounds each command to a monitor or manager.
+func open(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, error) {
 	conn, err := rados.NewConnWithUser(cfg.User)
 	if err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func open(cfg SiteConfig, names naming) (*pool, error) {
 	}
 	options := map[string]string{
 		"client_mount_timeout": seconds(connectTimeout),
-		"rados_mon_op_timeout": seconds(operationTimeout),
+		"rados_mon_op_timeout": seconds(commandTimeout),
 		"rados_osd_op_timeout": seconds(operationTimeout),
 
 		// A deleted parent waits in the trash, and Ceph removes it with its last clone.
