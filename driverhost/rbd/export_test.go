@@ -3,6 +3,8 @@
 package rbd
 
 import (
+	"context"
+
 	"github.com/ceph/go-ceph/rados"
 	"github.com/ceph/go-ceph/rbd"
 )
@@ -11,4 +13,9 @@ import (
 func SilentOwners(io *rados.IOContext, image *rbd.Image) ([]string, error) {
 	_, silent, err := (&pool{io: io}).lockOwners(image)
 	return silent, err
+}
+
+// RemoveListedReplica is the step of a resync that has listed an image as the replica of a deleted volume.
+func (d *Driver) RemoveListedReplica(ctx context.Context, io *rados.IOContext, name string) error {
+	return d.removeDeleted(ctx, &pool{io: io}, map[string]mirrored{name: {name: name}}, nil)
 }

@@ -102,6 +102,26 @@ func TestAResyncDoesNotWaitForNewerVolumes(t *testing.T) {
 	})
 }
 
+func TestAResyncSkipsAnImageThatHasLeftTheMirror(t *testing.T) {
+	l := newLab(t)
+	d, token := l.primary()
+	all := volumes(1)
+	l.create(d, token, all)
+	pool := l.client("a")
+	name := "volume-" + all[0].ID
+	image, err := ceph.OpenImage(pool, name, ceph.NoSnapshot)
+	l.check(err)
+	l.check(image.MirrorDisable(true)) // as rbd-mirror does before it removes a replica
+	l.check(image.Close())
+
+	if err := d.RemoveListedReplica(driverhost.WithDeadline(t.Context(), hour{}), pool, name); err != nil {
+		t.Errorf("got %v, want the resync to continue", err)
+	}
+	if _, err := sizeOf(pool, all[0]); err != nil {
+		t.Errorf("the image was not left alone: %v", err)
+	}
+}
+
 // fill writes so much that the first copy takes seconds.
 func fill(image *ceph.Image) error {
 	data := bytes.Repeat([]byte("data"), 1<<20)

@@ -275,9 +275,15 @@ func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirr
 	}
 	return errors.Join(each(gone, step(ctx, func(name string) error {
 		d.log.Info("removing the image of a deleted volume", "image", name)
-		return p.removeWhole(ctx, name)
+		err := p.removeWhole(ctx, name)
+		if errors.Is(err, errMirroringChanged) { // on a busy pool, rbd-mirror is always removing some replica
+			return nil
+		}
+		return err
 	}))...)
 }
+
+var errMirroringChanged = errors.New("its mirroring has just changed")
 
 // removeWhole removes a mirrored image that accepts no writes, with its snapshots. A crash in
 // the middle may leave an unused image behind.
@@ -288,7 +294,7 @@ func (p *pool) removeWhole(ctx context.Context, name string) error {
 		case err != nil:
 			return err
 		case info.Primary || info.State != rbd.MirrorImageEnabled:
-			return fmt.Errorf("remove %s: its mirroring has just changed", name)
+			return fmt.Errorf("remove %s: %w", name, errMirroringChanged)
 		}
 		return i.MirrorDisable(true)
 	})
