@@ -65,7 +65,7 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 		return last.problem()
 	}
 	if answers(ctx, s) != nil {
-		return nil // Sites reports a lost site
+		return nil //nolint:nilerr // Sites reports a lost site
 	}
 	if !s.beginScheduleCheck() {
 		return last.problem()
