@@ -123,6 +123,7 @@ func (n *node) commitAndWait(cmd fsm.Command) {
 	n.tb.Helper()
 	n.must(cmd)
 	time.Sleep(time.Minute)
+	synctest.Wait() // a probe is due at the same instant, and must not see the test's next change
 }
 
 // queueForDeadStore requests a backup of each volume but v0, from a store that has just stopped answering.
