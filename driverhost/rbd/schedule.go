@@ -174,9 +174,10 @@ func (s *site) scheduleFaults() []driverhost.SetupFault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fault := driverhost.SetupFault{Code: driverhost.SetupSchedule, BackendID: s.id}
-	switch last := s.schedule; {
-	case last.problem() != nil:
-		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, last.problem())
+	last := s.schedule
+	switch problem := last.problem(); {
+	case problem != nil:
+		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, problem)
 		fault.Remedy = fmt.Sprintf("check that ceph-mgr runs with its module rbd_support, and that client.%s has the capability mgr 'profile rbd'", s.cfg.User)
 	case last.target > 0 && last.target < replica.ShortestSnapshotRPO:
 		fault.Message = fmt.Sprintf("Ceph's fastest mirror snapshot schedule, once a minute, cannot meet the RPO target of %v", last.target)

@@ -198,7 +198,8 @@ func (s *site) bound() string {
 }
 
 // close waits for the calls that use the connections, then closes them. It does not wait for
-// a cluster that does not answer: what is on its way there ends with the process.
+// a cluster that does not answer: what is on its way there ends with the process. Nor does it wait
+// for [site.checkSchedule], because a manager that is down would then delay every shutdown.
 func (s *site) close() {
 	s.mu.Lock()
 	s.closed = true
