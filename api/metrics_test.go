@@ -98,7 +98,7 @@ func TestASilentGuardIsCountedAsFaulty(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.Upgraded(t)
 	n.Do(t, fsm.RegisterNode{Node: fsm.Node{ID: "vol1", Site: "north"}})
-	n.Do(t, fsm.AddGuard{Host: "silent", Site: "north"}, fsm.AddGuard{Host: "healthy", Site: "north"})
+	n.Do(t, fsm.AddGuard{Host: "silent", Site: "north", TokenHash: "1"}, fsm.AddGuard{Host: "healthy", Site: "north", TokenHash: "2"})
 	s := apitest.NewServer(t, n, func(cfg *api.Config) {
 		cfg.GuardIsDown = func(host string) bool { return host == "silent" }
 	})

@@ -467,6 +467,7 @@ const (
 	// Guards of compute hosts.
 	GuardNotFound         Reason = "guard_not_found"
 	GuardNotReleased      Reason = "guard_not_released"
+	GuardTokenInUse       Reason = "guard_token_in_use"
 	GuardSiteUnknown      Reason = "guard_site_unknown"
 	TooManyGuards         Reason = "too_many_guards"
 	GuardIsFenced         Reason = "guard_is_fenced"

@@ -80,7 +80,14 @@ func (c AddGuard) apply(s *State, m Meta) error {
 	}
 	neighbours := 0
 	for other := range s.Guards() {
-		if other.Site == c.Site && other.Host != c.Host {
+		if other.Host == c.Host {
+			continue
+		}
+		// With a shared token, a copied guard.yaml would let one host answer for another.
+		if other.TokenHash == c.TokenHash {
+			return refuseField(ErrConflict, GuardTokenInUse, "host", c.Host, other.Host)
+		}
+		if other.Site == c.Site {
 			neighbours++
 		}
 	}

@@ -28,7 +28,7 @@ func (l *log) addsWriter(host string) {
 }
 
 func (l *log) enforcesGuard(host, site string) {
-	l.do(fsm.AddGuard{Host: host, Site: site, TokenHash: "hash"}, fsm.SetGuardMode{Host: host, Enforce: true})
+	l.do(fsm.AddGuard{Host: host, Site: site, TokenHash: "hash of " + host}, fsm.SetGuardMode{Host: host, Enforce: true})
 	l.do(l.guardReport(host))
 }
 
@@ -163,4 +163,11 @@ func TestG24_NoGuardCountsAfterAQuorumRecovery(t *testing.T) {
 	if g, _ := recovered.Guard("c1"); g.Enforcing || g.Confirmed || !g.Hold {
 		t.Errorf("the guard is %+v", g)
 	}
+}
+
+func TestAGuardTokenBelongsToOneHost(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	l.refused(fsm.AddGuard{Host: "c2", Site: "site-b", TokenHash: "hash of c1"}, fsm.ErrConflict)
+	l.do(fsm.AddGuard{Host: "c1", Site: "default", TokenHash: "hash of c1"})
 }

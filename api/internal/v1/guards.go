@@ -88,18 +88,7 @@ func (h *Handlers) addGuard(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "guard_add", &asked); err != nil {
 		return err
 	}
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-
-	// With a shared token, a copied guard.yaml would let one host answer for another.
-	host := x.Param("host")
-	for other := range x.State.Guards() {
-		if other.TokenHash == asked.TokenHash && other.Host != host {
-			return web.NewFault(http.StatusConflict, "The guard of %s already has this token. Use a new token file for each host.", other.Host)
-		}
-	}
-	return commitOnGuard(x, fsm.AddGuard{Host: host, Site: asked.Site, TokenHash: asked.TokenHash})
+	return commitOnGuard(x, fsm.AddGuard{Host: x.Param("host"), Site: asked.Site, TokenHash: asked.TokenHash})
 }
 
 func commitOnGuard(x *web.Exchange, cmd fsm.Command) error {
