@@ -273,7 +273,14 @@ func TestG22_AStallOrAMinorityTriggersNoFence(t *testing.T) {
 	w.pass(5 * timeout)
 	w.b.stalled = false
 	if w.pass(tick); w.policy().Run != "" {
-		t.Fatal("it acts after two questions")
+		t.Fatal("it acts after two probes")
+	}
+	var longest time.Duration
+	for _, report := range w.inputs(w.b).Reports {
+		longest = max(longest, report.UnreachableFor)
+	}
+	if longest == 0 || longest >= timeout {
+		t.Errorf("two probes count as %v without a response, want a part of %v", longest, timeout)
 	}
 	w.witness.dead = true
 	w.pass(timeout)

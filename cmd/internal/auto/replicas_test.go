@@ -143,7 +143,14 @@ func TestG22_APolicyKeepsAFindingThatADrillConfirmsInTheOutage(t *testing.T) {
 	w.faultyReplica()
 	w.pass(timeout)
 	w.loseSite()
-	w.passWithDrills(5 * timeout)
+	if w.passWithDrills(5*timeout) == 0 {
+		t.Fatal("no drill has confirmed the finding")
+	}
+	w.is(fsm.AutoRefused, "faulty replica")
+
+	// New terms void the committed refusal, so the finding must count by itself.
+	w.set(func(terms *fsm.AutoTerms) { terms.ToleratePercent = 1 })
+	w.pass(3 * timeout)
 	w.is(fsm.AutoRefused, "faulty replica")
 }
 
