@@ -101,6 +101,17 @@ func TestRetentionExpiresWholeChainsAndNoBackupOfAUser(t *testing.T) {
 	equal(t, "backups that count for the quota", l.s.BackupUsage("").Backups, 2)
 }
 
+func TestRetentionCountsNoFailedBackup(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.do(nightly(2, 1))
+	l.nextNight("first", "")
+	l.nextNight("failed", "the store is full")
+	l.now += backupDay
+	l.done(startNightly("second", "v"))
+	equal(t, "expired", fmt.Sprint(l.expiredBackups("v")), "[failed]")
+}
+
 func TestRetentionKeepsTheLastRestorableBackup(t *testing.T) {
 	t.Parallel()
 	l := backedUp(t)

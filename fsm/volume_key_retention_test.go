@@ -59,3 +59,13 @@ func TestARestoreNeedsTheSameEncryptionFormat(t *testing.T) {
 	l.done(fsm.CreateVolumeType{Type: other}, create, backUpWithKey("k3"))
 	l.conflict(fsm.RestoreVolume{ID: "w", BackupID: "b"}, fsm.EncryptionDiffers)
 }
+
+func TestASnapshotKeepsAKeyThatItsVolumeHasForgotten(t *testing.T) {
+	t.Parallel()
+	l := withKeys(t)
+	l.snapshot("s", "v")
+	for i := range 70 { // more than the retired keys that a volume keeps
+		l.done(fsm.ReimageVolume{ID: "v", Image: fsm.Image{ID: "i", Encrypted: true}, KeyID: fmt.Sprint("new", i)})
+	}
+	equal(t, "unused keys", l.unusedKeys("k1", "new0"), "[new0]")
+}

@@ -1637,7 +1637,7 @@
   guarantee: data
   rule: a snapshot keeps its key
   new: '_ = s.snapshots'
-  tests: [./fsm EncryptionOfItsType|KeyFollows]
+  tests: [./fsm ASnapshotKeepsAKey]
 
 - name: retention-skipped
   guarantee: G17
