@@ -17,9 +17,11 @@ type exclusiveDriver struct {
 	*driver
 
 	running atomic.Int32
+	starts  atomic.Int32 // including those that the driver refuses
 }
 
 func (d *exclusiveDriver) open(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
+	d.starts.Add(1)
 	if req.Cluster != "" && !d.can.ActiveActive {
 		return nil, errors.Join(errors.ErrUnsupported, driverhost.ErrNothingLeft)
 	}
@@ -86,12 +88,14 @@ func TestG23_StandbyMembers(t *testing.T) {
 		if d.running.Load() != 0 {
 			t.Error("the driver outlives its lease")
 		}
+		<-time.After(time.Minute) // the pause before a restart ends, and the worker awaits a lease in its old role
+		before := d.starts.Load()
 		n.silence()
 		n.takeOver(hostName, otherHost)
 		n.lease.grant()
 		<-time.After(time.Minute)
-		if d.count("open") != 1 {
-			t.Errorf("got the calls %q", d.heard())
+		if starts := d.starts.Load() - before; starts != 0 || d.count("open") != 1 {
+			t.Errorf("got %d starts after the takeover, and the calls %q", starts, d.heard())
 		}
 	})
 	bubble(t, "a standby withdraws the reports about its last driver", func(t *testing.T) {
