@@ -24,7 +24,7 @@ const (
 )
 
 // pulse is [driverhost.SiteReport].Pulse. It is empty if the pool has no peer, or does not tell.
-func (p *pool) pulse() string {
+func (p *pool) pulse(isActiveSite func() bool) string {
 	peers, err := p.io.GetOmapValues(cls.MirroringObject, "", peerPrefix, maxPeers)
 	if err != nil || len(peers) == 0 {
 		return ""
@@ -32,6 +32,11 @@ func (p *pool) pulse() string {
 
 	// A daemon needs no storage to greet, so the greetings of one that has lost its cluster do not count.
 	images, err := p.classes().MirroredImages("", pulseSample)
+
+	// Only the peer's primary images show that loss. The active site skips the longer list, because no policy reads its pulse.
+	if len(images) == pulseSample && replica.PeerReportsNoPrimary(images) && !isActiveSite() {
+		images, err = p.classes().MirroredImages("", listPage)
+	}
 	if err != nil {
 		return ""
 	}

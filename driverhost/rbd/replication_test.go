@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ceph/go-ceph/rados"
 	ceph "github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -213,6 +214,11 @@ func TestAManagerThatAnswersLateIsReportedAndSurvived(t *testing.T) {
 
 func TestMirrorDaemonWithoutItsClusterIsNoHeartbeat(t *testing.T) {
 	d := newDrilled(t, ours)
+	if err := d.b.Delete("lockstep"); !errors.Is(err, rados.ErrNotFound) { // an earlier test may have opened the target
+		d.must(err)
+	}
+	removeReversed := d.mirrorInReverse(16)
+	defer removeReversed()
 	all := d.filled(2)
 	d.serveAtPrimary()
 	pulse := func() string {
@@ -230,6 +236,7 @@ func TestMirrorDaemonWithoutItsClusterIsNoHeartbeat(t *testing.T) {
 	}
 	defer d.control("start a")
 	defer d.control("kill a")
+	defer d.logStatusesOnFailure()
 	changed := time.Now()
 	d.eventually(2*time.Minute, "a greeting is missing", func() error {
 		if now := pulse(); now != before || now == "" {
@@ -237,8 +244,44 @@ func TestMirrorDaemonWithoutItsClusterIsNoHeartbeat(t *testing.T) {
 			changed = time.Now()
 		}
 		if time.Since(changed) < 40*time.Second {
-			return errors.New("the heartbeat continues")
+			return fmt.Errorf("the heartbeat continues, and is %q", before)
 		}
 		return nil
 	})
+}
+
+// mirrorInReverse creates images that are primary at the target. Their ids precede those of later
+// replicas, because an id begins with the number of its client's connection.
+func (d *drilled) mirrorInReverse(count int) (remove func()) {
+	d.Helper()
+	const order = 22
+	var names []string
+	for i := range count {
+		name := fmt.Sprint("reverse-", d.epoch, "-", i)
+		_, err := ceph.Create2(d.b, name, 1<<order, ceph.FeatureExclusiveLock|ceph.FeatureJournaling, order)
+		d.must(err)
+		image, err := ceph.OpenImage(d.b, name, ceph.NoSnapshot)
+		d.must(err)
+		d.must(image.MirrorEnable(ceph.ImageMirrorModeJournal))
+		d.must(image.Close())
+		names = append(names, name)
+	}
+	d.control("mirror b")
+	return func() {
+		for _, name := range names {
+			d.eventually(time.Minute, "removed "+name, func() error { return ceph.RemoveImage(d.b, name) })
+		}
+	}
+}
+
+// logStatusesOnFailure shows what the mirror daemons have reported to the target.
+func (d *drilled) logStatusesOnFailure() {
+	if !d.Failed() {
+		return
+	}
+	images, err := ceph.MirrorImageGlobalStatusList(d.b, "", 0)
+	d.must(err)
+	for _, image := range images {
+		d.Logf("image %s: %+v", image.ID, image.Status.SiteStatuses)
+	}
 }

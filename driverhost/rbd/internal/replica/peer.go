@@ -23,6 +23,22 @@ func PeerLostItsCluster(images []cls.MirroredImage) bool {
 	return stuck > finished
 }
 
+// PeerReportsNoPrimary reports whether the other site's mirror daemon runs, but reports no image
+// in the cycle that [PeerLostItsCluster] observes. They may all be mirrored in the other direction.
+func PeerReportsNoPrimary(images []cls.MirroredImage) bool {
+	runs := false
+	for _, image := range images {
+		if !image.Remote.Up {
+			continue
+		}
+		if inTransition(image.Remote.State) || image.Remote.State == cls.StateStopped {
+			return false
+		}
+		runs = true
+	}
+	return runs
+}
+
 // DaemonStates is what the mirror daemons of both sites have last concluded about an image.
 type DaemonStates struct{ local, remote cls.State }
 

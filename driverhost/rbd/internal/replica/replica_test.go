@@ -144,3 +144,20 @@ func TestPeriodicCheckOfAPrimaryImageIsNoChange(t *testing.T) {
 		}
 	}
 }
+
+func TestPeerReportsNoPrimaryOnlyWhileItRuns(t *testing.T) {
+	replaying := cls.MirroredImage{Remote: cls.Status{Up: true, State: cls.StateReplaying}}
+	for name, tc := range map[string]struct {
+		images []cls.MirroredImage
+		want   bool
+	}{
+		"only replicas":     {[]cls.MirroredImage{replaying, {}}, true},
+		"a dead daemon":     {[]cls.MirroredImage{{Remote: cls.Status{State: cls.StateReplaying}}}, false},
+		"a checked primary": {[]cls.MirroredImage{replaying, {Remote: cls.Status{Up: true, State: cls.StateStopped}}}, false},
+		"a stuck primary":   {[]cls.MirroredImage{replaying, {Remote: cls.Status{Up: true, State: cls.StateStarting}}}, false},
+	} {
+		if got := replica.PeerReportsNoPrimary(tc.images); got != tc.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
