@@ -20,23 +20,17 @@ const (
 	peerPrefix  = "mirror_peer_"
 	greetsEvery = 30 * time.Second
 	maxPeers    = 16
-	pulseSample = 16 // images
 )
 
 // pulse is [driverhost.SiteReport].Pulse. It is empty if the pool has no peer, or does not tell.
-func (p *pool) pulse(isActiveSite func() bool) string {
+func (s *site) pulse(p *pool) string {
 	peers, err := p.io.GetOmapValues(cls.MirroringObject, "", peerPrefix, maxPeers)
 	if err != nil || len(peers) == 0 {
 		return ""
 	}
 
 	// A daemon needs no storage to greet, so the greetings of one that has lost its cluster do not count.
-	images, err := p.classes().MirroredImages("", pulseSample)
-
-	// Only the peer's primary images show that loss. The active site skips the longer list, because no policy reads its pulse.
-	if len(images) == pulseSample && replica.PeerReportsNoPrimary(images) && !isActiveSite() {
-		images, err = p.classes().MirroredImages("", listPage)
-	}
+	images, err := s.sampleImages(p)
 	if err != nil {
 		return ""
 	}
@@ -47,6 +41,23 @@ func (p *pool) pulse(isActiveSite func() bool) string {
 	sum := fnv.New64a()
 	_, _ = fmt.Fprint(sum, peers) // it sorts the keys, and never fails
 	return hex.EncodeToString(sum.Sum(nil))
+}
+
+// sampleImages returns a few mirrored images, and chooses where the next call reads.
+func (s *site) sampleImages(p *pool) ([]cls.MirroredImage, error) {
+	s.mu.Lock()
+	after := s.sampleAfter
+	s.mu.Unlock()
+
+	images, err := p.classes().MirroredImages(after, replica.SampleSize)
+	if err != nil {
+		return nil, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sampleAfter = replica.NextSampleAfter(after, images)
+	return images, nil
 }
 
 // unanswered reports whether an error lacks any word of the cluster. A wrong key or a missing pool is an answer.

@@ -114,15 +114,10 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 			errs         [3]error
 			wg           sync.WaitGroup
 		)
-		readRecord := sync.OnceFunc(func() { rec, _, errs[0] = p.record() })
-		isActiveSite := func() bool {
-			readRecord()
-			return rec.Open
-		}
-		wg.Go(readRecord)
+		wg.Go(func() { rec, _, errs[0] = p.record() })
 		wg.Go(func() { names, aside, errs[1] = s.recentContents(p) })
 		wg.Go(func() { groups, errs[2] = p.places() })
-		wg.Go(func() { r.Pulse = p.pulse(isActiveSite) })
+		wg.Go(func() { r.Pulse = s.pulse(p) })
 		wg.Wait()
 		if err := cmp.Or(errs[:]...); err != nil {
 			return err

@@ -35,6 +35,7 @@ type site struct {
 	answeredLate time.Time      // when a question was last answered after its report
 	old          []*pool        // blocklisted connections; calls may still use them
 	users        sync.WaitGroup // calls that use a connection
+	sampleAfter  string         // the image id after which sampleImages reads
 	contents     siteContents
 	setup        siteSetup
 	schedule     siteSchedule

@@ -1,6 +1,13 @@
 package replica
 
-import "github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+)
+
+// SampleSize is how many images each site report reads. It keeps the cost of a report independent of the pool's size.
+const SampleSize = 16
 
 // PeerLostItsCluster reports whether the other site's mirror daemon runs, but cannot read its own pool.
 //
@@ -23,20 +30,25 @@ func PeerLostItsCluster(images []cls.MirroredImage) bool {
 	return stuck > finished
 }
 
-// PeerReportsNoPrimary reports whether the other site's mirror daemon runs, but reports no image
-// in the cycle that [PeerLostItsCluster] observes. They may all be mirrored in the other direction.
-func PeerReportsNoPrimary(images []cls.MirroredImage) bool {
-	runs := false
-	for _, image := range images {
-		if !image.Remote.Up {
-			continue
-		}
-		if inTransition(image.Remote.State) || image.Remote.State == cls.StateStopped {
-			return false
-		}
-		runs = true
+// NextSampleAfter returns the image id after which the next sample for [PeerLostItsCluster] begins.
+// The given sample began after the id after.
+//
+// Only the peer's primary images show its loss, and a pool may have any number of others. So the
+// sample moves through the pool until it has such an image, and then stays.
+func NextSampleAfter(after string, sample []cls.MirroredImage) string {
+	if slices.ContainsFunc(sample, isCheckedByPeer) {
+		return after
 	}
-	return runs
+	if len(sample) < SampleSize {
+		return ""
+	}
+	return sample[len(sample)-1].ID
+}
+
+// isCheckedByPeer reports whether an image is in the cycle that [PeerLostItsCluster] observes.
+func isCheckedByPeer(image cls.MirroredImage) bool {
+	state := image.Remote.State
+	return image.Remote.Up && (inTransition(state) || state == cls.StateStopped)
 }
 
 // DaemonStates is what the mirror daemons of both sites have last concluded about an image.

@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -145,19 +146,67 @@ func TestPeriodicCheckOfAPrimaryImageIsNoChange(t *testing.T) {
 	}
 }
 
-func TestPeerReportsNoPrimaryOnlyWhileItRuns(t *testing.T) {
-	replaying := cls.MirroredImage{Remote: cls.Status{Up: true, State: cls.StateReplaying}}
-	for name, tc := range map[string]struct {
-		images []cls.MirroredImage
-		want   bool
-	}{
-		"only replicas":     {[]cls.MirroredImage{replaying, {}}, true},
-		"a dead daemon":     {[]cls.MirroredImage{{Remote: cls.Status{State: cls.StateReplaying}}}, false},
-		"a checked primary": {[]cls.MirroredImage{replaying, {Remote: cls.Status{Up: true, State: cls.StateStopped}}}, false},
-		"a stuck primary":   {[]cls.MirroredImage{replaying, {Remote: cls.Status{Up: true, State: cls.StateStarting}}}, false},
+// peerPool is the list of mirrored images at the target, in the order of their ids.
+type peerPool []cls.MirroredImage
+
+func (p *peerPool) add(count int, remote cls.Status) {
+	for range count {
+		*p = append(*p, cls.MirroredImage{ID: fmt.Sprintf("%06x", len(*p)), Remote: remote})
+	}
+}
+
+func (p peerPool) sample(after string) []cls.MirroredImage {
+	first := slices.IndexFunc(p, func(image cls.MirroredImage) bool { return image.ID > after })
+	if first < 0 {
+		return nil
+	}
+	return p[first:min(first+replica.SampleSize, len(p))]
+}
+
+// probe reads as many samples as one pass through the pool has, and returns where the next one begins.
+func (p peerPool) probe(after string) string {
+	for range len(p)/replica.SampleSize + 1 {
+		after = replica.NextSampleAfter(after, p.sample(after))
+	}
+	return after
+}
+
+func TestSampleFindsThePeersPrimariesAnywhereInThePool(t *testing.T) {
+	for name, other := range map[string]cls.Status{
+		"mirrored in the other direction": {Up: true, State: cls.StateReplaying},
+		"broken":                          {Up: true, State: cls.StateError},
+		"never reported":                  {},
+		"reported by a former daemon":     {State: cls.StateStopped},
 	} {
-		if got := replica.PeerReportsNoPrimary(tc.images); got != tc.want {
-			t.Errorf("%s: got %t", name, got)
+		for _, before := range []int{0, replica.SampleSize - 1, replica.SampleSize, 2000} {
+			var pool peerPool
+			pool.add(before, other)
+			pool.add(1, cls.Status{Up: true, State: cls.StateStopped})
+			pool.add(40, other)
+			after := pool.probe("")
+
+			pool[before].Remote.State = cls.StateStarting
+			for range 3 {
+				if !replica.PeerLostItsCluster(pool.sample(after)) {
+					t.Errorf("after %d images that are %s: the loss is not seen", before, name)
+				}
+				after = replica.NextSampleAfter(after, pool.sample(after))
+			}
+		}
+	}
+}
+
+func TestSampleReturnsToTheFirstImageWhenItsPrimariesAreGone(t *testing.T) {
+	for _, size := range []int{2 * replica.SampleSize, 2*replica.SampleSize + 1} {
+		var pool peerPool
+		pool.add(size, cls.Status{Up: true, State: cls.StateReplaying})
+		pool.add(1, cls.Status{Up: true, State: cls.StateStopped})
+		after := pool.probe("")
+
+		pool = pool[:size]
+		pool[0].Remote.State = cls.StateStarting
+		if after = pool.probe(after); after != "" {
+			t.Errorf("%d images: the sample begins after %q", size, after)
 		}
 	}
 }
