@@ -48,12 +48,12 @@ func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage
 		coverage.hasEnforcingGuard = coverage.hasEnforcingGuard || (g.Site == site && g.Enforcing)
 	}
 	failsOver := func(id string) bool {
-		v, _ := s.stored(id)
-		return v.Replicated && slices.Contains(clusters, v.clusterName())
+		v, exists := s.volumes.Get(id)
+		return exists && v.replicated && slices.Contains(clusters, v.clusterName())
 	}
 
 	seen := map[string]bool{}
-	for a := range values(s.attachments) {
+	for _, a := range s.attachments.Scan {
 		connectedHere := a.Status != AttachReserved && (a.Site == backendID || a.Site == "")
 		if !connectedHere || seen[a.HostName] || !failsOver(a.VolumeID) {
 			continue
@@ -114,13 +114,13 @@ func (s *State) ExemptVolumes() map[string][]string {
 	type placement struct{ cluster, backendID, hostSite string }
 	staysWithHost := map[placement]bool{}
 	exempt := map[string][]string{}
-	for a := range values(s.attachments) {
-		g, guarded := s.hostGuards.Get(a.HostName)
-		if !guarded || len(exempt[g.Host]) >= maxExemptVolumes {
+	for _, a := range s.attachments.Scan {
+		v, exists := s.volumes.Get(a.VolumeID)
+		if !exists || v.replicated {
 			continue
 		}
-		v, exists := s.stored(a.VolumeID)
-		if !exists || v.Replicated {
+		g, guarded := s.hostGuards.Get(a.HostName)
+		if !guarded || len(exempt[g.Host]) >= maxExemptVolumes {
 			continue
 		}
 		at := placement{v.clusterName(), a.Site, g.Site}
@@ -128,7 +128,7 @@ func (s *State) ExemptVolumes() map[string][]string {
 			staysWithHost[at] = len(s.Targets(at.cluster)) == 0 || s.PhysicalSite(at.cluster, at.backendID) == g.Site
 		}
 		if staysWithHost[at] {
-			exempt[g.Host] = append(exempt[g.Host], v.ID)
+			exempt[g.Host] = append(exempt[g.Host], v.id)
 		}
 	}
 	for g := range s.Guards() {

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -170,4 +171,41 @@ func TestAGuardTokenBelongsToOneHost(t *testing.T) {
 	l := guardedSite(t)
 	l.refused(fsm.AddGuard{Host: "c2", Site: "site-b", TokenHash: "hash of c1"}, fsm.ErrConflict)
 	l.do(fsm.AddGuard{Host: "c1", Site: "default", TokenHash: "hash of c1"})
+}
+
+// BenchmarkGuardScans times what the leader repeats for the guards of 1,000 hosts. Every second volume
+// is attached, and a tenth of those is exempt. The baseline reads each attachment and its volume.
+func BenchmarkGuardScans(b *testing.B) {
+	const hosts = 1000
+	sizes(b, func(b *testing.B, volumes int) {
+		l, names := fill(b, volumes)
+		l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node1", Site: "site-b"}}, fsm.RegisterNode{Node: fsm.Node{ID: "node2", Site: "default"}})
+		for i, name := range names[:volumes/2] {
+			l.attachesAt(fmt.Sprint("compute", i/10%hosts), name)
+		}
+		for i := range hosts {
+			host := fmt.Sprint("compute", i)
+			l.do(fsm.AddGuard{Host: host, Site: "default", TokenHash: "hash of " + host}, fsm.SetGuardMode{Host: host, Enforce: true})
+		}
+		exempt := l.s.ExemptVolumes()
+		for _, g := range slices.Collect(l.s.Guards()) {
+			l.do(fsm.ReportGuard{Host: g.Host, Version: g.Version, Enforcing: true, Exempt: exempt[g.Host]})
+		}
+
+		w := stopwatch{}
+		for b.Loop() {
+			w.time("exempt", func() { l.s.ExemptVolumes() })
+			w.time("coverage", func() {
+				if !l.s.GuardCoverage([]string{dev}, "default").Complete() {
+					b.Fatal("the guards do not cover the site")
+				}
+			})
+			w.time("baseline", func() {
+				for a := range l.s.EveryAttachment(0) {
+					l.s.Volume(a.VolumeID)
+				}
+			})
+		}
+		w.report(b)
+	})
 }
