@@ -541,6 +541,7 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 	go test -count=1 -timeout=0 ./cmd/internal/auto ./cmd/internal/guard/host -histories=10000
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
 	go test -count=1 -tags=decide -timeout=1h ./scripts/decide -bin=$(CURDIR)/bin/lockstep
+	$(MAKE) bench-guards
 	bin/ceph-lab scripts/cloud/run decide
 	bin/ceph-lab -default-timings scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
 	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done
@@ -606,6 +607,11 @@ bench-check: ## Run the state machine's benchmarks once, on a small state, and l
 bench-idle: build ## Fail unless idle nodes take less processor time than those of 0.3.0, or of PREVIOUS, and about as much memory at most
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='Idle' -benchtime=4x ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
+
+.PHONY: bench-guards
+bench-guards: build ## Fail if 1,000 guards cost a voter a tenth of a core, or if a guard takes 30 MiB; needs root
+	$(INSTALL) virsh=libvirt-clients
+	go test -tags=decide -run='^$$' -bench=ThousandGuards -benchtime=1x ./scripts/decide -bin=$(CURDIR)/bin/lockstep
 
 .PHONY: bench-files
 bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with 0.3.0, or with PREVIOUS

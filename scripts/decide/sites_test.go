@@ -21,6 +21,10 @@ import (
 var binary = flag.String("bin", "", "absolute path of lockstep")
 
 func TestMain(m *testing.M) {
+	if dir := os.Getenv(bareServerEnv); dir != "" {
+		fmt.Fprintln(os.Stderr, serveBare(dir))
+		os.Exit(1)
+	}
 	done, code, err := lab.Enter()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -39,13 +39,13 @@ find . | cpio --quiet -o -H newc >../initrd`
 
 // singleNode is a deployment of one node with TLS, as "lockstep init" writes it.
 type singleNode struct {
-	t       *testing.T
+	t       testing.TB
 	dir     string
 	address string
 	agent   *exec.Cmd
 }
 
-func startSingleNode(t *testing.T) singleNode {
+func startSingleNode(t testing.TB) singleNode {
 	network, err := lab.New(t.Context(), lab.Options{Dir: t.TempDir()}) // brings the loopback device up
 	must(t, err)
 	t.Cleanup(func() { must(t, network.Close(t.Context())) })
