@@ -46,6 +46,18 @@ func TestOptionsHaveTheSecrets(t *testing.T) {
 	}
 }
 
+func TestOnlyANodeWithABackendNeedsTheProgramsOfHooks(t *testing.T) {
+	t.Parallel()
+	cfg := config.Config{DataDir: t.TempDir(), Steps: []config.Step{{Name: "bmc", When: "fence", Exec: "/missing/fence"}}}
+	if err := agent.CheckFiles(cfg); err != nil {
+		t.Errorf("a witness: %v", err)
+	}
+	cfg.Backends = []config.Backend{{Name: "files", Driver: config.DriverFile}}
+	if err := agent.CheckFiles(cfg); !strings.Contains(fmt.Sprint(err), "steps[0].exec") {
+		t.Errorf("a node with a backend: got %v, want the missing program", err)
+	}
+}
+
 func TestDriverAndWebhookThatCannotStartNameTheCause(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "program")

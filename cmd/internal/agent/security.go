@@ -99,7 +99,10 @@ func (s *security) keepSpare() {
 func CheckFiles(cfg config.Config) error {
 	_, errSecurity := openSecurity(cfg, hclog.NewNullLogger())
 	_, errUsers := openUsers(cfg, hclog.NewNullLogger())
-	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks), program.Check(cfg.Steps), notify.Check(cfg.Notifications)}
+	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks), notify.Check(cfg.Notifications)}
+	if len(cfg.Backends) > 0 { // a witness runs no hook, and may share that section with the other nodes
+		errs = append(errs, program.Check(cfg.Steps))
+	}
 	if cfg.Traces.CA != "" {
 		if _, err := tlsfiles.Pool(cfg.Traces.CA); err != nil {
 			errs = append(errs, fmt.Errorf("traces.ca: %w", err))
