@@ -30,6 +30,7 @@ func TestGroupFailsOverAlone(t *testing.T) {
 	l.writeAll(a, members, "before the failover")
 	want := l.sums(a, members)
 	l.replicated(b, members, want)
+	l.mayTurnRound(members)
 	stays, leaves := l.server("a", others[0]), l.server("a", members[0])
 
 	n.moveGroup(group, target, client.Forced)

@@ -38,9 +38,10 @@ func (h *host) start(cmd *exec.Cmd) error {
 
 // daemon is a running process of a site.
 type daemon struct {
-	kind  string
-	cmd   *exec.Cmd
-	ended chan struct{}
+	kind    string
+	cmd     *exec.Cmd
+	started time.Time
+	ended   chan struct{}
 }
 
 // start starts the daemon of a kind: mon, mgr, osd or mirror.
@@ -69,7 +70,7 @@ func (s *site) start(kind string) error {
 		const niceness = -10
 		_ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, niceness)
 	}
-	d := &daemon{kind: kind, cmd: cmd, ended: make(chan struct{})}
+	d := &daemon{kind: kind, cmd: cmd, started: time.Now(), ended: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait()
 		close(d.ended)

@@ -153,7 +153,8 @@ func (p *pair) tend(ctx context.Context, s *site) {
 		if err != nil || health == healthy { // a killed site does not answer
 			well = time.Now()
 		}
-		if time.Since(well) < hungAfter {
+		// A test may have just started a new daemon, which needs its own time to become healthy.
+		if time.Since(well) < hungAfter || p.mirrorAge(s) < hungAfter {
 			continue
 		}
 		if err := p.obey(ctx, []string{"mirror", s.name}); err == nil {
@@ -161,6 +162,18 @@ func (p *pair) tend(ctx context.Context, s *site) {
 		}
 		well = time.Now()
 	}
+}
+
+// mirrorAge returns how long the mirror daemon of a site has run, or 0 if the site has none.
+func (p *pair) mirrorAge(s *site) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, d := range s.daemons {
+		if d.kind == "mirror" {
+			return time.Since(d.started)
+		}
+	}
+	return 0
 }
 
 // control does what the lines that come in through a Unix socket ask for.
