@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,11 +121,27 @@ func (h handOver) awaitFollower(ctx context.Context) error {
 		h.d.endWait(h.req.ID)
 		return nil
 	}
+	mayWait := h.d.mayWait(ctx, h.req.ID, h.target, left, dataStall)
+	if !mayWait {
+		err = cmp.Or(h.findSplitBrain(ctx, left), err)
+	}
 	err = fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, h.target.id, err)
-	if h.d.mayWait(ctx, h.req.ID, h.target, left, dataStall) {
+	if mayWait {
 		return driverhost.RetryAfter(time.Second, err)
 	}
 	return err
+}
+
+// findSplitBrain returns an error if the target's mirror daemon has given up on one of the images.
+func (h handOver) findSplitBrain(ctx context.Context, images []string) error {
+	replicas, _ := h.target.images(ctx) // the caller has a less specific error
+	for _, name := range images {
+		if replicas[name].split() {
+			return fmt.Errorf("its mirror daemon reports split-brain for %s: run lockstep reprotect if lockstep status "+
+				"advises that, or else run rbd mirror image resync %s/%[1]s at that site", name, h.target.cfg.Pool)
+		}
+	}
+	return nil
 }
 
 func (h handOver) mark(ctx context.Context, images []string) error {

@@ -5,6 +5,7 @@ package rbd_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -59,6 +60,24 @@ func TestG17_SwitchoverUnderLoadLosesNoWrite(t *testing.T) {
 			t.Error("the former primary differs from the volume")
 		}
 	})
+}
+
+// A mirror daemon that has not seen a replica before its promotion takes that for a split brain.
+func TestSwitchoverToADivergedReplicaNamesTheCause(t *testing.T) {
+	d := newDrilled(t, ours)
+	d.control("kill a mirror")
+	all := d.filled(1)
+	away := driverhost.FailoverRequest{Token: d.token(), ID: uuid.NewString(), From: "default", Target: target, Volumes: all}
+	d.must(failOverWith(d.leased(), d.driver, away))
+	d.control("mirror a")
+
+	back := driverhost.FailoverRequest{Token: d.token(), ID: uuid.NewString(), From: target, Target: "default", Planned: true, Volumes: all}
+	err := failOverWith(d.leased(), d.driver, back)
+	want := "split-brain for volume-" + all[0].ID
+	if !errors.Is(err, driverhost.ErrNotBegun) || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want a refusal with %q", err, want)
+	}
+	d.writeAll(d.b, all, "after the refusal")
 }
 
 func TestFailbackFindsAVolumeWhoseMirroringWasTurnedOff(t *testing.T) {
