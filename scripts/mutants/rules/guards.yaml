@@ -64,6 +64,12 @@
   new: 'g.update(func(s *status) { s.armed = true })'
   tests: [./cmd/internal/guard/host G24]
 
+- name: guard-counts-without-a-hook
+  guarantee: G24
+  rule: a guard counts only while libvirt's hook is installed
+  new: 'next.hooked = true'
+  tests: [./cmd/internal/guard/host G24]
+
 - name: stopped-guard-disarms
   guarantee: G24
   rule: the watchdog stays armed while the host has guests

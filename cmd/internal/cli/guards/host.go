@@ -15,7 +15,7 @@ import (
 func onHost(cmd *cobra.Command, run func(host.Config, host.Machine, []string) error) *cobra.Command {
 	path := cmd.Flags().String("config", "/etc/lockstep-guard/guard.yaml", "the guard's configuration file")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		cfg, err := host.LoadConfig(*path)
+		cfg, err := host.LoadConfigOrLast(*path)
 		if err != nil {
 			return err
 		}
@@ -34,17 +34,11 @@ func runCommand(a *term.App) *cobra.Command {
 	return onHost(cmd, func(cfg host.Config, machine host.Machine, _ []string) error {
 		var trust host.Trust
 		if !cfg.Insecure {
-			if _, err := tlsfiles.Pool(cfg.CA); err != nil {
-				return fmt.Errorf("ca: %w", err)
-			}
 			trust = tlsfiles.Trust{CA: cfg.CA, Deployment: cfg.Deployment}
 		}
-		client, err := host.NewClient(cfg, trust)
-		if err != nil {
-			return err
-		}
+		client := host.NewClient(cfg, trust)
 		if *check {
-			if err := cfg.CheckPaths(); err != nil {
+			if err := checkFiles(cfg, client); err != nil {
 				return err
 			}
 			return a.Done("the configuration of guard %s is valid", cfg.Host)
@@ -54,6 +48,23 @@ func runCommand(a *term.App) *cobra.Command {
 	})
 }
 
+// checkFiles returns the first problem with which a guard would start, but not work.
+func checkFiles(cfg host.Config, client *host.Client) error {
+	if err := cfg.Check(); err != nil {
+		return err
+	}
+	if _, err := client.Token(); err != nil {
+		return err
+	}
+	if cfg.Insecure {
+		return nil
+	}
+	if _, err := tlsfiles.Pool(cfg.CA); err != nil {
+		return fmt.Errorf("ca: %w: copy tls/ca.pem from the deployment's folder", err)
+	}
+	return nil
+}
+
 func overrideCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "override on|off", Short: "Let this host's guests run without a lease", Args: term.Arguments("on|off"),
@@ -61,7 +72,8 @@ func overrideCommand(a *term.App) *cobra.Command {
 
 Voters that cannot hear this host still rely on its guard. If they fail over, an instance
 runs at both sites, and its writes here are lost. First make sure that the other sites'
-nodes are off, and stay off until they can reach this host.`,
+nodes are off, and stay off until they can reach this host. A host that has heard of its
+fence ignores the override.`,
 	}
 	accepted := cmd.Flags().Bool("accept-split-brain", false, "accept that instances may run at two sites")
 	return onHost(cmd, func(cfg host.Config, machine host.Machine, args []string) error {

@@ -33,7 +33,8 @@ func (m Machine) Admit(guest Guest) error {
 		// This holds for any guest, because it may get a replicated volume later.
 		return errors.New("the guard of this host has not armed its watchdog: check 'systemctl status lockstep-guard'")
 	case guarded && m.Clock() >= allowed.LeaseEnd: //mutant:guest-starts-without-a-lease
-		return errors.New("the guard of this host has no lease: restore its connection to a majority of the voters")
+		return errors.New("the guard of this host has no lease: " +
+			"check 'systemctl status lockstep-guard', and the connection to a majority of the voters")
 	}
 	return nil
 }

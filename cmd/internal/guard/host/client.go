@@ -2,13 +2,17 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
@@ -31,20 +35,15 @@ type Trust interface {
 
 // Client sends a guard's requests.
 type Client struct {
-	host, token string
-	trust       Trust
-	http        *http.Client
+	host, tokenFile string
+	trust           Trust
+	http            *http.Client
+	token           atomic.Pointer[string] // nil until the file has been read
 }
 
-// NewClient reads the guard's token. Without trust, the client uses no TLS.
-func NewClient(cfg Config, trust Trust) (*Client, error) {
-	token, err := secretfile.ReadText(cfg.TokenFile)
-	if err != nil {
-		return nil, fmt.Errorf("token_file: %w", err)
-	}
-	if token == "" {
-		return nil, fmt.Errorf("token_file %s is empty: copy the file from 'lockstep guard add'", cfg.TokenFile)
-	}
+// NewClient returns a client, which uses no TLS without trust. It reads no file yet: a guard that has
+// lost its token must still start, so that it pauses its guests instead of resetting the host.
+func NewClient(cfg Config, trust Trust) *Client {
 	transport := &http.Transport{ // no proxy: a lease must not depend on one
 		DialContext:         (&net.Dialer{Timeout: lease.RenewInterval}).DialContext,
 		TLSHandshakeTimeout: requestTimeout,
@@ -53,17 +52,37 @@ func NewClient(cfg Config, trust Trust) (*Client, error) {
 	if trust != nil {
 		transport.TLSClientConfig = trust.DialAny()
 	}
-	return &Client{host: cfg.Host, token: token, trust: trust, http: &http.Client{
+	return &Client{host: cfg.Host, tokenFile: cfg.TokenFile, trust: trust, http: &http.Client{
 		Transport:     transport,
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	}}
+}
+
+// Token returns the guard's token. It reads the file only until that succeeds.
+func (c *Client) Token() (string, error) {
+	if token := c.token.Load(); token != nil {
+		return *token, nil
+	}
+	token, err := secretfile.ReadText(c.tokenFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && token == "":
+		return "", fmt.Errorf("token_file %s is missing or empty: copy the file from 'lockstep guard add'", c.tokenFile)
+	case err != nil:
+		return "", fmt.Errorf("token_file: %w", err)
+	}
+	c.token.Store(&token)
+	return token, nil
 }
 
 // Ask requests a grant from the node at a host:port.
 func (c *Client) Ask(ctx context.Context, address string, report lease.Report) (lease.Answer, error) {
 	var answer lease.Answer
-	body, err := json.Marshal(lease.Request{Report: report, Host: c.host, Token: c.token})
+	token, err := c.Token()
+	if err != nil {
+		return answer, err
+	}
+	body, err := json.Marshal(lease.Request{Report: report, Host: c.host, Token: token})
 	if err != nil {
 		return answer, err
 	}
@@ -86,7 +105,7 @@ func (c *Client) Ask(ctx context.Context, address string, report lease.Report) (
 		return answer, err
 	}
 	if response.StatusCode != http.StatusOK {
-		return answer, fmt.Errorf("%s: %.300s", response.Status, bytes.TrimSpace(body))
+		return answer, fmt.Errorf("%s: %.300s", response.Status, problemDetail(body))
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return answer, err
@@ -95,4 +114,13 @@ func (c *Client) Ask(ctx context.Context, address string, report lease.Report) (
 		answer.Node, err = c.trust.Node(response.TLS)
 	}
 	return answer, err
+}
+
+// problemDetail returns the sentence in a node's error response, or else the whole body.
+func problemDetail(body []byte) string {
+	var problem struct {
+		Detail string `json:"detail"`
+	}
+	_ = json.Unmarshal(body, &problem) // any other body leaves Detail empty
+	return cmp.Or(problem.Detail, string(bytes.TrimSpace(body)))
 }

@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
@@ -32,6 +33,8 @@ type Config struct {
 	OnFence    []string `yaml:"on_fence"` // a program and its arguments
 	StateDir   string   `yaml:"state_dir"`
 	RunDir     string   `yaml:"run_dir"`
+
+	fileErr error // why the file was not used; see [LoadConfigOrLast]
 }
 
 // LoadConfig reads and checks a configuration file. It names a program for root, so it must be private.
@@ -45,6 +48,9 @@ func LoadConfig(path string) (Config, error) {
 		RunDir:    "/run/lockstep-guard",
 	}
 	content, err := secretfile.Read(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return c, fmt.Errorf("%w: create the file as docs/guards.md describes, or give --config", err)
+	}
 	if err != nil {
 		return c, err
 	}
@@ -55,6 +61,27 @@ func LoadConfig(path string) (Config, error) {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
+}
+
+// LoadConfigOrLast is like [LoadConfig], but replaces an invalid file with the configuration that a guard
+// has last run with since the boot. Otherwise a typo and a restart of the guard would reset the host.
+func LoadConfigOrLast(path string) (Config, error) {
+	c, errFile := LoadConfig(path)
+	if errFile == nil {
+		return c, nil
+	}
+
+	// If the file has not been read as far as run_dir, the default directory is the only chance.
+	thisBoot, err := c.bootDirectory()
+	if err != nil {
+		return c, errFile
+	}
+	var last Config
+	if directory(thisBoot).Load(configFile, &last) != nil || last.validate() != nil {
+		return c, errFile
+	}
+	last.fileErr = errFile
+	return last, nil
 }
 
 func (c *Config) validate() error {
@@ -76,9 +103,12 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// CheckPaths returns an error if the watchdog or the program of on_fence is missing. It opens neither. A
-// guard starts without this check, because a failed restart would reset its host.
-func (c Config) CheckPaths() error {
+// Check returns an error if the file was invalid, or if the watchdog or the program of on_fence is missing.
+// It opens neither. A guard starts without this check, because a failed restart would reset its host.
+func (c Config) Check() error {
+	if c.fileErr != nil {
+		return c.fileErr
+	}
 	if c.Watchdog != "" {
 		if _, err := os.Stat(c.Watchdog); err != nil {
 			return fmt.Errorf("watchdog: %w: correct the path, or load the device's driver", err)
@@ -92,28 +122,40 @@ func (c Config) CheckPaths() error {
 	return nil
 }
 
+// bootDirectory returns the directory for the records of this boot. A lease is a reading of this boot's
+// clock, even if run_dir survives a reboot.
+func (c Config) bootDirectory() (string, error) {
+	bootID, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(c.RunDir, strings.TrimSpace(string(bootID))), nil
+}
+
 // Machine returns the real host, and creates the guard's directories. It does not open the watchdog.
 func (c Config) Machine(logger hclog.Logger) (Machine, error) {
-	// A lease is a reading of this boot's clock, even if run_dir survives a reboot.
-	bootID, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	thisBoot, err := c.bootDirectory()
 	if err != nil {
 		return Machine{}, err
 	}
-	thisBoot := filepath.Join(c.RunDir, strings.TrimSpace(string(bootID)))
 	if err := errors.Join(os.MkdirAll(c.StateDir, 0o700), os.MkdirAll(thisBoot, 0o700)); err != nil {
 		return Machine{}, err
 	}
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, new(unix.Timespec)); err != nil {
 		return Machine{}, fmt.Errorf("read CLOCK_BOOTTIME: %w", err)
 	}
-	return Machine{
+	m := Machine{
 		Clock:      bootTime,
 		Hypervisor: libvirt{uri: c.Libvirt, hook: c.Hook, onFence: c.OnFence},
 		Watchdog:   &watchdogDevice{path: c.Watchdog},
 		Durable:    directory(c.StateDir),
 		Volatile:   directory(thisBoot),
 		Logger:     logger,
-	}, nil
+	}
+	if c.fileErr != nil {
+		m.configErr = fmt.Errorf("running with the previous configuration until a restart with a valid file: %w", c.fileErr)
+	}
+	return m, nil
 }
 
 func bootTime() time.Duration {

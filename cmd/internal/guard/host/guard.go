@@ -26,6 +26,8 @@ type Machine struct {
 	Durable    Store // survives a reboot
 	Volatile   Store // survives only a restart of the guard
 	Logger     hclog.Logger
+
+	configErr error // set if the guard runs with its previous configuration
 }
 
 // Guard makes the decisions of one guard process.
@@ -57,6 +59,7 @@ type status struct {
 	obeyed     lease.Version
 	overridden bool
 	armed      bool // this process has armed the watchdog
+	hooked     bool // libvirt's hook is installed
 
 	// All guarded guests count as stopped until stoppedUntil, unless the lease has outgrown stoppedLease.
 	stoppedUntil, stoppedLease time.Duration
@@ -100,10 +103,10 @@ func (g *Guard) current() status { return g.update(func(*status) {}) }
 // Report returns what the guard tells the voters with its next request.
 func (g *Guard) Report() lease.Report {
 	s := g.current()
-	report := lease.Report{Obeyed: s.obeyed, Enforcing: s.enforcing() && s.armed}
+	report := lease.Report{Obeyed: s.obeyed, Enforcing: s.enforcing() && s.armed && s.hooked}
 	if s.overridden {
 		report.Problem = "the local override is on"
-	} else if err := cmp.Or(s.watchdogErr, s.reconcileErr); err != nil {
+	} else if err := cmp.Or(s.watchdogErr, s.reconcileErr, g.machine.configErr); err != nil {
 		report.Problem = fmt.Sprintf("%.255s", err)
 	}
 	return report

@@ -1,7 +1,11 @@
 package host_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -177,6 +181,37 @@ func TestG24_AGuardWithoutAWatchdogDoesNotEnforce(t *testing.T) {
 	s.wantWriters("db", "scratch", "diskless")
 }
 
+func TestG24_AGuardThatLosesItsHookStopsCountingButStillPauses(t *testing.T) {
+	s := newScene(t, lease.Enforce)
+	s.noHook = true
+	s.run(1)
+	if report := s.guard.Report(); report.Enforcing || report.Problem != errBroken.Error() {
+		t.Errorf("without the hook, the report is %+v", report)
+	}
+	s.runCutOff(100)
+	s.wantWriters("scratch", "diskless")
+
+	s.noHook = false
+	s.run(2)
+	if report := s.guard.Report(); !report.Enforcing || report.Problem != "" {
+		t.Errorf("with the hook, the report is %+v", report)
+	}
+}
+
+func TestG24_AGuardWithoutAHookOrLibvirtDoesNotBeginToEnforce(t *testing.T) {
+	for _, lacksHook := range []bool{false, true} {
+		s := newScene(t, lease.Observe)
+		s.noHook = lacksHook
+		s.libvirtDown = !lacksHook
+		s.setMode(lease.Enforce)
+		if report := s.guard.Report(); report.Enforcing || report.Problem != errBroken.Error() {
+			t.Errorf("the hook is missing: %t, and the report is %+v", lacksHook, report)
+		}
+		s.runCutOff(100)
+		s.wantWriters("db", "scratch", "diskless")
+	}
+}
+
 func TestG24_AQuorumRecoveryHoldsGuestsAndOutdatesOldNodes(t *testing.T) {
 	s := newScene(t, lease.Enforce)
 	leftBehind := s.order
@@ -248,10 +283,66 @@ func TestBadConfigurationsNameTheirField(t *testing.T) {
 		}
 		cfg, err := host.LoadConfig(path)
 		if err == nil {
-			err = cfg.CheckPaths()
+			err = cfg.Check()
 		}
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestAGuardRestartsDespiteATypoInItsConfiguration(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "guard.yaml")
+	load := func(more string) (host.Config, error) {
+		text := fmt.Sprintf("host: c1\ndeployment: d\nnodes: ['a:1']\nstate_dir: %[1]s/state\nrun_dir: %[1]s/run\ntoken_file: %[1]s/none\n", dir)
+		if err := os.WriteFile(path, []byte(text+more), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return host.LoadConfigOrLast(path)
+	}
+	start := func(cfg host.Config) lease.Report {
+		ended, end := context.WithCancel(t.Context())
+		end()
+		m, errMachine := cfg.Machine(hclog.NewNullLogger())
+		m.Hypervisor = newMachine()
+		errRun := host.Run(ended, cfg, m, host.NewClient(cfg, nil))
+		g, errNew := host.New(m)
+		if err := errors.Join(errMachine, errRun, errNew); err != nil {
+			t.Fatal(err)
+		}
+		return g.Report()
+	}
+
+	if _, err := load("onfence: [typo]"); err == nil {
+		t.Fatal("a guard that has never run accepts the typo")
+	}
+	valid, err := load("on_fence: [echo]")
+	if err != nil || start(valid).Problem != "" {
+		t.Fatalf("with a valid file: %v, %+v", err, start(valid))
+	}
+	last, err := load("onfence: [typo]")
+	if err != nil || !slices.Equal(last.OnFence, valid.OnFence) {
+		t.Fatalf("got %+v and %v, want the previous configuration", last, err)
+	}
+	if problem := start(last).Problem; !strings.Contains(problem, "onfence") || last.Check() == nil {
+		t.Errorf("the problem is %q and the check returns %v, want the typo in both", problem, last.Check())
+	}
+}
+
+func TestAGuardFindsALateTokenAndLogsWhyANodeRefusesIt(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"type": "about:blank", "detail": "No guard has this token."}`, http.StatusForbidden)
+	}))
+	defer node.Close()
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	client := host.NewClient(host.Config{TokenFile: tokenFile}, nil)
+	for _, want := range []string{"is missing or empty: copy", "403 Forbidden: No guard has this token."} {
+		if _, err := client.Ask(t.Context(), node.Listener.Addr().String(), lease.Report{}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if err := os.WriteFile(tokenFile, []byte("token"), 0o600); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -29,12 +29,11 @@ type libvirt struct {
 	onFence   []string
 }
 
-func (l libvirt) Check(ctx context.Context) error {
+func (l libvirt) CheckHook() error {
 	if err := unix.Access(l.hook, unix.X_OK); err != nil {
 		return fmt.Errorf("libvirt hook %s: %w: install it, and restart libvirt", l.hook, err)
 	}
-	_, err := l.Guests(ctx)
-	return err
+	return nil
 }
 
 func (l libvirt) Guests(ctx context.Context) ([]Guest, error) {

@@ -42,7 +42,7 @@ type machine struct {
 	stallsFeed bool // the process stalls between its next decision to feed and the feed
 	feedOwed   bool
 
-	noWatchdog, libvirtDown, pauseHangs bool
+	noWatchdog, noHook, libvirtDown, pauseHangs bool
 
 	mu                      sync.Mutex
 	guests                  []host.Guest
@@ -129,7 +129,12 @@ func (m *machine) Disarm() error {
 	return nil
 }
 
-func (m *machine) Check(context.Context) error { return m.call(func() {}) }
+func (m *machine) CheckHook() error {
+	if m.noHook {
+		return errBroken
+	}
+	return nil
+}
 
 func (m *machine) Retire(context.Context) error { return m.call(func() { m.retired++ }) }
 

@@ -24,8 +24,8 @@ const (
 
 // Hypervisor controls the guests of a host. Its methods may be called concurrently.
 type Hypervisor interface {
-	// Check returns why the guard could not control the guests, or their starts.
-	Check(ctx context.Context) error
+	// CheckHook returns why guests could start without the guard's consent. It does not call the hypervisor.
+	CheckHook() error
 	// Guests returns all active guests, including those that are starting.
 	Guests(ctx context.Context) ([]Guest, error)
 	// Pause succeeds only once the writes of the guest have ended.
@@ -58,9 +58,11 @@ func (g *Guard) Reconcile(ctx context.Context) error {
 	s := g.current()
 	errGuests := g.handleGuests(ctx, s)
 
-	err := errors.Join(errStore, errGuests, g.checkWhileObserving(ctx, s))
+	errHook := g.machine.Hypervisor.CheckHook()
+	err := cmp.Or(errors.Join(errStore, errGuests), errHook, g.checkWhileObserving(ctx, s))
 	g.update(func(next *status) {
 		next.reconcileErr = err
+		next.hooked = errHook == nil         //mutant:guard-counts-without-a-hook
 		if errGuests == nil || !s.fenced() { //mutant:guard-confirms-before-destroying
 			next.obeyed = s.stored.Order.Version
 		}
@@ -96,17 +98,21 @@ func (g *Guard) checkReady(ctx context.Context, s status) error {
 	if !s.hasLease(g.machine.Clock() + lease.Duration/2) {
 		return errors.New("the guard does not reach a majority of the voters: check its log")
 	}
-	return g.machine.Hypervisor.Check(ctx)
+	if err := g.machine.Hypervisor.CheckHook(); err != nil {
+		return err
+	}
+	_, err := g.machine.Hypervisor.Guests(ctx)
+	return err
 }
 
-// checkWhileObserving returns what would keep the guard from enforcing, so that operators learn of it early.
+// checkWhileObserving returns why the guard could not control the guests, so that operators learn of it early.
 func (g *Guard) checkWhileObserving(ctx context.Context, s status) error {
 	if s.stored.Order.Mode != lease.Observe {
 		return nil
 	}
 	if now := g.machine.Clock(); now >= g.nextCheck {
 		g.nextCheck = now + observerCheckInterval
-		g.checkErr = g.machine.Hypervisor.Check(ctx)
+		_, g.checkErr = g.machine.Hypervisor.Guests(ctx)
 	}
 	return g.checkErr
 }
@@ -187,7 +193,7 @@ func (g *Guard) resumeIfAllowed(ctx context.Context, id string) error {
 	case s.fenced(), s.enforcing() && !protected:
 		return errors.New("guests stay paused until the guard has a lease and a watchdog")
 	case s.order.Hold && !s.overridden: //mutant:guard-resumes-after-a-recovery
-		return errors.New("guests stay paused because the Raft log may have lost a fence: " +
+		return errors.New("guests stay paused because a fence may have been lost in a quorum recovery or the guard's removal: " +
 			"if they run nowhere else, run 'lockstep guard enforce' for this host")
 	}
 	return g.machine.Hypervisor.Resume(ctx, id)

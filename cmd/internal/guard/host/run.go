@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -33,6 +34,9 @@ func Run(ctx context.Context, cfg Config, m Machine, client *Client) error {
 	}
 	_ = g.TendWatchdog() // reads the override before any guest is paused; the loop logs an error
 	m.Logger.Info("guard started", "host", cfg.Host, "enforcing", g.current().enforcing())
+	if err := errors.Join(m.configErr, m.Volatile.Save(configFile, cfg)); err != nil {
+		m.Logger.Error("configuration problem", "error", err)
+	}
 
 	var loops sync.WaitGroup
 	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("watchdog"), g.TendWatchdog) })

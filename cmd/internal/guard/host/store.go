@@ -24,6 +24,7 @@ type Store interface {
 // Only the commitment is durable.
 const (
 	commitmentFile = "commitment.json"
+	configFile     = "config.json"
 	permitFile     = "permit.json"
 	pausedFile     = "paused.json"
 	overrideFile   = "override.json"

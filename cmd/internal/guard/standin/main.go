@@ -33,15 +33,11 @@ func main() {
 }
 
 func run(logger hclog.Logger) error {
-	cfg, err := host.LoadConfig(os.Args[1])
+	cfg, err := host.LoadConfigOrLast(os.Args[1])
 	if err != nil {
 		return err
 	}
 	machine, err := cfg.Machine(logger)
-	if err != nil {
-		return err
-	}
-	client, err := host.NewClient(cfg, nil)
 	if err != nil {
 		return err
 	}
@@ -51,5 +47,5 @@ func run(logger hclog.Logger) error {
 	})
 	reset.Stop()
 	machine.Watchdog = timerWatchdog{reset}
-	return host.Run(context.Background(), cfg, machine, client)
+	return host.Run(context.Background(), cfg, machine, host.NewClient(cfg, nil))
 }
