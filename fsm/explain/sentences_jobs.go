@@ -16,7 +16,7 @@ func withJobs(all map[fsm.Reason]string) map[fsm.Reason]string {
 var jobSentences = map[fsm.Reason]string{
 	// Guards of compute hosts.
 	fsm.GuardNotFound:         "compute host {value} has no guard. List the guards with: lockstep guard list",
-	fsm.GuardNotReleased:      "guard {value} has not confirmed a release, so removing it or changing its token or site may pause its guests. Release it first, or if the host is gone, run: lockstep guard remove {value} --force",
+	fsm.GuardNotReleased:      "guard {value} has not confirmed a release, so removing it or changing its token or site may pause its guests. Readmit it if it is fenced, and run: lockstep guard release {value}. Use --force only to remove a host that is gone",
 	fsm.GuardTokenInUse:       "guard {1} already has this token: use a new token file for {value}",
 	fsm.GuardSiteUnknown:      "no node has the site {value}: give the `site` setting of the nodes beside this host",
 	fsm.TooManyGuards:         "site {value} already has {1} guards: remove those of retired hosts",

@@ -37,6 +37,7 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 			return
 		}
 		showStaleAttachments(ctx, a, c)
+		showFencedHosts(ctx, a, c)
 		if cl.Run == nil || cl.Run.ID != f.Run || !cl.Run.Asked.Servers { // otherwise the run has said it
 			health.PrintSteps(a.Err, advice.Following(cl))
 		}
@@ -132,6 +133,14 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 	}
 	if n > 0 {
 		a.Err.Printf("still connected to a former primary: %s%s; to list them, type: lockstep attachment list --stale\n", explain.Count(n, "attachment"), more)
+	}
+}
+
+// showFencedHosts matters most after a failback, whose instances cannot start on these hosts.
+func showFencedHosts(ctx context.Context, a *term.App, c *client.Client) {
+	if s, err := c.Status(ctx); err == nil && s.Guards.Fenced > 0 { // only a hint
+		a.Err.Printf("a fence keeps instances from starting on %s\nonce their instances are recovered, type: lockstep guard readmit --all\n",
+			explain.Count(s.Guards.Fenced, "compute host"))
 	}
 }
 

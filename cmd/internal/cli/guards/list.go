@@ -3,6 +3,7 @@ package guards
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+const pausedGuestsHint = "Without a majority of the voters, enforcing guards pause their guests. See docs/guards.md#guests-are-paused."
+
 func listCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(&cobra.Command{
 		Use: "list", Short: "List the guards, and the hosts that lack one", Args: cobra.NoArgs,
@@ -20,39 +23,55 @@ func listCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Show(list, func(w *term.Screen) { printGuards(w, list) })
+			return a.Show(list, func(w *term.Screen) { printGuards(w, list, summary(a, list)) })
 		}),
 	})
 }
 
-func printGuards(w *term.Screen, list client.Guards) {
+// summary says what the guards achieve now.
+func summary(a *term.App, list client.Guards) string {
+	switch {
+	case a.Outdated != nil && slices.ContainsFunc(list.Guards, func(g client.Guard) bool { return g.Enforcing }):
+		return pausedGuestsHint
+	case len(list.Covered) == 0:
+		return "Guards cannot fence the active site of any cluster."
+	}
+	return "Guards can fence the active site of " + strings.Join(list.Covered, ", ") + "."
+}
+
+func printGuards(w *term.Screen, list client.Guards, summary string) {
 	if len(list.Guards) == 0 {
 		w.Say("No compute host has a guard. See 'lockstep guard add --help'.")
 		return
 	}
-	if len(list.Covered) == 0 {
-		w.Say("Guards cannot fence the active site of any cluster.")
-	} else {
-		w.Say("Guards can fence the active site of " + strings.Join(list.Covered, ", ") + ".")
-	}
+	w.Say(summary)
 	guards := term.Table{Header: []string{"HOST", "SITE", "MODE", "CONFIRMED", "ENFORCING", "PROBLEM"}}
 	for _, g := range list.Guards {
-		guards.Add(g.Host, g.Site, g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), g.Problem)
+		problem := g.Problem
+		if problem == "" && fsm.GuardMode(g.Mode) == fsm.GuardFenced {
+			problem = "once its instances are recovered, run 'lockstep guard readmit " + g.Host + "'"
+		}
+		guards.Add(g.Host, g.Site, g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), problem)
 	}
 	w.Blank()
 	w.Table(guards)
-	if len(list.Unguarded) == 0 {
+	printUnguarded(w, list.Unguarded)
+}
+
+// printUnguarded lists the hosts that the built-in fence would miss, each with its fix.
+func printUnguarded(w *term.Screen, hosts []client.UnguardedHost) {
+	if len(hosts) == 0 {
 		return
 	}
-
 	advice := map[fsm.GuardGap]string{
-		fsm.GapNoGuard:      "no guard: install one, and run 'lockstep guard add'",
-		fsm.GapOtherSite:    "not at the cluster's active site: move its instances, or name that site with 'lockstep auto set --site'",
-		fsm.GapNotEnforcing: "not enforcing: fix its problem above, or else run 'lockstep guard enforce'",
+		fsm.GapNoGuard: "no guard has this name: install one, and register it under Nova's name for the host",
+		fsm.GapOtherSite: "its guard's site is not the cluster's active site: if the guard's site is wrong, " +
+			"release the guard and add it again; otherwise move the instances, or check 'lockstep auto set --site'",
+		fsm.GapNotEnforcing: "not enforcing: fix the guard's problem if it has one, and run 'lockstep guard enforce --all'",
 		fsm.GapExemptVolume: "has not heard yet that a volume is replicated: check that its guard runs",
 	}
 	gaps := term.Table{Header: []string{"UNGUARDED HOST", "CLUSTER", "WHY"}}
-	for _, h := range list.Unguarded {
+	for _, h := range hosts {
 		gaps.Add(h.Host, h.Cluster, cmp.Or(advice[fsm.GuardGap(h.Reason)], h.Reason))
 	}
 	w.Blank()

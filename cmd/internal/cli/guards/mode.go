@@ -23,29 +23,30 @@ const confirmTimeout = 45 * time.Second
 // modeChange is a command that gives guards an order, and waits until they have carried it out.
 type modeChange struct {
 	verb, short string
+	order       string // what the guards confirm
 	send        func(*client.Client, context.Context, string) error
-	from        []fsm.GuardMode // the guards that --all means
+	from        []fsm.GuardMode // the guards to which the command applies
 	to          fsm.GuardMode
 }
 
 func enforceCommand(a *term.App) *cobra.Command {
 	return modeChange{
 		verb: "enforce", short: "Make guards pause their guests when a lease expires", send: (*client.Client).EnforceGuard,
-		from: []fsm.GuardMode{fsm.GuardObserve, fsm.GuardEnforce}, to: fsm.GuardEnforce,
+		from: []fsm.GuardMode{fsm.GuardObserve, fsm.GuardEnforce}, to: fsm.GuardEnforce, order: "order to enforce",
 	}.command(a)
 }
 
 func releaseCommand(a *term.App) *cobra.Command {
 	return modeChange{
 		verb: "release", short: "Make guards only observe, before maintenance", send: (*client.Client).ReleaseGuard,
-		from: []fsm.GuardMode{fsm.GuardObserve, fsm.GuardEnforce}, to: fsm.GuardObserve,
+		from: []fsm.GuardMode{fsm.GuardObserve, fsm.GuardEnforce}, to: fsm.GuardObserve, order: "release",
 	}.command(a)
 }
 
 func readmitCommand(a *term.App) *cobra.Command {
 	return modeChange{
 		verb: "readmit", short: "Let fenced hosts run guests again", send: (*client.Client).ReadmitGuard,
-		from: []fsm.GuardMode{fsm.GuardFenced}, to: fsm.GuardEnforce,
+		from: []fsm.GuardMode{fsm.GuardFenced}, to: fsm.GuardEnforce, order: "readmission",
 	}.command(a)
 }
 
@@ -53,7 +54,7 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: m.verb + " [HOST...]", Short: m.short, Args: cobra.ArbitraryArgs,
-		Long: m.short + ".\n\nThe command succeeds once every guard has confirmed, and gives up after 45 s.",
+		Long: m.short + ".\n\nThe command succeeds once every guard has confirmed, and gives up 45 s after the order.",
 	}
 	cmd.RunE = func(_ *cobra.Command, hosts []string) error {
 		if all == (len(hosts) > 0) {
@@ -64,17 +65,16 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 			return err
 		}
 		defer cancel()
+		if s, err := c.Status(ctx); err == nil && s.Leader == "" { // the next request reports an error
+			a.Err.Say("Waiting for a leader, without which no guard can change its mode. " + pausedGuestsHint)
+		}
 		list, err := c.Guards(ctx)
 		if err != nil {
 			return err
 		}
-		for _, g := range list.Guards {
-			switch mode := fsm.GuardMode(g.Mode); {
-			case all && slices.Contains(m.from, mode):
-				hosts = append(hosts, g.Host)
-			case all && mode == fsm.GuardFenced:
-				a.Err.Printf("guard %s is fenced and was skipped: it enforces again after 'lockstep guard readmit'\n", g.Host)
-			}
+		hosts = m.choose(a.Err, list.Guards, hosts)
+		if len(hosts) == 0 {
+			return a.End(term.Outcome{Message: "no guard to " + m.verb})
 		}
 
 		// One dead host must not keep the order from the others.
@@ -86,21 +86,46 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 			return err
 		}
 		a.Err.Printf("waiting up to %v for %s to confirm\n", confirmTimeout, explain.Count(len(hosts), "guard"))
-		if err := m.awaitGuards(ctx, c, hosts); err != nil {
+		list, err = m.awaitGuards(ctx, c, hosts)
+		if err != nil {
 			return err
 		}
-		return a.Done("%s confirmed the mode %s", explain.Count(len(hosts), "guard"), m.to)
+		if m.to == fsm.GuardEnforce && len(list.Unguarded) > 0 {
+			a.Err.Say("warning: guards cannot fence every cluster yet: run 'lockstep guard list' to see which hosts they miss")
+		}
+		return a.Done("%s confirmed the %s", explain.Count(len(hosts), "guard"), m.order)
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "every guard to which the command applies")
 	return a.TakesReason(cmd)
 }
 
-func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []string) error {
+// choose returns the hosts that get the order: the named ones, or without names all to which it applies.
+// It says why it skips a host. The API refuses an unknown host, and a named one that is fenced.
+func (m modeChange) choose(w *term.Screen, guards []client.Guard, named []string) []string {
+	hosts := slices.Clone(named)
+	for _, g := range guards {
+		applies := slices.Contains(m.from, fsm.GuardMode(g.Mode))
+		fenced := fsm.GuardMode(g.Mode) == fsm.GuardFenced
+		switch {
+		case len(named) == 0 && applies:
+			hosts = append(hosts, g.Host)
+		case len(named) == 0 && fenced:
+			w.Printf("guard %s is fenced and was skipped: it enforces again after 'lockstep guard readmit'\n", g.Host)
+		case slices.Contains(named, g.Host) && !applies && !fenced:
+			w.Printf("guard %s is not fenced and was skipped\n", g.Host)
+			hosts = slices.DeleteFunc(hosts, func(host string) bool { return host == g.Host })
+		}
+	}
+	return hosts
+}
+
+// awaitGuards returns the list in which the last of the hosts has confirmed the order.
+func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []string) (client.Guards, error) {
 	deadline := time.Now().Add(confirmTimeout)
 	for {
 		list, err := c.Guards(ctx)
 		if err != nil {
-			return err
+			return list, err
 		}
 		// A guard is crossed off for good, because a new attachment may give it another order.
 		var pending []string
@@ -115,10 +140,10 @@ func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []s
 		}
 		hosts = pending
 		if len(hosts) == 0 || time.Now().After(deadline) {
-			return errors.Join(reasons...)
+			return list, errors.Join(reasons...)
 		}
 		if err := ticks.Sleep(ctx, time.Second); err != nil {
-			return err
+			return list, err
 		}
 	}
 }
