@@ -164,7 +164,7 @@ func (p *pair) tend(ctx context.Context, s *site) {
 	}
 }
 
-// mirrorAge returns how long the mirror daemon of a site has run, or 0 if the site has none.
+// mirrorAge returns how long the mirror daemon of a site has run, or 0 for a killed site.
 func (p *pair) mirrorAge(s *site) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
