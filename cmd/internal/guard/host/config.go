@@ -71,9 +71,9 @@ func LoadConfigOrLast(path string) (Config, error) {
 		return c, nil
 	}
 
-	// If the file has not been read as far as run_dir, the default directory is the only chance.
+	// c has the default run_dir unless the file could be decoded that far.
 	thisBoot, err := c.bootDirectory()
-	if err != nil {
+	if err != nil || !filepath.IsAbs(thisBoot) {
 		return c, errFile
 	}
 	var last Config
