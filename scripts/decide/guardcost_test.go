@@ -29,7 +29,7 @@ const (
 
 	// bareServerEnv makes the test binary the baseline, and names the folder with its certificate.
 	bareServerEnv     = "LOCKSTEP_TEST_BARE_SERVER"
-	bareServerAddress = "127.0.0.1:9777"
+	bareServerAddress = "127.0.0.1:8443" // the node also listens on the two ports after its API
 )
 
 // serveBare grants every request without looking at it. That is the least that HTTPS costs in Go.
