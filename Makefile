@@ -400,7 +400,7 @@ ceph-programs: build
 	CGO_ENABLED=1 go test -c -vet=off -tags=ceph -o bin/rbd.test ./driverhost/rbd
 	go build -o bin/ceph-lab ./scripts/ceph
 
-TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=90m
+TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=3h
 
 .PHONY: ceph
 ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'

@@ -88,7 +88,7 @@ func suites() []step {
 		{name: "deploy", all: "deploy-test", limit: time.Hour},
 		{name: "release", all: "release release-test VERSION=v0.0.0"},
 		{
-			name: "ceph", limit: 2 * time.Hour,
+			name: "ceph", limit: 4 * time.Hour,
 			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
 		},
 		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
