@@ -541,7 +541,6 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 	go test -count=1 -timeout=0 ./cmd/internal/auto ./cmd/internal/guard/host -histories=10000
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
 	go test -count=1 -tags=decide -timeout=1h ./scripts/decide -bin=$(CURDIR)/bin/lockstep
-	$(MAKE) bench-guards
 	bin/ceph-lab scripts/cloud/run decide
 	bin/ceph-lab -default-timings scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
 	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done

@@ -75,7 +75,7 @@ func suites() []step {
 		{name: "horizon", all: "horizon"},
 		{name: "tempest", all: "tempest"},
 		{name: "nova", all: "nova"},
-		{name: "decide", all: "decide", limit: 3 * time.Hour},
+		{name: "decide", all: "decide bench-guards", limit: 3 * time.Hour},
 		{name: "openapi", all: "openapi"},
 		{name: "ui", all: "ui"},
 		{name: "readme", all: "readme readme-test INTO=bin/ui"},
