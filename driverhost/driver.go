@@ -178,6 +178,7 @@ type Capabilities struct {
 	Drafts          bool // [Drafter]; needs Blocks
 	Testify         bool // [SiteReport].Silent and Pulse, for automatic failovers
 	ReportsReplicas bool // [VolumeUpdate].HasReplica
+	Verify          bool // [Verifier]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

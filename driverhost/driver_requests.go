@@ -49,8 +49,8 @@ type Volume struct {
 	// Deleting says that its deletion has not ended, and is repeated after a failover. The storage
 	// may lack it already, which must not stop a planned failover.
 	Deleting bool
-	// Suspect says that a drill has found its replica at the target of this failover faulty. With the
-	// capability Ancestry, a planned failover compares all of it, and repairs it or refuses.
+	// Suspect says that a drill or a verification has found its replica at the target of this failover
+	// faulty. With the capability Ancestry, a planned failover compares all of it, and repairs it or refuses.
 	Suspect bool
 	// NameID is the UUID in the storage's name for it, if that is not its ID. Only a volume that
 	// has migrated has one. Results still name the ID.
@@ -351,6 +351,10 @@ type GroupMove struct {
 type FailoverResult struct {
 	Volumes []VolumeResult // may omit volumes that need no update
 	OldSite OldSite
+
+	// ChangedSnapshots are the ids of snapshots that have other bytes at the target than they had at
+	// the old site. They are no field of [VolumeResult], because programs may compare that with ==.
+	ChangedSnapshots []string
 }
 
 // OldSite is what a failover knows about the site that was active before.

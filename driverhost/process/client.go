@@ -289,6 +289,7 @@ type services struct {
 	driverpb.PreviewsClient
 	driverpb.RecordsClient
 	driverpb.BlocksClient
+	driverpb.VerificationClient
 
 	conn *grpc.ClientConn
 }

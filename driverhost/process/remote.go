@@ -155,7 +155,9 @@ func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		return driverhost.FailoverResult{}, err
 	}
 	out, err := r.driver.Failover(ctx, wire, volumes)
-	return driverhost.FailoverResult{Volumes: each(out.GetVolumes(), resultOf), OldSite: oldSites()[out.GetOldSite()]}, err
+	return driverhost.FailoverResult{
+		Volumes: each(out.GetVolumes(), resultOf), OldSite: oldSites()[out.GetOldSite()], ChangedSnapshots: out.GetChangedSnapshots(),
+	}, err
 }
 
 // FailoverCompleted implements [driverhost.Driver].

@@ -125,6 +125,8 @@ func (c censor) response(response any) {
 		for _, one := range r.GetCopies() {
 			one.Location, one.Problem = c.Replace(one.GetLocation()), c.Replace(one.GetProblem())
 		}
+	case *driverpb.VerifyResponse:
+		r.Problem = c.Replace(r.GetProblem())
 	case *driverpb.ResyncResponse:
 		r.Note = c.Replace(r.GetNote())
 	case *driverpb.ManageableVolumesResponse:

@@ -72,6 +72,7 @@ func TestSecretsInResponses(t *testing.T) {
 		&driverpb.StatsResponse{Problem: failure(), Targets: []*driverpb.TargetStats{{Error: said}}},
 		&driverpb.StatsResponse{Replicas: []*driverpb.ReplicaStats{{Error: said}}, SetupFaults: []*driverpb.SetupFault{{Message: said, Remedy: said}}},
 		&driverpb.SitesResponse{Failure: failure(), Sites: []*driverpb.Site{{Error: said}}},
+		&driverpb.VerifyResponse{Failure: failure(), Problem: said},
 		&driverpb.ResyncResponse{Failure: failure(), Note: said},
 		&driverpb.ManageableVolumesResponse{Failure: failure(), Volumes: []*driverpb.ManageableVolume{{Unsafe: said}}},
 	} {

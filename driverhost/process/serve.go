@@ -129,6 +129,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterConnectionsServer(s, p.server)
 	driverpb.RegisterImportsServer(s, p.server)
 	driverpb.RegisterDrillsServer(s, p.server)
+	driverpb.RegisterVerificationServer(s, p.server)
 	driverpb.RegisterCopiesServer(s, p.server)
 	driverpb.RegisterPreviewsServer(s, p.server)
 	driverpb.RegisterBlocksServer(s, p.server)
@@ -141,6 +142,6 @@ func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *g
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
 		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
 		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), driverpb.NewPreviewsClient(conn), driverpb.NewRecordsClient(conn),
-		driverpb.NewBlocksClient(conn), conn,
+		driverpb.NewBlocksClient(conn), driverpb.NewVerificationClient(conn), conn,
 	}, nil
 }

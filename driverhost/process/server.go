@@ -26,6 +26,7 @@ type server struct {
 	driverpb.UnimplementedConnectionsServer
 	driverpb.UnimplementedImportsServer
 	driverpb.UnimplementedDrillsServer
+	driverpb.UnimplementedVerificationServer
 	driverpb.UnimplementedCopiesServer
 	driverpb.UnimplementedPreviewsServer
 	driverpb.UnimplementedBlocksServer

@@ -130,7 +130,10 @@ func (s *server) Failover(ctx context.Context, req *driverpb.FailoverRequest) (*
 		Volumes: each(req.GetVolumes(), volumeOf), Group: req.GetGroup(), Groups: each(req.GetGroups(), moveOf), Identity: req.GetIdentity(),
 		Others: each(req.GetOthers(), volumeOf),
 	})
-	return &driverpb.FailoverResponse{Failure: failureOf(err), Volumes: each(result.Volumes, resultToWire), OldSite: oldSiteToWire(result.OldSite)}, nil
+	return &driverpb.FailoverResponse{
+		Failure: failureOf(err), Volumes: each(result.Volumes, resultToWire), OldSite: oldSiteToWire(result.OldSite),
+		ChangedSnapshots: each(result.ChangedSnapshots, utf8Of),
+	}, nil
 }
 
 // FailoverCompleted implements [driverpb.DriverServer].

@@ -1798,6 +1798,226 @@ func (x *ConnectDrillResponse) GetConnections() [][]byte {
 	return nil
 }
 
+type VerifyRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Call      *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Volume    *Volume                `protobuf:"bytes,2,opt,name=volume,proto3" json:"volume,omitempty"`       // its site has the source
+	Target    string                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`       // the site that has the replica
+	Snapshots []*Snapshot            `protobuf:"bytes,4,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // the volume's snapshots that the agent knows
+	// Compare every allocated byte. Otherwise the driver compares only what has changed since it last
+	// found the replica equal. The driver remembers that point itself.
+	Full     bool  `protobuf:"varint,5,opt,name=full,proto3" json:"full,omitempty"`
+	Offset   int64 `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"`                     // where this call continues the pass: the last VerifyResponse.next, or 0 to begin
+	MaxBytes int64 `protobuf:"varint,7,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"` // the call returns after about this much work
+	// The driver may overwrite the parts of the replica that differ. The replica must stay usable for
+	// a forced failover at all times.
+	Repair        bool `protobuf:"varint,8,opt,name=repair,proto3" json:"repair,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VerifyRequest) Reset() {
+	*x = VerifyRequest{}
+	mi := &file_driver_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VerifyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VerifyRequest) ProtoMessage() {}
+
+func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
+func (*VerifyRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *VerifyRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *VerifyRequest) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *VerifyRequest) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *VerifyRequest) GetSnapshots() []*Snapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+func (x *VerifyRequest) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
+}
+
+func (x *VerifyRequest) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *VerifyRequest) GetMaxBytes() int64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *VerifyRequest) GetRepair() bool {
+	if x != nil {
+		return x.Repair
+	}
+	return false
+}
+
+type VerifyResponse struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Failure          *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`                                           // absent: compared
+	Next             int64                  `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`                                                // the offset of the next call; only the driver interprets it
+	Done             bool                   `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`                                                // the pass has ended
+	Work             int64                  `protobuf:"varint,4,opt,name=work,proto3" json:"work,omitempty"`                                                // bytes read at each site, plus a charge for metadata requests; counts against the rate
+	Allocated        int64                  `protobuf:"varint,5,opt,name=allocated,proto3" json:"allocated,omitempty"`                                      // allocated bytes of the volume
+	Repaired         int64                  `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`                                        // bytes of the replica that differed, and that this call has repaired
+	Problem          string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`                                           // set if the replica still differs: what is wrong and how to fix it; the agent keeps 255 bytes
+	Incomplete       bool                   `protobuf:"varint,8,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                    // some of the range could not be compared now, so the pass does not count as a verification
+	ChangedSnapshots []string               `protobuf:"bytes,9,rep,name=changed_snapshots,json=changedSnapshots,proto3" json:"changed_snapshots,omitempty"` // ids of snapshots whose replicas have other bytes, and cannot be repaired
+	AtRisk           bool                   `protobuf:"varint,10,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`                             // replication can damage changed data: the agent compares changes first, and more often
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *VerifyResponse) Reset() {
+	*x = VerifyResponse{}
+	mi := &file_driver_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VerifyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VerifyResponse) ProtoMessage() {}
+
+func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
+func (*VerifyResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *VerifyResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *VerifyResponse) GetNext() int64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *VerifyResponse) GetDone() bool {
+	if x != nil {
+		return x.Done
+	}
+	return false
+}
+
+func (x *VerifyResponse) GetWork() int64 {
+	if x != nil {
+		return x.Work
+	}
+	return 0
+}
+
+func (x *VerifyResponse) GetAllocated() int64 {
+	if x != nil {
+		return x.Allocated
+	}
+	return 0
+}
+
+func (x *VerifyResponse) GetRepaired() int64 {
+	if x != nil {
+		return x.Repaired
+	}
+	return 0
+}
+
+func (x *VerifyResponse) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *VerifyResponse) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *VerifyResponse) GetChangedSnapshots() []string {
+	if x != nil {
+		return x.ChangedSnapshots
+	}
+	return nil
+}
+
+func (x *VerifyResponse) GetAtRisk() bool {
+	if x != nil {
+		return x.AtRisk
+	}
+	return false
+}
+
 type Owner struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ProjectId     string                 `protobuf:"bytes,1,opt,name=project_id,json=projectId,proto3" json:"project_id,omitempty"`
@@ -1809,7 +2029,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +2041,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +2054,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Owner) GetProjectId() string {
@@ -1869,7 +2089,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1881,7 +2101,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1894,7 +2114,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OwnerRequest) GetCall() *Call {
@@ -1931,7 +2151,7 @@ type Stray struct {
 
 func (x *Stray) Reset() {
 	*x = Stray{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2163,7 @@ func (x *Stray) String() string {
 func (*Stray) ProtoMessage() {}
 
 func (x *Stray) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2176,7 @@ func (x *Stray) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stray.ProtoReflect.Descriptor instead.
 func (*Stray) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Stray) GetStorageId() string {
@@ -1993,7 +2213,7 @@ type LostWritesRequest struct {
 
 func (x *LostWritesRequest) Reset() {
 	*x = LostWritesRequest{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2225,7 @@ func (x *LostWritesRequest) String() string {
 func (*LostWritesRequest) ProtoMessage() {}
 
 func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2238,7 @@ func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesRequest.ProtoReflect.Descriptor instead.
 func (*LostWritesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LostWritesRequest) GetCall() *Call {
@@ -2059,7 +2279,7 @@ type LostWritesResponse struct {
 
 func (x *LostWritesResponse) Reset() {
 	*x = LostWritesResponse{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2291,7 @@ func (x *LostWritesResponse) String() string {
 func (*LostWritesResponse) ProtoMessage() {}
 
 func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2304,7 @@ func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesResponse.ProtoReflect.Descriptor instead.
 func (*LostWritesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LostWritesResponse) GetFailure() *Failure {
@@ -2114,7 +2334,7 @@ type LostCopy struct {
 
 func (x *LostCopy) Reset() {
 	*x = LostCopy{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2346,7 @@ func (x *LostCopy) String() string {
 func (*LostCopy) ProtoMessage() {}
 
 func (x *LostCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2359,7 @@ func (x *LostCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostCopy.ProtoReflect.Descriptor instead.
 func (*LostCopy) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LostCopy) GetReference() string {
@@ -2182,7 +2402,7 @@ type RescueRequest struct {
 
 func (x *RescueRequest) Reset() {
 	*x = RescueRequest{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2414,7 @@ func (x *RescueRequest) String() string {
 func (*RescueRequest) ProtoMessage() {}
 
 func (x *RescueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2427,7 @@ func (x *RescueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescueRequest.ProtoReflect.Descriptor instead.
 func (*RescueRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RescueRequest) GetCall() *Call {
@@ -2252,7 +2472,7 @@ type NextSaveRequest struct {
 
 func (x *NextSaveRequest) Reset() {
 	*x = NextSaveRequest{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +2484,7 @@ func (x *NextSaveRequest) String() string {
 func (*NextSaveRequest) ProtoMessage() {}
 
 func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +2497,7 @@ func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextSaveRequest.ProtoReflect.Descriptor instead.
 func (*NextSaveRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NextSaveRequest) GetId() uint64 {
@@ -2342,7 +2562,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2574,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2587,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Save) GetId() uint64 {
@@ -2494,7 +2714,7 @@ type PairChanges struct {
 
 func (x *PairChanges) Reset() {
 	*x = PairChanges{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2726,7 @@ func (x *PairChanges) String() string {
 func (*PairChanges) ProtoMessage() {}
 
 func (x *PairChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2739,7 @@ func (x *PairChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairChanges.ProtoReflect.Descriptor instead.
 func (*PairChanges) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PairChanges) GetSet() map[string]string {
@@ -2578,13 +2798,14 @@ type Capabilities struct {
 	Drafts          bool `protobuf:"varint,34,opt,name=drafts,proto3" json:"drafts,omitempty"`                                          // BlocksJob.draft and PublishBlocks; needs blocks
 	Testify         bool `protobuf:"varint,35,opt,name=testify,proto3" json:"testify,omitempty"`                                        // Site.silent and Site.pulse, for automatic failovers
 	ReportsReplicas bool `protobuf:"varint,36,opt,name=reports_replicas,json=reportsReplicas,proto3" json:"reports_replicas,omitempty"` // VolumeUpdate.has_replica
+	Verify          bool `protobuf:"varint,37,opt,name=verify,proto3" json:"verify,omitempty"`                                          // VerifyReplica
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2596,7 +2817,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +2830,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -2864,6 +3085,13 @@ func (x *Capabilities) GetReportsReplicas() bool {
 	return false
 }
 
+func (x *Capabilities) GetVerify() bool {
+	if x != nil {
+		return x.Verify
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -2877,7 +3105,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2889,7 +3117,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2902,7 +3130,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -2942,7 +3170,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2954,7 +3182,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2967,7 +3195,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3024,7 +3252,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3036,7 +3264,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3049,7 +3277,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -3086,7 +3314,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3098,7 +3326,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3111,7 +3339,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *VolumeType) GetId() string {
@@ -3161,8 +3389,8 @@ type Volume struct {
 	// The UUID in the storage's name for it, if that is not its id. Only a volume that Cinder has
 	// migrated has one. Results still name the id.
 	NameId string `protobuf:"bytes,17,opt,name=name_id,json=nameId,proto3" json:"name_id,omitempty"`
-	// A drill has found its replica at the target of this failover faulty. With the capability
-	// ancestry, a planned failover compares all of it, and mends it or refuses.
+	// A drill or a verification has found its replica at the target of this failover faulty. With the
+	// capability ancestry, a planned failover compares all of it, and mends it or refuses.
 	Suspect bool `protobuf:"varint,18,opt,name=suspect,proto3" json:"suspect,omitempty"`
 	// The pool in which it was placed: one of StatsResponse.pools. If it is empty, the driver chooses,
 	// or knows it from an earlier call.
@@ -3182,7 +3410,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3194,7 +3422,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3207,7 +3435,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Volume) GetId() string {
@@ -3376,7 +3604,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3388,7 +3616,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3401,7 +3629,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Details) GetProjectId() string {
@@ -3543,7 +3771,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3555,7 +3783,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3568,7 +3796,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Attachment) GetId() string {
@@ -3668,7 +3896,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3680,7 +3908,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3693,7 +3921,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -3761,7 +3989,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3773,7 +4001,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3786,7 +4014,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Snapshot) GetId() string {
@@ -3849,7 +4077,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3861,7 +4089,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3874,7 +4102,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -3915,7 +4143,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3927,7 +4155,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3940,7 +4168,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -4045,7 +4273,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4285,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4298,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -4109,7 +4337,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4121,7 +4349,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4134,7 +4362,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *About) GetName() string {
@@ -4189,7 +4417,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4201,7 +4429,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4214,7 +4442,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -4240,7 +4468,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4252,7 +4480,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4265,7 +4493,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -4283,7 +4511,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4295,7 +4523,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4308,7 +4536,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 type WantedLocksRequest struct {
@@ -4320,7 +4548,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4332,7 +4560,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +4573,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -4367,7 +4595,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4379,7 +4607,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4392,7 +4620,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -4419,7 +4647,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4431,7 +4659,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4444,7 +4672,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -4474,7 +4702,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4486,7 +4714,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4499,7 +4727,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -4526,7 +4754,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4538,7 +4766,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4551,7 +4779,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -4571,7 +4799,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4583,7 +4811,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4596,7 +4824,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -4623,7 +4851,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4635,7 +4863,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4648,7 +4876,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -4678,7 +4906,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4918,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4931,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -4745,7 +4973,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4757,7 +4985,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4770,7 +4998,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -4804,7 +5032,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4816,7 +5044,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4829,7 +5057,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -4856,7 +5084,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4868,7 +5096,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4881,7 +5109,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -4909,7 +5137,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4921,7 +5149,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4934,7 +5162,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -4969,7 +5197,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4981,7 +5209,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4994,7 +5222,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{60}
+	return file_driver_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -5033,7 +5261,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5045,7 +5273,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5058,7 +5286,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{61}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -5099,7 +5327,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5111,7 +5339,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5124,7 +5352,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{62}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -5153,7 +5381,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5165,7 +5393,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5178,7 +5406,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{63}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -5215,7 +5443,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5227,7 +5455,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5240,7 +5468,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{64}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -5293,7 +5521,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5305,7 +5533,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5318,7 +5546,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{65}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -5378,7 +5606,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5390,7 +5618,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5403,7 +5631,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{66}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -5452,7 +5680,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5464,7 +5692,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5477,7 +5705,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{67}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -5533,7 +5761,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5545,7 +5773,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5558,7 +5786,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{68}
+	return file_driver_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -5593,7 +5821,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5605,7 +5833,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5618,7 +5846,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{69}
+	return file_driver_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -5645,7 +5873,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +5885,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +5898,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{70}
+	return file_driver_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -5712,7 +5940,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5724,7 +5952,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5737,7 +5965,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{71}
+	return file_driver_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Site) GetBackendId() string {
@@ -5829,7 +6057,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +6069,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +6082,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{72}
+	return file_driver_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -5889,7 +6117,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5901,7 +6129,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5914,7 +6142,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{73}
+	return file_driver_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -5952,7 +6180,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5964,7 +6192,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5977,7 +6205,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{74}
+	return file_driver_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -6029,7 +6257,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6041,7 +6269,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6054,7 +6282,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{75}
+	return file_driver_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -6102,7 +6330,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6114,7 +6342,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6127,7 +6355,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{76}
+	return file_driver_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *GroupSite) GetId() string {
@@ -6159,7 +6387,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6171,7 +6399,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6184,7 +6412,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{77}
+	return file_driver_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -6246,7 +6474,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +6486,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +6499,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{78}
+	return file_driver_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -6322,7 +6550,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6334,7 +6562,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6347,7 +6575,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{79}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -6457,7 +6685,7 @@ type ReplicaStats struct {
 
 func (x *ReplicaStats) Reset() {
 	*x = ReplicaStats{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +6697,7 @@ func (x *ReplicaStats) String() string {
 func (*ReplicaStats) ProtoMessage() {}
 
 func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +6710,7 @@ func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
 func (*ReplicaStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ReplicaStats) GetStorageId() string {
@@ -6534,7 +6762,7 @@ type SetupFault struct {
 
 func (x *SetupFault) Reset() {
 	*x = SetupFault{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6546,7 +6774,7 @@ func (x *SetupFault) String() string {
 func (*SetupFault) ProtoMessage() {}
 
 func (x *SetupFault) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6559,7 +6787,7 @@ func (x *SetupFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
 func (*SetupFault) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SetupFault) GetCode() string {
@@ -6610,7 +6838,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6622,7 +6850,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6635,7 +6863,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Pool) GetName() string {
@@ -6724,7 +6952,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6736,7 +6964,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6749,7 +6977,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Offer) GetValues() []string {
@@ -6777,7 +7005,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6789,7 +7017,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6802,7 +7030,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -6900,7 +7128,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6912,7 +7140,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6925,7 +7153,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -7011,7 +7239,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7023,7 +7251,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7036,7 +7264,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *GroupMove) GetId() string {
@@ -7068,17 +7296,19 @@ func (x *GroupMove) GetGroup() *Group {
 }
 
 type FailoverResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
-	Volumes       []*VolumeResult        `protobuf:"bytes,2,rep,name=volumes,proto3" json:"volumes,omitempty"` // may omit volumes that need no update
-	OldSite       OldSite                `protobuf:"varint,3,opt,name=old_site,json=oldSite,proto3,enum=lockstep.driver.v1.OldSite" json:"old_site,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Failure *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Volumes []*VolumeResult        `protobuf:"bytes,2,rep,name=volumes,proto3" json:"volumes,omitempty"` // may omit volumes that need no update
+	OldSite OldSite                `protobuf:"varint,3,opt,name=old_site,json=oldSite,proto3,enum=lockstep.driver.v1.OldSite" json:"old_site,omitempty"`
+	// The ids of snapshots that have other bytes at the target than they had at the old site.
+	ChangedSnapshots []string `protobuf:"bytes,4,rep,name=changed_snapshots,json=changedSnapshots,proto3" json:"changed_snapshots,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7090,7 +7320,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7103,7 +7333,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -7127,6 +7357,13 @@ func (x *FailoverResponse) GetOldSite() OldSite {
 	return OldSite_OLD_SITE_UNSPECIFIED
 }
 
+func (x *FailoverResponse) GetChangedSnapshots() []string {
+	if x != nil {
+		return x.ChangedSnapshots
+	}
+	return nil
+}
+
 // VolumeResult is the outcome of a failover for one volume.
 type VolumeResult struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -7143,7 +7380,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7155,7 +7392,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7168,7 +7405,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -7223,7 +7460,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7235,7 +7472,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7248,7 +7485,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -7302,7 +7539,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7314,7 +7551,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7327,7 +7564,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -7402,7 +7639,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7414,7 +7651,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7427,7 +7664,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -7523,7 +7760,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7535,7 +7772,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7548,7 +7785,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -7594,7 +7831,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7606,7 +7843,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7619,7 +7856,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -7674,7 +7911,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7686,7 +7923,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7699,7 +7936,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -7726,7 +7963,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7738,7 +7975,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7751,7 +7988,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{95}
+	return file_driver_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -7779,7 +8016,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7791,7 +8028,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7804,7 +8041,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{96}
+	return file_driver_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -7951,7 +8188,30 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\"o\n" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
-	"\vconnections\x18\x02 \x03(\fR\vconnections\"U\n" +
+	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xa6\x02\n" +
+	"\rVerifyRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
+	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12\x16\n" +
+	"\x06target\x18\x03 \x01(\tR\x06target\x12:\n" +
+	"\tsnapshots\x18\x04 \x03(\v2\x1c.lockstep.driver.v1.SnapshotR\tsnapshots\x12\x12\n" +
+	"\x04full\x18\x05 \x01(\bR\x04full\x12\x16\n" +
+	"\x06offset\x18\x06 \x01(\x03R\x06offset\x12\x1b\n" +
+	"\tmax_bytes\x18\a \x01(\x03R\bmaxBytes\x12\x16\n" +
+	"\x06repair\x18\b \x01(\bR\x06repair\"\xbd\x02\n" +
+	"\x0eVerifyResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x03R\x04next\x12\x12\n" +
+	"\x04done\x18\x03 \x01(\bR\x04done\x12\x12\n" +
+	"\x04work\x18\x04 \x01(\x03R\x04work\x12\x1c\n" +
+	"\tallocated\x18\x05 \x01(\x03R\tallocated\x12\x1a\n" +
+	"\brepaired\x18\x06 \x01(\x03R\brepaired\x12\x18\n" +
+	"\aproblem\x18\a \x01(\tR\aproblem\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\b \x01(\bR\n" +
+	"incomplete\x12+\n" +
+	"\x11changed_snapshots\x18\t \x03(\tR\x10changedSnapshots\x12\x17\n" +
+	"\aat_risk\x18\n" +
+	" \x01(\bR\x06atRisk\"U\n" +
 	"\x05Owner\x12\x1d\n" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
@@ -8026,7 +8286,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd1\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe9\a\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -8067,7 +8327,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06blocks\x18! \x01(\bR\x06blocks\x12\x16\n" +
 	"\x06drafts\x18\" \x01(\bR\x06drafts\x12\x18\n" +
 	"\atestify\x18# \x01(\bR\atestify\x12)\n" +
-	"\x10reports_replicas\x18$ \x01(\bR\x0freportsReplicas\"3\n" +
+	"\x10reports_replicas\x18$ \x01(\bR\x0freportsReplicas\x12\x16\n" +
+	"\x06verify\x18% \x01(\bR\x06verify\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +
@@ -8479,11 +8740,12 @@ const file_driver_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
 	"\x06target\x18\x03 \x01(\tR\x06target\x12/\n" +
-	"\x05group\x18\x04 \x01(\v2\x19.lockstep.driver.v1.GroupR\x05group\"\xbd\x01\n" +
+	"\x05group\x18\x04 \x01(\v2\x19.lockstep.driver.v1.GroupR\x05group\"\xea\x01\n" +
 	"\x10FailoverResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
 	"\avolumes\x18\x02 \x03(\v2 .lockstep.driver.v1.VolumeResultR\avolumes\x126\n" +
-	"\bold_site\x18\x03 \x01(\x0e2\x1b.lockstep.driver.v1.OldSiteR\aoldSite\"\xb4\x01\n" +
+	"\bold_site\x18\x03 \x01(\x0e2\x1b.lockstep.driver.v1.OldSiteR\aoldSite\x12+\n" +
+	"\x11changed_snapshots\x18\x04 \x03(\tR\x10changedSnapshots\"\xb4\x01\n" +
 	"\fVolumeResult\x12\x1b\n" +
 	"\tvolume_id\x18\x01 \x01(\tR\bvolumeId\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x14\n" +
@@ -8625,7 +8887,9 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"BeginDrill\x12 .lockstep.driver.v1.DrillRequest\x1a&.lockstep.driver.v1.BeginDrillResponse\x12Z\n" +
 	"\fConnectDrill\x12 .lockstep.driver.v1.DrillRequest\x1a(.lockstep.driver.v1.ConnectDrillResponse\x12F\n" +
-	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2\xd4\x02\n" +
+	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2f\n" +
+	"\fVerification\x12V\n" +
+	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xd4\x02\n" +
 	"\x06Copies\x12K\n" +
 	"\fSettleVolume\x12!.lockstep.driver.v1.VolumeRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
 	"\n" +
@@ -8661,7 +8925,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 111)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
@@ -8687,383 +8951,391 @@ var file_driver_proto_goTypes = []any{
 	(*BeginDrillResponse)(nil),          // 21: lockstep.driver.v1.BeginDrillResponse
 	(*DrillCopy)(nil),                   // 22: lockstep.driver.v1.DrillCopy
 	(*ConnectDrillResponse)(nil),        // 23: lockstep.driver.v1.ConnectDrillResponse
-	(*Owner)(nil),                       // 24: lockstep.driver.v1.Owner
-	(*OwnerRequest)(nil),                // 25: lockstep.driver.v1.OwnerRequest
-	(*Stray)(nil),                       // 26: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 27: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 28: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 29: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 30: lockstep.driver.v1.RescueRequest
-	(*NextSaveRequest)(nil),             // 31: lockstep.driver.v1.NextSaveRequest
-	(*Save)(nil),                        // 32: lockstep.driver.v1.Save
-	(*PairChanges)(nil),                 // 33: lockstep.driver.v1.PairChanges
-	(*Capabilities)(nil),                // 34: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 35: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 36: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 37: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 38: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 39: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 40: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 41: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 42: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 43: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 44: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 45: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 46: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 47: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 48: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 49: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 50: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 51: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 52: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 53: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 54: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 55: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 56: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 57: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 58: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 59: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 60: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 61: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 62: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 63: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 64: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 65: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 66: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 67: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 68: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 69: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 70: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 71: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 72: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 73: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 74: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 75: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 76: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 77: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 78: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 79: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 80: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 81: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 82: lockstep.driver.v1.StatsResponse
-	(*ReplicaStats)(nil),                // 83: lockstep.driver.v1.ReplicaStats
-	(*SetupFault)(nil),                  // 84: lockstep.driver.v1.SetupFault
-	(*Pool)(nil),                        // 85: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 86: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 87: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 88: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 89: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 90: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 91: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 92: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 93: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 94: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 95: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 96: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 97: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 98: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 99: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 100: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 101: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 102: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 103: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 104: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 105: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 106: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 107: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 108: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 109: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 110: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 111: lockstep.driver.v1.Pool.FiguresEntry
+	(*VerifyRequest)(nil),               // 24: lockstep.driver.v1.VerifyRequest
+	(*VerifyResponse)(nil),              // 25: lockstep.driver.v1.VerifyResponse
+	(*Owner)(nil),                       // 26: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 27: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 28: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 29: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 30: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 31: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 32: lockstep.driver.v1.RescueRequest
+	(*NextSaveRequest)(nil),             // 33: lockstep.driver.v1.NextSaveRequest
+	(*Save)(nil),                        // 34: lockstep.driver.v1.Save
+	(*PairChanges)(nil),                 // 35: lockstep.driver.v1.PairChanges
+	(*Capabilities)(nil),                // 36: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 37: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 38: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 39: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 40: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 41: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 42: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 43: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 44: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 45: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 46: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 47: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 48: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 49: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 50: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 51: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 52: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 53: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 54: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 55: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 56: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 57: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 58: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 59: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 60: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 61: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 62: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 63: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 64: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 65: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 66: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 67: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 68: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 69: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 70: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 71: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 72: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 73: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 74: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 75: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 76: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 77: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 78: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 79: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 80: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 81: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 82: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 83: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 84: lockstep.driver.v1.StatsResponse
+	(*ReplicaStats)(nil),                // 85: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 86: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 87: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 88: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 89: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 90: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 91: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 92: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 93: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 94: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 95: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 96: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 97: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 98: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 99: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 100: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 101: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 102: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 103: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 104: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 105: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 106: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 107: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 108: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 109: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 110: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 111: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 112: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 113: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	36,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	38,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	38,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	36,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	40,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	40,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	38,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	39,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	39,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	37,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	41,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	41,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	39,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
 	7,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	36,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	43,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	44,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	36,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	43,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	45,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	38,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	45,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
 	13,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	36,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	43,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	100, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	36,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	43,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	45,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	102, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	38,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	45,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
 	19,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	39,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	43,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	37,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	45,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	38,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	39,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
 	22,  // 35: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	37,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 37: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 38: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
-	24,  // 39: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
-	36,  // 40: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	37,  // 41: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	29,  // 42: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	36,  // 43: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 44: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	37,  // 45: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
-	43,  // 46: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	35,  // 47: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
-	42,  // 48: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	33,  // 49: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
-	33,  // 50: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	101, // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
-	35,  // 52: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 53: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	102, // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	103, // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	38,  // 56: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	104, // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	40,  // 58: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	105, // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	106, // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	41,  // 61: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	4,   // 62: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	39,  // 63: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	40,  // 64: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	36,  // 65: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	107, // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	37,  // 67: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	34,  // 68: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	47,  // 69: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	108, // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	37,  // 71: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	37,  // 72: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 73: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 74: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 75: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	37,  // 76: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 77: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	36,  // 78: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 79: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	39,  // 80: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	43,  // 81: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 82: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 83: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 84: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	43,  // 85: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 86: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	44,  // 87: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	36,  // 88: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 89: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	37,  // 90: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 91: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	36,  // 92: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 93: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	37,  // 94: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	66,  // 95: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	36,  // 96: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 97: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	38,  // 98: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	43,  // 99: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	36,  // 100: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 101: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	37,  // 102: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 103: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	36,  // 104: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 105: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	39,  // 106: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	37,  // 107: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	37,  // 108: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	74,  // 109: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	35,  // 110: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	35,  // 111: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	75,  // 112: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	36,  // 113: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 114: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 115: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	43,  // 116: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	79,  // 117: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	37,  // 118: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	80,  // 119: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	81,  // 120: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	79,  // 121: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	42,  // 122: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	24,  // 123: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
-	37,  // 124: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	87,  // 125: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	109, // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	87,  // 127: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	26,  // 128: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	85,  // 129: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	83,  // 130: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
-	84,  // 131: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
-	1,   // 132: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
-	110, // 133: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	111, // 134: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	36,  // 135: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 136: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	89,  // 137: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	39,  // 138: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	4,   // 139: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	37,  // 140: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	91,  // 141: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	2,   // 142: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	42,  // 143: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	36,  // 144: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	79,  // 145: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	36,  // 146: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 147: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	89,  // 148: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	36,  // 149: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	39,  // 150: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	43,  // 151: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 152: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 153: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	37,  // 154: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	97,  // 155: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	37,  // 156: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	44,  // 157: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	86,  // 158: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	86,  // 159: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	45,  // 160: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	48,  // 161: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	49,  // 162: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	50,  // 163: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	72,  // 164: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	51,  // 165: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	53,  // 166: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	55,  // 167: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	55,  // 168: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	55,  // 169: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	56,  // 170: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	56,  // 171: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	59,  // 172: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	60,  // 173: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	60,  // 174: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	88,  // 175: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	92,  // 176: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	93,  // 177: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	58,  // 178: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	62,  // 179: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	56,  // 180: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	64,  // 181: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	67,  // 182: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	68,  // 183: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	68,  // 184: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	70,  // 185: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	70,  // 186: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	77,  // 187: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	76,  // 188: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	3,   // 189: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	93,  // 190: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	5,   // 191: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	8,   // 192: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 193: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 194: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	60,  // 195: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	9,   // 196: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	60,  // 197: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	11,  // 198: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	14,  // 199: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	14,  // 200: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	56,  // 201: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	16,  // 202: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 203: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	20,  // 204: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 205: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 206: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	56,  // 207: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	27,  // 208: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	30,  // 209: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	25,  // 210: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	31,  // 211: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	94,  // 212: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	96,  // 213: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	96,  // 214: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	96,  // 215: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	96,  // 216: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	96,  // 217: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	96,  // 218: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	94,  // 219: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	94,  // 220: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	46,  // 221: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	54,  // 222: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	54,  // 223: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	54,  // 224: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	73,  // 225: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	52,  // 226: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	54,  // 227: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	82,  // 228: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	54,  // 229: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	54,  // 230: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	57,  // 231: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	54,  // 232: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	57,  // 233: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	61,  // 234: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	54,  // 235: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	90,  // 236: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	54,  // 237: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	54,  // 238: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	57,  // 239: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	63,  // 240: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	54,  // 241: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	65,  // 242: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	57,  // 243: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	69,  // 244: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	54,  // 245: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	54,  // 246: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	71,  // 247: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	78,  // 248: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	54,  // 249: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	54,  // 250: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	54,  // 251: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 252: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	57,  // 253: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	54,  // 254: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	57,  // 255: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	57,  // 256: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 257: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	54,  // 258: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 259: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 260: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	54,  // 261: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	54,  // 262: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 263: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 264: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 265: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 266: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	54,  // 267: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	54,  // 268: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	28,  // 269: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	57,  // 270: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	54,  // 271: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	32,  // 272: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	95,  // 273: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	98,  // 274: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	98,  // 275: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	99,  // 276: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	54,  // 277: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	54,  // 278: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	54,  // 279: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	54,  // 280: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	57,  // 281: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	221, // [221:282] is the sub-list for method output_type
-	160, // [160:221] is the sub-list for method input_type
-	160, // [160:160] is the sub-list for extension type_name
-	160, // [160:160] is the sub-list for extension extendee
-	0,   // [0:160] is the sub-list for field type_name
+	39,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 37: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 38: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	45,  // 39: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 40: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 41: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 42: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	26,  // 43: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	38,  // 44: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 45: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	31,  // 46: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	38,  // 47: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 48: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	39,  // 49: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
+	45,  // 50: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	37,  // 51: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
+	44,  // 52: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	35,  // 53: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
+	35,  // 54: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
+	103, // 55: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	37,  // 56: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 57: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	104, // 58: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	105, // 59: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	40,  // 60: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	106, // 61: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	42,  // 62: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	107, // 63: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	108, // 64: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	43,  // 65: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	4,   // 66: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	41,  // 67: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	42,  // 68: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	38,  // 69: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	109, // 70: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	39,  // 71: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	36,  // 72: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	49,  // 73: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	110, // 74: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	39,  // 75: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	39,  // 76: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 77: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 78: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 79: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	39,  // 80: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 81: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	38,  // 82: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 83: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	41,  // 84: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	45,  // 85: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	38,  // 86: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 87: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	38,  // 88: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	45,  // 89: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 90: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 91: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	38,  // 92: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 93: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	39,  // 94: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 95: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	38,  // 96: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 97: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	39,  // 98: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	68,  // 99: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	38,  // 100: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 101: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	40,  // 102: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	45,  // 103: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	38,  // 104: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 105: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	39,  // 106: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 107: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	38,  // 108: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 109: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	41,  // 110: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	39,  // 111: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	39,  // 112: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	76,  // 113: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	37,  // 114: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	37,  // 115: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	77,  // 116: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	38,  // 117: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 118: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 119: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	45,  // 120: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	81,  // 121: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	39,  // 122: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	82,  // 123: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	83,  // 124: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	81,  // 125: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	44,  // 126: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	26,  // 127: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	39,  // 128: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	89,  // 129: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	111, // 130: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	89,  // 131: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	28,  // 132: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	87,  // 133: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	85,  // 134: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	86,  // 135: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	1,   // 136: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	112, // 137: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	113, // 138: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	38,  // 139: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 140: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	91,  // 141: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	41,  // 142: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 143: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	39,  // 144: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	93,  // 145: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 146: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	44,  // 147: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	38,  // 148: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	81,  // 149: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	38,  // 150: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 151: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	91,  // 152: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	38,  // 153: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	41,  // 154: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	45,  // 155: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 156: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 157: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 158: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	99,  // 159: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	39,  // 160: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 161: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	88,  // 162: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	88,  // 163: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	47,  // 164: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	50,  // 165: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	51,  // 166: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	52,  // 167: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	74,  // 168: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	53,  // 169: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	55,  // 170: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	57,  // 171: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	57,  // 172: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	57,  // 173: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	58,  // 174: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	58,  // 175: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	61,  // 176: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	62,  // 177: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	62,  // 178: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	90,  // 179: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	94,  // 180: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	95,  // 181: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	60,  // 182: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	64,  // 183: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	58,  // 184: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	66,  // 185: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	69,  // 186: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	70,  // 187: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	70,  // 188: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	72,  // 189: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	72,  // 190: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	79,  // 191: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	78,  // 192: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 193: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	95,  // 194: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 195: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 196: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 197: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 198: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	62,  // 199: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 200: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	62,  // 201: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 202: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 203: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 204: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	58,  // 205: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 206: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 207: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 208: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 209: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 210: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	24,  // 211: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	58,  // 212: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	29,  // 213: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	32,  // 214: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	27,  // 215: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	33,  // 216: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	96,  // 217: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	98,  // 218: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	98,  // 219: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	98,  // 220: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	98,  // 221: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	98,  // 222: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	98,  // 223: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	96,  // 224: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	96,  // 225: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	48,  // 226: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	56,  // 227: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	56,  // 228: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	56,  // 229: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	75,  // 230: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	54,  // 231: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	56,  // 232: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	84,  // 233: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	56,  // 234: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	56,  // 235: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	59,  // 236: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 237: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	59,  // 238: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	63,  // 239: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	56,  // 240: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	92,  // 241: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	56,  // 242: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	56,  // 243: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	59,  // 244: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	65,  // 245: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	56,  // 246: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	67,  // 247: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	59,  // 248: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	71,  // 249: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	56,  // 250: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	56,  // 251: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	73,  // 252: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	80,  // 253: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	56,  // 254: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	56,  // 255: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	56,  // 256: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 257: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	59,  // 258: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 259: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	59,  // 260: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	59,  // 261: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 262: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	56,  // 263: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 264: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 265: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	56,  // 266: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	56,  // 267: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 268: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 269: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 270: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 271: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	56,  // 272: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 273: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	56,  // 274: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	30,  // 275: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	59,  // 276: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 277: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	34,  // 278: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	97,  // 279: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	100, // 280: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	100, // 281: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	101, // 282: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	56,  // 283: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 284: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 285: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 286: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	59,  // 287: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	226, // [226:288] is the sub-list for method output_type
+	164, // [164:226] is the sub-list for method input_type
+	164, // [164:164] is the sub-list for extension type_name
+	164, // [164:164] is the sub-list for extension extendee
+	0,   // [0:164] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -9072,19 +9344,19 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[29].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[39].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[31].OneofWrappers = []any{}
 	file_driver_proto_msgTypes[41].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[77].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[43].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[79].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   109,
+			NumMessages:   111,
 			NumExtensions: 0,
-			NumServices:   13,
+			NumServices:   14,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

@@ -2825,6 +2825,130 @@ var Drills_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Verification_VerifyReplica_FullMethodName = "/lockstep.driver.v1.Verification/VerifyReplica"
+)
+
+// VerificationClient is the client API for Verification service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Verification is served beside Driver, too.
+type VerificationClient interface {
+	// VerifyReplica compares a part of a volume with its replica, while servers write to the volume.
+	// It compares at a point in time that both sites have, so a replica that is only behind does not
+	// differ. It never changes the volume, and must end soon after Cancel.
+	//
+	// A pass over a volume is a series of calls. Any member may continue a pass, also days later, and
+	// a pass over the changes may run between two calls of a full pass.
+	//
+	// A failure means that the driver cannot compare now. The agent repeats the call later. It counts
+	// a failure neither as a difference nor as a verification.
+	VerifyReplica(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (*VerifyResponse, error)
+}
+
+type verificationClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewVerificationClient(cc grpc.ClientConnInterface) VerificationClient {
+	return &verificationClient{cc}
+}
+
+func (c *verificationClient) VerifyReplica(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (*VerifyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VerifyResponse)
+	err := c.cc.Invoke(ctx, Verification_VerifyReplica_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// VerificationServer is the server API for Verification service.
+// All implementations must embed UnimplementedVerificationServer
+// for forward compatibility.
+//
+// Verification is served beside Driver, too.
+type VerificationServer interface {
+	// VerifyReplica compares a part of a volume with its replica, while servers write to the volume.
+	// It compares at a point in time that both sites have, so a replica that is only behind does not
+	// differ. It never changes the volume, and must end soon after Cancel.
+	//
+	// A pass over a volume is a series of calls. Any member may continue a pass, also days later, and
+	// a pass over the changes may run between two calls of a full pass.
+	//
+	// A failure means that the driver cannot compare now. The agent repeats the call later. It counts
+	// a failure neither as a difference nor as a verification.
+	VerifyReplica(context.Context, *VerifyRequest) (*VerifyResponse, error)
+	mustEmbedUnimplementedVerificationServer()
+}
+
+// UnimplementedVerificationServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedVerificationServer struct{}
+
+func (UnimplementedVerificationServer) VerifyReplica(context.Context, *VerifyRequest) (*VerifyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method VerifyReplica not implemented")
+}
+func (UnimplementedVerificationServer) mustEmbedUnimplementedVerificationServer() {}
+func (UnimplementedVerificationServer) testEmbeddedByValue()                      {}
+
+// UnsafeVerificationServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to VerificationServer will
+// result in compilation errors.
+type UnsafeVerificationServer interface {
+	mustEmbedUnimplementedVerificationServer()
+}
+
+func RegisterVerificationServer(s grpc.ServiceRegistrar, srv VerificationServer) {
+	// If the following call panics, it indicates UnimplementedVerificationServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Verification_ServiceDesc, srv)
+}
+
+func _Verification_VerifyReplica_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VerifyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VerificationServer).VerifyReplica(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Verification_VerifyReplica_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VerificationServer).VerifyReplica(ctx, req.(*VerifyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Verification_ServiceDesc is the grpc.ServiceDesc for Verification service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Verification_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Verification",
+	HandlerType: (*VerificationServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "VerifyReplica",
+			Handler:    _Verification_VerifyReplica_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
 	Copies_SettleVolume_FullMethodName = "/lockstep.driver.v1.Copies/SettleVolume"
 	Copies_LostWrites_FullMethodName   = "/lockstep.driver.v1.Copies/LostWrites"
 	Copies_RescueVolume_FullMethodName = "/lockstep.driver.v1.Copies/RescueVolume"
