@@ -13,6 +13,7 @@ import rbd
 import rbdparallel
 import rbdrollback
 import rbdroster
+import rbdsnapshot
 from imagecalls import GIB
 from lockstep_driver import Failed, allowed, copy_name, fits, pause, pb, report_progress
 from rbdcls import FEATURE_NON_PRIMARY
@@ -132,7 +133,7 @@ def _mark(source: Any, name: str, snapshot: str, ours: set[str]) -> tuple[str, i
             if silent_owners(source, image) - ours:
                 return f"it {SILENT}", 0
             marked = time.monotonic_ns()
-            image.create_snap(snapshot)
+            rbdsnapshot.take(source, name, snapshot)
             image.metadata_set(KEY, snapshot)
             send(image)
             return "", marked

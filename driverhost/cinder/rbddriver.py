@@ -27,6 +27,7 @@ import rbdreplication
 import rbdroster
 import rbdsettle
 import rbdsetup
+import rbdsnapshot
 import rbdusage
 import rbdwait
 import siterecord
@@ -74,6 +75,7 @@ class RBD(CinderDriver):
         self.driver._demote_volumes = lambda volumes: [False] * len(volumes)  # force has closed the old site, if it answers
         self.driver._get_mon_addrs = self.monitors  # RBDDriver starts a program for each connection
         self.driver._resize = self._grow
+        self.driver.create_snapshot = self._create_snapshot
         self.driver._get_usage_info = rbdusage.Usage(self.pool).provisioned_gib
         self.replication = rbdreplication.Replication(self.active, self.others(), 0, self._connect_briefly)
 
@@ -83,6 +85,13 @@ class RBD(CinderDriver):
         with self.pool() as pool, rbd.Image(pool.io, volume.name) as image:
             if image.size() < size:
                 image.resize(size)
+
+    def _create_snapshot(self, snapshot: Any) -> None:
+        """Take and protect a snapshot as RBDDriver does, but so that the replica's has the same bytes."""
+        with self.pool() as pool:
+            rbdsnapshot.take(pool, snapshot.volume_name, snapshot.name)
+            with rbd.Image(pool.io, snapshot.volume_name) as image:
+                image.protect_snap(snapshot.name)
 
     def check(self):
         """Do not look at the active site, because it may be lost. failover_completed does that."""
@@ -448,6 +457,7 @@ class RBD(CinderDriver):
     def demote(self, request):
         names, failover = list(self.names_to_switch(request)), request.id
         with Pool(self.options, request.target) as target, Pool(self.options, getattr(request, "from")) as active:
+            rbdsettle.require_journals(active, names)
             active.each(names, lambda image: mark(active.io, image, failover))
             behind = target.each(names, lambda image: arrived(image, failover))
             if behind:

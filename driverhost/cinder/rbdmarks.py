@@ -8,6 +8,7 @@ from typing import Any
 import rados
 import rbd
 
+import rbdsnapshot
 from lockstep_driver import Failed, pb, token
 from rbdnames import image_of
 from rbdpool import prove
@@ -64,8 +65,7 @@ def freeze(pool: Any, job: Any) -> History:
         raise Failed(f"the site has only a replica of {history.name}, which may lack data")
     if not (job.freeze or job.track) or job.HasField("snapshot") or job.write or job.resume or history.taken_for(job.job):
         return history
-    with rbd.Image(pool.io, history.name) as image:
-        image.create_snap(f"{_prefix(job.job)}{int(time.time())}.{''.join(history.now)}")
+    rbdsnapshot.take(pool, history.name, f"{_prefix(job.job)}{int(time.time())}.{''.join(history.now)}")
     return History(pool, job)
 
 

@@ -73,6 +73,17 @@ def _catch_up(source: Any, replica: Any, name: str) -> None:
     allowed()
 
 
+def require_journals(active: Any, names: list[str]) -> None:
+    """Refuse a planned failover of an image with snapshot mirroring. Discards damage its replica, and only the driver in Go repairs that."""
+    ids = {id for id, _ in rbd.RBD().mirror_image_info_list(active.io, rbd.RBD_MIRROR_IMAGE_MODE_SNAPSHOT)}
+    if not ids:
+        return
+    unsafe = sorted({image["name"] for image in rbd.RBD().list2(active.io) if image["id"] in ids} & set(names))
+    if unsafe:
+        raise Failed(f"{unsafe[0]} uses snapshot mirroring, whose replicas this driver cannot check: "
+                     "use lockstep-driver-rbd, or return the image to journal mirroring", pb.CODE_NOT_BEGUN)
+
+
 def require_equal(active: Any, target: Any, request: Any) -> None:
     """Refuse a planned failover to an image that was forced open by hand, or that is damaged."""
     if active.identity == target.identity:

@@ -38,7 +38,7 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 			return d.copy(ctx, p, req.Snapshot.Volume, d.snapshotOf(*req.Snapshot), req.Volume)
 		}
 		source, snap := d.imageOf(*req.Source), copyPrefix+req.Volume.ID
-		err := p.with(source, func(i *rbd.Image) error { return snapshot(ctx, i, snap) })
+		err := p.takeSnapshot(ctx, snapshotRequest{image: source, name: snap})
 		if err != nil && code(err) != codeNotFound { // the copy may be complete, and the source deleted
 			return err
 		}

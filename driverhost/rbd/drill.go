@@ -125,7 +125,8 @@ func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 
 // mark takes the snapshot of a volume, and sends it on its way.
 func (o *drilling) mark(ctx context.Context, m *marked) error {
-	return o.from.with(o.imageOf(m.volume), func(i *rbd.Image) error {
+	name := o.imageOf(m.volume)
+	err := o.from.view(name, func(i *rbd.Image) error {
 		mode, err := modeOf(i)
 		if err != nil || mode == "" {
 			return cmp.Or(err, errNotMirrored)
@@ -138,14 +139,13 @@ func (o *drilling) mark(ctx context.Context, m *marked) error {
 		if mode == Snapshot {
 			m.unsent = sinceMirrorSnapshot(i)
 		}
-		if err = snapshot(ctx, i, o.snapshot); err == nil {
-			err = i.SetMetadata(drillKey, o.snapshot)
-		}
-		if err == nil && mode == Snapshot {
-			err = o.from.createMirrorSnapshot(ctx, i)
-		}
-		return err
+		return nil
 	})
+	if err != nil {
+		return err
+	}
+	setKey := func(i *rbd.Image) error { return i.SetMetadata(drillKey, o.snapshot) }
+	return o.from.takeSnapshot(ctx, snapshotRequest{image: name, name: o.snapshot, finish: setKey})
 }
 
 // sinceMirrorSnapshot returns the age of an image's newest mirror snapshot.

@@ -97,7 +97,7 @@ func (p *pool) freeze(ctx context.Context, name string, req driverhost.BlocksJob
 	if err := driverhost.Allowed(ctx); err != nil {
 		return h, err
 	}
-	if err := p.with(name, func(i *rbd.Image) error { return snapshot(ctx, i, h.newName(req.Job)) }); err != nil {
+	if err := p.takeSnapshot(ctx, snapshotRequest{image: name, name: h.newName(req.Job)}); err != nil {
 		return h, err
 	}
 	return p.historyOf(name, req.Token)

@@ -4,12 +4,17 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
 
+	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
@@ -20,17 +25,78 @@ const (
 	// is taking one. Each step of a mirror snapshot waits for one commit of the monitors.
 	snapshotQuiet = 4 * time.Second
 	snapshotPoll  = time.Second
+
+	// guardWithin is how long a call waits for its turn while other calls take snapshots of the image.
+	guardWithin = 2 * time.Minute
+)
+
+const (
+	// mirrorLimitKey overrides, for all clients of an image, how many mirror snapshots it keeps.
+	mirrorLimitKey     = "conf_rbd_mirroring_max_mirroring_snapshots"
+	defaultMirrorLimit = 5
+	// maxMirrorLimit bounds the snapshots of a long outage. The kernel maps no image with over 510.
+	maxMirrorLimit = 100
 )
 
 // createMirrorSnapshot replicates the changes of an image now, without waiting for the schedule.
+func (p *pool) createMirrorSnapshot(ctx context.Context, image *rbd.Image) error {
+	err := p.withSnapshotGuard(ctx, image, func(guard *native.SnapshotGuard) error { return guard.CreateMirrorSnapshot(image) })
+	if err != nil {
+		return fmt.Errorf("take a mirror snapshot of %s: %w", image.GetName(), err)
+	}
+	return nil
+}
+
+// withSnapshotGuard calls do while no other client and no other call takes a snapshot of the image.
 //
 // Two mirror snapshots of one image must not overlap. The librbd that takes the first one unlinks the
 // second from its peer, and then crashes in an endless recursion. That kills this driver or ceph-mgr,
 // which runs the schedule. So the driver refuses new snapshots, and waits for a running one to end.
-func (p *pool) createMirrorSnapshot(ctx context.Context, image *rbd.Image) error {
-	err := native.CreateMirrorSnapshotAlone(p.io, image, func() error { return p.awaitOtherSnapshots(ctx, image) })
+func (p *pool) withSnapshotGuard(ctx context.Context, image *rbd.Image, do func(*native.SnapshotGuard) error) error {
+	began := time.Now()
+	guard, err := native.GuardSnapshots(p.io, image)
+	for errors.Is(err, native.ErrGuarded) && time.Since(began) < guardWithin {
+		// The pause is random, because simultaneous calls refuse each other.
+		if err := sleep.For(ctx, rand.N(snapshotPoll)); err != nil {
+			return err
+		}
+		guard, err = native.GuardSnapshots(p.io, image)
+	}
 	if err != nil {
-		return fmt.Errorf("take a mirror snapshot of %s: %w", image.GetName(), err)
+		return err
+	}
+	defer guard.Stop()
+
+	if err := p.awaitOtherSnapshots(ctx, image); err != nil {
+		return err
+	}
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	return do(guard)
+}
+
+// keepNextMirrorSnapshots makes Ceph keep the next two mirror snapshots until they are copied.
+//
+// While the mirror daemon lags, an image keeps its oldest mirror snapshots, and each new one replaces
+// the one at the limit. That merges two copies. So the limit must be above both snapshots. The
+// override ends with the first call that does not need it.
+func keepNextMirrorSnapshots(image *rbd.Image) error {
+	snapshots, err := image.GetSnapshotNames()
+	if err != nil {
+		return err
+	}
+	needed := 3 // the two snapshots, and the one that the schedule replaces
+	for _, s := range snapshots {
+		if strings.HasPrefix(s.Name, ".mirror.primary.") {
+			needed++
+		}
+	}
+	if needed > defaultMirrorLimit {
+		return image.SetMetadata(mirrorLimitKey, strconv.Itoa(min(needed, maxMirrorLimit)))
+	}
+	if err := image.RemoveMetadata(mirrorLimitKey); code(err) != codeNotFound {
+		return err
 	}
 	return nil
 }
@@ -48,6 +114,7 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 
 	began := time.Now()
 	changed := began
+	added := began
 	var previous []rbd.SnapInfo
 	for time.Since(began) < operationTimeout {
 		watchers, err := image.ListWatchers()
@@ -57,6 +124,9 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 		snapshots, err := image.GetSnapshotNames()
 		if err != nil {
 			return err
+		}
+		if slices.ContainsFunc(snapshots, func(s rbd.SnapInfo) bool { return !slices.Contains(previous, s) }) {
+			added = time.Now()
 		}
 		if !slices.Equal(snapshots, previous) {
 			previous = snapshots
@@ -68,6 +138,9 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 		if err := sleep.For(ctx, snapshotPoll); err != nil {
 			return err
 		}
+	}
+	if time.Since(added) > operationTimeout/2 {
+		return nil // the mirror daemon is working off a backlog, and removes what it has copied
 	}
 	return fmt.Errorf("another client has kept changing the snapshots for %v", operationTimeout)
 }

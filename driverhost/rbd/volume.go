@@ -253,25 +253,9 @@ func grow(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {
 	name := d.snapshotOf(req.Snapshot)
 	return driverhost.SnapshotUpdate{ProviderID: &name}, d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
-		return p.with(d.imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
-			if err := snapshot(ctx, i, name); err != nil {
-				return err
-			}
-			return p.protect(i, name)
-		})
+		protect := func(i *rbd.Image) error { return p.protect(i, name) }
+		return p.takeSnapshot(ctx, snapshotRequest{image: d.imageOf(req.Snapshot.Volume), name: name, finish: protect})
 	})
-}
-
-// snapshot takes a snapshot, unless the image has it.
-func snapshot(ctx context.Context, image *rbd.Image, name string) error {
-	err := retry(ctx, 2*operationTimeout, func() (bool, error) {
-		_, err := image.CreateSnapshot(name)
-		return code(err) == codeBusy, err // another call is in createMirrorSnapshot
-	})
-	if err != nil && code(err) != codeExists {
-		return fmt.Errorf("snapshot %s of %s: %w", name, image.GetName(), err)
-	}
-	return nil
 }
 
 // DeleteSnapshot implements [driverhost.Driver].
