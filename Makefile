@@ -675,6 +675,10 @@ bench-ceph-idle: ceph-programs ## Fail unless 1 and 3 idle members with 300 imag
 bench-ceph-scale: ceph-programs ## Fail if a forced failover costs over 1.5 times as much per image at 1,000 images as at 100
 	$(TESTBUSY) -test.run='^$$' -test.bench=SiteLossScaling -test.benchtime=1x $(BUSY)
 
+.PHONY: bench-ceph-rollback
+bench-ceph-rollback: ceph-programs ## Fail if the rollback of a thin 1 TiB volume takes over twice as long as that of 1 GiB with the same changes
+	$(TESTCEPH) -test.run='^$$' -test.bench=ThinRollback -test.benchtime=1x
+
 .PHONY: ceph-bench
 ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
 	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/librbd Failover/floor SnapshotMode; do \

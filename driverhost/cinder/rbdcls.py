@@ -13,6 +13,7 @@ FEATURE_NON_PRIMARY = 1 << 10  # makes librbd open a replica with snapshot mirro
 
 _STATE_NON_PRIMARY = 2  # the lowest state of a mirror snapshot at a replica
 _MAX_ANSWER = 1 << 20  # bytes
+_DRIVERS_ORPHAN = ".mirror.non_primary.lockstep."
 
 Call = tuple[str, bytes]  # a method of the class "rbd", and its input
 
@@ -126,6 +127,10 @@ class Snapshot:
         """Report whether the snapshot detaches a replica from its source, as the first step of a forced promotion."""
         return self.non_primary and self.source_id == HEAD
 
+    def is_drivers_orphan(self) -> bool:
+        """Report whether add_orphan has added the snapshot."""
+        return self.is_orphan() and self.name.startswith(_DRIVERS_ORPHAN)
+
 
 def header(image_id: str) -> str:
     return f"rbd_header.{image_id}"
@@ -161,7 +166,7 @@ def _snapshot(fields: Decoder) -> Snapshot:
 def add_orphan(id: int) -> Call:
     # It is complete, and has no peers, source pool, source snapshot, copied objects or destinations.
     namespace = struct.pack("<IB?IIQQI", NAMESPACE_MIRROR, _STATE_NON_PRIMARY, True, 0, 0, HEAD, 0, 0)
-    name = f".mirror.non_primary.lockstep.{id}"
+    name = f"{_DRIVERS_ORPHAN}{id}"
     return "snapshot_add", _string(name.encode()) + struct.pack("<Q", id) + _structure(namespace)
 
 

@@ -5,21 +5,26 @@ So the newest complete state is in the incomplete snapshot. Ceph's own forced pr
 complete snapshot instead, and loses a whole copy. Either driver can finish a rollback of the other.
 """
 import dataclasses
+import itertools
+from collections.abc import Callable
 from typing import Any
 
+import rados
 import rbd
 
 import rbdcls
+import rbdobjectmap
 import rbdparallel
 from imagecalls import GIB
 from lockstep_driver import allowed, report_progress
 from rbdcls import HEAD, Snapshot
+from rbdobjectmap import ObjectMap
 
 # Extended attributes of an image's header. Unlike image metadata, they are not replicated.
 UNFINISHED = "lockstep.rollback"  # the snapshot to which an unfinished rollback leads
 OLDER = "lockstep.rolled_back"  # the last failover that had to use Plan.older
 
-BATCH = 1024  # objects that are queued at a time
+BATCH = 256  # objects that are rolled back between two updates of the object map
 
 
 class Incomplete(LookupError):
@@ -87,6 +92,43 @@ def _writes_only_to_head(copy: Snapshot, last_complete: Snapshot) -> bool:
     return copy.destinations.get(copy.source_id) == HEAD
 
 
+@dataclasses.dataclass
+class Changes:
+    """What the object maps say about a rollback. driverhost/rbd/internal/replica/changes.go gives the reasons."""
+    objects: set[int]  # those that may differ from the snapshot that the rollback leads to
+    target_has_data: bool
+
+
+def find_changes(plan: Plan, snapshots: list[Snapshot], load: Callable[[int], ObjectMap | None]) -> Changes | None:
+    """Return None if any object map cannot be trusted."""
+    newer = [snapshot for snapshot in snapshots if snapshot.id > plan.to and not snapshot.is_drivers_orphan()]
+    if any(snapshot.is_orphan() for snapshot in newer):  # Ceph's own promotion may have replaced the image's map
+        return None
+    carried_ids = []
+    if plan.older and plan.last_complete:
+        carried_ids = [id for id in plan.last_complete.destinations.values() if id != HEAD]
+
+    maps = []
+    for id in [plan.to, HEAD, *(snapshot.id for snapshot in newer), *carried_ids]:
+        loaded = load(id)
+        if loaded is None:
+            return None
+        maps.append(loaded)
+    target, head, *others = maps
+    later, carried = others[:len(newer)], others[len(newer):]
+    if any(one.count < target.count for one in later):  # the daemon does not mark what it removes after a snapshot's end
+        return None
+
+    objects = target.existing() ^ head.existing()
+    for one in head, *others:
+        objects |= one.marked()
+    return Changes(objects, target_has_data=any(one.states for one in (target, *carried)))
+
+
+def _read_changes(io: Any, image: Any, plan: Plan) -> Changes | None:
+    return find_changes(plan, rbdcls.snapshots(io, image.id()), lambda id: rbdobjectmap.load(io, image, id))
+
+
 def roll_back(pool: Any, replica: Any, failover: str) -> None:
     """Undo an interrupted copy. After a crash at any step, the next call makes the same plan, and repeats the steps."""
     plan = read_plan(pool.io, replica)
@@ -107,7 +149,7 @@ def roll_back(pool: Any, replica: Any, failover: str) -> None:
             image.lock_acquire(rbd.RBD_LOCK_MODE_EXCLUSIVE)  # keeps a restarted mirror daemon out
             last_calls = []
             if plan.interrupted:
-                _restore_objects(pool.io, data, image, plan.to)
+                _restore_objects(pool.io, data, image, plan)
                 last_calls.append(rbdcls.end_copy(plan.interrupted.id))
 
             # The agent reports a missing snapshot as not replicated. A partial one would look available.
@@ -123,14 +165,18 @@ def _check(io: Any, replica: Any, plan: Plan) -> None:
     """Raise an error if a plan would not lead to a state of the volume."""
     if rbdcls.attribute(io, replica.id(), UNFINISHED) not in ("", str(plan.to)):
         raise Incomplete("its copy is incomplete: rbd-mirror has changed it during a rollback: recover the volume from the former primary")
-    if plan.older and _is_empty(io, replica.get_name(), plan.to):
+    if plan.older and _is_empty(io, replica, plan):
         raise Incomplete("its copy is incomplete: an interrupted copy of a snapshot has overwritten the only complete state")
 
 
-def _is_empty(io: Any, name: str, snapshot_id: int) -> bool:
+def _is_empty(io: Any, replica: Any, plan: Plan) -> bool:
+    changes = _read_changes(io, replica, plan)
+    if changes:
+        return not changes.target_has_data
+
     used: list[int] = []
-    with rbd.Image(io, name, read_only=True) as image:
-        image.set_snap_by_id(snapshot_id)
+    with rbd.Image(io, replica.get_name(), read_only=True) as image:
+        image.set_snap_by_id(plan.to)
         for span in range(0, image.size(), GIB):
             image.diff_iterate(span, min(GIB, image.size() - span), None, lambda at, *_: used.append(at))
             if used:
@@ -139,20 +185,37 @@ def _is_empty(io: Any, name: str, snapshot_id: int) -> bool:
     return True
 
 
-def _restore_objects(io: Any, data: Any, image: Any, snapshot_id: int) -> None:
-    """Roll back each object. librbd can roll an image back only to a user snapshot."""
+def _restore_objects(io: Any, data: Any, image: Any, plan: Plan) -> None:
+    """Roll back each object that may have changed. librbd can roll an image back only to a user snapshot."""
     ids = [snapshot.id for snapshot in rbdcls.snapshots(io, image.id())]
-    if snapshot_id not in ids:
+    if plan.to not in ids:
         raise LookupError("rbd-mirror has removed the snapshot with the last complete copy")
     data.set_self_managed_snap_write(ids)  # or the rollback would change the snapshots too
     prefix = image.block_name_prefix()
 
     def restore(number: int) -> None:
         allowed()
-        data.rollback_self_managed_snap(f"{prefix}.{number:016x}", snapshot_id)
+        data.rollback_self_managed_snap(f"{prefix}.{number:016x}", plan.to)
 
-    objects = range(image.stat()["num_objs"])
-    for first in objects[::BATCH]:
-        rbdparallel.each(objects[first:first + BATCH], restore)
-    if image.features() & rbd.RBD_FEATURE_OBJECT_MAP:
-        image.rebuild_object_map()
+    def state_of(number: int) -> int:
+        try:
+            data.stat(f"{prefix}.{number:016x}")
+        except rados.ObjectNotFound:
+            return rbdobjectmap.ABSENT
+        return rbdobjectmap.CHANGED
+
+    head = rbdobjectmap.load(io, image, HEAD)
+    if head is None:
+        rbdobjectmap.invalidate(io, image)
+    count = image.stat()["num_objs"]
+    changes = _read_changes(io, image, plan)
+    objects = iter(sorted(number for number in changes.objects if number < count) if changes else range(count))
+
+    # The map follows the objects, so a crash loses no mark of an object that still has to be rolled back.
+    while batch := list(itertools.islice(objects, BATCH)):
+        rbdparallel.each(batch, restore)
+        if head is None:
+            continue
+        unmarked = [number for number in batch if head.state(number) != rbdobjectmap.CHANGED]
+        states = zip(unmarked, rbdparallel.each(unmarked, state_of))
+        rbdobjectmap.update(io, image, {number: state for number, state in states if state != head.state(number)})

@@ -3,15 +3,14 @@
 package rbd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/ceph/go-ceph/rados"
 	"github.com/ceph/go-ceph/rbd"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
@@ -26,9 +25,6 @@ const (
 	// olderAttribute holds the id of the last failover that had to use [replica.Rollback].Older.
 	olderAttribute = "lockstep.rolled_back"
 )
-
-// rollbackBatch is how many objects are queued at a time.
-const rollbackBatch = 1024
 
 // attribute reads an extended attribute of an image's header. A missing one is empty.
 func (p *pool) attribute(image *rbd.Image, name string) (string, error) {
@@ -74,13 +70,13 @@ func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
 	if err != nil {
 		return err
 	}
-	if err := o.p.checkRollback(image, plan); err != nil {
+	if err := o.p.checkRollback(ctx, image, plan); err != nil {
 		return err
 	}
 	if !plan.Needed() {
 		return nil
 	}
-	r := rollback{p: o.p, plan: plan, failover: o.req.ID}
+	r := rollback{p: o.p, log: o.d.log, plan: plan, failover: o.req.ID}
 	if r.imageID, err = image.GetId(); err != nil {
 		return err
 	}
@@ -97,7 +93,7 @@ func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
 }
 
 // checkRollback returns an error if a plan would not lead to a state of the volume.
-func (p *pool) checkRollback(image *rbd.Image, plan replica.Rollback) error {
+func (p *pool) checkRollback(ctx context.Context, image *rbd.Image, plan replica.Rollback) error {
 	unfinished, err := p.attribute(image, rollbackAttribute)
 	if err != nil {
 		return err
@@ -109,15 +105,42 @@ func (p *pool) checkRollback(image *rbd.Image, plan replica.Rollback) error {
 	if !plan.Older {
 		return nil
 	}
-	return p.viewSnapshotID(image.GetName(), plan.To, func(older disk) error {
-		used := map[int64]bool{}
-		for span := int64(0); span < older.size; span += spanSize {
-			if err := older.noteUsed(span, used); err != nil || len(used) > 0 {
+	hasData, err := p.targetHasData(ctx, image, plan)
+	if err != nil || hasData {
+		return err
+	}
+	return fmt.Errorf("its %w: an interrupted copy of a snapshot has overwritten the only complete state", replica.ErrIncomplete)
+}
+
+// targetHasData reports whether the snapshot that a plan leads to is more than the empty image.
+func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica.Rollback) (bool, error) {
+	id, err := image.GetId()
+	if err != nil {
+		return false, err
+	}
+	snapshots, err := p.classes().Snapshots(id)
+	if err != nil {
+		return false, err
+	}
+	changes, err := replica.FindChanges(plan, snapshots, p.mapLoader(ctx, id))
+	if err != nil {
+		return false, err
+	}
+	if changes.Known() {
+		return changes.TargetHasData(), nil
+	}
+
+	used := map[int64]bool{}
+	err = p.viewSnapshotID(image.GetName(), plan.To, func(target disk) error {
+		for span := int64(0); span < target.size && len(used) == 0; span += spanSize {
+			if err := errors.Join(target.noteUsed(span, used), driverhost.Allowed(ctx)); err != nil {
 				return err
 			}
+			driverhost.ReportProgress(ctx)
 		}
-		return fmt.Errorf("its %w: an interrupted copy of a snapshot has overwritten the only complete state", replica.ErrIncomplete)
+		return nil
 	})
+	return len(used) > 0, err
 }
 
 // viewSnapshotID is [viewSnapshot] for mirror snapshots, which cannot be opened by name.
@@ -153,6 +176,7 @@ func (p *pool) openDataPool(imageID string) (*rados.IOContext, error) {
 // rollback carries out the plan for one replica.
 type rollback struct {
 	p        *pool
+	log      hclog.Logger
 	data     *rados.IOContext
 	imageID  string
 	failover string
@@ -186,9 +210,6 @@ func (r rollback) run(ctx context.Context, image *rbd.Image) error {
 		if err := r.restoreObjects(ctx, image); err != nil {
 			return err
 		}
-		if err := r.rebuildObjectMap(image); err != nil {
-			return fmt.Errorf("rebuild the object map: %w", err)
-		}
 		end = append(end, cls.EndCopy(r.plan.Interrupted))
 	}
 
@@ -203,48 +224,4 @@ func (r rollback) run(ctx context.Context, image *rbd.Image) error {
 		return err
 	}
 	return native.Write(r.p.io, cls.Header(r.imageID), map[string]string{rollbackAttribute: ""}, end...)
-}
-
-// restoreObjects rolls back each object. librbd can roll an image back only to a user snapshot.
-func (r rollback) restoreObjects(ctx context.Context, image *rbd.Image) error {
-	snapshots, err := r.p.classes().Snapshots(r.imageID)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(snapshots, func(s cls.Snapshot) bool { return s.ID == r.plan.To }) {
-		return errors.New("rbd-mirror has removed the snapshot")
-	}
-	if err := native.PreserveSnapshots(r.data, snapshots); err != nil {
-		return err
-	}
-	layout, err := image.Stat()
-	if err != nil {
-		return err
-	}
-	prefix, err := r.p.classes().ObjectPrefix(r.imageID) // the one in layout may be truncated
-	if err != nil {
-		return err
-	}
-
-	restore := step(ctx, func(object string) error {
-		return native.RollBack(r.data, object, r.plan.To)
-	})
-	for first := uint64(0); first < layout.Num_objs; first += rollbackBatch {
-		var objects []string
-		for n := first; n < min(first+rollbackBatch, layout.Num_objs); n++ {
-			objects = append(objects, fmt.Sprintf("%s.%016x", prefix, n))
-		}
-		if err := cmp.Or(each(objects, restore)...); err != nil {
-			return fmt.Errorf("roll back an object: %w", err)
-		}
-	}
-	return nil
-}
-
-func (r rollback) rebuildObjectMap(image *rbd.Image) error {
-	features, err := image.GetFeatures()
-	if err != nil || features&rbd.FeatureObjectMap == 0 {
-		return err
-	}
-	return native.RebuildObjectMap(r.p.io, image.GetName())
 }

@@ -157,23 +157,9 @@ func letterAt(i *ceph.Image, object int64) byte {
 	return letter[0]
 }
 
-// letters returns the different letters of a volume at site b. If the image is primary, it is read
-// under its lock, because only then does librbd believe the object map.
+// letters returns the different letters of a volume at site b.
 func (d *drilled) letters(v driverhost.Volume) string {
-	var found []byte
-	err := onAll(d.b, []driverhost.Volume{v}, func(i *ceph.Image) error {
-		info, err := i.GetMirrorImageInfo()
-		if err == nil && info.Primary {
-			err = i.LockAcquire(ceph.LockModeExclusive)
-		}
-		for object := range int64(letterObjects) {
-			found = append(found, letterAt(i, object))
-		}
-		return err
-	})
-	if err != nil {
-		return err.Error()
-	}
+	found := []byte(d.patternAtB(v))
 	slices.Sort(found)
 	return string(slices.Compact(found))
 }

@@ -118,3 +118,8 @@ func SetObjectStates(first, end uint64, state ObjectState) Call {
 	const anyCurrentState = 0
 	return Call{"rbd", "object_map_update", encoder{}.uint64(first).uint64(end).uint8(uint8(state)).uint8(anyCurrentState)}
 }
+
+// InvalidateObjectMap returns the call that flags the image's map as invalid in a [Header].
+func InvalidateObjectMap() Call {
+	return Call{"rbd", "set_flags", encoder{}.uint64(flagsInvalid).uint64(flagsInvalid).uint64(Head)}
+}

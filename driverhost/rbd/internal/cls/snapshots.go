@@ -3,6 +3,7 @@ package cls
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Head is the snapshot id that stands for the image itself.
@@ -39,6 +40,14 @@ type Snapshot struct {
 // Orphan reports whether the snapshot detaches a replica from its source. A forced promotion
 // begins with such a snapshot.
 func (s Snapshot) Orphan() bool { return s.NonPrimary && s.SourceID == Head }
+
+// driversOrphanPrefix begins the names of the snapshots that [AddOrphan] adds.
+const driversOrphanPrefix = ".mirror.non_primary.lockstep."
+
+// DriversOrphan reports whether [AddOrphan] has added the snapshot.
+func (s Snapshot) DriversOrphan() bool {
+	return s.Orphan() && strings.HasPrefix(s.Name, driversOrphanPrefix)
+}
 
 // Header returns the name of the object that describes an image.
 func Header(imageID string) string { return "rbd_header." + imageID }
@@ -116,7 +125,7 @@ func AddOrphan(id uint64) Call {
 		uint64(Head). // no source snapshot
 		uint64(0).    // no copied objects
 		uint32(0)     // no destinations
-	name := fmt.Sprintf(".mirror.non_primary.lockstep.%d", id)
+	name := fmt.Sprintf("%s%d", driversOrphanPrefix, id)
 	return Call{"rbd", "snapshot_add", encoder{}.string(name).uint64(id).structure(namespace)}
 }
 

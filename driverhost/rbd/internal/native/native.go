@@ -7,7 +7,6 @@ package native
 #cgo LDFLAGS: -lrados -lrbd
 #include <stdlib.h>
 #include <rados/librados.h>
-#include <rbd/librbd.h>
 
 // librados keeps the pointers to the output between two calls, which cgo forbids for Go's memory.
 static int read_exec(rados_ioctx_t io, const char *object, const char *class, const char *method,
@@ -16,19 +15,6 @@ static int read_exec(rados_ioctx_t io, const char *object, const char *class, co
 	rados_read_op_exec(op, class, method, input, input_size, output, output_size, NULL);
 	int result = rados_read_op_operate(op, io, object, 0);
 	rados_release_read_op(op);
-	return result;
-}
-
-static int ignore_progress(uint64_t done, uint64_t total, void *unused) { return 0; }
-
-static int rebuild_object_map(rados_ioctx_t io, const char *name) {
-	rbd_image_t image;
-	int result = rbd_open(io, name, &image, NULL);
-	if (result < 0) {
-		return result;
-	}
-	result = rbd_rebuild_object_map(image, ignore_progress, NULL);
-	rbd_close(image);
 	return result;
 }
 */
@@ -127,11 +113,4 @@ func RollBack(io *rados.IOContext, object string, snapshotID uint64) error {
 	var s cStrings
 	defer s.free()
 	return errorOf(C.rados_ioctx_selfmanaged_snap_rollback(handle(io), s.add(object), C.rados_snap_t(snapshotID)))
-}
-
-// RebuildObjectMap makes the object map of an image agree with its objects.
-func RebuildObjectMap(io *rados.IOContext, image string) error {
-	var s cStrings
-	defer s.free()
-	return errorOf(C.rebuild_object_map(handle(io), s.add(image)))
 }
