@@ -32,7 +32,7 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 		return err
 	}
 	if err = h.refuseDiverged(ctx); err == nil {
-		err = h.compareSuspects(ctx)
+		err = h.repairReplicas(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
@@ -268,7 +268,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 				return err
 			}
 		}
-		if err := d.demote(ctx, p, i); err != nil {
+		if err := d.demote(ctx, p, i, failover); err != nil {
 			return err
 		}
 		driverhost.ReportProgress(ctx)
@@ -285,7 +285,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 // With snapshot mirroring, a write that waits for the lock during Ceph's demotion succeeds after the
 // last mirror snapshot, and is never replicated. So demote first takes the lock, which makes the
 // clients flush their writes, and then blocklists them.
-func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image) error {
+func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image, failover string) error {
 	mode, err := modeOf(image)
 	if err != nil {
 		return err
@@ -297,6 +297,9 @@ func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image) error {
 		if err := d.blocklistClients(ctx, p, []string{image.GetName()}, atOldSite); err != nil {
 			return err
 		}
+	}
+	if err := d.noteLastChanges(p, image, mode, failover); err != nil {
+		return err
 	}
 	return image.MirrorDemote()
 }

@@ -187,13 +187,17 @@ func (o *drilling) test(ctx context.Context, m *marked) error {
 	if m.Location = pool + "/" + copied; err != nil {
 		return err
 	}
-	err = viewSnapshot(o.from.io, name, o.snapshot, func(source disk) error {
-		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, o.racerOf(name), &m.DrillCopy) })
+	var offsets []int64
+	err = viewSnapshot(o.from.io, name, o.snapshot, func(source disk) (err error) {
+		if offsets, err = source.sample(ctx); err != nil {
+			return fmt.Errorf("choose samples: %w", err)
+		}
+		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, offsets, o.racerOf(name), &m.DrillCopy) })
 	})
 	if err != nil || m.mode != Snapshot {
 		return err
 	}
-	return o.examinePromotion(ctx, name, &m.DrillCopy)
+	return o.examinePromotion(ctx, name, offsets, &m.DrillCopy)
 }
 
 // received returns an error unless a replica is complete, and has the snapshot with its data.

@@ -4,11 +4,11 @@ package rbd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/ceph/go-ceph/rbd"
 
@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	sectorSize = 512
 	sampleSize = 64 << 10 // bytes in one piece
 	samples    = 8        // pieces at random places, beside the first
 )
@@ -46,12 +47,12 @@ func (p *pool) hasPiece(name string, at int64, want []byte) (bool, error) {
 }
 
 // examine compares pieces of a copy with its source, and writes to it.
-func examine(ctx context.Context, image *rbd.Image, source disk, racing racer, found *driverhost.DrillCopy) error {
+func examine(ctx context.Context, image *rbd.Image, source disk, offsets []int64, racing racer, found *driverhost.DrillCopy) error {
 	has, err := diskOf(image)
 	if err != nil {
 		return err
 	}
-	differs, err := compare(ctx, has, source, racing, found)
+	differs, err := compare(ctx, has, source, offsets, racing, found)
 	if err != nil {
 		return fmt.Errorf("compare its copy: %w", err)
 	}
@@ -71,53 +72,30 @@ func examine(ctx context.Context, image *rbd.Image, source disk, racing racer, f
 
 // examinePromotion compares the bytes that a forced promotion would yield with the mirror snapshot
 // that they are a copy of. With snapshot mirroring, those are not the bytes of the drill's snapshot.
-func (o *drilling) examinePromotion(ctx context.Context, name string, found *driverhost.DrillCopy) error {
-	differs := int64(-1)
-	err := o.to.view(name, func(image *rbd.Image) error {
-		// The daemon may begin or end a copy meanwhile, and remove the snapshots that are being read.
-		return retry(ctx, o.req.Within, func() (again bool, err error) {
-			differs, err = o.comparePromotion(ctx, image, found)
-			return !replaced(err), err
-		})
-	})
+func (o *drilling) examinePromotion(ctx context.Context, name string, offsets []int64, found *driverhost.DrillCopy) error {
+	c, err := newComparison(o.from, o.to, name)
+	if err == nil {
+		c.full = true
+		_, err = c.compareVolume(ctx, 0, objectsAt(offsets))
+	}
 	if err != nil {
 		return fmt.Errorf("compare what a failover would promote: %w", err)
 	}
-	if differs >= 0 {
-		found.Equal = false
-		return damagedAt(differs)
-	}
-	return nil
+	found.Compared += c.compared
+	found.Equal = c.damage == nil
+	return c.damage
 }
 
-var errCopying = errors.New("rbd-mirror is changing the replica: repeat the drill")
-
-func (o *drilling) comparePromotion(ctx context.Context, image *rbd.Image, found *driverhost.DrillCopy) (differs int64, err error) {
-	name := image.GetName()
-	plan, err := o.to.planRollback(image)
-	if err != nil || plan.Older {
-		return 0, cmp.Or(err, errCopying)
+// objectsAt selects the objects that hold the given offsets.
+func objectsAt(offsets []int64) selection {
+	return func(pt point, first uint64) ([]uint64, uint64) {
+		objects := make([]uint64, len(offsets))
+		for i, offset := range offsets {
+			objects[i] = uint64(offset) / pt.source.ObjectSize
+		}
+		slices.Sort(objects)
+		return someObjects(slices.Compact(objects))(pt, first)
 	}
-
-	// Right bytes in the replica's image excuse nothing here: a rollback would discard them.
-	overwritten := func(at int64, want []byte) (bool, error) {
-		unchanged, err := o.from.hasPiece(name, at, want)
-		return err == nil && !unchanged, err
-	}
-	err = o.from.viewSnapshotID(name, plan.LastComplete.SourceID, func(source disk) error {
-		return o.to.viewSnapshotID(name, plan.To, func(promoted disk) (err error) {
-			differs, err = compare(ctx, promoted, source, overwritten, found)
-			return err
-		})
-	})
-	if err != nil {
-		return 0, err
-	}
-	after, err := o.to.planRollback(image)
-	if err != nil || after.To != plan.To || after.LastComplete.ID != plan.LastComplete.ID {
-		return 0, cmp.Or(err, errCopying)
-	}
-	return differs, nil
 }
 
 func damagedAt(offset int64) error {
@@ -125,11 +103,7 @@ func damagedAt(offset int64) error {
 }
 
 // compare returns the offset of a piece in which two disks differ, or -1.
-func compare(ctx context.Context, has, source disk, racing racer, found *driverhost.DrillCopy) (differs int64, err error) {
-	offsets, err := source.sample(ctx)
-	if err != nil {
-		return 0, err
-	}
+func compare(ctx context.Context, has, source disk, offsets []int64, racing racer, found *driverhost.DrillCopy) (differs int64, err error) {
 	got, want := make([]byte, sampleSize), make([]byte, sampleSize)
 	for _, at := range offsets {
 		if err := errors.Join(has.read(got, at), source.read(want, at), driverhost.Allowed(ctx)); err != nil {

@@ -27,9 +27,10 @@ type Driver struct {
 	log   hclog.Logger
 	sites map[string]*site
 
-	followed finished    // images whose marks have arrived at the target
-	writable finished    // images that are promoted and proven
-	enrolled atomic.Bool // enrolEarlier is done
+	followed finished      // images whose marks have arrived at the target
+	writable finished      // images that are promoted and proven
+	notes    handOverNotes // what the comparisons of a failover have found
+	enrolled atomic.Bool   // enrolEarlier is done
 
 	resyncPlan atomic.Pointer[resyncPlan]
 
@@ -99,6 +100,7 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
 		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true, Inherit: true, NameID: true, Drill: true,
 		Prepare: true, Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true, Drafts: true, Testify: true,
+		Verify: true,
 	}
 }
 

@@ -39,6 +39,8 @@ type poolPromotion struct {
 	rolledBack sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
 	resident   []string                     // images of the groups that work at the target already
 	away       []string                     // images of the groups that stay at the other site, while the backend's is reopened
+
+	comparisonDeadline func() time.Time // of a forced failover; the first comparison sets it
 }
 
 // Failover makes req.Target the site in use, or that of one group.
@@ -75,6 +77,7 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		} else {
 			res, err = o.forced(ctx)
 		}
+		res.ChangedSnapshots = d.notes.changedSnapshots(req.ID)
 		if err == nil {
 			err = o.enrolPromoted(res.Volumes)
 		}
@@ -150,7 +153,7 @@ func (o *poolPromotion) planned(ctx context.Context) error {
 		if err := o.open(ctx); err != nil {
 			return err
 		}
-		pending, errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete) })
+		pending, errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete(ctx)) })
 	}
 	err := errors.Join(errs...)
 	if err != nil && (slices.ContainsFunc(errs, replaced) || driverhost.Allowed(ctx) != nil) {
@@ -227,7 +230,7 @@ func (o *poolPromotion) withoutForce(ctx context.Context, images []string, old d
 		tried, within = slices.DeleteFunc(tried, func(name string) bool { _, asked := slices.BinarySearch(images, name); return !asked }), 0
 	}
 	writable := map[string]bool{}
-	for i, err := range o.promote(ctx, tried, within, o.complete) {
+	for i, err := range o.promote(ctx, tried, within, o.complete(ctx)) {
 		writable[tried[i]] = err == nil
 	}
 	return slices.DeleteFunc(slices.Clone(images), func(name string) bool { return writable[name] }), nil

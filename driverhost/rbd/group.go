@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -87,6 +89,7 @@ func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
 	o := &poolPromotion{d: d, req: req, all: req.Volumes, volumes: map[string]driverhost.Volume{}}
 	o.away = d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.Target != req.Target })
 	o.resident = d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.Target })
+	o.comparisonDeadline = sync.OnceValue(func() time.Time { return time.Now().Add(forcedComparisonWithin) })
 	away := only(o.away)
 	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return away(d.imageOf(v)) })
 	for _, v := range o.req.Volumes {

@@ -1,11 +1,5 @@
 package rbd
 
-import (
-	"bytes"
-)
-
-const sectorSize = 512
-
 // standing is the state of a mirrored image at one site.
 type standing struct {
 	listed  bool // in the site's roster
@@ -20,17 +14,4 @@ func strayed(home, other standing) bool {
 		return false
 	}
 	return !home.primary || other.primary && !other.listed //mutant:rbd-open-twice-unseen
-}
-
-// damageIn returns the offset of a sector that a replica has wrong, or -1. The volume was read
-// before and after the replica, which had caught up in between. A sector that has changed
-// meanwhile proves nothing, and replication overwrites it.
-func damageIn(before, replica, after []byte) int {
-	for at := 0; at < len(before); at += sectorSize {
-		end := min(at+sectorSize, len(before))
-		if bytes.Equal(before[at:end], after[at:end]) && !bytes.Equal(before[at:end], replica[at:end]) { //mutant:rbd-write-hides-damage
-			return at
-		}
-	}
-	return -1
 }

@@ -24,15 +24,3 @@ func TestOnlyASwitchByHandMakesAStray(t *testing.T) {
 		}
 	}
 }
-
-func TestG17_AWriteHidesNoDamageBesideIt(t *testing.T) {
-	before, replica, after := make([]byte, 3*sectorSize), make([]byte, 3*sectorSize), make([]byte, 3*sectorSize)
-	replica[0], after[0] = 1, 2
-	if got := damageIn(before, replica, after); got != -1 {
-		t.Errorf("a sector that is being written: got damage at %d", got)
-	}
-	replica[sectorSize+7] = 1
-	if got := damageIn(before, replica, after); got != sectorSize {
-		t.Errorf("got damage at %d, want %d", got, sectorSize)
-	}
-}

@@ -28,9 +28,14 @@ func (n naming) imagesOf(volumes []driverhost.Volume) []string {
 func (n naming) isVolume(image string) bool { return n.storageID(image) != "" }
 
 // storageID returns the UUID in the name of a volume's image, or "" for any other name.
-func (n naming) storageID(image string) string {
-	prefix, suffix, _ := strings.Cut(n.volume, "%s")
-	id, begins := strings.CutPrefix(image, prefix)
+func (n naming) storageID(image string) string { return idIn(n.volume, image) }
+
+// snapshotID returns the UUID in the name of a tenant's snapshot, or "" for any other name.
+func (n naming) snapshotID(snapshot string) string { return idIn(n.snapshot, snapshot) }
+
+func idIn(template, name string) string {
+	prefix, suffix, _ := strings.Cut(template, "%s")
+	id, begins := strings.CutPrefix(name, prefix)
 	id, ends := strings.CutSuffix(id, suffix)
 	if !begins || !ends || uuid.Validate(id) != nil {
 		return ""

@@ -24,18 +24,18 @@ func each[T any](images []string, do func(string) T) []T {
 	return eachAtOnce(parallel, images, do)
 }
 
-func eachAtOnce[T any](workers int, images []string, do func(string) T) []T {
-	results := make([]T, len(images))
+func eachAtOnce[I, T any](workers int, items []I, do func(I) T) []T {
+	results := make([]T, len(items))
 	next := make(chan int)
 	var wg sync.WaitGroup
-	for range min(workers, len(images)) {
+	for range min(workers, len(items)) {
 		wg.Go(func() {
 			for i := range next {
-				results[i] = do(images[i])
+				results[i] = do(items[i])
 			}
 		})
 	}
-	for i := range images {
+	for i := range items {
 		next <- i
 	}
 	close(next)

@@ -140,15 +140,20 @@ func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error)
 	return nil
 }
 
-// complete promotes an image that has all data.
-func (o *poolPromotion) complete(image *rbd.Image) error {
-	if err := o.arrived(image); err != nil {
-		return err
+// complete returns the step that promotes an image that has all data.
+func (o *poolPromotion) complete(ctx context.Context) func(*rbd.Image) error {
+	return func(image *rbd.Image) error {
+		if err := o.arrived(image); err != nil {
+			return err
+		}
+		if err := o.p.refuseUnfinishedCopy(image); err != nil {
+			return err
+		}
+		if err := o.repairLastChanges(ctx, image); err != nil {
+			return err
+		}
+		return image.MirrorPromote(false)
 	}
-	if err := o.p.refuseUnfinishedCopy(image); err != nil {
-		return err
-	}
-	return image.MirrorPromote(false)
 }
 
 // arrived returns an error unless the target has the last data of an image. A volume that has

@@ -69,6 +69,14 @@ func (p *pool) replace(old []byte, r record) error {
 // byte that is equal subtracts 1.
 const codeDiffers = -4095
 
+func (r *record) refuseLower(token driverhost.Token) error {
+	if token.Less(r.Token) {
+		return fmt.Errorf("%w: the site has epoch %d claim %d, the call %d and %d",
+			driverhost.ErrFenced, r.Token.Epoch, r.Token.Claim, token.Epoch, token.Claim)
+	}
+	return nil
+}
+
 // admit refuses a token that is lower than one that the site has seen. It writes the record
 // if the token is greater or if change, which may be nil, changes it. change still sees the
 // old token. Every call that changes the storage begins with admit.
@@ -78,9 +86,8 @@ func (p *pool) admit(ctx context.Context, token driverhost.Token, change func(*r
 		if err != nil {
 			return err
 		}
-		if token.Less(was.Token) {
-			return fmt.Errorf("%w: the site has epoch %d claim %d, the call %d and %d",
-				driverhost.ErrFenced, was.Token.Epoch, was.Token.Claim, token.Epoch, token.Claim)
+		if err := was.refuseLower(token); err != nil {
+			return err
 		}
 		now := was
 		if change != nil {

@@ -25,6 +25,7 @@ type settling struct {
 	d           *Driver
 	home, other *pool
 	name        string
+	homeSite    *site
 }
 
 // SettleVolume implements [driverhost.Settler]. It is a planned failover of one image, unless the
@@ -47,7 +48,7 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 				return err
 			}
 		}
-		return settling{d: d, home: here, other: there, name: d.imageOf(req.Volume)}.run(ctx)
+		return settling{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home}.run(ctx)
 	})
 }
 
@@ -90,7 +91,8 @@ func (s settling) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	return withStatusHint(s.promotion().promote(ctx, []string{s.name}, settleWithin, s.afterDemotion)[0])
+	afterDemotion := func(image *rbd.Image) error { return s.afterDemotion(ctx, image) }
+	return withStatusHint(s.promotion().promote(ctx, []string{s.name}, settleWithin, afterDemotion)[0])
 }
 
 // promotion opens the image at home even if it is half rewritten: it is the volume itself, not a replica.
@@ -99,8 +101,15 @@ func (s settling) promotion() *poolPromotion {
 }
 
 // afterDemotion promotes the image if the other site's demotion has arrived.
-func (s settling) afterDemotion(image *rbd.Image) error {
+func (s settling) afterDemotion(ctx context.Context, image *rbd.Image) error {
 	if err := cmp.Or(whole(image, true), s.home.refuseUnfinishedCopy(image)); err != nil {
+		return err
+	}
+	copied, err := s.home.hasCopiedDemotion(image)
+	if err == nil && copied {
+		_, err = s.d.repairDemoted(ctx, s.homeSite, s.name, nil)
+	}
+	if err != nil {
 		return err
 	}
 	return image.MirrorPromote(false)

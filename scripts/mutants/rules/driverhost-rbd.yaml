@@ -12,9 +12,15 @@
 
 - name: rbd-write-hides-damage
   guarantee: G17
-  rule: a write excuses only its own sectors of a suspect replica
-  new: 'if bytes.Equal(before, after) && !bytes.Equal(before[at:end], replica[at:end]) {'
-  tests: [./driverhost/rbd HidesNoDamage]
+  rule: a write excuses only its own chunks of a replica that differs
+  new: 'written := !slices.Equal(later.Source.Checksums, d.Source.Checksums)'
+  tests: [./driverhost/rbd/internal/replica HidesNoDamage]
+
+- name: rbd-discard-is-no-change
+  guarantee: G17
+  rule: a planned failover compares the objects that a guest has discarded last
+  new: 'if state := later.State(object); state != unchanged && state != cls.ObjectAbsent {'
+  tests: [./driverhost/rbd/internal/replica DiscardedObjects]
 
 - name: rbd-rolls-back-too-far
   guarantee: G17

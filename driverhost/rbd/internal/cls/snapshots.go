@@ -15,11 +15,15 @@ type Namespace uint32
 // The namespaces that the driver tells apart.
 const (
 	NamespaceUser   Namespace = 0
+	NamespaceTrash  Namespace = 2
 	NamespaceMirror Namespace = 3
 )
 
-// stateNonPrimary is the lowest state of a mirror snapshot at a replica. The next one marks a demotion.
-const stateNonPrimary = 2
+// The bits in the state of a mirror snapshot.
+const (
+	stateDemoted    = 1
+	stateNonPrimary = 2
+)
 
 // Snapshot is a snapshot of an image.
 type Snapshot struct {
@@ -30,6 +34,7 @@ type Snapshot struct {
 	// Only mirror snapshots have the following fields.
 
 	NonPrimary    bool   // it was taken while the image was a replica
+	Demoted       bool   // it marks the demotion of the primary image
 	Complete      bool   // all of its data have arrived
 	SourceID      uint64 // the snapshot of the primary image that it copies
 	CopiedObjects uint64 // progress of the copy, which the daemon saves now and then
@@ -87,7 +92,9 @@ func (s *Snapshot) decodeNamespace(d *decoder) {
 	if s.Namespace != NamespaceMirror {
 		return
 	}
-	s.NonPrimary = d.uint8() >= stateNonPrimary
+	state := d.uint8()
+	s.NonPrimary = state&stateNonPrimary != 0
+	s.Demoted = state&stateDemoted != 0
 	s.Complete = d.bool()
 	for range d.length() {
 		d.string() // peers that still need the snapshot

@@ -99,13 +99,20 @@ func NewSnapshotID(io *rados.IOContext) (uint64, error) {
 }
 
 // PreserveSnapshots makes all later writes through io keep the content of an image's snapshots.
-// There must be at least one, and the oldest comes first.
+// The oldest comes first.
 func PreserveSnapshots(io *rados.IOContext, snapshots []cls.Snapshot) error {
+	return preserve(handle(io), snapshots)
+}
+
+func preserve(io C.rados_ioctx_t, snapshots []cls.Snapshot) error {
+	if len(snapshots) == 0 {
+		return nil
+	}
 	newestFirst := make([]C.rados_snap_t, len(snapshots))
 	for i, snapshot := range snapshots {
 		newestFirst[len(snapshots)-1-i] = C.rados_snap_t(snapshot.ID)
 	}
-	return errorOf(C.rados_ioctx_selfmanaged_snap_set_write_ctx(handle(io), newestFirst[0], &newestFirst[0], C.int(len(newestFirst))))
+	return errorOf(C.rados_ioctx_selfmanaged_snap_set_write_ctx(io, newestFirst[0], &newestFirst[0], C.int(len(newestFirst))))
 }
 
 // RollBack gives an object the content that it has in a snapshot. The data stay within the OSDs.

@@ -1,0 +1,414 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
+)
+
+const (
+	// statsAtOnce is how many objects a comparison asks about in one round trip.
+	statsAtOnce = 256
+	// checksumsAtOnce is how many objects of an image the OSDs read at a time.
+	checksumsAtOnce = 4
+	// checksumsPerBatch bounds the work that is repeated when rbd-mirror begins a copy.
+	checksumsPerBatch = 32
+	// statWork is the work that one object's metadata count as, in bytes.
+	statWork = 32 << 10
+	// confirmations is how often a difference must outlast the replica's catching up. The first time
+	// excludes writes on their way. The others exclude a journal that is ahead of the volume's objects,
+	// and a chunk that was written and zeroed again.
+	confirmations = 3
+)
+
+// comparison compares an image with its replica, object by object, while servers write. The OSDs
+// compute the checksums, so only the data of a repair cross the link. Drills, background
+// verification and planned failovers all use it.
+type comparison struct {
+	name    string
+	mode    Mirroring
+	source  imageCopy
+	replica imageCopy
+	record  *comparisonRecord
+
+	// The caller sets these.
+
+	full    bool  // also compare objects that have not changed since they were found equal
+	repair  bool  // overwrite the chunks of the replica that differ
+	maxWork int64 // stop after about so many bytes
+
+	// These are the results so far.
+
+	work       int64
+	compared   int64
+	allocated  int64
+	repaired   int64
+	damage     error  // the first difference that remains
+	incomplete bool   // an object was written too often to be compared or repaired
+	firstPoint uint64 // the oldest snapshot of the source at which objects were compared
+
+	snapshotDiffers bool // about the snapshot that is being compared
+
+	// writing is held while a repair writes to the replica.
+	writing *sync.Mutex
+}
+
+// errNoReplica means that the two images are not a source and its replica.
+var errNoReplica = errors.New("the image at the target is not its replica")
+
+// compareImage calls do with the comparison of an image at one site with its replica at another.
+//
+// It returns as soon as ctx ends, because a request to a lost source cannot be cancelled, and must
+// not delay a failover. It waits only for a write to the replica, and no further write begins.
+func compareImage[T any](ctx context.Context, from, to *site, name string, do func(*comparison) (T, error)) (T, error) {
+	var writing sync.Mutex
+	result, err := ask(ctx, func() (result T, err error) {
+		err = both(ctx, from, to, func(source, target *pool) error {
+			c, err := newComparison(source, target, name)
+			if err != nil {
+				return err
+			}
+			c.writing = &writing
+			result, err = do(c)
+			return err
+		})
+		return result, err
+	})
+	writing.Lock()
+	defer writing.Unlock()
+	return result, err
+}
+
+func newComparison(from, to *pool, name string) (*comparison, error) {
+	c := &comparison{name: name, maxWork: math.MaxInt64}
+	var globalID string
+	err := from.view(name, func(image *rbd.Image) error {
+		info, err := image.GetMirrorImageInfo()
+		if err != nil {
+			return err
+		}
+		globalID = info.GlobalID
+		if c.mode, err = modeOf(image); err != nil {
+			return err
+		}
+		c.source, err = from.copyOf(image)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	err = to.view(name, func(image *rbd.Image) error {
+		info, err := image.GetMirrorImageInfo()
+		if err != nil {
+			return err
+		}
+		if c.mode == "" || info.Primary || info.State != rbd.MirrorImageEnabled || info.GlobalID != globalID {
+			return errNoReplica
+		}
+		if err := whole(image, true); err != nil {
+			return err
+		}
+		c.replica, err = to.copyOf(image)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.record, err = loadComparisonRecord(c.source, c.replica)
+	return c, err
+}
+
+// selection returns the next objects to compare from first on, and where the next selection begins.
+type selection func(pt point, first uint64) (objects []uint64, next uint64)
+
+// allObjects selects every object that either site may have.
+func allObjects(pt point, first uint64) ([]uint64, uint64) { return pt.candidates(first, statsAtOnce) }
+
+// someObjects selects the given objects, which are in ascending order.
+func someObjects(chosen []uint64) selection {
+	return func(pt point, first uint64) ([]uint64, uint64) {
+		start, _ := slices.BinarySearch(chosen, first)
+		rest := chosen[start:]
+		for i, object := range rest {
+			if i == statsAtOnce || pageOf(object) != pageOf(rest[0]) {
+				return rest[:i], object
+			}
+		}
+		return rest, pt.source.Layout.Objects
+	}
+}
+
+// volumeDone is the position of a comparison that has passed the last object.
+const volumeDone = math.MaxInt64
+
+// compareVolume compares the selected objects of the volume from first on, until its work is done or
+// used up. It returns the position at which to continue, or [volumeDone]. When rbd-mirror begins or
+// ends a copy, it continues at the new common point.
+func (c *comparison) compareVolume(ctx context.Context, first uint64, selected selection) (uint64, error) {
+	next := first
+	advanced := time.Now()
+	var wait dataWait
+	err := retryWhile(ctx, func() (again bool, err error) {
+		before := next
+		next, err = c.compareAtLatestPoint(ctx, next, selected)
+		if next != before {
+			advanced = time.Now()
+		}
+		if !errors.Is(err, errCopying) && code(err) != codeNotFound { // rbd-mirror removes snapshots and their maps
+			return false, err
+		}
+		return time.Since(advanced) < callWithin || wait.continues(ctx, c.replica.p, []string{c.name}, lastDataStall), err
+	})
+	return next, err
+}
+
+func (c *comparison) compareAtLatestPoint(ctx context.Context, first uint64, selected selection) (uint64, error) {
+	pt, err := c.volumePoint()
+	if err == nil && pt.live() && pt.source.Size != pt.replica.Size {
+		pt, err = c.afterExtension(ctx, pt)
+	}
+	if err != nil {
+		return first, err
+	}
+	if c.firstPoint == 0 {
+		c.firstPoint = pt.source.Snapshot
+	}
+	c.allocated = pt.allocated()
+	if pt.replica.Snapshot == cls.Head && pt.source.Size != pt.replica.Size {
+		if err := c.checkPoint(pt); err != nil {
+			return first, err
+		}
+		c.damage = c.damaged(fmt.Sprintf("it has %d bytes, not %d", pt.replica.Size, pt.source.Size))
+		return volumeDone, nil
+	}
+	next, err := c.compareFrom(ctx, pt, first, selected)
+	if err == nil && next >= pt.source.Layout.Objects {
+		return volumeDone, nil
+	}
+	return next, err
+}
+
+// afterExtension returns the point once the replica has replayed an extension of the volume.
+func (c *comparison) afterExtension(ctx context.Context, before point) (point, error) {
+	if err := c.catchUp(ctx); err != nil {
+		return point{}, err
+	}
+	pt, err := c.volumePoint()
+	if err == nil && pt.source.Size != before.source.Size {
+		return point{}, errCopying
+	}
+	return pt, err
+}
+
+// catchUp waits for the replica. It leaves a paused server alone, which librbd would blocklist.
+func (c *comparison) catchUp(ctx context.Context) error {
+	if err := c.source.p.view(c.name, c.source.p.refuseSilentOwner); err != nil {
+		return err
+	}
+	return catchUp(ctx, c.source.p, c.replica.p, c.name)
+}
+
+// compareFrom compares the selected objects of one point, and returns the first one that is left.
+func (c *comparison) compareFrom(ctx context.Context, pt point, first uint64, selected selection) (uint64, error) {
+	for first < pt.source.Layout.Objects && c.work < c.maxWork {
+		if err := driverhost.Allowed(ctx); err != nil {
+			return first, err
+		}
+		objects, next := selected(pt, first)
+		count, err := c.compareBatch(ctx, pt, objects)
+		if err != nil {
+			return first, err
+		}
+		first = next
+		if count < len(objects) {
+			first = objects[count]
+		}
+		driverhost.ReportProgress(ctx)
+	}
+	return first, nil
+}
+
+// objectPair is one object at both sites.
+type objectPair struct {
+	replica.Difference
+
+	number uint64
+}
+
+func (p objectPair) size() int64 { return int64(max(p.Source.Size, p.Replica.Size)) }
+
+// compareBatch compares the first objects of a batch, and returns how many.
+func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint64) (int, error) {
+	if len(objects) == 0 {
+		return 0, nil
+	}
+	if c.full && !pt.ofSnapshot {
+		objects = objects[:min(len(objects), checksumsPerBatch)]
+	}
+	known, err := c.record.page(pageOf(objects[0]))
+	if err != nil {
+		return 0, err
+	}
+
+	// Choose the objects whose data must be read.
+	pairs, err := statPairs(pt, objects)
+	if err != nil {
+		return 0, err
+	}
+	var chosen []objectPair
+	count := 0
+	for _, pair := range pairs {
+		if count > 0 && (c.work >= c.maxWork || len(chosen) == checksumsPerBatch) {
+			break
+		}
+		count++
+		c.work += statWork
+		if c.needsChecksums(pt, pair, known) {
+			chosen = append(chosen, pair)
+			c.work += pair.size()
+			c.compared += pair.size()
+		}
+	}
+
+	// Compare them. Nothing counts unless both sides still belong to the point.
+	chosen, err = c.checksumPairs(pt, chosen)
+	if err != nil {
+		return 0, err
+	}
+	if err := c.checkPoint(pt); err != nil {
+		return 0, err
+	}
+	var differing []objectPair
+	for _, pair := range chosen {
+		if !pair.Empty() {
+			differing = append(differing, pair)
+		} else if err := c.acceptEqual(ctx, pt, pair, known); err != nil {
+			return 0, err
+		}
+	}
+	if pt.live() {
+		if differing, err = c.confirm(ctx, pt, differing); err != nil {
+			return 0, err
+		}
+	}
+	for _, pair := range differing {
+		if err := c.resolve(ctx, pt, pair, known); err != nil {
+			return 0, err
+		}
+	}
+	return count, known.save()
+}
+
+func (c *comparison) needsChecksums(pt point, pair objectPair, known *fingerprints) bool {
+	if !pair.Source.Exists && (!pair.Replica.Exists || pt.ofSnapshot && pt.replica.hides(pair.number)) {
+		return false
+	}
+	unmapped := pair.Source.Exists && !pt.replica.objectMap.MayExist(pair.number)
+	if unmapped || (c.full && !pt.ofSnapshot) {
+		return true
+	}
+	return !known.has(pair)
+}
+
+// statPairs describes objects at both sites, without checksums.
+func statPairs(pt point, objects []uint64) ([]objectPair, error) {
+	sources, err := pt.source.Stat(objects)
+	if err != nil {
+		return nil, err
+	}
+	replicas, err := pt.replica.Stat(objects)
+	if err != nil {
+		return nil, err
+	}
+	pairs := make([]objectPair, len(objects))
+	for i, number := range objects {
+		pairs[i].number = number
+		pairs[i].Replica = replicas[i]
+		if !pt.source.hides(number) {
+			pairs[i].Source = sources[i]
+		}
+	}
+	return pairs, nil
+}
+
+// checksumPairs finds the differences. It omits objects whose size changes too often.
+func (c *comparison) checksumPairs(pt point, pairs []objectPair) ([]objectPair, error) {
+	type outcome struct {
+		pair objectPair
+		err  error
+	}
+	outcomes := eachAtOnce(checksumsAtOnce, pairs, func(pair objectPair) outcome {
+		// The replica comes first. A repair then writes no older data than the replica has.
+		copied, err := pt.replica.checksum(pair.number, pair.Replica)
+		if err != nil {
+			return outcome{err: err}
+		}
+		source, err := pt.source.checksum(pair.number, pair.Source)
+		pair.Difference = replica.Compare(source, copied, pt.source.Clone)
+		return outcome{pair, err}
+	})
+	var compared []objectPair
+	for _, o := range outcomes {
+		switch {
+		case errors.Is(o.err, native.ErrChanged):
+			c.incomplete = true
+		case o.err != nil:
+			return nil, o.err
+		default:
+			compared = append(compared, o.pair)
+		}
+	}
+	return compared, nil
+}
+
+// compareAgain repeats the comparison of some objects.
+func (c *comparison) compareAgain(pt point, pairs []objectPair) ([]objectPair, error) {
+	numbers := make([]uint64, len(pairs))
+	for i, pair := range pairs {
+		numbers[i] = pair.number
+		c.work += pair.size()
+	}
+	latest, err := statPairs(pt, numbers)
+	if err != nil {
+		return nil, err
+	}
+	return c.checksumPairs(pt, latest)
+}
+
+// confirm tells damage from writes that were on their way to the replica.
+func (c *comparison) confirm(ctx context.Context, pt point, doubts []objectPair) ([]objectPair, error) {
+	for round := 0; round < confirmations && len(doubts) > 0; round++ {
+		if err := c.catchUp(ctx); err != nil {
+			return nil, err
+		}
+		earlier := map[uint64]replica.Difference{}
+		for _, pair := range doubts {
+			earlier[pair.number] = pair.Difference
+		}
+		latest, err := c.compareAgain(pt, doubts)
+		if err != nil {
+			return nil, err
+		}
+		doubts = nil
+		for _, pair := range latest {
+			pair.Difference = earlier[pair.number].Confirm(pair.Difference)
+			if !pair.Empty() {
+				doubts = append(doubts, pair)
+			}
+		}
+	}
+	return doubts, nil
+}

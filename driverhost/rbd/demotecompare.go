@@ -1,0 +1,267 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
+)
+
+// With snapshot mirroring, rbd-mirror loses ranges that a guest has zeroed, and can truncate data
+// next to them. So a failover compares and repairs the replicas twice: before the demotion, while the
+// servers still write, and between the demotion and the promotion, for the last changes.
+
+// forcedComparisonWithin is how long a forced failover spends on comparisons, in all.
+const forcedComparisonWithin = 10 * time.Second
+
+var errStillChanging = errors.New("its replica has changed during a repair")
+
+// handOverNotes is what this driver has learnt about the images of the latest failover. Another
+// member continues the failover without notes, which only makes its comparisons longer.
+type handOverNotes struct {
+	mu       sync.Mutex
+	failover string
+	images   map[string]handOverNote
+}
+
+type handOverNote struct {
+	source  string // identity of the pool that a planned failover leaves
+	equalAt uint64 // the snapshot of the source at which the replica was found equal, or 0
+	// changed are the objects that differ between that snapshot and the demotion. It is nil if they are unknown.
+	changed          []uint64
+	changedSnapshots []string // ids
+}
+
+// verified reports whether the replica will equal the demoted image without another comparison.
+func (n handOverNote) verified() bool { return n.changed != nil && len(n.changed) == 0 }
+
+func (n *handOverNotes) get(failover, image string) handOverNote {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.failover != failover {
+		return handOverNote{}
+	}
+	return n.images[image]
+}
+
+func (n *handOverNotes) set(failover, image string, note handOverNote) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.failover != failover || n.images == nil {
+		n.failover = failover
+		n.images = map[string]handOverNote{}
+	}
+	n.images[image] = note
+}
+
+// changedSnapshots returns the ids of all snapshots that differ at the target.
+func (n *handOverNotes) changedSnapshots(failover string) []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.failover != failover {
+		return nil
+	}
+	var ids []string
+	for _, note := range n.images {
+		ids = append(ids, note.changedSnapshots...)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// repairAll makes a replica and its snapshots equal to the source, or says why it cannot. It returns
+// the ids of the snapshots that still differ.
+func (d *Driver) repairAll(ctx context.Context, c *comparison, selected selection) (changedSnapshots []string, err error) {
+	c.repair = true
+	if _, err := c.compareVolume(ctx, 0, selected); err != nil {
+		return nil, err
+	}
+	if c.damage != nil {
+		return nil, c.damage
+	}
+	if c.mode == Snapshot {
+		changedSnapshots, _, err = c.compareSnapshots(ctx)
+	}
+	if c.repaired > 0 {
+		d.log.Info("replica repaired", "image", c.name, "bytes", c.repaired)
+	}
+	return changedSnapshots, err
+}
+
+// repairReplicas compares the replicas that may differ: all with snapshot mirroring, and those that a
+// drill or a verification has found faulty.
+func (h handOver) repairReplicas(ctx context.Context) error {
+	if h.from == h.target {
+		return nil
+	}
+	suspect := map[string]bool{}
+	for _, v := range h.req.Volumes {
+		suspect[h.d.imageOf(v)] = v.Suspect
+	}
+	return h.from.use(ctx, func(from *pool) error {
+		images, err := from.listMirrored()
+		if err != nil {
+			return err
+		}
+		return errors.Join(each(h.images, step(ctx, func(name string) error {
+			image, isMirrored := images[name]
+			if !isMirrored || (image.Journal && !suspect[name]) {
+				h.d.notes.set(h.req.ID, name, handOverNote{source: from.identity})
+				return nil
+			}
+			if primary, err := from.isPrimary(image); err != nil || !primary { // an earlier call has compared and demoted it
+				return err
+			}
+			if err := h.repairReplica(ctx, name, suspect[name]); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			return nil
+		}))...)
+	})
+}
+
+func (h handOver) repairReplica(ctx context.Context, name string, suspect bool) error {
+	note, err := compareImage(ctx, h.from, h.target, name, func(c *comparison) (note handOverNote, err error) {
+		c.full = suspect
+		if note.changedSnapshots, err = h.d.repairAll(ctx, c, allObjects); err != nil {
+			return note, err
+		}
+		if c.incomplete && c.mode == Journal { // no second comparison follows
+			return note, fmt.Errorf("%w: stop its server, and fail over again", errStillChanging)
+		}
+		if !c.incomplete {
+			note.equalAt = c.firstPoint
+		}
+		note.source = c.source.p.identity
+		return note, nil
+	})
+	if err == nil {
+		h.d.notes.set(h.req.ID, name, note)
+	}
+	return err
+}
+
+// noteLastChanges runs just before an image is demoted. With snapshot mirroring, no server can write
+// to it by then.
+func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, failover string) error {
+	source, err := p.copyOf(image)
+	if err != nil {
+		return err
+	}
+	note := d.notes.get(failover, image.GetName())
+	planned := note.source == p.identity
+	if !planned || mode == Journal {
+		return source.noteDemotion(planned)
+	}
+	note.changed = source.changedSince(note.equalAt)
+	d.notes.set(failover, image.GetName(), note)
+	return source.noteDemotion(note.verified())
+}
+
+// changedSince returns the objects that may have changed after a snapshot, or nil if the object maps
+// do not tell. rbd-mirror removes a mirror snapshot as soon as it has copied the next one.
+func (c imageCopy) changedSince(snapshot uint64) []uint64 {
+	before, err := c.snapshots()
+	first := slices.IndexFunc(before, func(s cls.Snapshot) bool { return s.ID == snapshot })
+	if err != nil || first < 0 {
+		return nil
+	}
+	var maps []cls.ObjectMap
+	for _, s := range slices.Concat(before[first:], []cls.Snapshot{{ID: cls.Head, Namespace: cls.NamespaceMirror}}) {
+		objectMap, err := c.p.classes().ObjectMap(c.id, s.ID)
+		if err != nil || !objectMap.Valid() || s.Namespace != cls.NamespaceMirror { // a new user snapshot must be compared
+			return nil
+		}
+		maps = append(maps, objectMap)
+	}
+
+	// A new snapshot takes over the changes in the image's map.
+	after, err := c.snapshots()
+	if err != nil || newestID(after) != newestID(before) {
+		return nil
+	}
+	return replica.ChangedObjects(maps)
+}
+
+// hasCopiedDemotion reports whether an image has snapshot mirroring, and is a copy of an image that
+// was demoted at the other site. It returns an error while that demotion has not arrived.
+func (p *pool) hasCopiedDemotion(image *rbd.Image) (bool, error) {
+	mode, err := modeOf(image)
+	if err != nil || mode != Snapshot {
+		return false, err
+	}
+	plan, err := p.planRollback(image)
+	if err != nil {
+		return false, err
+	}
+	if plan.Needed() || !plan.LastComplete.Demoted {
+		return false, errors.New("the demotion of the other site has not arrived")
+	}
+	return plan.LastComplete.NonPrimary, nil
+}
+
+// repairLastChanges makes a replica equal to its demoted source. A forced failover does that only as
+// far as time allows.
+func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image) error {
+	name := image.GetName()
+	note := o.d.notes.get(o.req.ID, name)
+	if note.verified() || o.volumes[name].Missed {
+		return nil
+	}
+	copied, err := o.p.hasCopiedDemotion(image)
+	if err != nil || !copied {
+		return err
+	}
+	if !o.req.Planned {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, o.comparisonDeadline())
+		defer cancel()
+	}
+	note.changedSnapshots, err = o.d.repairDemoted(ctx, o.d.sites[o.req.Target], name, note.changed)
+	switch {
+	case err == nil:
+		note.changed = []uint64{}
+		o.d.notes.set(o.req.ID, name, note)
+	case !o.req.Planned:
+		o.d.log.Warn("promoting a replica that is not verified", "image", name, "error", err)
+		return nil
+	}
+	return err
+}
+
+// repairDemoted compares the replica at a site with a source that no longer changes. changed are the
+// objects to compare, or nil for all.
+func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, changed []uint64) (changedSnapshots []string, err error) {
+	if err := driverhost.Allowed(ctx); err != nil {
+		return nil, err
+	}
+	selected := selection(allObjects)
+	if changed != nil {
+		selected = someObjects(changed)
+	}
+	from := d.otherThan(to.id)
+	changedSnapshots, err = compareImage(ctx, from, to, name, func(c *comparison) ([]string, error) {
+		snapshots, err := d.repairAll(ctx, c, selected)
+		if err != nil {
+			return nil, err
+		}
+		if c.incomplete {
+			return nil, errStillChanging
+		}
+		return snapshots, c.source.noteDemotion(true)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("compare it with site %s: %w", from.id, err)
+	}
+	return changedSnapshots, nil
+}

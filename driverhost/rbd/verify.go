@@ -1,0 +1,75 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+var _ driverhost.Verifier = (*Driver)(nil)
+
+// VerifyReplica implements [driverhost.Verifier]. The offset of a pass is an object number.
+func (d *Driver) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest) (result driverhost.VerifyResult, err error) {
+	home, err := d.siteOf(req.Volume)
+	if err != nil {
+		return result, err
+	}
+	target, err := d.site(req.Target)
+	if err != nil {
+		return result, err
+	}
+	name := d.imageOf(req.Volume)
+	result, err = compareImage(ctx, home, target, name, func(c *comparison) (driverhost.VerifyResult, error) {
+		return c.verify(ctx, req)
+	})
+	if err != nil {
+		return driverhost.VerifyResult{}, fmt.Errorf("compare %s with its replica: %w", name, err)
+	}
+	return result, nil
+}
+
+func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (result driverhost.VerifyResult, err error) {
+	// Only a failover may raise the token at the target, so the call reads the tokens and leaves them.
+	for _, p := range []*pool{c.source.p, c.replica.p} {
+		site, _, err := p.record()
+		if err != nil {
+			return result, err
+		}
+		if err := site.refuseLower(req.Token); err != nil {
+			return result, err
+		}
+	}
+	c.full = req.Full
+	c.repair = req.Repair
+	c.maxWork = max(req.MaxBytes, 1)
+
+	first := uint64(max(req.Offset, 0))
+	next, err := c.compareVolume(ctx, first, allObjects)
+	if err != nil {
+		return result, err
+	}
+	if c.damage == nil && !c.incomplete {
+		if err := c.record.noteVerified(first, next); err != nil {
+			return result, err
+		}
+	}
+	if next == volumeDone {
+		if result.ChangedSnapshots, result.Done, err = c.compareSnapshots(ctx); err != nil {
+			return result, err
+		}
+	}
+
+	result.Next = int64(next)
+	result.Work = c.work
+	result.Allocated = c.allocated
+	result.Repaired = c.repaired
+	result.Incomplete = c.incomplete
+	result.AtRisk = c.mode == Snapshot
+	if c.damage != nil {
+		result.Problem = c.damage.Error()
+	}
+	return result, nil
+}
