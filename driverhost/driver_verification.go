@@ -55,6 +55,7 @@ type VerifyResult struct {
 	Incomplete bool
 
 	// ChangedSnapshots are the ids of snapshots whose replicas have other bytes, and cannot be repaired.
+	// Each full pass must name them again: one that does not ends the finding, as after a resync.
 	ChangedSnapshots []string
 
 	// AtRisk says that replication can damage this volume's changed data, as Ceph's snapshot mirroring

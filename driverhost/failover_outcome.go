@@ -130,6 +130,12 @@ func (w *worker) commitSwitch(ctx context.Context, a claimedAttempt, out promoti
 			return err
 		}
 	}
+	if changed := out.result.ChangedSnapshots; len(changed) > 0 {
+		w.logger.Warn("snapshots promoted with changed data", "failover", a.task.Failover, "snapshots", changed)
+		if err := reportChangedSnapshots(ctx, w, a.task.Epoch-1, a.task.Target, changed); err != nil {
+			return err
+		}
+	}
 	return w.report(ctx, fsm.FailoverCompleted{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
 		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: w.recoveryOf(a, out.result),

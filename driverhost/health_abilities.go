@@ -29,6 +29,7 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 			now.Testify = can.Testify || w.svc.Probe != nil
 		}
 		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
+		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities, now.Pools = svc.Abilities.Capabilities, svc.Abilities.Pools
 		}

@@ -303,6 +303,7 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	wg.Go(func() { w.reprotect(ctx, driver) })
 	wg.Go(func() { w.measure(ctx, driver) })
 	wg.Go(func() { w.runPeriodicWork(ctx, driver) })
+	wg.Go(func() { verifyReplicas(ctx, w, driver) })
 	wg.Go(func() { w.checkImport(ctx, driver) })
 	wg.Go(func() { w.serveRequests(ctx, driver) })
 	return w.runTasks(ctx, driver)

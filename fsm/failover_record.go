@@ -127,6 +127,10 @@ type Failover struct {
 	// ProgressClaimIndex is the log index of the last claim that did.
 	ProgressClaims     uint64 `cbor:"44,keyasint,omitempty" json:"progress_claims,omitempty" since:"5"`
 	ProgressClaimIndex uint64 `cbor:"45,keyasint,omitempty" json:"progress_claim_index,omitempty" since:"5"`
+
+	// The snapshots that the switch has promoted with other bytes: their number, and the first ids.
+	ChangedSnapshotCount uint64   `cbor:"56,keyasint,omitempty" json:"changed_snapshot_count,omitempty" since:"6"`
+	ChangedSnapshots     []string `cbor:"57,keyasint,omitempty" json:"changed_snapshots,omitempty" since:"6"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

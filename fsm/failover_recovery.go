@@ -39,6 +39,6 @@ const (
 	RecoverySyncing    RecoveryCause = "syncing"     // its replica was incomplete, or not measured yet
 	RecoveryRolledBack RecoveryCause = "rolled_back" // the driver promoted older data than it had reported
 	RecoveryUnmeasured RecoveryCause = "unmeasured"  // the measurement does not cover the volume
-	RecoveryFaulty     RecoveryCause = "faulty"      // a drill had found its replica faulty
+	RecoveryFaulty     RecoveryCause = "faulty"      // a drill or the verification had found its replica faulty
 	RecoveryLate       RecoveryCause = "late"        // its replica was beyond the RPO target, unlike others
 )

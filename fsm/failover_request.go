@@ -222,7 +222,7 @@ func (s *State) requestTerm(m Meta) uint64 {
 	return m.Term
 }
 
-// checkSuspects rejects a planned failover to replicas that a drill has found faulty, unless the
+// checkSuspects rejects a planned failover to replicas that are known to be faulty, unless the
 // driver repairs them first.
 func (c RequestFailover) checkSuspects(s *State) error {
 	abilities, _ := s.Abilities(c.Cluster)
@@ -230,6 +230,9 @@ func (c RequestFailover) checkSuspects(s *State) error {
 		return nil
 	}
 	for f := range s.Suspects(c.Cluster, c.Group, c.targetSite(s)) {
+		if f.Differs {
+			return refuseField(ErrConflict, ReplicaDiffers, "backend_id", f.Site, c.Cluster, f.VolumeID)
+		}
 		return refuseField(ErrConflict, ReplicaSuspect, "backend_id", f.Site, c.Cluster, f.VolumeID, f.Drill)
 	}
 	return nil

@@ -1,6 +1,9 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // FailoverCompleted commits the switch in one change: status, active backend of the
 // cluster or group, epoch and every staged result (G2, G6). Results is the number of
@@ -31,7 +34,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 		return err
 	}
 
-	// A planned failover has repaired the replicas that a drill found faulty, see checkSuspects.
+	// A planned failover has repaired the replicas that were found faulty, see checkSuspects.
 	if f.Mode == Planned {
 		s.clearSuspects(s.Suspects(f.Cluster, f.Group, f.Target))
 	}
@@ -42,6 +45,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	next.SwitchedAt = m.At
 	next.Error = nil
 	next.Recovery = c.Recovery
+	next.noteChangedSnapshots(s.promoteChangedSnapshots(f.Cluster, f.Group, f.Target, m))
 	next.endAttempt(AttemptSwitched, nil, m)
 
 	// The results of all volumes become visible together with the new epoch (G6).
@@ -59,6 +63,14 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
 	return nil
+}
+
+// maxNamedSnapshots is how many changed snapshots the record of a failover names.
+const maxNamedSnapshots = 20
+
+func (f *Failover) noteChangedSnapshots(ids []string) {
+	f.ChangedSnapshotCount = uint64(len(ids))
+	f.ChangedSnapshots = slices.Clone(ids[:min(len(ids), maxNamedSnapshots)])
 }
 
 // advanceEpoch moves cl to the next epoch, and records the claim of f that led to it.

@@ -76,6 +76,9 @@ func (l *log) everything(format uint8) {
 		l.recordsRescueSource()
 		l.schedulesBackups()
 	}
+	if format > 5 {
+		l.verifies()
+	}
 	l.leavesUnfinished(format)
 	if format > 3 {
 		l.notifies()

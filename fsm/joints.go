@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"io"
 	"reflect"
+	"slices"
 )
 
 // A layer uses only the layers below it, see doc.go. Where it must ask or tell a higher one, it
@@ -189,4 +190,12 @@ func (s *State) uploaded() (deployment string, from *State, err error) {
 	}
 	about, from, err := ReadBackup(io.MultiReader(parts...))
 	return about.Deployment, from, err
+}
+
+// replicaSites returns the sites of a cluster that take part in replication.
+func (s *State) replicaSites(cluster string) []string {
+	return slices.DeleteFunc(s.BackendIDs(cluster), func(site string) bool {
+		_, left := s.oldSite(cluster, site)
+		return left
+	})
 }

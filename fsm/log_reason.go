@@ -476,6 +476,13 @@ const (
 	HostsUnguarded        Reason = "hosts_unguarded"
 	WriterSinceFence      Reason = "writer_since_fence"
 
+	// Background verification.
+	CannotVerify      Reason = "cannot_verify"
+	VerificationOff   Reason = "verification_off"
+	NoReplicaToVerify Reason = "no_replica_to_verify"
+	ReplicaDiffers    Reason = "replica_differs"
+	SnapshotChanged   Reason = "snapshot_changed"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

@@ -38,6 +38,8 @@ type Abilities struct {
 	Testify bool `cbor:"16,keyasint,omitempty" json:",omitempty" since:"4"` // its driver tells a silent site, and signs of replication
 
 	ReportsReplicas bool `cbor:"17,keyasint,omitempty" json:",omitempty" since:"5"` // its driver says whether a new volume has a replica
+
+	Verify bool `cbor:"18,keyasint,omitempty" json:",omitempty" since:"6"` // its driver compares replicas in the background
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -77,7 +79,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
-		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache
+		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -96,6 +98,9 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 	if !svc.Abilities.Equal(&c.Abilities) {
 		svc.Abilities, svc.AbilitiesIndex = &c.Abilities, m.Index
 		s.putService(&svc, m)
+	}
+	if c.Abilities.Verify {
+		s.beginVerification(svc.ClusterName(), m)
 	}
 	return nil
 }
@@ -129,7 +134,8 @@ func (a *Abilities) narrow(other *Abilities) {
 	a.Images, a.Revert, a.NameID = a.Images && other.Images, a.Revert && other.Revert, a.NameID && other.NameID
 	a.ManageSnapshots, a.GroupSnapshots = a.ManageSnapshots && other.ManageSnapshots, a.GroupSnapshots && other.GroupSnapshots
 	a.Ancestry, a.Owners, a.Blocks = a.Ancestry && other.Ancestry, a.Owners && other.Owners, a.Blocks && other.Blocks
-	a.Drill = a.Drill || other.Drill // the steps of a drill go only to members that can
+	a.Drill = a.Drill || other.Drill    // the steps of a drill go only to members that can
+	a.Verify = a.Verify || other.Verify // likewise
 }
 
 // Zone returns the availability zone of a cluster's site, or of its active site if site is empty.

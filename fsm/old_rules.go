@@ -65,6 +65,8 @@ const (
 	comparesNoClocks   rule = 5 // what a run inherits does not depend on the clocks of two leaders
 	retriesSteps       rule = 5 // see run_retry.go and run_auto_fence_age.go
 	leavesBehindOnce   rule = 5 // a failover counts no unreplicated volume twice
+
+	verifiesReplicas rule = 6 // a finding has its log index, and new replicas restart their verification
 )
 
 // has reports whether a rule applies.

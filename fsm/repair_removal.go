@@ -117,6 +117,7 @@ func (s *State) forgetCluster(cluster string) {
 	s.forgetOldSites(cluster)
 	s.forgetInitiators(cluster)
 	s.forgetRuns(cluster)
+	s.clusterVerifications.Delete(cluster)
 	s.leavePolicy(cluster)
 }
 

@@ -238,21 +238,33 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	r.Drill = d
 	s.putRun(r, m)
 	if st.Kind == StepCopy && s.has(drillsEachVolume) {
-		s.judgeReplicas(r, c.Volumes)
+		s.judgeReplicas(r, c.Volumes, m)
 	}
 	return nil
 }
 
 // judgeReplicas keeps the findings of a drill with their volumes. A replica that is only old is no suspect.
-func (s *State) judgeReplicas(r *Run, found []DrilledVolume) {
+func (s *State) judgeReplicas(r *Run, found []DrilledVolume, m Meta) {
 	for _, v := range found {
 		f := &Suspect{VolumeID: v.ID, Site: r.Target, Drill: r.ID, Problem: v.Problem}
 		if earlier, ok := s.suspects.Get(f.key()); ok && s.has(rechecksReplicas) { //mutant:recheck-hides-an-old-finding
 			f.FirstDrill = cmp.Or(earlier.FirstDrill, earlier.Drill)
 		}
-		if v.Problem == "" || v.Equal {
+		earlier, _ := deref(s.suspects.Get(f.key()))
+		if s.has(verifiesReplicas) {
+			f.Differs = earlier.Differs
+			f.FoundIn = m.Index
+		}
+		passed := v.Problem == "" || v.Equal
+		of, _ := s.clusterOfVolume(v.ID)
+		switch {
+		case passed && earlier.Differs: // the drill's sample may have missed the difference
+			earlier.Drill = ""
+			earlier.FirstDrill = ""
+			s.suspects.Set(f.key(), &earlier)
+		case passed:
 			s.suspects.Delete(f.key())
-		} else if of, _ := s.clusterOfVolume(v.ID); of == r.Cluster {
+		case of == r.Cluster:
 			s.suspects.Set(f.key(), f) //mutant:finding-forgotten
 		}
 	}

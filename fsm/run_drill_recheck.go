@@ -21,7 +21,7 @@ func (s *State) recheckTime(cluster, target string, lastDrillAt Time) Time {
 	}
 	var due Time
 	for f := range s.Suspects(cluster, "", target) {
-		if !s.Drillable(f.VolumeID) {
+		if f.Drill == "" || !s.Drillable(f.VolumeID) {
 			continue
 		}
 		pause := maxRecheckPause

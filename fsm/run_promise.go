@@ -103,7 +103,7 @@ func (s *State) Standings(cl *Cluster) (all []Standing) {
 func (s *State) Standing(cl *Cluster, target string) Standing {
 	st, p := Standing{Target: target}, cl.Promise
 	for f := range s.Suspects(cl.Name, "", target) {
-		if s.Drillable(f.VolumeID) {
+		if f.Drill != "" && s.Drillable(f.VolumeID) {
 			st.Failed, st.Suspects = f.Drill, append(st.Suspects, f.VolumeID)
 		}
 	}

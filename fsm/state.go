@@ -44,6 +44,9 @@ type State struct {
 	archiveTable
 	ownerTable
 	suspectTable
+	clusterVerificationTable
+	verificationTable
+	changedSnapshotTable
 	storeTable
 	backupTable
 	backupScheduleTable
@@ -107,6 +110,9 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},
+		{&s.clusterVerificationTable, stays},
+		{&s.verificationTable, stays},
+		{&s.changedSnapshotTable, stays},
 		{&s.storeTable, stays},
 		{&s.backupTable, stays},
 		{&s.backupScheduleTable, stays},

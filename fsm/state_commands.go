@@ -197,6 +197,11 @@ var commands = [...]declaration{
 	175: bounded(aUser[RemoveGuard]).since(5),
 	176: bounded(theLeader[ReportGuard]).since(5),
 	177: bounded(theService[RevokeGuards]).since(5),
+
+	178: bounded(aUser[SetVerification]).since(6),
+	179: bounded(aUser[RequestVerification]).since(6),
+	180: bounded(theService[ReportVerification]).since(6),
+	181: bounded(theService[ReportChangedSnapshots]).since(6),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -13,7 +13,7 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 		return "", false
 	case ReportChecked: // the last one may make all drivers rest
 		return "", false
-	case SetQuota, AdvanceWebhook, StrikeServerEvents, StrikeNotices, AdvanceAudit, SetServiceDisabled, EditVolume:
+	case SetQuota, AdvanceWebhook, StrikeServerEvents, StrikeNotices, AdvanceAudit, SetServiceDisabled, EditVolume, ReportVerification:
 		return "", true
 	case EndOperation: // another cluster may come to owe the deletion of its backup
 		if op, ok := s.operations.Get(c.Operation); ok && op.Job.Discard {

@@ -54,9 +54,16 @@ func (s *State) noteEnd(op *Operation, why *Refusal, m Meta) {
 	if !s.has(keepsFailures) { //mutant:reasons-in-the-old-format
 		return
 	}
-	s.forgetFailure(op.VolumeID, snapshot)
+	s.addFailure(&Failure{Kind: op.Kind, VolumeID: op.VolumeID, SnapshotID: snapshot, Why: why, Image: op.Image.ID != ""}, m)
+}
+
+// addFailure gives a failure its number and its time, and replaces the last one of its volume or snapshot.
+func (s *State) addFailure(f *Failure, m Meta) {
+	s.forgetFailure(f.VolumeID, f.SnapshotID)
 	newest, _, _ := s.failures.Max()
-	s.putFailure(&Failure{Number: max(m.Index<<failureBits, newest+1), Kind: op.Kind, VolumeID: op.VolumeID, SnapshotID: snapshot, Why: why, At: m.At, Image: op.Image.ID != ""})
+	f.Number = max(m.Index<<failureBits, newest+1)
+	f.At = m.At
+	s.putFailure(f)
 }
 
 func (s *State) putFailure(f *Failure) {
@@ -107,7 +114,7 @@ func (c DismissFailure) apply(s *State, _ Meta) error { //nolint:unparam // as e
 
 // Refusal returns the failure as a refusal that names the operation. Its cause is the reason.
 func (f *Failure) Refusal() *Refusal {
-	if f.Kind == OpReceiveVolume { // it says how the migration has ended
+	if f.Kind == OpReceiveVolume || f.IsChangedSnapshot() { // these reasons say all
 		return f.Why
 	}
 	return refuse(ErrConflict, cmp.Or(f.Kind.rules().failure, OperationFailed)).because(f.Why)

@@ -23,8 +23,9 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	s.replaceVolume(v, m)
 	s.replaceVolume(other, m)
 
-	// Drill findings and the last restore concern the replicas of the old storage.
+	// Findings, verifications and the last restore concern the replicas of the old storage.
 	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
+	s.restartVerification(v.ID, m)
 	s.restores.Delete(v.ID)
 
 	// Record the owner at the new storage, and notify billing of a new type.

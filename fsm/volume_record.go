@@ -298,6 +298,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.dropResult(v)
 	s.dropTransfer(v.ID)
 	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
+	s.verifications.Delete(v.ID)
 	s.restores.Delete(v.ID)
 	s.volumeGone(v)
 	s.removeVolume(v)

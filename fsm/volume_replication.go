@@ -38,6 +38,7 @@ func (c CorrectReplication) apply(s *State, m Meta) error {
 		v.BackendID = seen.Site
 	}
 	s.putVolume(v, m)
+	s.restartVerification(v.ID, m)
 
 	// Only the connections of a replicated volume have an epoch. A current connection must stay current.
 	_, newEpoch := s.reach(v)

@@ -81,6 +81,7 @@ func endRetype(e *ending) {
 		e.retype(e.v, e.op.VolumeType)
 		if !e.v.Replicated {
 			e.skipFailoverMessages(e.v, e.m.At)
+			e.restartVerification(e.v.ID, e.m)
 		}
 		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
 		e.storedHere()

@@ -228,6 +228,7 @@ func (s *State) putSnapshot(sn *Snapshot, m Meta) {
 func (s *State) dropSnapshot(sn *Snapshot) {
 	s.tellGone(ofSnapshot, sn.ID)
 	s.leaveGroupSnapshot(sn)
+	s.dropChangedSnapshots(sn.VolumeID, func(c *ChangedSnapshot) bool { return c.SnapshotID == sn.ID })
 	s.removeSnapshot(sn)
 }
 

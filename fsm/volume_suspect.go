@@ -5,16 +5,20 @@ import (
 	"slices"
 )
 
-// Suspect is a drill's finding that the copy of a volume at a site may not equal the volume. It stays
-// until that copy passes a drill, or a planned failover has repaired it. A forced failover to the site
-// does not end it: the volume itself then has these data.
+// Suspect is the finding of a drill or of the background verification that the copy of a volume at a site
+// may not equal the volume. It stays until a full pass has verified that copy, or a planned failover has
+// repaired it. A drill compares only a sample, so it clears only what drills have found. A forced failover
+// to the site does not end the finding: the volume itself then has these data.
 type Suspect struct {
 	VolumeID string `cbor:"1,keyasint"`
 	Site     string `cbor:"2,keyasint"`
-	Drill    string `cbor:"3,keyasint,omitempty"`
+	Drill    string `cbor:"3,keyasint,omitempty"` // empty if only the verification has found it
 	Problem  string `cbor:"4,keyasint,omitempty"`
 
 	FirstDrill string `cbor:"5,keyasint,omitempty" since:"5"` // set if Drill has only confirmed an earlier finding
+
+	Differs bool   `cbor:"6,keyasint,omitempty" json:",omitempty" since:"6"` // the verification has found a difference
+	FoundIn uint64 `cbor:"7,keyasint,omitempty" json:",omitempty" since:"6"` // log index of the last finding
 }
 
 func (f *Suspect) key() string { return childKey(f.VolumeID, f.Site) }
@@ -40,13 +44,38 @@ func (s *State) SuspectsOf(volume string) (all []Suspect) {
 func (s *State) Suspects(cluster, group, site string) iter.Seq[Suspect] {
 	return func(yield func(Suspect) bool) {
 		for f := range values(s.suspects) {
-			v, _ := s.Volume(f.VolumeID)
-			moves := v.Follows() && v.Site != site && (group == "" || v.ReplicaGroup == group)
-			if f.Site == site && v.clusterName() == cluster && moves && !yield(f) {
+			if f.Site == site && s.wouldPromote(f.VolumeID, cluster, group, site) && !yield(f) {
 				return
 			}
 		}
 	}
+}
+
+// wouldPromote reports whether a failover of a group or a cluster to a site would promote a volume's replica.
+func (s *State) wouldPromote(volume, cluster, group, site string) bool {
+	v, _ := s.Volume(volume)
+	return v.clusterName() == cluster && v.Follows() && v.Site != site && (group == "" || v.ReplicaGroup == group)
+}
+
+// noteDifference records a finding of the verification. It keeps what drills have found.
+func (s *State) noteDifference(volume, site, problem string, m Meta) {
+	f, _ := deref(s.suspects.Get(childKey(volume, site)))
+	f.VolumeID = volume
+	f.Site = site
+	f.Problem = problem
+	f.Differs = true
+	f.FoundIn = m.Index
+	s.suspects.Set(f.key(), &f)
+}
+
+// clearSuspectBefore deletes a finding that is older than a full pass, and reports whether there was one.
+func (s *State) clearSuspectBefore(volume, site string, passBeganIn uint64) bool {
+	f, found := s.suspects.Get(childKey(volume, site))
+	if !found || f.FoundIn > passBeganIn {
+		return false
+	}
+	s.suspects.Delete(f.key())
+	return true
 }
 
 // clearSuspects deletes findings. It collects them first, because the iterator may read the same table.

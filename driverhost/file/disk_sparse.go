@@ -17,8 +17,13 @@ import (
 // zeros, in ascending order. It does not read holes. The last block may be short. visit
 // must not keep data.
 func eachBlock(ctx context.Context, f *os.File, size, blockSize int64, visit func(index int64, data []byte) error) error {
+	return eachBlockFrom(ctx, f, 0, size, blockSize, visit)
+}
+
+// eachBlockFrom is like [eachBlock], and begins with the block that has the index first.
+func eachBlockFrom(ctx context.Context, f *os.File, first, size, blockSize int64, visit func(index int64, data []byte) error) error {
 	b := blockReader{f: f, size: size, blockSize: blockSize}
-	for next := int64(0); next*blockSize < size; {
+	for next := first; next*blockSize < size; {
 		start, end, err := dataExtent(f, next*blockSize, size)
 		if err != nil || start >= size {
 			return err

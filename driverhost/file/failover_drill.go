@@ -137,19 +137,11 @@ func (o *drilling) fits(sums blockMap) error {
 
 // examine compares a copy with the sums of its source, and then writes to it.
 func (o *drilling) examine(ctx context.Context, f *os.File, sums blockMap) error {
-	fi, err := f.Stat()
+	found, err := sums.compare(ctx, f, 0, maxSize)
 	if err != nil {
 		return err
 	}
-	found, equal := 0, fi.Size() == sums.Size
-	err = eachBlock(ctx, f, fi.Size(), sums.BlockSize, func(index int64, data []byte) error {
-		found, equal = found+1, equal && sums.Sums[index] == sumOf(data)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	o.Equal, o.Compared = equal && found == len(sums.Sums), fi.Size() //mutant:damaged-replica-passes
+	o.Equal, o.Compared = found.differing == 0, sums.Size //mutant:damaged-replica-passes
 	err = o.target.rewriteStart(f)
 	if o.Writable = err == nil; !o.Equal {
 		return errDamaged

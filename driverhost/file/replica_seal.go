@@ -11,7 +11,7 @@ import (
 
 const (
 	sealsDir = "seals"
-	// doubtedFile changes with each finding of a drill, so that every member reads the seals again.
+	// doubtedFile changes with each finding of a drill or a verification, so that every member reads the seals again.
 	doubtedFile = "doubted"
 
 	longestHistory = 16       // versions

@@ -367,6 +367,12 @@ var sentences = withJobs(map[fsm.Reason]string{
 	// Copies.
 	fsm.VolumeNotSurveyed: "the record of volume {value} has yet to be compared with the storage: try again soon, or ask an operator",
 	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle CLUSTER",
+	fsm.CannotVerify:      "no member of cluster {value} has a driver that can verify replicas",
+	fsm.VerificationOff:   "verification is turned off for cluster {value}; to turn it on, type: lockstep verification set {value} --on",
+	fsm.NoReplicaToVerify: "volume {value} has no replica in cluster {1} that could be verified; to see why, type: lockstep protection --search {value}",
+	fsm.ReplicaDiffers: "the replica of volume {2} at {value} differs from the volume, and the driver cannot repair it in a failover: " +
+		"copy it again at the storage, then type: lockstep verification start {1} {2} --wait",
+	fsm.SnapshotChanged:   "its data changed in the failover to {value}, because replication had damaged its replica: check what is restored from it",
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",

@@ -392,7 +392,7 @@
 - name: damaged-replica-passes
   guarantee: G19
   rule: a drill compares each block of a copy
-  new: 'o.Equal, o.Compared = found == len(sums.Sums), fi.Size()'
+  new: 'o.Equal, o.Compared = found.differing >= 0, sums.Size'
   tests: [./driverhost/file DrillNamesAFaultyReplica]
 
 - name: writer-taken-for-rest

@@ -1,0 +1,204 @@
+package fsm_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func canVerify(host string) fsm.Command {
+	return fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Drill: true, Verify: true}}
+}
+
+// verifiable returns a log whose members can drill and verify, with the replicated volume v.
+func verifiable(t *testing.T) *log {
+	t.Helper()
+	l := drillable(t)
+	l.do(canVerify(n1), canVerify(n2))
+	l.volume("v", true)
+	return l
+}
+
+func (l *log) reportsVerification(report fsm.VerificationReport) {
+	l.tb.Helper()
+	l.do(fsm.ReportVerification{Host: n1, Epoch: l.cluster(dev).Epoch, Reports: []fsm.VerificationReport{report}})
+}
+
+// cleanPass returns the report of a full pass over the replica of v that begins now, and finds nothing.
+func (l *log) cleanPass(site string) fsm.VerificationReport {
+	return fsm.VerificationReport{VolumeID: "v", Site: site, Allocated: 5, Pass: fsm.VerificationPass{BeganIn: l.s.Index()}, Ended: true}
+}
+
+func differingAt(site string) fsm.VerificationReport {
+	return fsm.VerificationReport{VolumeID: "v", Site: site, Problem: "differs at 7"}
+}
+
+func (l *log) verification(site string) fsm.VerificationStatus {
+	l.tb.Helper()
+	for status := range l.s.Verifications(new(l.vol("v"))) {
+		if status.Site == site {
+			return status
+		}
+	}
+	l.tb.Fatalf("v has no replica at %s", site)
+	return fsm.VerificationStatus{}
+}
+
+// verifies applies every command of the background verification, in a cluster of its own.
+func (l *log) verifies() {
+	const member = "node7@verified"
+	l.do(fsm.RegisterService{Host: member, Node: "node7", Targets: []string{"far"}}, canVerify(member),
+		fsm.CreateVolume{Volume: fsm.Volume{ID: "verified", Size: 1, Host: member, Replicated: true}})
+	l.finishOps(member)
+	l.do(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "changed", VolumeID: "verified"}})
+	l.finishOps(member)
+	l.do(fsm.SetVerification{Cluster: member, Enabled: new(true), Period: time.Hour, Rate: 1 << 30},
+		fsm.RequestVerification{Cluster: member, Volumes: []string{"verified"}, TrustVolumes: true},
+		fsm.ReportChangedSnapshots{Host: member, Epoch: 1, Site: "far", Snapshots: []string{"changed"}},
+		fsm.ReportVerification{Host: member, Epoch: 1, Reports: []fsm.VerificationReport{{
+			VolumeID: "verified", Site: "far", Allocated: 9, Repaired: 2, Problem: "differs", Error: "busy",
+			Pass: fsm.VerificationPass{BeganIn: 3, Offset: 4, Flawed: true},
+		}}})
+}
+
+func (g *generator) verification(s *fsm.State) fsm.Command {
+	cl, _ := s.Cluster(dev)
+	report := fsm.VerificationReport{
+		VolumeID: g.volumeOf(s), Site: g.target(), Ended: g.odds(2), Problem: pick(g, "", "", "differs"),
+		Pass: fsm.VerificationPass{BeganIn: s.Index()},
+	}
+	return pick(g, canVerify(g.host()),
+		fsm.Command(fsm.SetVerification{Cluster: g.clusterName(), Enabled: new(!g.odds(4))}),
+		fsm.Command(fsm.RequestVerification{Cluster: dev, Volumes: pick(g, nil, []string{report.VolumeID}), TrustVolumes: g.odds(2)}),
+		fsm.Command(fsm.ReportVerification{Host: g.host(), Epoch: g.off(cl.Epoch), Reports: []fsm.VerificationReport{report}}),
+		fsm.Command(fsm.ReportChangedSnapshots{Host: g.host(), Epoch: cl.Epoch, Site: g.target(), Snapshots: []string{g.snap()}}))
+}
+
+func TestOnlyALaterCompletePassClearsADifference(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	earlier := l.cleanPass("site-b")
+	l.reportsVerification(differingAt("site-b"))
+	equal(t, "suspects", len(slices.Collect(l.s.Suspects(dev, "", "site-b"))), 1)
+	equal(t, "a drill counts as failed", l.s.Standing(new(l.cluster(dev)), "site-b").Failed, "")
+
+	l.reportsVerification(earlier)
+	equal(t, "faulty after a pass that began earlier", l.verification("site-b").Faulty, true)
+
+	l.do(askDrill("d1", fsm.DrillOptions{}))
+	l.endsDrill("")
+	equal(t, "faulty after a drill has passed", l.verification("site-b").Faulty, true)
+
+	flawed := l.cleanPass("site-b")
+	flawed.Pass.Flawed = true
+	l.reportsVerification(flawed)
+	l.reportsVerification(l.cleanPass("site-c"))
+	equal(t, "faulty after an incomplete pass", l.verification("site-b").Faulty, true)
+
+	l.reportsVerification(l.cleanPass("site-b"))
+	equal(t, "faulty after a complete pass", l.verification("site-b").Faulty, false)
+	equal(t, "repairs", l.s.ClusterVerification(dev).Repairs, 1)
+}
+
+func TestAPassAnswersOnlyTheFindingsOfEarlierDrills(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	earlier := l.cleanPass("site-b")
+	l.do(askDrill("d1", fsm.DrillOptions{}))
+	l.endsDrill("its copy differs")
+	l.reportsVerification(earlier)
+	equal(t, "faulty after an earlier pass", l.verification("site-b").Faulty, true)
+	l.reportsVerification(l.cleanPass("site-b"))
+	equal(t, "faulty after a later pass", l.verification("site-b").Faulty, false)
+}
+
+func TestAVerificationDoesNotOutlastItsReplica(t *testing.T) {
+	t.Parallel()
+	for name, replace := range map[string]func(*log){
+		"a failover": func(l *log) { l.failsOver("f1", "site-b") },
+		"replication is turned off and on": func(l *log) {
+			l.do(fsm.CorrectReplication{ID: "v"}, fsm.CorrectReplication{ID: "v", Replicated: true})
+		},
+	} {
+		l := verifiable(t)
+		l.reportsVerification(l.cleanPass("site-c"))
+		before := l.verification("site-c")
+		replace(l)
+		after := l.verification("site-c")
+		if before.VerifiedAt == 0 || after.VerifiedAt != 0 || after.Since <= before.Since {
+			t.Errorf("%s: %+v became %+v", name, before, after)
+		}
+	}
+}
+
+func TestAReportFromBeforeASwitchIsRefused(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	l.failsOver("f1", "site-b")
+	l.refused(fsm.ReportVerification{Host: n1, Epoch: 1, Reports: []fsm.VerificationReport{l.cleanPass("site-c")}}, fsm.ErrStale)
+}
+
+func TestG17_APromotedFaultyReplicaOverwritesNoOtherWithoutConsent(t *testing.T) {
+	t.Parallel()
+	for name, allow := range map[string]func(*log){
+		"the operator trusts the volume": func(l *log) {
+			l.do(fsm.RequestVerification{Cluster: dev, Volumes: []string{"v"}, TrustVolumes: true})
+		},
+		"the replica has equalled it": func(l *log) { l.reportsVerification(l.cleanPass("site-c")) },
+	} {
+		l := verifiable(t)
+		l.reportsVerification(l.cleanPass("site-c"))
+		l.reportsVerification(differingAt("site-b"))
+		l.failsOver("f1", "site-b")
+		l.do(fsm.RequestVerification{Cluster: dev, Volumes: []string{"v"}})
+		equal(t, "may repair before "+name, l.verification("site-c").MayRepair, false)
+		allow(l)
+		equal(t, "may repair after "+name, l.verification("site-c").MayRepair, true)
+	}
+}
+
+func TestARequestWaitsForALaterPass(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	earlier := l.cleanPass("site-b")
+	l.do(fsm.RequestVerification{Cluster: dev})
+	l.reportsVerification(earlier)
+	equal(t, "requested after an earlier pass", new(l.verification("site-b")).Requested(), true)
+	l.reportsVerification(l.cleanPass("site-b"))
+	equal(t, "requested after a later pass", new(l.verification("site-b")).Requested(), false)
+
+	l.volume("local", false)
+	l.conflict(fsm.RequestVerification{Cluster: dev, Volumes: []string{"local"}}, fsm.NoReplicaToVerify)
+	l.do(fsm.SetVerification{Cluster: dev, Enabled: new(false)})
+	l.conflict(fsm.RequestVerification{Cluster: dev}, fsm.VerificationOff)
+	l.refused(fsm.SetVerification{Cluster: dev, Period: time.Second}, fsm.ErrInvalid)
+	l.refused(fsm.SetVerification{Cluster: dev, Rate: -1}, fsm.ErrInvalid)
+	drillable(t).conflict(fsm.RequestVerification{Cluster: dev}, fsm.CannotVerify)
+}
+
+func TestAFailoverTellsOfTheChangedSnapshotsThatItPromotes(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	for _, id := range []string{"changed", "resynced", "elsewhere", "deleted"} {
+		l.snapshot(id, "v")
+	}
+	report := func(site string, ids ...string) {
+		l.do(fsm.ReportChangedSnapshots{Host: n1, Epoch: 1, Site: site, Snapshots: ids})
+	}
+	report("site-b", "changed", "resynced", "unknown")
+	report("site-c", "elsewhere")
+	pass := l.cleanPass("site-b")
+	report("site-b", "changed", "deleted")
+	l.reportsVerification(pass)
+	l.do(fsm.DeleteSnapshot{ID: "deleted"})
+	l.finishOps(n1)
+
+	l.failsOver("f1", "site-b")
+	f, _ := l.s.Failover("f1")
+	promoted := slices.Collect(l.s.PromotedChangedSnapshots(dev))
+	if want := []string{"changed"}; !slices.Equal(f.ChangedSnapshots, want) || !slices.Equal(promoted, want) {
+		t.Errorf("the failover names %q and the state %q, want %q", f.ChangedSnapshots, promoted, want)
+	}
+}
