@@ -231,13 +231,32 @@ func (c *snapshotCollector) protection(out chan<- prometheus.Metric, state *fsm.
 	e := c.exchange.Evidence(cl.Name, c.live)
 	_, strays := e.Strays(state)
 	gauge(out, "lockstep_cluster_stray_volumes", "Volumes that someone has switched at the storage.", float64(strays), "cluster", cl.Name)
-	gauge(out, "lockstep_cluster_setup_faults", "Mistakes in the storage's configuration that prevent replication in either direction.", float64(len(e.SetupFaults())), "cluster", cl.Name)
+	gauge(out, "lockstep_cluster_setup_faults", "Problems of the storage's configuration or capacity that prevent replication in either direction, or soon will.", float64(len(e.SetupFaults())), "cluster", cl.Name)
+	spaceMetrics(out, state, cl, e)
 	broken, lag := 0.0, 0.0
 	for _, r := range preflight.GroupReplications(state, cl, e) {
 		broken, lag = broken+oneIf(r.Faulty()), max(lag, r.Lag.Seconds())
 	}
 	gauge(out, "lockstep_group_replications_broken", "Broken replication links of groups that are active at another site than their cluster.", broken, "cluster", cl.Name)
 	gauge(out, "lockstep_group_lag_seconds", "Longest known lag of a group that works at another site than its cluster; 0 without one.", lag, "cluster", cl.Name)
+}
+
+// spaceMetrics sends which sites are full, and how soon journals fill a site.
+func spaceMetrics(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster, e preflight.Evidence) {
+	journals := e.Journals()
+	for _, site := range state.BackendIDs(cl.Name) {
+		labels := []string{"cluster", cl.Name, "backend_id", site}
+		gauge(out, "lockstep_site_full", "1 while the driver reports a full pool at the site.", oneIf(e.IsFull(site)), labels...)
+		i := slices.IndexFunc(journals, func(j preflight.Journals) bool { return j.BackendID == site })
+		if i < 0 {
+			continue
+		}
+		gauge(out, "lockstep_journal_bytes", "Size of the replication journals at the site; absent without journals.", float64(journals[i].Bytes), labels...)
+		if untilFull := journals[i].UntilFull; untilFull > 0 {
+			gauge(out, "lockstep_journal_until_full_seconds",
+				"Estimated time until the pool of the journals is full; absent unless replication is behind and the journals grow.", untilFull.Seconds(), labels...)
+		}
+	}
 }
 
 func (c *snapshotCollector) failovers(out chan<- prometheus.Metric, state *fsm.State) {

@@ -85,6 +85,12 @@ var readinessScenarios = map[string]readinessScenario{
 		},
 		implies: []string{"not_replicating"},
 	},
+	"target_full": {arrange: func(d *deployment) {
+		d.target.SetupFaults = []preflight.SetupFault{{Code: preflight.SetupPoolFull, BackendID: "site-b", Message: "quota reached"}}
+	}},
+	"active_site_full": {arrange: func(d *deployment) {
+		d.target.SetupFaults = []preflight.SetupFault{{Code: preflight.SetupPoolFull, BackendID: fsm.DefaultBackendID, Message: "quota reached"}}
+	}},
 	"manual_promotion": {arrange: func(d *deployment) {
 		d.target.Strays = []preflight.Stray{{VolumeID: "v1", Site: fsm.DefaultBackendID, OpenAt: "site-b"}}
 	}},

@@ -45,8 +45,8 @@ const (
 	ReplicaBroken      ReplicaState = "broken"      // the replica receives no writes until it is repaired
 )
 
-// SetupFault is a mistake in the storage's configuration that prevents replication to a site. A
-// driver also reports faults of the active site, which must receive writes after a failover.
+// SetupFault is a problem of the storage's configuration or capacity that prevents replication to a site,
+// or soon will. A driver also reports faults of the active site, which must receive writes after a failover.
 type SetupFault struct {
 	Code      SetupFaultCode
 	BackendID string // the site that cannot receive, or whose setting is wrong
@@ -63,4 +63,16 @@ const (
 	SetupPeer         SetupFaultCode = "peer"          // the site has no peer from which it can receive
 	SetupMirrorDaemon SetupFaultCode = "mirror_daemon" // no mirror daemon runs at the site
 	SetupSchedule     SetupFaultCode = "schedule"      // mirror snapshots are missing, or too rare for the RPO target
+
+	SetupMirrorStalled  SetupFaultCode = "mirror_stalled"   // the site's mirror daemon runs, but makes no progress
+	SetupPoolFull       SetupFaultCode = "pool_full"        // the site accepts no writes, so no failover can lead there
+	SetupPoolNearlyFull SetupFaultCode = "pool_nearly_full" // only a warning
 )
+
+// JournalStats is the space that replication journals take at one site. A journal keeps each write
+// until the replica has it. The agent estimates from these figures when a link outage fills the pool.
+type JournalStats struct {
+	BackendID string
+	Bytes     uint64 // of all journals; may be an estimate
+	FreeBytes uint64 // that the pool of the journals can still store
+}

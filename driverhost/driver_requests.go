@@ -444,6 +444,9 @@ type Stats struct {
 
 	// SetupFaults are the mistakes in the replication setup of all sites that the driver reaches.
 	SetupFaults []SetupFault
+
+	// Journals has one entry for each site whose volumes keep unreplicated writes in journals.
+	Journals []JournalStats
 }
 
 // TargetStats describes how closely a replication target follows the active site.

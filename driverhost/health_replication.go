@@ -35,6 +35,7 @@ type Replication struct {
 	GroupReplicas []*preflight.ReplicaReport // one for each of Groups; nil without a report
 	Switched      []Switched
 	SetupFaults   []preflight.SetupFault
+	Journals      []preflight.Journals
 }
 
 // Replication returns the last measurements by this node's service in a cluster. It is
@@ -65,7 +66,8 @@ func (h *Host) Replication(cluster string) []Replication {
 	}
 	if len(all) > 0 {
 		all[0].Groups, all[0].Switched = w.stats.Groups, w.switched
-		all[0].SetupFaults = setupFaultsOf(w.stats.SetupFaults)
+		all[0].SetupFaults = append(setupFaultsOf(w.stats.SetupFaults), w.journals.faults()...)
+		all[0].Journals = w.journals.latest
 		for _, group := range w.stats.Groups {
 			all[0].GroupReplicas = append(all[0].GroupReplicas, w.replicas[link{group.BackendID, group.Group}])
 		}

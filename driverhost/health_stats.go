@@ -105,6 +105,7 @@ func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
 	case problem == nil || len(stats.Targets) > 0:
 		w.stats = stats
 		w.replicas = replicas
+		w.journals.note(time.Now(), stats)
 	case w.stats == nil && w.contact != nil: // the contact of an earlier agent is all that is known
 		w.stats = w.contact.stats()
 	}
@@ -152,6 +153,7 @@ func (w *worker) forgetStats() {
 	defer w.mu.Unlock()
 	w.stats, w.contact, w.restored, w.sites, w.switched = nil, nil, nil, nil, nil
 	w.replicas = nil
+	w.journals = journalForecast{}
 	clear(w.past)
 }
 

@@ -31,14 +31,15 @@ type worker struct {
 	replicas  replicaReports      // of stats
 	down      bool                // stats came with an error
 	past      map[string]*pastLag // by target
-	sites     []SiteReport        // the sites as last read, together with stats
-	switched  []Switched          // of the last measurement
-	outdated  bool                // the active site has failed since sites was read
-	ahead     lastLogged          // why the storage is ahead of the log
-	lost      map[uint64]int      // by operation: number of driver processes that ended during its calls
-	opened    uint64              // number of drivers opened so far
-	condition condition           // condition of the driver
-	noted     chan struct{}       // closed and replaced when condition changes
+	journals  journalForecast
+	sites     []SiteReport   // the sites as last read, together with stats
+	switched  []Switched     // of the last measurement
+	outdated  bool           // the active site has failed since sites was read
+	ahead     lastLogged     // why the storage is ahead of the log
+	lost      map[uint64]int // by operation: number of driver processes that ended during its calls
+	opened    uint64         // number of drivers opened so far
+	condition condition      // condition of the driver
+	noted     chan struct{}  // closed and replaced when condition changes
 
 	poolProblem string // as last logged; under mu
 

@@ -231,6 +231,7 @@ type Cluster struct {
 	Strays           *Strays            `json:"strays,omitempty"`
 	GroupReplication []GroupReplication `json:"group_replication,omitempty"` // of Groups
 	SetupFaults      []SetupFault       `json:"setup_faults,omitempty"`
+	Journals         []Journals         `json:"journals,omitempty"`
 
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 }

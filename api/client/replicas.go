@@ -12,12 +12,22 @@ type ReplicaCounts struct {
 	Error       string `json:"error,omitempty"`        // the driver's words about that replica
 }
 
-// SetupFault is a mistake in the storage's configuration that prevents replication to a site.
+// SetupFault is a problem of the storage's configuration or capacity that prevents replication to a site, or soon will.
 type SetupFault struct {
-	Code      string `json:"code"` // such as pool_mode, peer, mirror_daemon or schedule
+	Code      string `json:"code"` // such as pool_mode, peer, mirror_daemon, schedule or pool_full
 	BackendID string `json:"backend_id"`
 	Message   string `json:"message"`
 	Remedy    string `json:"remedy"`
+}
+
+// Journals is the space that replication journals take at one site. They grow while replication is behind.
+type Journals struct {
+	BackendID string `json:"backend_id"`
+	Bytes     uint64 `json:"bytes"`
+	FreeBytes uint64 `json:"free_bytes"` // that the pool of the journals can still store
+
+	// SecondsUntilFull estimates when that pool is full. It is 0 unless replication is behind and the journals grow.
+	SecondsUntilFull uint64 `json:"seconds_until_full,omitempty"`
 }
 
 // FailoverRecovery tells how old the data are that a forced failover has promoted.

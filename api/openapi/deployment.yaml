@@ -368,12 +368,19 @@ components:
         first_broken?: {is: text, description: The ID of a volume with a broken replica.}
         error?: {is: text, description: The driver's words about that replica.}
     setup_fault:
-      description: A mistake in the storage's configuration that prevents replication to a site.
+      description: A problem of the storage's configuration or capacity that prevents replication to a site, or soon will.
       record:
-        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon` or `schedule`."}
+        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full` or `journal_growth`."}
         backend_id: text
         message: text
         remedy: text
+    journals:
+      description: The space that replication journals take at one site. They grow while replication is behind.
+      record:
+        backend_id: text
+        bytes: number
+        free_bytes: {is: number, description: What the pool of the journals can still store.}
+        seconds_until_full?: {is: number, description: "When that pool is full, at its recent growth. Absent unless replication is behind and the journals grow."}
     prospect: {record: {possible: {is: boolean, description: A failover in this mode can work now.}, why_not: {is: text, description: Empty if it can.}}}
     site_outlook:
       description: The condition of a site, and what a failover to it would do. It rests on the last measurements. A dry run asks the members again.
@@ -430,6 +437,7 @@ components:
         missing_steps?: {is: [text], description: A clause for each program that some node cannot start.}
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
         setup_faults?: [setup_fault]
+        journals?: [journals]
         group_replication?: {is: [group_protection], description: How each site follows each of `groups`.}
         nova?: {is: boolean, description: A member can make servers follow.}
         site_hosts?: {is: boolean, description: Its sites have compute hosts of their own.}

@@ -30,6 +30,7 @@ func TestTheWireLosesNoField(t *testing.T) {
 			{StorageID: "c", BackendID: "site-b", State: driverhost.ReplicaBroken, Error: "split brain"},
 		},
 		SetupFaults: []driverhost.SetupFault{{Code: driverhost.SetupPeer, BackendID: "default", Message: "no peer", Remedy: "add one"}},
+		Journals:    []driverhost.JournalStats{{BackendID: "default", Bytes: 5, FreeBytes: 7}},
 	}
 	result := driverhost.VolumeResult{VolumeID: "v", RolledBack: true}
 	same(resultOf(resultToWire(result)), result)

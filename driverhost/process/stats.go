@@ -14,6 +14,7 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 		Offers: eachValue(s.Offers, offerToWire), Pools: each(s.Pools, poolToWire),
 		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
 		Replicas: each(s.Replicas, replicaToWire), SetupFaults: each(s.SetupFaults, setupFaultToWire),
+		Journals: each(s.Journals, journalsToWire),
 		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
 			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
 		}),
@@ -26,6 +27,7 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(), Offers: eachValue(r.GetOffers(), (*driverpb.Offer).GetValues),
 		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf), Pools: each(r.GetPools(), poolOf),
 		Replicas: each(r.GetReplicas(), replicaOf), SetupFaults: each(r.GetSetupFaults(), setupFaultOf),
+		Journals: each(r.GetJournals(), journalsOf),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {
 			return driverhost.Stray{StorageID: v.GetStorageId(), OpenAt: v.GetOpenAt(), Twice: v.GetTwice()}
 		}),
@@ -124,4 +126,12 @@ func setupFaultOf(f *driverpb.SetupFault) driverhost.SetupFault {
 		Message:   f.GetMessage(),
 		Remedy:    f.GetRemedy(),
 	}
+}
+
+func journalsToWire(j driverhost.JournalStats) *driverpb.JournalStats {
+	return &driverpb.JournalStats{BackendId: utf8Of(j.BackendID), Bytes: j.Bytes, FreeBytes: j.FreeBytes}
+}
+
+func journalsOf(j *driverpb.JournalStats) driverhost.JournalStats {
+	return driverhost.JournalStats{BackendID: j.GetBackendId(), Bytes: j.GetBytes(), FreeBytes: j.GetFreeBytes()}
 }

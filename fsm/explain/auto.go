@@ -44,6 +44,7 @@ var (
 		preflight.NoQuorum:           "the leader cannot reach a quorum of voters: see `lockstep quorum show`",
 		preflight.SiteResponds:       "the active site of {cluster} has answered {who} within {limit}",
 		preflight.ProbedTooBriefly:   "no member of {cluster} has found the active site unreachable for {limit}",
+		preflight.TargetFull:         "the pool of {cluster} at {target} is full: see `lockstep cluster show {cluster}`",
 		preflight.TargetUnreached:    "no live member of {cluster} at {target} reaches the storage there: see `lockstep cluster show {cluster}`",
 		preflight.NoHeartbeatSupport: "the driver of {cluster} reports no replication heartbeats (it lacks the capability testify): fail over manually, or ask the driver's vendor",
 		preflight.TimeoutTooShort:    "the storage of {cluster} sends a replication heartbeat only every {span}: run `lockstep auto set {policy} --after {limit}`",

@@ -60,6 +60,19 @@ func listOf(names []string, count int, noun string) string {
 
 // SetupProblem says what is wrong at a site, and what follows from it.
 func SetupProblem(f preflight.SetupFault, activeSite string) string {
+	switch f.Code {
+	case preflight.SetupPoolFull:
+		if f.BackendID == activeSite {
+			return fmt.Sprintf("the active site %s is full, so instances cannot write: %s", f.BackendID, f.Message)
+		}
+		return fmt.Sprintf("site %s is full, so it can neither replicate nor take over: %s", f.BackendID, f.Message)
+	case preflight.SetupPoolNearlyFull:
+		return fmt.Sprintf("site %s is nearly full: %s", f.BackendID, f.Message)
+	case preflight.SetupJournalGrowth:
+		return fmt.Sprintf("unreplicated writes are filling site %s: %s", f.BackendID, f.Message)
+	case preflight.SetupMirrorStalled:
+		return fmt.Sprintf("the mirror daemon at site %s has stalled: %s", f.BackendID, f.Message)
+	}
 	stopsReceiving := f.Code != preflight.SetupSchedule // a slow schedule only delays what the site sends
 	if f.BackendID == activeSite && stopsReceiving {
 		return fmt.Sprintf("replication is misconfigured at the active site %s, so nothing may replicate back after a failover: %s", f.BackendID, f.Message)

@@ -195,7 +195,7 @@ func (c *Cover) exposure(v *fsm.Volume, to *coverTarget) Exposure {
 	e.Site = to.ID
 
 	// What is known about the site and from drills takes precedence over the driver's measurement.
-	hasSetupFault := slices.ContainsFunc(c.faults, func(f SetupFault) bool { return f.BackendID == to.ID })
+	hasSetupFault := slices.ContainsFunc(c.faults, func(f SetupFault) bool { return f.BackendID == to.ID && f.isMisconfiguration() })
 	misconfigured := hasSetupFault && r.Health == Broken && !r.SourceLost
 	findings := c.state.SuspectsOf(v.ID)
 	faulty := slices.IndexFunc(findings, func(f fsm.Suspect) bool { return f.Site == to.ID })

@@ -57,6 +57,7 @@ type Measurement struct {
 	Strays      []Stray      // at most [fsm.MaxSettled]
 	MoreStrays  int          // that the list leaves out
 	SetupFaults []SetupFault `json:",omitempty"`
+	Journals    []Journals   `json:",omitempty"`
 }
 
 // staleAfter is the age at which a measurement no longer counts. A member measures every two

@@ -90,10 +90,14 @@ func (c *policyCluster) checkSiteUnreachable() CheckResult {
 	return result
 }
 
-// checkTargetReachable passes if a live member that survives the fence reaches the target's storage.
+// checkTargetReachable passes if a live member that survives the fence reaches the target's storage,
+// and that storage is not full.
 func (c *policyCluster) checkTargetReachable() CheckResult {
 	if result := c.checkConditions(policyCheckTarget); result.failed() {
 		return result
+	}
+	if slices.ContainsFunc(c.reports.fresh(), func(report ProbeReport) bool { return report.TargetFull }) {
+		return CheckResult{Fault: TargetFull}
 	}
 	for _, report := range c.reports.fresh() {
 		if report.TargetReachable && c.Live[report.Host] && c.survivesFence(report.Host) { //mutant:target-not-reached
@@ -113,7 +117,7 @@ func (c *policyCluster) survivesFence(host string) bool {
 func (c *policyCluster) betterLeader() string {
 	responseAge, _ := c.reports.lastResponse()
 	siteWorks := responseAge < c.policy.Terms.After && c.stage == fsm.AutoIdle
-	if siteWorks || !c.checkTargetReachable().failed() {
+	if target := c.checkTargetReachable(); siteWorks || !target.failed() || target.Fault == TargetFull {
 		return ""
 	}
 	votes := CountVotes(c.Nodes)

@@ -22,6 +22,7 @@ const (
 	NodeResponds       Fault = "node_responds" // at the site, and it does not report the storage lost
 	VoterJustReturned  Fault = "voter_just_returned"
 	TargetUnreached    Fault = "target_unreached"
+	TargetFull         Fault = "target_full"
 	NoHeartbeatSupport Fault = "no_testimony"
 	TimeoutTooShort    Fault = "impatient"
 	NoHeartbeat        Fault = "no_pulse"

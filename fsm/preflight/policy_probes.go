@@ -54,6 +54,8 @@ type ProbeReport struct {
 	HeartbeatAge      time.Duration `json:"still"`   // since the member first saw that heartbeat
 	HeartbeatInterval time.Duration `json:"every"`   // 0 if the member sees no heartbeats
 
+	TargetFull bool `json:"target_full,omitempty"` // its pool accepts no writes, so a promotion would be refused
+
 	HasComputeHost bool `json:"hosts_left"` // Nova responds, and has a compute host at the target
 
 	// ProbedAt is the end of the last probe. It is only compared with other times of the same member.

@@ -159,6 +159,8 @@ const (
 	ErrAhead          Blocker = "storage ahead"
 	ErrHeld           Blocker = "held"
 	ErrSwitched       Blocker = "switched by hand"
+	ErrTargetFull     Blocker = "target full"
+	ErrSourceFull     Blocker = "active site full"
 )
 
 // Error implements the error interface.

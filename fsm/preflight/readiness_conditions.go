@@ -118,6 +118,14 @@ var readinessConditions = []ReadinessCondition{
 	// What the members see of the storage. Replication always stops when a site is lost, so a policy
 	// uses its checks "target" and "loss" instead of these rows.
 	{
+		Code:       "target_full", // a promotion has to write
+		find:       when(subject.isTargetFull, ErrTargetFull),
+		Forced:     Stalls,
+		Planned:    Refuses,
+		Protection: Unprotected,
+		planCheck:  "setup",
+	},
+	{
 		Code:       CodeNotReplicating,
 		find:       when(subject.isLinkBroken, ErrNotFollowing),
 		Forced:     Warns,
@@ -139,6 +147,13 @@ var readinessConditions = []ReadinessCondition{
 		find:      subject.findActiveSiteUnreachable,
 		Planned:   Refuses,
 		planCheck: "reach",
+	},
+	{
+		Code:      "active_site_full", // a demotion has to write
+		find:      when(subject.isSourceFull, ErrSourceFull),
+		Forced:    Warns,
+		Planned:   Refuses,
+		planCheck: "setup",
 	},
 	{
 		Code:      "manual_promotion", // both sites may have writes of their own; other volumes stay protected
@@ -279,6 +294,10 @@ func (s subject) cannotDemote() bool {
 	unreached, ok := errors.AsType[*ReachError](s.Unreached)
 	return ok && unreached.Gap == CannotClose
 }
+
+func (s subject) isTargetFull() bool { return s.IsFull(s.To) }
+
+func (s subject) isSourceFull() bool { return s.IsFull(s.From) }
 
 func (s subject) movesStray() bool {
 	strays, _ := s.Strays(s.state)

@@ -122,6 +122,20 @@ func TestThePlanWarnsOfSetupFaultsInBothDirections(t *testing.T) {
 	s.wantCover("good", "(setup_fault)")
 }
 
+func TestANearlyFullPoolWarnsAndAFullOneBlocks(t *testing.T) {
+	t.Parallel()
+	s := mixedReplicas(t)
+	s.target.SetupFaults = []preflight.SetupFault{{Code: preflight.SetupPoolNearlyFull, BackendID: "site-b", Message: "90%", Remedy: "make room"}}
+	for _, mode := range []fsm.Mode{fsm.Forced, fsm.Planned} {
+		s.wantCheck(mode, "setup", preflight.Warning, "site site-b is nearly full", "make room")
+	}
+	s.wantCover("good", "()")
+
+	s.target.SetupFaults[0].Code = preflight.SetupPoolFull
+	s.wantCheck(fsm.Planned, "setup", preflight.Failed, "site site-b is full", "make room")
+	s.wantCover("good", "(no_failover)")
+}
+
 func TestThePlanSaysHowFarApartRelatedVolumesCanBe(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)

@@ -2,16 +2,41 @@ package preflight
 
 import "slices"
 
-// SetupSchedule is the code of a [SetupFault] for mirror snapshots that are missing, or too rare for the
-// RPO target. The driver protocol defines the codes.
-const SetupSchedule = "schedule"
+// The codes of a [SetupFault] that have their own effects or wording. The driver protocol defines the codes.
+const (
+	SetupSchedule       = "schedule"         // mirror snapshots are missing, or too rare for the RPO target
+	SetupPoolFull       = "pool_full"        // the site accepts no writes
+	SetupPoolNearlyFull = "pool_nearly_full" // it still does
+	SetupMirrorStalled  = "mirror_stalled"   // the site's mirror daemon runs, but makes no progress
+	SetupJournalGrowth  = "journal_growth"   // journals will soon fill the site's pool; the agent adds this one
+)
 
-// SetupFault is a mistake in the storage's configuration that prevents replication to a site.
+// SetupFault is a problem of the storage's configuration or capacity that prevents replication to a
+// site, or soon will.
 type SetupFault struct {
 	Code      string
 	BackendID string // the site that cannot receive, or whose setting is wrong
 	Message   string
 	Remedy    string
+}
+
+// IsEarlyWarning reports whether the fault hinders neither replication nor a failover yet.
+func (f SetupFault) IsEarlyWarning() bool {
+	return f.Code == SetupPoolNearlyFull || f.Code == SetupJournalGrowth
+}
+
+// isMisconfiguration reports whether the fault explains a broken link better than the driver's report
+// on each replica does.
+func (f SetupFault) isMisconfiguration() bool {
+	return !f.IsEarlyWarning() && f.Code != SetupMirrorStalled
+}
+
+// IsFull reports whether a recent measurement has found a full pool at a site.
+func (e Evidence) IsFull(site string) bool {
+	reportsFull := func(f SetupFault) bool { return f.Code == SetupPoolFull && f.BackendID == site }
+	return slices.ContainsFunc(e.Measured, func(m Measurement) bool {
+		return !e.stale(m) && slices.ContainsFunc(m.SetupFaults, reportsFull)
+	})
 }
 
 // SetupFaults returns the faults of all sites, as a member has last seen them.

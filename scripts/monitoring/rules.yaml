@@ -157,8 +157,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Replication of cluster {{ $labels.cluster }} is misconfigured at the storage. lockstep status shows the fault and its fix."
+          summary: "The storage of cluster {{ $labels.cluster }} is misconfigured, has stalled, or lacks capacity. lockstep status shows the fault and its fix."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+      - alert: LockstepPoolFull
+        expr: max by (job, cluster, backend_id) (lockstep_site_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The pool of cluster {{ $labels.cluster }} at site {{ $labels.backend_id }} is full, and accepts no writes. lockstep status shows the cause and its fix."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-pool-is-full
+      - alert: LockstepJournalsFillPool
+        expr: min by (job, cluster, backend_id) (lockstep_journal_until_full_seconds) < 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replication of cluster {{ $labels.cluster }} is behind, and its journals will fill the pool at site {{ $labels.backend_id }} within a day. Then no instance can write."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#journals-are-filling-the-pool
       - alert: LockstepGroupUnprotected
         expr: max by (job, cluster) (lockstep_group_replications_broken) > 0
         for: 5m

@@ -591,8 +591,35 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "Replication of cluster prod@files is misconfigured at the storage. lockstep status shows the fault and its fix."
+              summary: "The storage of cluster prod@files is misconfigured, has stalled, or lacks capacity. lockstep status shows the fault and its fix."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+  - name: LockstepPoolFull
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_site_full{cluster="prod@ceph", backend_id="default", instance="node1:9776", job="lockstep"}', values: '0+0x90'}
+      - {series: 'lockstep_site_full{cluster="prod@ceph", backend_id="site-b", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: LockstepPoolFull}
+      - eval_time: 13m
+        alertname: LockstepPoolFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@ceph, backend_id: site-b}
+            exp_annotations:
+              summary: "The pool of cluster prod@ceph at site site-b is full, and accepts no writes. lockstep status shows the cause and its fix."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-pool-is-full
+  - name: LockstepJournalsFillPool
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_journal_until_full_seconds{cluster="prod@ceph", backend_id="default", instance="node1:9776", job="lockstep"}', values: '87030-60x90'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepJournalsFillPool}
+      - eval_time: 17m
+        alertname: LockstepJournalsFillPool
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@ceph, backend_id: default}
+            exp_annotations:
+              summary: "Replication of cluster prod@ceph is behind, and its journals will fill the pool at site default within a day. Then no instance can write."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#journals-are-filling-the-pool
   - name: LockstepGroupLagHigh
     interval: 1m
     input_series:

@@ -3,6 +3,7 @@ package advice
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -32,7 +33,15 @@ func ReplicationFaults(cl client.Cluster) []Step {
 }
 
 func isMisconfigured(cl client.Cluster, site string) bool {
-	return slices.ContainsFunc(cl.SetupFaults, func(f client.SetupFault) bool { return f.BackendID == site })
+	return slices.ContainsFunc(cl.SetupFaults, func(f client.SetupFault) bool {
+		return f.BackendID == site && !preflight.SetupFault(f).IsEarlyWarning()
+	})
+}
+
+// Journals says how large the journals of a site are, and how soon they fill their pool.
+func Journals(j client.Journals) string {
+	untilFull := time.Duration(j.SecondsUntilFull) * time.Second
+	return explain.Journals(preflight.Journals{Bytes: j.Bytes, FreeBytes: j.FreeBytes, UntilFull: untilFull})
 }
 
 func brokenReplicaSteps(cl client.Cluster, site string, counts client.ReplicaCounts) []Step {

@@ -71,6 +71,7 @@ type clusterView struct {
 	Strays            *client.Strays            `json:"strays,omitempty"`
 	GroupReplication  []client.GroupReplication `json:"group_replication,omitempty"`
 	SetupFaults       []client.SetupFault       `json:"setup_faults,omitempty"`
+	Journals          []client.Journals         `json:"journals,omitempty"`
 	Nova              bool                      `json:"nova,omitempty"`
 	SiteHosts         bool                      `json:"site_hosts,omitempty"`
 	PreviousSite      string                    `json:"previous_site,omitempty"`
@@ -143,6 +144,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	}
 	v.Strays, v.GroupReplication = t.strays(cl.Name), t.groupReplication(cl)
 	v.SetupFaults = t.setupFaults(cl.Name)
+	v.Journals = t.journals(cl.Name)
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(&r))
 	}

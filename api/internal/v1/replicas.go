@@ -25,3 +25,16 @@ func (t viewContext) setupFaults(cluster string) []client.SetupFault {
 	}
 	return all
 }
+
+func (t viewContext) journals(cluster string) []client.Journals {
+	var all []client.Journals
+	for _, j := range t.measured(cluster).Journals() {
+		all = append(all, client.Journals{
+			BackendID:        j.BackendID,
+			Bytes:            j.Bytes,
+			FreeBytes:        j.FreeBytes,
+			SecondsUntilFull: uint64(j.UntilFull.Seconds()),
+		})
+	}
+	return all
+}

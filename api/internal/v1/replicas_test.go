@@ -56,6 +56,27 @@ func TestEveryViewShowsBrokenReplicasAndSetupFaults(t *testing.T) {
 		`lockstep_replication_broken_volumes{backend_id="site-b",cluster="`+apitest.ClusterAA+`",host="vol1@aa"} 1`)
 }
 
+func TestEveryViewShowsJournalsAndFullPools(t *testing.T) {
+	t.Parallel()
+	s := apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) {
+		cfg.Replication = func(string) []api.Replication {
+			return []api.Replication{{
+				BackendID: "site-b", Host: "vol1@aa", At: time.Now(), Reachable: true,
+				SetupFaults: []preflight.SetupFault{{Code: preflight.SetupPoolFull, BackendID: "site-b", Message: "quota reached", Remedy: "make room"}},
+				Journals:    []preflight.Journals{{BackendID: "default", Bytes: 3 << 29, FreeBytes: 1 << 40, UntilFull: 3 * time.Hour}},
+			}}
+		}
+	})
+	cl := must(goClient(t, s).Cluster(t.Context(), apitest.ClusterAA))
+	wantPhrases(t, advice.Quorum{}.Next(cl), "site site-b is full", "make room")
+	wantPhrases(t, advice.Journals(cl.Journals[0]), "take 1.5 GiB", "1.0 TiB free", "full in about 3 hours")
+	wantPhrases(t, string(apitest.NewClient(t, s).Do(http.MethodGet, "/metrics", nil).Body),
+		`lockstep_site_full{backend_id="site-b",cluster="`+apitest.ClusterAA+`"} 1`,
+		`lockstep_site_full{backend_id="default",cluster="`+apitest.ClusterAA+`"} 0`,
+		`lockstep_journal_bytes{backend_id="default",cluster="`+apitest.ClusterAA+`"} 1.610612736e+09`,
+		`lockstep_journal_until_full_seconds{backend_id="default",cluster="`+apitest.ClusterAA+`"} 10800`)
+}
+
 func TestAFailoverTellsTheRecoveryPointOfEachVolume(t *testing.T) {
 	t.Parallel()
 	const id = "6f1d0b52-3c1e-4f0a-9d57-0a4c8e2b7a11"

@@ -49,6 +49,9 @@ func (m *Monitor) probeOnce(ctx context.Context, state *fsm.State, cluster, targ
 			probe.Contact = measured.Contact
 			probe.Replicas = measured.Replicas
 		}
+		// Only one measurement has the faults of all sites.
+		faults := preflight.Evidence{Now: time.Now(), Measured: []preflight.Measurement{{At: measured.At, SetupFaults: measured.SetupFaults}}}
+		probe.TargetFull = probe.TargetFull || faults.IsFull(target)
 	}
 	if hosts := m.computeHosts.Load(); hosts != nil {
 		probe.HasComputeHost = hosts.HasHostAt(state, cluster, target)

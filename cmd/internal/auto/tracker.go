@@ -15,6 +15,7 @@ type Probe struct {
 	Contact        fsm.Contact              // as the member last measured it for the target, or has it on its disk
 	Replicas       *preflight.ReplicaReport // of that contact; nil unless the driver measures single volumes
 	HasComputeHost bool                     // Nova has one at the target
+	TargetFull     bool                     // the member has recently found a full pool there
 }
 
 // maxProbeGap is how much of the time between two failed probes counts toward the detection timeout.
@@ -68,6 +69,7 @@ func (t *Tracker) Record(now time.Time, state *fsm.State, host, target string, p
 	t.report.ResponseAge = ageOf(t.respondedAt, now)
 	t.report.RecoveryPointAge = ageOf(t.recoveryPoint, now)
 	t.report.HasComputeHost = probe.HasComputeHost
+	t.report.TargetFull = probe.TargetFull
 	t.recordLateVolumes(now, probe, cl.Promise.MaxLoss)
 	return t.report
 }

@@ -53,7 +53,7 @@ func (m *Members) Measured(cluster string) []api.Replication {
 			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed,
 			Past: r.Past, PastUntil: r.PastUntil, Counted: r.Volumes, Unhealthy: r.Unhealthy,
 			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && (r.Error == "" || r.Probed),
-			Replicas: r.Replicas, SetupFaults: r.SetupFaults,
+			Replicas: r.Replicas, SetupFaults: r.SetupFaults, Journals: r.Journals,
 			Groups: groupsOf(r), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
 		})
 	}

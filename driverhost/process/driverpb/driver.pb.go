@@ -6544,6 +6544,7 @@ type StatsResponse struct {
 	// whole fails.
 	Replicas      []*ReplicaStats `protobuf:"bytes,12,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	SetupFaults   []*SetupFault   `protobuf:"bytes,13,rep,name=setup_faults,json=setupFaults,proto3" json:"setup_faults,omitempty"` // of all sites that the driver reaches
+	Journals      []*JournalStats `protobuf:"bytes,14,rep,name=journals,proto3" json:"journals,omitempty"`                          // for each site whose volumes keep unreplicated writes in journals
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6669,6 +6670,75 @@ func (x *StatsResponse) GetSetupFaults() []*SetupFault {
 	return nil
 }
 
+func (x *StatsResponse) GetJournals() []*JournalStats {
+	if x != nil {
+		return x.Journals
+	}
+	return nil
+}
+
+// JournalStats is the space that replication journals take at one site. A journal keeps each write
+// until the replica has it. The agent estimates from these figures when a link outage fills the pool.
+type JournalStats struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BackendId     string                 `protobuf:"bytes,1,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`                          // of all journals; may be an estimate
+	FreeBytes     uint64                 `protobuf:"varint,3,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"` // that the pool of the journals can still store
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JournalStats) Reset() {
+	*x = JournalStats{}
+	mi := &file_driver_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JournalStats) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JournalStats) ProtoMessage() {}
+
+func (x *JournalStats) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JournalStats.ProtoReflect.Descriptor instead.
+func (*JournalStats) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *JournalStats) GetBackendId() string {
+	if x != nil {
+		return x.BackendId
+	}
+	return ""
+}
+
+func (x *JournalStats) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *JournalStats) GetFreeBytes() uint64 {
+	if x != nil {
+		return x.FreeBytes
+	}
+	return 0
+}
+
 // ReplicaStats describes the replica of one volume at one replication target.
 type ReplicaStats struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -6685,7 +6755,7 @@ type ReplicaStats struct {
 
 func (x *ReplicaStats) Reset() {
 	*x = ReplicaStats{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6697,7 +6767,7 @@ func (x *ReplicaStats) String() string {
 func (*ReplicaStats) ProtoMessage() {}
 
 func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6710,7 +6780,7 @@ func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
 func (*ReplicaStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ReplicaStats) GetStorageId() string {
@@ -6748,21 +6818,23 @@ func (x *ReplicaStats) GetError() string {
 	return ""
 }
 
-// SetupFault is a mistake in the storage's configuration that prevents replication to a site. A
-// driver also reports faults of the active site, which must receive writes after a failover.
+// SetupFault is a problem of the storage's configuration or capacity that prevents replication to a site,
+// or soon will. A driver also reports faults of the active site, which must receive writes after a failover.
 type SetupFault struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                            // "pool_mode", "peer", "mirror_daemon", "schedule", or one of the driver's own
-	BackendId     string                 `protobuf:"bytes,2,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"` // the site that cannot receive, or whose setting is wrong
-	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`                      // what is wrong, as a phrase without a final period
-	Remedy        string                 `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`                        // what the operator should do, such as a command
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// "pool_mode", "peer", "mirror_daemon", "schedule", "mirror_stalled", "pool_full" (no failover can lead
+	// to the site), "pool_nearly_full" (only a warning), or one of the driver's own.
+	Code          string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	BackendId     string `protobuf:"bytes,2,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"` // the site that cannot receive, or whose setting is wrong
+	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`                      // what is wrong, as a phrase without a final period
+	Remedy        string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`                        // what the operator should do, such as a command
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetupFault) Reset() {
 	*x = SetupFault{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6774,7 +6846,7 @@ func (x *SetupFault) String() string {
 func (*SetupFault) ProtoMessage() {}
 
 func (x *SetupFault) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6787,7 +6859,7 @@ func (x *SetupFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
 func (*SetupFault) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SetupFault) GetCode() string {
@@ -6838,7 +6910,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6850,7 +6922,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6863,7 +6935,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Pool) GetName() string {
@@ -6952,7 +7024,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6964,7 +7036,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6977,7 +7049,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Offer) GetValues() []string {
@@ -7005,7 +7077,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7017,7 +7089,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7030,7 +7102,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -7128,7 +7200,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7140,7 +7212,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7153,7 +7225,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -7239,7 +7311,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7251,7 +7323,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7264,7 +7336,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *GroupMove) GetId() string {
@@ -7308,7 +7380,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7320,7 +7392,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7333,7 +7405,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -7380,7 +7452,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7392,7 +7464,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7405,7 +7477,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -7460,7 +7532,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7472,7 +7544,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7485,7 +7557,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -7539,7 +7611,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7551,7 +7623,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7564,7 +7636,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -7639,7 +7711,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7651,7 +7723,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7664,7 +7736,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -7760,7 +7832,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7772,7 +7844,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7785,7 +7857,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -7831,7 +7903,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7843,7 +7915,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7856,7 +7928,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{95}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -7911,7 +7983,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7923,7 +7995,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7936,7 +8008,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{96}
+	return file_driver_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -7963,7 +8035,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7975,7 +8047,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7988,7 +8060,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{97}
+	return file_driver_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -8016,7 +8088,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8028,7 +8100,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8041,7 +8113,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{98}
+	return file_driver_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -8655,7 +8727,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xf3\x05\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xb1\x06\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -8670,10 +8742,17 @@ const file_driver_proto_rawDesc = "" +
 	" \x03(\v2\x19.lockstep.driver.v1.StrayR\x06strays\x12.\n" +
 	"\x05pools\x18\v \x03(\v2\x18.lockstep.driver.v1.PoolR\x05pools\x12<\n" +
 	"\breplicas\x18\f \x03(\v2 .lockstep.driver.v1.ReplicaStatsR\breplicas\x12A\n" +
-	"\fsetup_faults\x18\r \x03(\v2\x1e.lockstep.driver.v1.SetupFaultR\vsetupFaults\x1aT\n" +
+	"\fsetup_faults\x18\r \x03(\v2\x1e.lockstep.driver.v1.SetupFaultR\vsetupFaults\x12<\n" +
+	"\bjournals\x18\x0e \x03(\v2 .lockstep.driver.v1.JournalStatsR\bjournals\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"\xc1\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"b\n" +
+	"\fJournalStats\x12\x1d\n" +
+	"\n" +
+	"backend_id\x18\x01 \x01(\tR\tbackendId\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1d\n" +
+	"\n" +
+	"free_bytes\x18\x03 \x01(\x04R\tfreeBytes\"\xc1\x01\n" +
 	"\fReplicaStats\x12\x1d\n" +
 	"\n" +
 	"storage_id\x18\x01 \x01(\tR\tstorageId\x12\x1d\n" +
@@ -8925,7 +9004,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 111)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 112)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
@@ -9012,35 +9091,36 @@ var file_driver_proto_goTypes = []any{
 	(*FoundVolume)(nil),                 // 82: lockstep.driver.v1.FoundVolume
 	(*FoundSnapshot)(nil),               // 83: lockstep.driver.v1.FoundSnapshot
 	(*StatsResponse)(nil),               // 84: lockstep.driver.v1.StatsResponse
-	(*ReplicaStats)(nil),                // 85: lockstep.driver.v1.ReplicaStats
-	(*SetupFault)(nil),                  // 86: lockstep.driver.v1.SetupFault
-	(*Pool)(nil),                        // 87: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 88: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 89: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 90: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 91: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 92: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 93: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 94: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 95: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 96: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 97: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 98: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 99: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 100: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 101: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 102: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 103: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 104: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 105: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 106: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 107: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 108: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 109: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 110: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 111: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 112: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 113: lockstep.driver.v1.Pool.FiguresEntry
+	(*JournalStats)(nil),                // 85: lockstep.driver.v1.JournalStats
+	(*ReplicaStats)(nil),                // 86: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 87: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 88: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 89: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 90: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 91: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 92: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 93: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 94: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 95: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 96: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 97: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 98: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 99: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 100: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 101: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 102: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 103: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 104: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 105: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 106: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 107: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 108: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 109: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 110: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 111: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 112: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 113: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 114: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
 	38,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
@@ -9067,7 +9147,7 @@ var file_driver_proto_depIdxs = []int32{
 	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
 	45,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
 	39,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	102, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	103, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
 	38,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
 	41,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
 	45,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
@@ -9098,26 +9178,26 @@ var file_driver_proto_depIdxs = []int32{
 	44,  // 52: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
 	35,  // 53: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
 	35,  // 54: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	103, // 55: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	104, // 55: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
 	37,  // 56: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
 	0,   // 57: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	104, // 58: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	105, // 59: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	105, // 58: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	106, // 59: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
 	40,  // 60: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	106, // 61: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	107, // 61: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
 	42,  // 62: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	107, // 63: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	108, // 64: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	108, // 63: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	109, // 64: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
 	43,  // 65: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
 	4,   // 66: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
 	41,  // 67: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
 	42,  // 68: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
 	38,  // 69: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	109, // 70: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	110, // 70: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
 	39,  // 71: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
 	36,  // 72: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
 	49,  // 73: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	110, // 74: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	111, // 74: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
 	39,  // 75: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
 	39,  // 76: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
 	38,  // 77: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
@@ -9172,170 +9252,171 @@ var file_driver_proto_depIdxs = []int32{
 	44,  // 126: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
 	26,  // 127: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
 	39,  // 128: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	89,  // 129: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	111, // 130: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	89,  // 131: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	90,  // 129: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	112, // 130: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	90,  // 131: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
 	28,  // 132: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	87,  // 133: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	85,  // 134: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
-	86,  // 135: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
-	1,   // 136: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
-	112, // 137: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	113, // 138: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	38,  // 139: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 140: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	91,  // 141: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	41,  // 142: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	4,   // 143: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	39,  // 144: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	93,  // 145: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	2,   // 146: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	44,  // 147: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	38,  // 148: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	81,  // 149: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	38,  // 150: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 151: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	91,  // 152: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	38,  // 153: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	41,  // 154: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	45,  // 155: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 156: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 157: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 158: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	99,  // 159: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	39,  // 160: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 161: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	88,  // 162: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	88,  // 163: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	47,  // 164: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	50,  // 165: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	51,  // 166: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	52,  // 167: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	74,  // 168: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	53,  // 169: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	55,  // 170: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	57,  // 171: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	57,  // 172: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	57,  // 173: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	58,  // 174: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	58,  // 175: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	61,  // 176: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	62,  // 177: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	62,  // 178: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	90,  // 179: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	94,  // 180: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	95,  // 181: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	60,  // 182: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	64,  // 183: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	58,  // 184: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	66,  // 185: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	69,  // 186: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	70,  // 187: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	70,  // 188: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	72,  // 189: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	72,  // 190: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	79,  // 191: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	78,  // 192: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	3,   // 193: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	95,  // 194: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	5,   // 195: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	8,   // 196: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 197: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 198: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	62,  // 199: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	9,   // 200: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	62,  // 201: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	11,  // 202: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	14,  // 203: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	14,  // 204: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	58,  // 205: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	16,  // 206: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 207: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	20,  // 208: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 209: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 210: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	24,  // 211: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
-	58,  // 212: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	29,  // 213: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	32,  // 214: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	27,  // 215: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	33,  // 216: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	96,  // 217: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	98,  // 218: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	98,  // 219: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	98,  // 220: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	98,  // 221: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	98,  // 222: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	98,  // 223: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	96,  // 224: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	96,  // 225: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	48,  // 226: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	56,  // 227: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	56,  // 228: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	56,  // 229: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	75,  // 230: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	54,  // 231: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	56,  // 232: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	84,  // 233: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	56,  // 234: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	56,  // 235: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	59,  // 236: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 237: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	59,  // 238: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	63,  // 239: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	56,  // 240: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	92,  // 241: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	56,  // 242: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	56,  // 243: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	59,  // 244: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	65,  // 245: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	56,  // 246: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	67,  // 247: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	59,  // 248: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	71,  // 249: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	56,  // 250: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	56,  // 251: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	73,  // 252: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	80,  // 253: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	56,  // 254: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	56,  // 255: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	56,  // 256: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 257: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	59,  // 258: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 259: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	59,  // 260: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	59,  // 261: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 262: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	56,  // 263: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 264: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 265: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	56,  // 266: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	56,  // 267: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 268: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 269: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 270: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 271: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	56,  // 272: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	25,  // 273: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
-	56,  // 274: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	30,  // 275: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	59,  // 276: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 277: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	34,  // 278: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	97,  // 279: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	100, // 280: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	100, // 281: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	101, // 282: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	56,  // 283: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 284: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 285: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 286: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	59,  // 287: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	226, // [226:288] is the sub-list for method output_type
-	164, // [164:226] is the sub-list for method input_type
-	164, // [164:164] is the sub-list for extension type_name
-	164, // [164:164] is the sub-list for extension extendee
-	0,   // [0:164] is the sub-list for field type_name
+	88,  // 133: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	86,  // 134: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	87,  // 135: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	85,  // 136: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
+	1,   // 137: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	113, // 138: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	114, // 139: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	38,  // 140: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 141: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	92,  // 142: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	41,  // 143: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 144: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	39,  // 145: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	94,  // 146: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 147: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	44,  // 148: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	38,  // 149: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	81,  // 150: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	38,  // 151: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 152: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	92,  // 153: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	38,  // 154: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	41,  // 155: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	45,  // 156: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	39,  // 157: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 158: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	39,  // 159: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	100, // 160: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	39,  // 161: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 162: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	89,  // 163: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	89,  // 164: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	47,  // 165: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	50,  // 166: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	51,  // 167: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	52,  // 168: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	74,  // 169: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	53,  // 170: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	55,  // 171: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	57,  // 172: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	57,  // 173: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	57,  // 174: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	58,  // 175: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	58,  // 176: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	61,  // 177: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	62,  // 178: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	62,  // 179: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	91,  // 180: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	95,  // 181: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	96,  // 182: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	60,  // 183: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	64,  // 184: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	58,  // 185: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	66,  // 186: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	69,  // 187: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	70,  // 188: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	70,  // 189: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	72,  // 190: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	72,  // 191: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	79,  // 192: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	78,  // 193: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 194: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	96,  // 195: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 196: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 197: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 198: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 199: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	62,  // 200: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 201: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	62,  // 202: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 203: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 204: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 205: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	58,  // 206: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 207: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 208: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 209: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 210: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 211: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	24,  // 212: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	58,  // 213: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	29,  // 214: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	32,  // 215: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	27,  // 216: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	33,  // 217: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	97,  // 218: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	99,  // 219: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	99,  // 220: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	99,  // 221: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	99,  // 222: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	99,  // 223: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	99,  // 224: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	97,  // 225: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	97,  // 226: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	48,  // 227: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	56,  // 228: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	56,  // 229: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	56,  // 230: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	75,  // 231: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	54,  // 232: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	56,  // 233: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	84,  // 234: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	56,  // 235: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	56,  // 236: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	59,  // 237: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 238: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	59,  // 239: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	63,  // 240: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	56,  // 241: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	93,  // 242: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	56,  // 243: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	56,  // 244: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	59,  // 245: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	65,  // 246: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	56,  // 247: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	67,  // 248: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	59,  // 249: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	71,  // 250: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	56,  // 251: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	56,  // 252: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	73,  // 253: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	80,  // 254: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	56,  // 255: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	56,  // 256: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	56,  // 257: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 258: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	59,  // 259: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 260: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	59,  // 261: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	59,  // 262: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 263: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	56,  // 264: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 265: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 266: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	56,  // 267: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	56,  // 268: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 269: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 270: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 271: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 272: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	56,  // 273: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 274: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	56,  // 275: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	30,  // 276: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	59,  // 277: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 278: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	34,  // 279: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	98,  // 280: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	101, // 281: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	101, // 282: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	102, // 283: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	56,  // 284: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 285: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 286: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 287: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	59,  // 288: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	227, // [227:289] is the sub-list for method output_type
+	165, // [165:227] is the sub-list for method input_type
+	165, // [165:165] is the sub-list for extension type_name
+	165, // [165:165] is the sub-list for extension extendee
+	0,   // [0:165] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -9354,7 +9435,7 @@ func file_driver_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   111,
+			NumMessages:   112,
 			NumExtensions: 0,
 			NumServices:   14,
 		},

@@ -89,6 +89,9 @@ func printSites(w *term.Screen, cl client.Cluster) {
 	}
 	w.Blank()
 	term.PrintWithErrors(w, t, notes, func(n note) (string, string) { return n.site, n.text })
+	for _, j := range cl.Journals {
+		w.Say("At site " + j.BackendID + ", " + advice.Journals(j) + ".")
+	}
 	for _, r := range cl.GroupReplication {
 		sentence := advice.Group(r)
 		w.Say(term.WithReason(sentence.Text, sentence.More))
