@@ -29,9 +29,8 @@ def _flatten_descendants(pool: Any, parent: str, snapshot: str | None = None) ->
             raise Failed(f"copy the data that {name} shares with {parent}: {error}", pb.CODE_BUSY) from error
 
 
-def separate(pool: Any, volume: Any) -> None:
-    """Free a volume that is to be deleted. RBDDriver would keep it under another name, which no failover promotes."""
-    flatten(pool, volume)
+def drop_own_snapshots(pool: Any, volume: Any) -> None:
+    """Free a volume that is to be deleted, after flatten. RBDDriver would keep it under another name, which no failover promotes."""
     with contextlib.suppress(rbd.ImageNotFound), rbd.Image(pool.io, image_of(volume), read_only=True) as image:
         for snapshot in list(image.list_snaps()):
             if snapshot["name"].endswith(".clone_snap") or snapshot["name"].startswith(DRILL):

@@ -18,6 +18,7 @@ import preview
 import rbdaside
 import rbdblocks
 import rbdclones
+import rbddeletion
 import rbddrill
 import rbdimages
 import rbdinherit
@@ -28,6 +29,7 @@ import rbdroster
 import rbdsettle
 import rbdsetup
 import rbdsnapshot
+import rbdspace
 import rbdusage
 import rbdwait
 import siterecord
@@ -35,12 +37,16 @@ from lockstep_driver import Failed, allowed, blocks, copy_name, pb, report_progr
 from rbdnames import image_of, is_internal
 from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark
 
+WRITING_CALLS = ("extend_volume", "create_snapshot", "manage_snapshot")  # of those that admitted returns
+
 
 def admitted(name):
     """Return a call of CinderDriver that the active site admits first."""
     def call(self, request):
         with self.pool() as pool:
             pool.admit(request)
+            if name in WRITING_CALLS:
+                self._require_space(pool)
         return getattr(CinderDriver, name)(self, request)
     return call
 
@@ -77,6 +83,7 @@ class RBD(CinderDriver):
         self.driver._resize = self._grow
         self.driver.create_snapshot = self._create_snapshot
         self.driver._get_usage_info = rbdusage.Usage(self.pool).provisioned_gib
+        self._full_try = rbddeletion.FullTry(self.driver)
         self.replication = rbdreplication.Replication(self.active, self.others(), 0, self._connect_briefly)
 
     def _grow(self, volume, size=None):
@@ -117,7 +124,12 @@ class RBD(CinderDriver):
         measured = self.measured
         if measured.error:  # RBDDriver would wait for a lost site for minutes
             raise measured.error
-        return {**super().stats(request), "strays": measured.strays}
+        return {**super().stats(request), "strays": measured.strays, "journals": measured.journals}
+
+    def _require_space(self, pool: Pool) -> None:
+        """Refuse a call that would wait for a full pool. That costs no request unless the last measurement has found one."""
+        if self.replication.may_be_full() and (problem := rbdspace.Space(pool).blocks_data()):
+            raise Failed(problem, pb.CODE_NO_SPACE)
 
     def others(self):
         return [site for site in self.sites(self.options) if site != self.active]
@@ -152,6 +164,8 @@ class RBD(CinderDriver):
                 rbdroster.enrol(pool, [name for name, image in here.images.items() if image["primary"] and name not in here.roster])
             self.enrolled = True
         self.replication.tend_schedules(request.rpo_target / 1e9)
+        with self.pool() as pool:
+            rbddeletion.resend(pool, request)
 
     def initialize_connection(self, request):
         with self.pool() as pool:
@@ -194,6 +208,7 @@ class RBD(CinderDriver):
     def _admit_new(self, pool, request):
         """Admit a call that may create its volume, and make way for it by the steps of driverhost/rbd/repeated.go."""
         pool.admit(request)
+        self._require_space(pool)
         if request.volume.replicated and not getattr(request, "replace", False):
             rbdsetup.require_image_mode(pool.io)
         name = image_of(request.volume)
@@ -268,12 +283,16 @@ class RBD(CinderDriver):
     def delete_volume(self, request):
         with self.pool() as pool:
             pool.admit(request)
-            rbdimages.drop_incoming(pool, request.volume)
-            if pool.is_unpromoted_replica(image_of(request.volume)):
-                pool.remove([image_of(request.volume)])
-            rbdclones.separate(pool, request.volume)
+            rbddeletion.prepare(pool, request.volume)
+            with self._full_try(pool):
+                rbdimages.drop_incoming(pool, request.volume)
+                if pool.is_unpromoted_replica(image_of(request.volume)):
+                    pool.remove([image_of(request.volume)])
+            rbdclones.flatten(pool, request.volume)
             try:
-                super().delete_volume(request)
+                with self._full_try(pool):
+                    rbdclones.drop_own_snapshots(pool, request.volume)
+                    super().delete_volume(request)
             except rbd.Error as error:  # the deleted source of a clone is read-only after a failover
                 if image_of(request.volume) in rbd.RBD().list(pool.io):
                     raise
@@ -283,8 +302,11 @@ class RBD(CinderDriver):
     def delete_snapshot(self, request):
         with self.pool() as pool:
             pool.admit(request)
-            rbdclones.flatten(pool, request.snapshot.volume, self.snapshot(request.snapshot).name)
-        super().delete_snapshot(request)
+            volume, name = request.snapshot.volume, self.snapshot(request.snapshot).name
+            space = rbddeletion.prepare(pool, volume, name)
+            rbdclones.flatten(pool, volume, name)
+            with rbddeletion.noting_resend(pool, volume, name, space), self._full_try(pool):
+                super().delete_snapshot(request)
 
     def inherit(self, request):
         import records  # it loads Cinder
@@ -386,6 +408,7 @@ class RBD(CinderDriver):
         volume = request.snapshot.volume
         with self.pool() as pool:
             pool.admit(request)
+            self._require_space(pool)
             rbd.Image(pool.io, image_of(volume), snapshot=self.snapshot(request.snapshot).name, read_only=True).close()  # it must exist
             rbdmarks.drop_all(pool, volume)  # a rollback is no write, so the differences across it are in doubt
             with rbdimages.rewriting(pool, volume):
@@ -397,6 +420,7 @@ class RBD(CinderDriver):
         """Stop a replication even if RBDDriver fails, because Ceph has dropped the journal before."""
         with self.pool() as pool:
             pool.admit(request)
+            self._require_space(pool)
             if request.replicated and not request.volume.replicated:
                 rbdsetup.require_image_mode(pool.io)
             if request.replicated:
@@ -458,6 +482,8 @@ class RBD(CinderDriver):
         names, failover = list(self.names_to_switch(request)), request.id
         with Pool(self.options, request.target) as target, Pool(self.options, getattr(request, "from")) as active:
             rbdsettle.require_journals(active, names)
+            rbdspace.refuse_failover(request.target, rbdspace.Space(target).blocks_data())
+            rbdspace.refuse_failover(getattr(request, "from"), rbdspace.Space(active).blocks_data())
             active.each(names, lambda image: mark(active.io, image, failover))
             behind = target.each(names, lambda image: arrived(image, failover))
             if behind:
@@ -470,6 +496,7 @@ class RBD(CinderDriver):
     def failover(self, request):
         names = self.names_to_switch(request) if request.planned else self.names(request)
         with Pool(self.options, request.target, request.identity) as target:
+            rbdspace.refuse_full_target(target, request)
             target.take_over(request)
             there = set(rbd.RBD().list(target.io)) & set(names)
             if names and not there:
@@ -520,6 +547,7 @@ class RBD(CinderDriver):
             return pb.OLD_SITE_UNSPECIFIED
         try:
             with Pool(self.options, site, patience=2, within=30) as old:
+                rbdspace.cut_off_if_full(old, request)
                 old.shut(request, request.id)
             return pb.OLD_SITE_FENCED
         except (Failed, rados.Error, rbd.Error) as error:

@@ -18,6 +18,7 @@ import rbdlag
 import rbdparallel
 import rbdroster
 import siterecord
+from rbdjournalsize import JournalSizes
 from rbdnames import is_volume
 from rbdpool import UNANSWERED, WHOLE, is_primary
 
@@ -70,6 +71,7 @@ class Monitor:
         self.images: dict[str, Mirrored] = {}
         self.unmirrored: set[str] = set()  # images in the roster that two lists in a row have omitted
         self.has_snapshot_mirroring = False
+        self.journal_sizes = JournalSizes()
         self._statuses: dict[str, Any] = {}
         self._roster: set[str] = set()
         self._listed = -math.inf
@@ -83,6 +85,7 @@ class Monitor:
 
         commit_delay = float(pool.cluster.conf_get("rbd_journal_commit_age")) + COMMIT_MARGIN
         rbdparallel.each(filter(self._journal_is_due, self.images.values()), lambda image: _read_journal(pool.io, image, commit_delay))
+        self.journal_sizes.update(pool, [image.id for image in self.images.values() if image.is_primary and not image.uses_snapshots])
 
         roles = {name: {"primary": image.is_primary} for name, image in self.images.items()}
         record, _ = siterecord.read(pool.io)

@@ -15,6 +15,7 @@ from rbdnames import storage_id
 from rbdpool import WHOLE
 from rbdschedule import Schedule
 from rbdsetup import Fault, Setup
+from rbdspace import Space, free_bytes
 
 FIRST_REPORT_WITHIN = 180  # seconds that a mirror daemon may take to notice a new image
 UNSEALED = f"a forced failover would leave it behind: set its metadata {WHOLE} to true, or stop mirroring it if it is no volume"
@@ -30,6 +31,7 @@ class Measurement:
     replicas: list[Fields] = dataclasses.field(default_factory=list)
     strays: list[Fields] = dataclasses.field(default_factory=list)
     faults: list[Fault] = dataclasses.field(default_factory=list)
+    journals: list[Fields] = dataclasses.field(default_factory=list)
 
 
 class Replication:
@@ -43,6 +45,8 @@ class Replication:
         self._monitors = {site: Monitor() for site in [*targets, active]}
         self._schedules = {site: Schedule(site, connect) for site in self._monitors}
         self._setups: dict[str, Setup] = {}
+        self._spaces: dict[str, Space] = {}
+        self._journals: list[Fields] = []  # of the active site
         self._last_sync = dict.fromkeys(targets, 0)  # holds while no replica is measured
         self._lock = threading.Lock()  # a measurement that has timed out may still run
 
@@ -66,6 +70,7 @@ class Replication:
                 found.strays = [stray for stray in self._strays(sights) if stray["storage_id"] in suspects]
 
             found.faults = self._faults(reachable=sights)
+            found.journals = self._journals if self.active in sights else []
             for site in self._targets:
                 self._describe(site, found)
             return found
@@ -78,11 +83,25 @@ class Replication:
                 with self._connect(site) as pool:
                     if self._targets and not (site in self._setups and self._setups[site].is_recent()):
                         self._setups[site] = Setup(site, pool.io)
-                    sights[site] = monitor.update(pool, doubtful)
+                    sight = monitor.update(pool, doubtful)
+                    self._measure_space(site, pool)
+                    sights[site] = sight
             except (Failed, rados.Error, rbd.Error) as error:
                 if site == self.active:  # which is read last
                     return sights, error
         return sights, None
+
+    def _measure_space(self, site: str, pool: Any) -> None:
+        if site in self._spaces and self._spaces[site].is_recent():
+            return
+        space = self._spaces[site] = Space(pool)
+        if site == self.active:
+            size = self._monitors[site].journal_sizes.total()
+            self._journals = [] if size is None else [{"backend_id": site, "bytes": size, "free_bytes": free_bytes(pool, space.journals)}]
+
+    def may_be_full(self) -> bool:
+        """Report whether the last measurement has found a full pool at the active site."""
+        return self.active in self._spaces and bool(self._spaces[self.active].blocks_data())
 
     def _strays(self, sights: dict[str, rbdroster.Sight]) -> list[Fields]:
         if self.active not in sights:
@@ -98,6 +117,10 @@ class Replication:
                 faults += setup.faults(source, setups.get(source))
             if self._needs_schedules():
                 faults += self._schedules[site].faults
+        if any(self._spaces[site].blocks_metadata() for site in reachable):  # a daemon cannot register its watches
+            faults = [fault for fault in faults if fault.code != "mirror_daemon"]
+        for site in reachable:
+            faults += self._spaces[site].faults(site)
         return sorted(set(faults))
 
     def _describe(self, site: str, found: Measurement) -> None:

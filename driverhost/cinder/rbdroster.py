@@ -64,11 +64,11 @@ def enrol(pool: Any, names: Collection[str]) -> None:
         allowed()
         with rados.WriteOpCtx() as op:
             pool.io.set_omap(op, tuple(names), (b"",) * len(names))
-            pool.io.operate_write_op(op, OBJECT)
+            pool.io.operate_write_op(op, OBJECT, flags=siterecord.EVEN_IF_FULL)
 
 
 def withdraw(pool: Any, names: Collection[str]) -> None:
     if names:
         with contextlib.suppress(rados.ObjectNotFound), rados.WriteOpCtx() as op:
             pool.io.remove_omap_keys(op, tuple(names))
-            pool.io.operate_write_op(op, OBJECT)
+            pool.io.operate_write_op(op, OBJECT, flags=siterecord.EVEN_IF_FULL)

@@ -18,7 +18,7 @@ class Fault(NamedTuple):
     remedy: str
 
     def stops_replication_to(self, site: str) -> bool:
-        return self.backend_id == site and self.code in ("peer", "mirror_daemon")
+        return self.backend_id == site and self.code in ("peer", "mirror_daemon", "pool_full")
 
 
 class Setup:

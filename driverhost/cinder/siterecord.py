@@ -13,6 +13,7 @@ OBJECT = "lockstep"  # in the pool
 VERSION = 1  # the newest that this release reads; a record without the field has version 1
 LONGEST = 1024  # bytes; more than a record can have
 DIFFERS = 4095  # errno of a comparison that differs in the first byte; each equal byte adds 1
+EVEN_IF_FULL = 64 | 128  # librados' FULL_TRY and FULL_FORCE, with which a write may grow a full pool; only for small records
 
 
 def read(io):
@@ -62,7 +63,7 @@ def replace(io, old, record):
             change.cmpext(old)
         change.write_full(json.dumps(record).encode())
         try:
-            io.operate_write_op(change, OBJECT, mtime=int(time.time()))  # Pool.earlier reads it; the default is 1970
+            io.operate_write_op(change, OBJECT, mtime=int(time.time()), flags=EVEN_IF_FULL)  # Pool.earlier reads it; the default is 1970
         except rados.ObjectExists:
             return False
         except (rados.ExtendMismatch, rados.OSError) as error:
