@@ -83,6 +83,9 @@ func (d *Driver) handOver(ctx context.Context, req driverhost.DemoteRequest) (h 
 	if _, err := h.target.connect(ctx); err != nil {
 		return h, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
+	if err := h.refuseFullSites(ctx); err != nil {
+		return h, err
+	}
 	return h, nil
 }
 

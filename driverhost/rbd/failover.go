@@ -97,6 +97,9 @@ func (o *poolPromotion) begin(ctx context.Context) error {
 	}
 	token := o.req.Token
 	was, _, err := o.p.record()
+	if err == nil && !token.Less(was.Token) {
+		err = o.refuseFullTarget(ctx, was)
+	}
 	if err == nil && !o.req.Planned && !token.Less(was.Token) {
 		err = o.refusal(ctx, was.Token.Epoch == token.Epoch)
 	}

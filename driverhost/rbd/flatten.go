@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,6 +88,10 @@ func (p *pool) flattenDescendants(ctx context.Context, image *rbd.Image) error {
 
 // flattenTree flattens the descendants of an image, and then the image, even in Ceph's trash.
 func (p *pool) flattenTree(ctx context.Context, name string) error {
+	p = cmp.Or(p.ordinary, p) // it writes data, even for a deletion
+	if err := p.refuseIfFull(siteSpace.blocksData); err != nil {
+		return err
+	}
 	id, err := p.idInPoolOrTrash(name)
 	if err != nil {
 		return err

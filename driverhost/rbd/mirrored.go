@@ -34,6 +34,7 @@ type mirrored struct {
 	recoveryPoint time.Time            // of the other site's replica; zero if unknown
 	firstSeen     time.Time            // in its present role
 	statesAtRole  replica.DaemonStates // when its role was last read
+	backlog       backlog              // of the other site's replica
 }
 
 func (p *pool) classes() cls.Reader { return native.Reader(p.io) }

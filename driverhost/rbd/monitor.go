@@ -38,8 +38,9 @@ const (
 // expensive to read, so the monitor reads it only when something suggests a change, and in rotation.
 // Nothing that changes the storage may rely on it.
 type monitor struct {
-	doubtful     sync.Map    // its keys are images whose role the next update must read
-	hasSnapshots atomic.Bool // an image has snapshot mirroring
+	doubtful     sync.Map               // its keys are images whose role the next update must read
+	hasSnapshots atomic.Bool            // an image has snapshot mirroring
+	journalBytes atomic.Pointer[uint64] // the total of sizes
 
 	turn     chan struct{} // a lock for the following fields, for which waiting can be cancelled
 	images   map[string]mirrored
@@ -47,11 +48,13 @@ type monitor struct {
 	roster   roster // at the last update
 	rotation int
 	journals map[string]*journalState // of primary images, by image id
+	sizes    journalSizes
 }
 
 // journalState is what a monitor knows about the journal of one image.
 type journalState struct {
 	history replica.JournalHistory
+	backlog backlog
 	read    time.Time
 }
 
@@ -81,6 +84,8 @@ func (m *monitor) update(ctx context.Context, p *pool, open roster) (images map[
 		return nil, err
 	}
 	m.updateRecoveryPoints(ctx, p, images)
+	m.sizes.update(ctx, p, images)
+	m.journalBytes.Store(m.sizes.total())
 	m.images = images
 	m.listed = listed
 	m.roster = open
@@ -142,6 +147,8 @@ func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[
 		case image.Journal:
 			journal := cmp.Or(m.journals[image.ID], &journalState{})
 			journals[image.ID] = journal
+			image.backlog = journal.backlog
+			images[name] = image
 			// A client that crashes does not save its last position. Only a running daemon still sends those writes.
 			if image.Remote.Up && journal.isDue(len(images)) {
 				due = append(due, name)
@@ -150,8 +157,9 @@ func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[
 			m.hasSnapshots.Store(true)
 			if image.Remote.State == cls.StateReplaying {
 				image.recoveryPoint = image.Remote.LastSnapshot()
-				images[name] = image
 			}
+			image.backlog = snapshotBacklog(image.Remote)
+			images[name] = image
 		}
 	}
 	m.journals = journals
@@ -189,6 +197,7 @@ func (j *journalState) measure(ctx context.Context, p *pool, image mirrored, com
 		return image.recoveryPoint
 	}
 	driverhost.ReportProgress(ctx)
+	j.backlog = journalBacklog(image.Remote, journal)
 	position, isReplaying := journal.Peers[image.Remote.MirrorUUID]
 	if !isReplaying { // the first copy, or a resync
 		return time.Time{}

@@ -55,7 +55,7 @@ func (p *pool) replace(old []byte, r record) error {
 		op.CmpExt(old, 0)
 	}
 	op.WriteFull(raw)
-	err = op.Operate(p.io, recordObject, rados.OperationNoFlag)
+	err = op.Operate(p.io, recordObject, evenIfFull)
 	if c := code(err); c == codeExists || c == codeNotFound || c <= codeDiffers {
 		return errChanged
 	}

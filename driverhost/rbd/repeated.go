@@ -14,6 +14,9 @@ import (
 // changeNew is [Driver.change] for a call that may create its volume.
 func (d *Driver) changeNew(ctx context.Context, token driverhost.Token, v driverhost.Volume, do func(*pool) error) error {
 	return d.change(ctx, token, v, func(p *pool) error {
+		if err := p.refuseIfFull(siteSpace.blocksData); err != nil {
+			return err
+		}
 		if v.Replicated && v.Status == "creating" {
 			if err := d.makeWay(ctx, p, token, v); err != nil {
 				return err

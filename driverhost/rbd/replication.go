@@ -25,6 +25,7 @@ type replication struct {
 
 	strays     map[string]driverhost.Stray
 	unsealed   scope
+	stalled    scope    // images that wait for a mirror daemon that hangs
 	unmirrored []string // volumes whose mirroring someone has disabled
 }
 
@@ -114,6 +115,8 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 		return driverhost.ReplicaBroken, fmt.Errorf("rbd-mirror at site %s has not begun to copy the image: check its log, and restart it", r.target)
 	case !status.Up:
 		return driverhost.ReplicaBroken, fmt.Errorf("rbd-mirror at site %s is down, or cannot reach site %s: check the daemon and the link", r.target, r.source.site)
+	case r.stalled(name):
+		return driverhost.ReplicaBroken, fmt.Errorf("rbd-mirror at site %s has stalled: restart it", r.target)
 	case status.State == cls.StateSyncing, status.State == cls.StateStarting:
 		return driverhost.ReplicaSyncing, nil
 	case status.State != cls.StateReplaying:

@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ceph/go-ceph/rados"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -30,6 +32,24 @@ func (p *pool) entries(object string) (map[string]string, error) {
 	return all, nil
 }
 
+// omapValues returns some values of an object's map.
+func (p *pool) omapValues(object string, keys []string) (map[string][]byte, error) {
+	op := rados.CreateReadOp()
+	defer op.Release()
+	pairs := op.GetOmapValuesByKeys(keys)
+	if err := op.Operate(p.io, object, rados.OperationNoFlag); err != nil {
+		return nil, err
+	}
+	values := map[string][]byte{}
+	for {
+		pair, err := pairs.Next()
+		if err != nil || pair == nil {
+			return values, err
+		}
+		values[pair.Key] = pair.Value
+	}
+}
+
 func (p *pool) roster() (roster, error) { return p.entries(rosterObject) }
 
 func (p *pool) enrol(more roster) error {
@@ -40,7 +60,7 @@ func (p *pool) enrol(more roster) error {
 	for name, group := range more {
 		raw[name] = []byte(group)
 	}
-	if err := p.io.SetOmap(rosterObject, raw); err != nil {
+	if err := p.writeRecord(rosterObject, func(op *rados.WriteOp) { op.SetOmap(raw) }); err != nil {
 		return fmt.Errorf("add to %s: %w", rosterObject, err)
 	}
 	return nil
@@ -50,7 +70,8 @@ func (p *pool) withdraw(images ...string) error {
 	if len(images) == 0 {
 		return nil
 	}
-	if err := p.io.RmOmapKeys(rosterObject, images); err != nil && code(err) != codeNotFound {
+	err := p.writeRecord(rosterObject, func(op *rados.WriteOp) { op.RmOmapKeys(images) })
+	if err != nil && code(err) != codeNotFound {
 		return fmt.Errorf("remove from %s: %w", rosterObject, err)
 	}
 	return nil

@@ -28,19 +28,30 @@ type siteSetup struct {
 	hasDaemon  bool
 }
 
-// observeWithSetup is observe, with the set-up of the pool.
+// observeWithSetup is observe, with the set-up of the pool and how full it is.
 func (s *site) observeWithSetup(ctx context.Context) sight {
 	v := s.observe(ctx)
 	if v.err != nil {
 		return v
 	}
+	err := s.use(ctx, func(p *pool) (err error) {
+		if v.space, err = p.recentSpace(); err == nil {
+			v.journals = s.journalStats(p, v.space)
+		}
+		return err
+	})
+	if err != nil {
+		return s.unseen(err)
+	}
+	driverhost.ReportProgress(ctx)
+
 	s.mu.Lock()
 	v.setup = s.setup
 	s.mu.Unlock()
 	if v.setup.hasDaemon && time.Since(v.setup.read) < setupEvery {
 		return v
 	}
-	err := s.use(ctx, func(p *pool) (err error) {
+	err = s.use(ctx, func(p *pool) (err error) {
 		v.setup, err = p.readSetup()
 		return err
 	})
@@ -88,11 +99,14 @@ func (s *site) setupFaults(own, other sight) (faults []driverhost.SetupFault) {
 	add := func(code driverhost.SetupFaultCode, message, remedy string) {
 		faults = append(faults, driverhost.SetupFault{Code: code, BackendID: s.id, Message: message, Remedy: remedy})
 	}
+	faults = own.space.faults(s.id)
 	if own.setup.mode != rbd.MirrorModeImage {
 		message, remedy := wrongMode(s.cfg.Pool, own.setup.mode)
 		add(driverhost.SetupPoolMode, message, remedy)
 	}
 
+	// A daemon does not join the pool while its peer is lost, or while it cannot register its watches.
+	daemonCanJoin := other.err == nil && own.space.blocksMetadata() == nil && other.space.blocksMetadata() == nil
 	receives := own.setup.hasPeer(other.setup, rbd.MirrorPeerDirectionTx)
 	otherSends := other.err != nil || other.setup.hasPeer(own.setup, rbd.MirrorPeerDirectionRx)
 	switch {
@@ -100,7 +114,7 @@ func (s *site) setupFaults(own, other sight) (faults []driverhost.SetupFault) {
 		add(driverhost.SetupPeer,
 			fmt.Sprintf("pool %s has no mirroring peer that sends from site %s to site %s", s.cfg.Pool, other.site, s.id),
 			"run rbd mirror pool peer bootstrap create, and import its token at the other site with --direction rx-tx")
-	case !own.setup.hasDaemon && other.err == nil: // a daemon does not join the pool while its peer is lost
+	case !own.setup.hasDaemon && daemonCanJoin:
 		add(driverhost.SetupMirrorDaemon,
 			fmt.Sprintf("no rbd-mirror daemon replicates into pool %s", s.cfg.Pool),
 			fmt.Sprintf("start or restart rbd-mirror at site %s, and check that it reaches site %s", s.id, other.site))
@@ -111,7 +125,7 @@ func (s *site) setupFaults(own, other sight) (faults []driverhost.SetupFault) {
 // cannotReceive returns an error if a fault stops all replication to a site.
 func cannotReceive(site string, faults []driverhost.SetupFault) error {
 	for _, fault := range faults {
-		stopsAll := fault.Code == driverhost.SetupPeer || fault.Code == driverhost.SetupMirrorDaemon
+		stopsAll := fault.Code == driverhost.SetupPeer || fault.Code == driverhost.SetupMirrorDaemon || fault.Code == driverhost.SetupPoolFull
 		if fault.BackendID == site && stopsAll {
 			return errors.New(fault.Message)
 		}

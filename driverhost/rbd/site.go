@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ceph/go-ceph/rados"
@@ -25,6 +26,7 @@ type site struct {
 	cfg     SiteConfig
 	names   naming
 	monitor *monitor
+	stalls  stallDetector // of the other site's mirror daemon
 
 	mu           sync.Mutex
 	identity     string // of the storage that the site is bound to; empty if it is not bound
@@ -50,6 +52,12 @@ type pool struct {
 	io       *rados.IOContext
 	identity string
 	breaking sync.Mutex // held while conn breaks locks without a blocklist
+
+	space atomic.Pointer[siteSpace] // as last read; nil before that
+
+	// Exactly one of these is set. Each leads to the other handle of the same pool.
+	deletions *pool // works in a full pool; see [pool.openForDeletions]
+	ordinary  *pool
 }
 
 // dial is an attempt to connect.
@@ -147,12 +155,19 @@ func open(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, er
 		return nil, fmt.Errorf("read the identity of the cluster: %w", err)
 	}
 	p.identity = fmt.Sprintf("%s/%d", fsid, p.io.GetPoolID())
+	if p.deletions, err = p.openForDeletions(cfg.Pool); err != nil {
+		p.close()
+		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)
+	}
 	return p, nil
 }
 
 func seconds(d time.Duration) string { return fmt.Sprint(int(d.Seconds())) }
 
 func (p *pool) close() {
+	if p.deletions != nil {
+		p.deletions.io.Destroy()
+	}
 	p.io.Destroy()
 	p.conn.Shutdown()
 }

@@ -33,6 +33,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		m = measured{stats: driverhost.Stats{At: time.Now()}, here: sight{site: active.id, err: err}}
 	}
 	if other == nil {
+		m.stats.SetupFaults = m.here.space.faults(active.id)
 		return m.stats, err
 	}
 	stats := m.stats
@@ -50,10 +51,14 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	for _, name := range slices.Sorted(maps.Keys(strays)) {
 		stats.Strays = append(stats.Strays, strays[name])
 	}
-	stats.SetupFaults = slices.Concat(active.setupFaults(here, there), other.setupFaults(there, here))
+	outgoing := active.stalls.observe(here, there)
+	incoming := other.stalls.observe(there, here)
+	stats.SetupFaults = slices.Concat(active.setupFaults(here, there), other.setupFaults(there, here), outgoing.faults(other.id), incoming.faults(active.id))
+	stats.Journals = slices.Concat(here.journals, there.journals)
 
 	// Describe the replicas of the active site, and then those of each group that works at the other one.
 	backend := replication{source: here, target: other.id, strays: strays, unsealed: m.unsealed, unmirrored: d.turnedOff(here, told)}
+	backend.stalled = only(outgoing.images)
 	backend.chosen = func(name string) bool { return !there.standing(name, told).due }
 	target, replicas := d.describe(backend, stats.SetupFaults)
 	stats.Targets = []driverhost.TargetStats{target}
@@ -63,6 +68,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 			continue
 		}
 		away := replication{source: there, target: active.id, group: group, strays: strays, unsealed: only(nil)}
+		away.stalled = only(incoming.images)
 		away.chosen = func(name string) bool { return there.roster[name] == group }
 		target, replicas := d.describe(away, stats.SetupFaults)
 		stats.Groups = append(stats.Groups, target)

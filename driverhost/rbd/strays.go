@@ -20,13 +20,15 @@ var errStray = errors.New("it was demoted or promoted by hand: run lockstep clus
 
 // sight is what one site shows of its mirrored images.
 type sight struct {
-	site   string
-	roster roster
-	images map[string]mirrored
-	places places
-	record record
-	setup  siteSetup // only from observeWithSetup
-	err    error     // if not nil, only site is set
+	site     string
+	roster   roster
+	images   map[string]mirrored
+	places   places
+	record   record
+	setup    siteSetup                 // only from observeWithSetup
+	space    siteSpace                 // likewise
+	journals []driverhost.JournalStats // likewise
+	err      error                     // if not nil, only site is set
 }
 
 // look reads every image of a site now.

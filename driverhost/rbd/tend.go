@@ -25,6 +25,9 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 		if err := d.tendSite(ctx, s, req.Token); err != nil && !errors.Is(err, errOtherMember) {
 			errs = append(errs, fmt.Errorf("groups that have left site %s: %w", s.id, err))
 		}
+		if err := d.resendDeletions(ctx, s, req.Token); err != nil && !errors.Is(err, errOtherMember) {
+			errs = append(errs, fmt.Errorf("site %s: %w", s.id, err))
+		}
 	}
 	return errors.Join(append(errs, d.enrolEarlier(ctx), d.tendSchedules(ctx, req.RPOTarget))...)
 }

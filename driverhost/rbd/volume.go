@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -35,8 +36,12 @@ func (p *pool) contents() (volumes, aside []string, err error) {
 	return scope(p.isVolume).of(names), scope(p.isAside).of(names), nil
 }
 
-// with opens an image, and closes it after do.
+// with opens an image, and closes it after do. That registers a watch, for which librbd would wait
+// without a timeout in a full pool.
 func (p *pool) with(name string, do func(*rbd.Image) error) error {
+	if err := p.refuseIfFull(siteSpace.blocksMetadata); err != nil {
+		return fmt.Errorf("open %s: %w", name, err)
+	}
 	image, err := rbd.OpenImage(p.io, name, rbd.NoSnapshot)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", name, err)
@@ -126,7 +131,10 @@ const removeWithin = 10 * time.Second
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := d.imageOf(req.Volume)
 	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		err := d.removeVolume(ctx, p, req.Volume)
+		err := p.prepareRemoval(req.Volume)
+		if err == nil {
+			err = d.removeVolume(ctx, p.deletions, req.Volume)
+		}
 		if err == nil || code(err) == codeNotFound {
 			err = p.withdraw(name)
 		}
@@ -193,7 +201,7 @@ func (p *pool) isUnpromotedReplica(name string) bool {
 // remove removes an image. It tries again while a client uses the image, until the time is up.
 func (p *pool) remove(ctx context.Context, name string, within time.Duration) error {
 	return retry(ctx, within, func() (bool, error) {
-		err := rbd.RemoveImage(p.io, name)
+		err := rbd.RemoveImage(cmp.Or(p.deletions, p).io, name)
 		return code(err) == codeBusy, err
 	})
 }
@@ -261,9 +269,7 @@ func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 // DeleteSnapshot implements [driverhost.Driver].
 func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
 	err := d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
-		return p.with(d.imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
-			return p.removeParentSnapshot(ctx, i, d.snapshotOf(req.Snapshot))
-		})
+		return p.deleteSnapshot(ctx, req.Snapshot.Volume, d.snapshotOf(req.Snapshot))
 	})
 	if code(err) == codeNotFound { // the volume
 		return nil

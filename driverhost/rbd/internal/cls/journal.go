@@ -18,6 +18,10 @@ func (p Position) Before(other Position) bool {
 type Journal struct {
 	Image Position            // of the image itself
 	Peers map[string]Position // of the connected replicas whose first copy is complete, by mirror UUID
+
+	// SyncPoints is the encoded state of the replicas in their first copy. The mirror daemon saves the
+	// number of its last copied object there.
+	SyncPoints string
 }
 
 // Journal reads the commit positions of an image's journal, in one request.
@@ -29,7 +33,7 @@ func (read Reader) Journal(imageID string) (Journal, error) {
 	journal := Journal{Peers: map[string]Position{}}
 	decodeClient := func(d *decoder) {
 		id := d.string()
-		replaying := decodeIsReplayingPeer(d)
+		replaying, state := decodePeer(d)
 		position := decodeCommitPosition(d)
 		connected := d.uint8() == stateConnected
 		switch {
@@ -37,10 +41,12 @@ func (read Reader) Journal(imageID string) (Journal, error) {
 			journal.Image = position
 		case replaying && connected:
 			journal.Peers[id] = position
+		case connected:
+			journal.SyncPoints += state
 		}
 	}
 	call := Call{"journal", "client_list", encoder{}.string("").uint64(maxClients)}
-	err := read.decode("journal."+imageID, call, func(d *decoder) {
+	err := read.decode(JournalHeader(imageID), call, func(d *decoder) {
 		for range d.length() {
 			d.structure(1, decodeClient)
 		}
@@ -48,12 +54,15 @@ func (read Reader) Journal(imageID string) (Journal, error) {
 	return journal, err
 }
 
-func decodeIsReplayingPeer(d *decoder) (replaying bool) {
+// decodePeer reports whether a client is a replica whose first copy is complete. It also returns the
+// client's encoded state.
+func decodePeer(d *decoder) (replaying bool, state string) {
 	const (
 		typeMirrorPeer = 1
 		stateReplaying = 1
 	)
 	d.nested(func(d *decoder) {
+		state = string(d.data)
 		if len(d.data) == 0 { // as the client of "rbd journal export"
 			return
 		}
@@ -64,7 +73,7 @@ func decodeIsReplayingPeer(d *decoder) (replaying bool) {
 			}
 		})
 	})
-	return replaying
+	return replaying, state
 }
 
 // decodeCommitPosition reads the first of a client's positions, which is the newest.

@@ -57,6 +57,16 @@ func (s Status) LastSnapshot() time.Time {
 	return time.Unix(replay.Taken, 0)
 }
 
+// CopiesSnapshot reports whether the daemon knows of a mirror snapshot that has not arrived completely.
+func (s Status) CopiesSnapshot() bool {
+	return strings.Contains(s.Description, `"replay_state":"syncing"`)
+}
+
+// IsAtWork reports whether the daemon says that it copies the image, or is about to.
+func (s Status) IsAtWork() bool {
+	return s.State == StateStarting || s.State == StateSyncing || s.State == StateReplaying
+}
+
 // MirroredImage is an image with mirroring.
 type MirroredImage struct {
 	ID      string

@@ -1,0 +1,124 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+)
+
+// Sizing one journal takes two requests. The interval grows with the pool, so that any pool gets
+// at most 40 such requests a second after the first round.
+const (
+	sizeEvery        = 10 * time.Second
+	sizeTimePerImage = 50 * time.Millisecond
+	sizesWithin      = time.Second // for one update
+)
+
+// journalSizes keeps track of the journals of a site's primary images. The zero value has read none.
+type journalSizes struct {
+	byImage  map[string]*journalSize // by image id
+	complete bool                    // each journal has been read; until then, the sum would seem to grow
+}
+
+type journalSize struct {
+	bytes uint64
+	read  time.Time
+}
+
+// update reads the sizes that have waited longest, until the time is up.
+func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mirrored) {
+	sizes := map[string]*journalSize{}
+	for _, image := range images {
+		if !image.primary || !image.Journal {
+			continue
+		}
+		sizes[image.ID] = j.byImage[image.ID]
+		if sizes[image.ID] == nil {
+			sizes[image.ID] = &journalSize{}
+		}
+	}
+	j.byImage = sizes
+
+	every := max(sizeEvery, time.Duration(len(sizes))*sizeTimePerImage)
+	var due []string
+	for id, size := range sizes {
+		if time.Since(size.read) >= every {
+			due = append(due, id)
+		}
+	}
+	slices.SortFunc(due, func(a, b string) int { return sizes[a].read.Compare(sizes[b].read) })
+
+	ctx, cancel := context.WithTimeout(ctx, sizesWithin)
+	defer cancel()
+	wasRead := each(due, func(id string) bool {
+		if ctx.Err() != nil {
+			return false
+		}
+		sizes[id].read = time.Now()
+		if bytes, err := p.journalBytes(id); err == nil { // otherwise the last size holds
+			sizes[id].bytes = bytes
+		}
+		return true
+	})
+	j.complete = len(sizes) > 0 && (j.complete || !slices.Contains(wasRead, false))
+}
+
+// total returns the size of all journals, or nil if there is none or it is not known yet.
+func (j *journalSizes) total() *uint64 {
+	if !j.complete {
+		return nil
+	}
+	var bytes uint64
+	for _, size := range j.byImage {
+		bytes += size.bytes
+	}
+	return &bytes
+}
+
+// journalBytes estimates the size of an image's journal.
+func (p *pool) journalBytes(imageID string) (uint64, error) {
+	header, err := p.omapValues(cls.JournalHeader(imageID), cls.JournalLayoutKeys())
+	if err != nil {
+		return 0, err
+	}
+	layout, err := cls.DecodeJournalLayout(header)
+	if err != nil {
+		return 0, err
+	}
+
+	io := p.io
+	if layout.PoolID >= 0 && layout.PoolID != p.io.GetPoolID() {
+		name, err := p.conn.GetPoolByID(layout.PoolID)
+		if err != nil {
+			return 0, err
+		}
+		if io, err = p.conn.OpenIOContext(name); err != nil {
+			return 0, err
+		}
+		defer io.Destroy()
+	}
+	newest, err := io.Stat(layout.NewestObject(p.io.GetPoolID(), imageID))
+	if err != nil && code(err) != codeNotFound {
+		return 0, err
+	}
+	return layout.Bytes(newest.Size), nil
+}
+
+// journalStats returns one entry for the journals of a site. It returns none if the site has no
+// journals, or a figure is not known.
+func (s *site) journalStats(p *pool, space siteSpace) []driverhost.JournalStats {
+	bytes := s.monitor.journalBytes.Load()
+	if bytes == nil {
+		return nil
+	}
+	free, err := p.freeBytes(space.journals)
+	if err != nil {
+		return nil
+	}
+	return []driverhost.JournalStats{{BackendID: s.id, Bytes: *bytes, FreeBytes: free}}
+}
