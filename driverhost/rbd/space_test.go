@@ -36,9 +36,13 @@ func (l *lab) setQuota(site, pool, field string, value uint64) (lift func()) {
 
 // fillOSD lowers the full ratio of a site below what its OSD stores.
 func (l *lab) fillOSD(site string) (lift func()) {
-	const command = `{"prefix": "osd set-full-ratio", "ratio": %f}`
-	l.monitor(site, command, 0.00001)
-	return func() { l.monitor(site, command, 0.95) }
+	set := func(nearfull, backfillfull, full float64) { // an OSD takes the greatest for its full ratio
+		for name, ratio := range map[string]float64{"nearfull": nearfull, "backfillfull": backfillfull, "full": full} {
+			l.monitor(site, `{"prefix": "osd set-%s-ratio", "ratio": %f}`, name, ratio)
+		}
+	}
+	set(0.00001, 0.00002, 0.00003)
+	return func() { set(0.85, 0.9, 0.95) }
 }
 
 func (d *drilled) takeSnapshot(token driverhost.Token, v driverhost.Volume) driverhost.SnapshotRequest {
