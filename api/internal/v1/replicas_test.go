@@ -68,7 +68,8 @@ func TestEveryViewShowsJournalsAndFullPools(t *testing.T) {
 		}
 	})
 	cl := must(goClient(t, s).Cluster(t.Context(), apitest.ClusterAA))
-	wantPhrases(t, advice.Quorum{}.Next(cl), "site site-b is full", "make room")
+	wantPhrases(t, advice.Quorum{}.Next(cl), "make room")
+	wantPhrases(t, advice.ReplicationFaults(cl)[0].Problem, "site site-b is full", "quota reached")
 	wantPhrases(t, advice.Journals(cl.Journals[0]), "take 1.5 GiB", "1.0 TiB free", "full in about 3 hours")
 	wantPhrases(t, string(apitest.NewClient(t, s).Do(http.MethodGet, "/metrics", nil).Body),
 		`lockstep_site_full{backend_id="site-b",cluster="`+apitest.ClusterAA+`"} 1`,
