@@ -197,7 +197,7 @@ func (p *pool) resendAll(ctx context.Context, token driverhost.Token) error {
 	errs := []error{err}
 	for key, snapshotID := range pending {
 		errs = append(errs, step(ctx, func(key string) error {
-			if err := p.resend(ctx, key, snapshotID); err != nil {
+			if err := p.resend(key, snapshotID); err != nil {
 				return fmt.Errorf("replicate the deletion of %s: %w", key, err)
 			}
 			return p.writeRecord(resendObject, func(op *rados.WriteOp) { op.RmOmapKeys([]string{key}) })
@@ -208,7 +208,7 @@ func (p *pool) resendAll(ctx context.Context, token driverhost.Token) error {
 
 // resend takes a snapshot under the deleted one's name, and deletes it again. The replica ignores the
 // creation, because it has such a snapshot, and replays the deletion. Its snapshot may be protected.
-func (p *pool) resend(ctx context.Context, key, deletedID string) error {
+func (p *pool) resend(key, deletedID string) error {
 	imageID, name, _ := strings.Cut(key, "@")
 	image, err := rbd.OpenImageById(p.io, imageID, rbd.NoSnapshot)
 	if code(err) == codeNotFound {
@@ -230,7 +230,8 @@ func (p *pool) resend(ctx context.Context, key, deletedID string) error {
 	if err := p.refuseSilentOwner(image); err != nil {
 		return err
 	}
-	if err := snapshot(ctx, image, name); err != nil {
+	// Nobody reads this snapshot, so it needs none of the precautions of takeSnapshot.
+	if _, err := image.CreateSnapshot(name); err != nil && code(err) != codeExists {
 		return err
 	}
 	if err := image.GetSnapshot(name).Protect(); err != nil && code(err) != codeBusy {
