@@ -117,6 +117,7 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	c.sites(out, state)
 	c.failovers(out, state)
 	collectBackupHealth(out, state)
+	collectVerification(out, state)
 	collectGuards(out, c.server.v1.GuardCounts(state))
 }
 

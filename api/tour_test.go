@@ -112,6 +112,9 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 	case "obey": // a guard confirms its order
 		g, _ := n.Known().Guard("c1")
 		n.Do(t, fsm.ReportGuard{Host: g.Host, Version: g.Version})
+	case "verifiable":
+		n.Upgraded(t)
+		n.Report(t, apitest.ClusterAA, fsm.Abilities{Verify: true})
 	case "drillable":
 		n.Drillable(t)
 	case "test": // the drill gets to its clean-up

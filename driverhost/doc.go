@@ -10,14 +10,15 @@
 //
 // The name of a file begins with its subject:
 //
-//	driver     the contract of a driver: calls, requests, errors and deadlines
-//	host       the services of this node
-//	worker     one service: its driver's life, its gate and its reports
-//	failover_  preflight, promotion, switch, and drills
-//	site_      the storage behind each site, and the sites that a failover has left
-//	volume_    operations on volumes, snapshots and groups, and connections
-//	job        long data transfers: volume backups, restores, image copies and migrations
-//	store_     backup stores: their availability, identity and catalog
-//	health_    measurements, replication lag, and the driver's condition
-//	import_    the move from Cinder
+//	driver        the contract of a driver: calls, requests, errors and deadlines
+//	host          the services of this node
+//	worker        one service: its driver's life, its gate and its reports
+//	failover_     preflight, promotion, switch, and drills
+//	site_         the storage behind each site, and the sites that a failover has left
+//	volume_       operations on volumes, snapshots and groups, and connections
+//	job           long data transfers: volume backups, restores, image copies and migrations
+//	store_        backup stores: their availability, identity and catalog
+//	health_       measurements, replication lag, and the driver's condition
+//	verification  the background comparison of replicas with their volumes
+//	import_       the move from Cinder
 package driverhost

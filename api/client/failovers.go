@@ -49,6 +49,10 @@ type Failover struct {
 	// Recovery is set by the switch of a forced failover, unless Contact tells everything.
 	Recovery *FailoverRecovery `json:"recovery,omitempty"`
 
+	// The snapshots that the switch has promoted with other bytes: their number, and the first ids.
+	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
+	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`

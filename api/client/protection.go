@@ -26,6 +26,7 @@ type Protection struct {
 	NovaAnswered bool            `json:"nova_answered"` // otherwise only the servers with an attachment are counted
 	Causes       []SharedCause   `json:"causes"`        // the worst first
 	Warnings     []string        `json:"warnings,omitempty"`
+	Verification []Verification  `json:"verification,omitempty"` // of each cluster that has replicas
 
 	VolumeProtections
 
@@ -96,6 +97,11 @@ type VolumeProtection struct {
 
 	BackupAt     time.Time `json:"backup_at,omitzero"`      // the time of the data in its newest restorable backup
 	BackupFailed bool      `json:"backup_failed,omitempty"` // a newer backup has failed, or is not restorable
+
+	// Verification is the result for its worst replica: verified, pending, unverified, overdue or differs. It is
+	// empty without a replica. VerifiedAt is when that replica was last found equal in every allocated byte.
+	Verification string    `json:"verification,omitempty"`
+	VerifiedAt   time.Time `json:"verified_at,omitzero"`
 }
 
 // VolumeProtections is a page of volumes, newest first.

@@ -102,6 +102,8 @@ components:
             unmeasured?: {const: true, description: "The executor had no measurement, so exceptions may be missing."}
             inconsistent_servers: {is: number, description: "Servers whose volumes replicate separately, and could be `lag` apart at the measurement."}
             inconsistent_groups: {is: number, description: The same for groups whose type demands consistent replication.}
+        changed_snapshot_count?: {is: number, description: Snapshots that the switch has promoted with other bytes.}
+        changed_snapshots?: {is: [text], description: The IDs of the first 20.}
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
         run?: {is: uuid, description: The run around this failover.}
         runs?: {is: [run], description: "That run, and the later ones in which servers followed, oldest first. Lists leave them out."}

@@ -68,6 +68,7 @@ components:
     sort_key: {in: query, name: sort_key, deprecated: true, schema: {type: string}}
     sort_dir: {in: query, name: sort_dir, deprecated: true, schema: {type: string, enum: ["", asc, desc]}}
     all_tenants: {in: query, name: all_tenants, description: Include all projects. Only administrators may., schema: {type: string}}
+    verified_volume: {in: query, name: volume_id, description: Count and list only this volume., schema: {type: string}}
     with_count: {in: query, name: with_count, description: "From 3.45: include the total count.", schema: {type: string}}
     filters: {in: query, name: filters, description: Any other parameter filters by the field with its name., style: form, explode: true, schema: {type: object, additionalProperties: {type: string}}}
     others: {in: query, name: others, description: Other parameters have no effect., style: form, explode: true, schema: {type: object, additionalProperties: {type: string}}}

@@ -55,6 +55,8 @@ components:
         lag?: {is: duration, description: The age of the recovery point at the last measurement.}
         backup_at?: {type: string, format: date-time, description: The time of the data in its newest restorable backup.}
         backup_failed?: {type: boolean, description: "A newer backup has failed, or is not restorable."}
+        verification?: {is: verification_result, description: For its worst replica. Absent without a replica.}
+        verified_at?: {type: string, format: date-time, description: When that replica was last found equal in every allocated byte.}
     server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}
     volume_protections:
       record:
@@ -70,6 +72,7 @@ components:
         nova_answered: {is: boolean, description: Otherwise only the servers with an attachment are counted.}
         causes: {is: [shared_cause], description: The worst first.}
         warnings?: [text]
+        verification?: {is: [verification], description: Of each cluster that has replicas.}
         servers: {is: [server_protection], description: "The worst first, then by ID."}
         next_servers: {is: text, description: "Marker for `/v1/protection`; empty on the last page."}
     site_lag:

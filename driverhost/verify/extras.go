@@ -21,6 +21,7 @@ func (r *run) extraChecks() []check {
 	return []check{
 		{"a volume that was closed by hand is reported, not connected, and settled", r.targeted(can.Settle, "settle", r.extra("close", r.withFirst(r.settlesStray)))},
 		{"a planned failover mends a damaged replica, or refuses", r.targeted(can.Ancestry && can.Demote, "ancestry and demote", r.extra("damage", r.withFirst(r.mends)))},
+		{"verification finds a damaged replica, and repairs it", r.targeted(can.Verify, "verify", r.extra("damage", r.withFirst(r.verifiesReplica)))},
 		{"the measurement has a group that is at another site", r.targeted(can.Groups && can.Demote, "groups and demote", r.extra("groups", r.measuresGroup))},
 	}
 }

@@ -64,6 +64,7 @@ var (
 		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep quorum show`",
 		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target}`",
 		preflight.NoDrillSupport:     "no drill of {cluster} has passed, and its driver cannot run drills: test a failover yourself, and then pass --accept-no-drill to `lockstep auto set {policy}`",
+		preflight.DifferingReplica:   "a replica of {cluster} at {target} differs from its volume ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep verification show {cluster}` says",
 		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target} ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep drills show {who}` says, and drill again",
 		preflight.NodeResponds:       "node {who} at the active site has responded within {limit}, and does not report the storage of {cluster} lost: check the site and its network links",
 		preflight.VoterJustReturned:  "voter {who} has just returned, and may still reach the active site: wait a few seconds",

@@ -22,6 +22,10 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 	if len(c.Suspects) > 0 {
 		doubts = append(doubts, suspects(c, mode))
 	}
+	if n := len(c.ChangedSnapshots); n > 0 {
+		doubts = append(doubts, fmt.Sprintf("replication has damaged %s, first %s: the failover changes those data, and tells the owners",
+			Count(n, "snapshot"), c.ChangedSnapshots[0].SnapshotID))
+	}
 	if c.Strays > 0 {
 		doubts = append(doubts, fmt.Sprintf("someone has switched %s at the storage; to undo that, type: lockstep cluster settle %s", Count(c.Strays, "volume"), c.Cluster))
 	}
@@ -32,7 +36,11 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 }
 
 func suspects(c preflight.Copies, mode fsm.Mode) string {
-	found := fmt.Sprintf("a drill has found the replica of %s faulty, first %s", Count(len(c.Suspects), "volume"), c.Suspects[0].VolumeID)
+	finder := "a drill"
+	if c.Suspects[0].Differs {
+		finder = "verification"
+	}
+	found := fmt.Sprintf("%s has found the replica of %s faulty, first %s", finder, Count(len(c.Suspects), "volume"), c.Suspects[0].VolumeID)
 	switch {
 	case mode == fsm.Forced:
 		return found + ": a forced failover may promote it as it is"
@@ -53,9 +61,14 @@ func Stray(s preflight.Stray) string {
 	return fmt.Sprintf("is writable at %s, not at %s", s.OpenAt, s.Site)
 }
 
-// Suspect says what a drill's finding means for a volume that works at a site.
+// Suspect says what a finding means for a volume that works at a site.
 func Suspect(f fsm.Suspect, site string) string {
-	if f.Site == site {
+	switch {
+	case f.Differs && f.Site == site:
+		return fmt.Sprintf("a forced failover has promoted its replica at %s, which differed from it: check its data", f.Site)
+	case f.Differs:
+		return fmt.Sprintf("its replica at %s differs from it: %s", f.Site, f.Problem)
+	case f.Site == site:
 		return fmt.Sprintf("a forced failover has promoted its replica at %s, which drill %s had found faulty: check its data", f.Site, f.Drill)
 	}
 	return fmt.Sprintf("drill %s has found its replica at %s faulty, and that has passed no drill since", f.Drill, f.Site)

@@ -24,6 +24,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.TargetLost:       "the target SITE is unreachable",
 		preflight.NoFailover:       "a failover to SITE cannot work now",
 		preflight.ReplicaFaulty:    "a drill has found the replica at SITE missing or faulty",
+		preflight.ReplicaDiffers:   "the replica at SITE differs from the volume",
 		preflight.ReplicaError:     "the driver reports an error for the replica at SITE",
 		preflight.Misconfigured:    "replication is misconfigured at SITE",
 		preflight.Syncing:          "the replica at SITE is still being copied, or is not measured yet",

@@ -40,17 +40,23 @@ type Copies struct {
 	Suspects []fsm.Suspect
 	Strays   int
 	Ancestry bool // the driver can tell whether a replica equals or precedes its source
+
+	ChangedSnapshots []fsm.ChangedSnapshot
 }
 
 func (c Copies) warns() bool {
-	return c.Newer != "" || len(c.Suspects) > 0 || c.Strays > 0 || !c.Ancestry
+	return c.Newer != "" || len(c.Suspects) > 0 || c.Strays > 0 || !c.Ancestry || len(c.ChangedSnapshots) > 0
 }
-func (c Copies) fingerprint() string { return fmt.Sprint(c.Newer, len(c.Suspects), c.Strays) }
+
+func (c Copies) fingerprint() string {
+	return fmt.Sprint(c.Newer, len(c.Suspects)+len(c.ChangedSnapshots), c.Strays)
+}
 
 func (s subject) checkCopies() Finding {
 	can, _ := s.state.Abilities(s.Cluster)
 	c := Copies{Cluster: s.Cluster, Ancestry: can.Ancestry}
 	c.Suspects = slices.Collect(s.state.Suspects(s.Cluster, s.Group, s.To))
+	c.ChangedSnapshots = slices.Collect(s.state.ChangedSnapshots(s.Cluster, s.Group, s.To))
 	c.Newer, c.NewerBy = s.newerSite()
 	_, c.Strays = s.Strays(s.state)
 	return c

@@ -20,8 +20,9 @@ const (
 	NotReprotected   Cause = "not_reprotected"
 	TargetLost       Cause = "target_lost"
 	NoFailover       Cause = "no_failover"
-	ReplicaFaulty    Cause = "replica_faulty" // by a drill
-	ReplicaError     Cause = "replica_error"  // by the driver
+	ReplicaFaulty    Cause = "replica_faulty"  // by a drill
+	ReplicaDiffers   Cause = "replica_differs" // by the background verification
+	ReplicaError     Cause = "replica_error"   // by the driver
 	Misconfigured    Cause = "setup_fault"
 	NeverCopied      Cause = "never_copied"
 	GroupElsewhere   Cause = "group_elsewhere"
@@ -204,6 +205,9 @@ func (c *Cover) exposure(v *fsm.Volume, to *coverTarget) Exposure {
 		e.Cause = to.problem.cause
 	case faulty >= 0:
 		e.Cause = ReplicaFaulty
+		if findings[faulty].Differs {
+			e.Cause = ReplicaDiffers
+		}
 		e.Report = findings[faulty].Problem
 	case to.problem.Inconclusive():
 		e.Cause = to.problem.cause
@@ -216,7 +220,7 @@ func (c *Cover) exposure(v *fsm.Volume, to *coverTarget) Exposure {
 		e.Cause = cmp.Or(e.Cause, ReplicasMissing)
 	}
 
-	if e.Cause == NotReprotected || e.Cause == ReplicaFaulty {
+	if e.Cause == NotReprotected || e.Cause == ReplicaFaulty || e.Cause == ReplicaDiffers {
 		e.RecoveryPoint = time.Time{} // whatever the driver has measured, the replica cannot be trusted
 	}
 	if r.SourceLost && e.Cause.Doubtful() {

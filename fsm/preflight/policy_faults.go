@@ -44,6 +44,7 @@ const (
 	NoDrill            Fault = "no_drill"
 	NoDrillSupport     Fault = "no_drill_support"
 	FaultyReplica      Fault = "faulty_replica"
+	DifferingReplica   Fault = "differing_replica"
 	OtherSiteFenced    Fault = "other_site_fenced"
 	SiteAmbiguous      Fault = "site_ambiguous"
 	StopsOtherClusters Fault = "stops_other_clusters"

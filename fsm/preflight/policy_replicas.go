@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// A replica is late if it is beyond the RPO target, and faulty if a drill has found that it differs from its
-// volume. Both kinds count against one tolerance for each cluster.
+// A replica is late if it is beyond the RPO target, and faulty if a drill or the verification has found
+// that it differs from its volume. Both kinds count against one tolerance for each cluster.
 
 func (c *policyCluster) checkRPOConfigured() CheckResult {
 	if c.cluster.Promise.MaxLoss == 0 {
@@ -172,6 +172,10 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 		if _, isLive := c.state.VisibleVolume(f.VolumeID); !isLive {
 			continue // a deleted volume must not prevent the recovery of the others
 		}
+		if f.Differs { // an unreachable site causes no such finding
+			faulty = append(faulty, f.VolumeID)
+			continue
+		}
 		if c.arming || c.drillCounts(cmp.Or(f.FirstDrill, f.Drill)) { //mutant:faulty-replica-promoted-by-a-policy
 			faulty = append(faulty, f.VolumeID)
 			drill = f.Drill
@@ -182,7 +186,11 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 	}
 	_, late := c.recoveryPoint()
 	result := c.countAgainstTolerance(slices.Concat(faulty, late)) //mutant:tolerance-spent-twice
-	if result.Replicas > result.Tolerated {
+	switch {
+	case result.Replicas <= result.Tolerated:
+	case drill == "":
+		result.Fault = DifferingReplica
+	default:
 		result.Fault = FaultyReplica
 		result.Who = drill
 	}

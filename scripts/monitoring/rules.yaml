@@ -301,6 +301,36 @@ groups:
         annotations:
           summary: "A drill of cluster {{ $labels.cluster }} cannot remove its copies. lockstep status says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
+  - name: lockstep-verification
+    rules:
+      - alert: LockstepReplicaDiffers
+        expr: 'max by (job, cluster) (lockstep_verification_volumes{result="differs"}) > 0'
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica in cluster {{ $labels.cluster }} differs from its volume, and is not repaired. Run lockstep verification show."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
+      - alert: LockstepSnapshotDamaged
+        expr: 'max by (job, cluster) (lockstep_verification_changed_snapshots) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of cluster {{ $labels.cluster }} would change the data of a snapshot. Run lockstep verification show."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
+      - alert: LockstepVerificationOverdue
+        expr: 'max by (job, cluster) (lockstep_verification_volumes{result="overdue"}) > 0'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas in cluster {{ $labels.cluster }} were not verified within the period. Run lockstep verification show."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
+      - alert: LockstepVerificationTooSlow
+        expr: 'max by (job, cluster) (lockstep_verification_enabled * lockstep_verification_pass_seconds / lockstep_verification_period_seconds) > 1'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has more data than it can verify within the period. Raise the rate or the period."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
   - name: lockstep-files
     rules:
       - alert: LockstepCertificateExpires

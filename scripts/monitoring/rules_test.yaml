@@ -567,6 +567,62 @@ tests:
             exp_annotations:
               summary: "Volumes of cluster prod@files were promoted or demoted manually, and cannot be attached. Run lockstep cluster settle."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
+  - name: LockstepReplicaDiffers
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_verification_volumes{cluster="prod@files", result="differs", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+      - {series: 'lockstep_verification_volumes{cluster="prod@files", result="verified", instance="node1:9776", job="lockstep"}', values: '5+0x90'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepReplicaDiffers}
+      - eval_time: 17m
+        alertname: LockstepReplicaDiffers
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A replica in cluster prod@files differs from its volume, and is not repaired. Run lockstep verification show."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
+  - name: LockstepSnapshotDamaged
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_verification_changed_snapshots{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepSnapshotDamaged}
+      - eval_time: 17m
+        alertname: LockstepSnapshotDamaged
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A failover of cluster prod@files would change the data of a snapshot. Run lockstep verification show."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
+  - name: LockstepVerificationOverdue
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_verification_volumes{cluster="prod@files", result="overdue", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+      - {series: 'lockstep_verification_volumes{cluster="prod@files", result="pending", instance="node1:9776", job="lockstep"}', values: '5+0x90'}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: LockstepVerificationOverdue}
+      - eval_time: 42m
+        alertname: LockstepVerificationOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "Replicas in cluster prod@files were not verified within the period. Run lockstep verification show."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
+  - name: LockstepVerificationTooSlow
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_verification_enabled{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '1+0x90'}
+      - {series: 'lockstep_verification_period_seconds{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '100+0x90'}
+      - {series: 'lockstep_verification_pass_seconds{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '90+0x10 110+0x80'}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: LockstepVerificationTooSlow}
+      - eval_time: 42m
+        alertname: LockstepVerificationTooSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "Cluster prod@files has more data than it can verify within the period. Raise the rate or the period."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
   - name: LockstepGroupUnprotected
     interval: 1m
     input_series:

@@ -73,14 +73,14 @@ func (s Site) Replicas() string {
 		explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
 }
 
-// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: the volumes that may
-// have lost more, and how far apart related volumes can be. The notes have no final period.
+// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: changed snapshots, the
+// volumes that may have lost more, and how far apart related volumes can be. The notes have no final period.
 func RecoveryNotes(f client.Failover) []string {
 	r := f.Recovery
+	notes := changedSnapshotNotes(f)
 	if r == nil {
-		return nil
+		return notes
 	}
-	var notes []string
 	for _, e := range r.Exceptions {
 		notes = append(notes, explain.Replica(e.ID, fsm.RecoveryCause(e.Cause), e.RecoveryPoint)+" may have lost more")
 	}

@@ -36,6 +36,7 @@ func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protecti
 	p := c.judgeServers(ctx, nova, t)
 	p.Warnings = append(p.Warnings, c.storageWarnings()...)
 	p.Warnings = append(p.Warnings, c.backupHealthWarnings()...)
+	c.addVerifications(&p)
 	for v, e := range c.volumes(0) {
 		verdict := verdictOf(e.Cause)
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"strconv"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -33,6 +34,9 @@ func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 		backups := preflight.BackupStatusOf(c.State, v)
 		row.BackupAt = backups.DataAt.Time()
 		row.BackupFailed = backups.LastFailed
+		replica := preflight.NewVerification(c.State, row.Cluster, time.Now()).Of(v)
+		row.Verification = string(replica.Result)
+		row.VerifiedAt = replica.VerifiedAt.Time()
 		if !e.RecoveryPoint.IsZero() {
 			row.RecoveryPoint = e.RecoveryPoint.UTC()
 			row.Lag = explain.LagBound(e.Lag)

@@ -74,6 +74,9 @@ type failoverView struct {
 	Contact  client.Contact           `json:"last_contact,omitzero"` // absent if no member knew one
 	Recovery *client.FailoverRecovery `json:"recovery,omitempty"`
 
+	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
+	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
+
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -94,6 +97,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f),
+		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots,
 	}
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID

@@ -164,3 +164,23 @@ func TestAPolicySaysThatItsLagMayBeDowntime(t *testing.T) {
 	w.pass(3 * timeout)
 	w.is(fsm.AutoRefused, "can include the members' downtime")
 }
+
+func TestAReplicaThatDiffersCountsAsFaulty(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.faultyReplica()
+	w.pass(timeout)
+	w.is(fsm.AutoUnready, "a drill has found")
+	report := func(r fsm.VerificationReport) {
+		r.VolumeID = "v"
+		r.Site = target
+		w.do(fsm.ReportVerification{Host: w.a.host(first), Epoch: 1, Reports: []fsm.VerificationReport{r}})
+	}
+	report(fsm.VerificationReport{Pass: fsm.VerificationPass{BeganIn: w.state.Index()}, Ended: true})
+	w.pass(timeout)
+	w.is(fsm.AutoReady, "")
+
+	report(fsm.VerificationReport{Problem: "differs"})
+	w.pass(timeout)
+	w.is(fsm.AutoUnready, "differs from its volume")
+}

@@ -33,9 +33,11 @@ func guesses() map[string][]string {
 		"resync":          {"reprotect"},
 		"rpo":             {"promise set", "promise show", "protection"},
 		"rto":             {"drill", "failovers list"},
+		"scrub":           {"verification start"},
 		"servers recover": {"servers follow"},
 		"switchover":      {"failover --mode planned"},
 		"test":            {"drill"},
+		"verify":          {"verification start", "driver verify", "audit verify"},
 		"volume resize":   {"volume extend"},
 		"volume restore":  {"volume backup restore"},
 	}

@@ -17,6 +17,13 @@ const (
 	leftBehindEvent = "VOLUME_VOLUME_FAILOVER_LEFT_BEHIND"
 )
 
+// The message about a snapshot that a failover has promoted with other bytes.
+const (
+	changedSnapshotEvent = "VOLUME_VOLUME_SNAPSHOT_FAILOVER_CHANGED"
+	changedSnapshotText  = "fail over snapshot:The snapshot's data changed in a failover, because replication had damaged its replica." +
+		" Check what you restore from it, or delete it."
+)
+
 // recoveredLifetime is how long a message about lost writes lasts. It is Cinder's default message_ttl.
 const recoveredLifetime = 30 * 24 * time.Hour
 

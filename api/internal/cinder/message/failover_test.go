@@ -20,7 +20,7 @@ func volumeOf(id, project string) fsm.CreateVolume {
 // switchTo commits a failover with the results of its volumes. The replicas were 5 seconds behind at 03:00:05.
 func switchTo(tb testing.TB, n *apitest.Node, site string, mode fsm.Mode, results ...fsm.VolumeResult) {
 	tb.Helper()
-	id := fmt.Sprint("f", n.Known().Index())
+	id := fmt.Sprintf("00000000-0000-4000-8000-%012d", n.Known().Index())
 	contact := fsm.Contact{At: fsm.TimeOf(time.Date(2026, 1, 1, 3, 0, 5, 0, time.UTC)), LagKnown: true, LagMS: 5000}
 	n.Do(tb, fsm.RequestFailover{ID: id, Cluster: apitest.ClusterAA, Target: site, Mode: mode, Contact: contact})
 	f, _ := n.Failover()

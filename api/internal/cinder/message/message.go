@@ -60,6 +60,9 @@ func (m message) event() (id, text string) {
 	if m.retention != nil {
 		return retainedEvent, m.retention.text()
 	}
+	if m.IsChangedSnapshot() {
+		return changedSnapshotEvent, changedSnapshotText
+	}
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
 		if m.Why.Reason == fsm.NoValidBackend || m.Why.Reason == fsm.PoolsFilled {

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 func protectionCommand(a *term.App) *cobra.Command {
@@ -74,6 +75,9 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	if w.Say(said.Text); said.More != "" {
 		w.Say(said.More)
 	}
+	for _, v := range p.Verification {
+		w.Say(advice.Verification(v).Text + ".")
+	}
 	for _, c := range p.Causes {
 		step := advice.Protect(c)
 		w.Printf("\n%s (%s)\n", c.Code, advice.Verdict(c.Verdict).Text)
@@ -87,8 +91,8 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		w.Blank()
 		w.Say(warning)
 	}
-	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG", "BACKUP"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
-		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag, backupAge(v)}
+	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG", "BACKUP", "VERIFIED"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
+		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag, backupAge(v), verifiedAge(v)}
 	})
 	switch {
 	case len(p.Volumes)+len(p.Servers) > 0:
@@ -118,6 +122,13 @@ func backupAge(v client.VolumeProtection) string {
 		parts = append(parts, "last failed")
 	}
 	return strings.Join(parts, ", ")
+}
+
+func verifiedAge(v client.VolumeProtection) string {
+	if v.Verification != string(preflight.Verified) {
+		return v.Verification
+	}
+	return explain.Span(max(time.Since(v.VerifiedAt).Round(time.Minute), time.Minute)) + " ago"
 }
 
 func shortID(id string) string { return id[:min(len(id), 8)] }

@@ -11,6 +11,6 @@ import (
 func Commands(a *term.App) []*cobra.Command {
 	return append(
 		term.Under(term.GroupVolumes, volumeTypeCommand(a), volumeCommand(a), attachmentCommand(a), quotaCommand(a)),
-		term.Under(term.GroupRepair, lostWritesCommand(a))...,
+		term.Under(term.GroupRepair, lostWritesCommand(a), verificationCommand(a))...,
 	)
 }

@@ -1,0 +1,103 @@
+package advice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Verification says how many replicas of a cluster are known to equal their volumes. It has no final period.
+func Verification(v client.Verification) Sentence {
+	switch preflight.VerificationState(v.State) {
+	case preflight.VerificationUnsupported:
+		return say(Warn, "%s: replicas are not verified, because the driver cannot compare them", v.Cluster)
+	case preflight.VerificationOff:
+		return say(Warn, "%s: replicas are not verified, because verification is turned off", v.Cluster)
+	case preflight.VerificationUnrecorded:
+		return say(Warn, "%s: the results of replica verification are not recorded until the upgrade is finalized", v.Cluster)
+	case preflight.VerificationOn:
+	}
+	total := v.Verified + v.Pending + v.Overdue + v.Differing
+	parts := []string{fmt.Sprintf("%s: %d of %s verified within %s", v.Cluster, v.Verified, explain.Count(total, "replicated volume"), LongSpan(v.Period))}
+	level := Good
+	if v.Pending > 0 {
+		level = Busy
+		parts = append(parts, fmt.Sprint(v.Pending, " pending"))
+	}
+	if v.Overdue > 0 {
+		level = Warn
+		parts = append(parts, fmt.Sprint(v.Overdue, " overdue"))
+	}
+	if v.Differing > 0 {
+		level = Bad
+		parts = append(parts, fmt.Sprint(v.Differing, " with a replica that differs"))
+	}
+	return Sentence{Level: level, Text: strings.Join(parts, ", ")}
+}
+
+// LongSpan shortens a duration of the API, such as 168h0m0s, to 7 days.
+func LongSpan(duration string) string {
+	d, err := time.ParseDuration(duration)
+	if err != nil || d == 0 {
+		return duration
+	}
+	if d < 24*time.Hour {
+		return explain.Span(d)
+	}
+	return explain.RetentionPeriod(d)
+}
+
+// VerificationWarnings returns what an operator should know besides the replicas that differ. The warnings
+// have no final period.
+func VerificationWarnings(v client.Verification) (warnings []string) {
+	show := "lockstep verification show " + v.Cluster
+	if v.Overdue > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s: verification is overdue for %s; to see why, type: %s",
+			v.Cluster, explain.Count(v.Overdue, "volume"), show))
+	}
+	if v.TooLarge {
+		warnings = append(warnings, TooLargeToVerify(v))
+	}
+	isPromoted := func(c client.ChangedSnapshot) bool { return c.Promoted }
+	if v.ChangedSnapshotCount == 0 {
+		return warnings
+	}
+	consequence := "a failover would change the data"
+	if slices.ContainsFunc(v.ChangedSnapshots, isPromoted) {
+		consequence = "a failover has changed the data of at least one"
+	}
+	return append(warnings, fmt.Sprintf("%s: replication has damaged %s, and %s; to list them, type: %s",
+		v.Cluster, explain.Count(v.ChangedSnapshotCount, "snapshot"), consequence, show))
+}
+
+// TooLargeToVerify explains [client.Verification].TooLarge.
+func TooLargeToVerify(v client.Verification) string {
+	return fmt.Sprintf("%s: verifying all replicas takes %s, which is longer than the period of %s; "+
+		"to raise the rate, type: lockstep verification set %s --rate %d",
+		v.Cluster, LongSpan(v.PassTime), LongSpan(v.Period), v.Cluster, sufficientRate(v))
+}
+
+// sufficientRate returns the MiB per second at which a full pass takes half of the period.
+func sufficientRate(v client.Verification) int64 {
+	period, err := time.ParseDuration(v.Period)
+	if err != nil || period <= 0 {
+		return 0
+	}
+	return int64(2*float64(v.AllocatedBytes>>20)/period.Seconds()) + 1
+}
+
+// changedSnapshotNotes names the snapshots that a failover has promoted with other bytes.
+func changedSnapshotNotes(f client.Failover) (notes []string) {
+	for _, id := range f.ChangedSnapshots {
+		notes = append(notes, "snapshot "+id+" has changed, because replication had damaged its replica")
+	}
+	if named := uint64(len(f.ChangedSnapshots)); f.ChangedSnapshotCount > named {
+		notes = append(notes, "replication had also damaged "+explain.Count(f.ChangedSnapshotCount-named, "further snapshot"))
+	}
+	return notes
+}

@@ -1,0 +1,89 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// Verification says how a cluster compares its replicas with their volumes, and what that has shown.
+type Verification struct {
+	Cluster string `json:"cluster"`
+	State   string `json:"state"` // on, off, unsupported (by the driver), or unrecorded (until the upgrade is finalized)
+	Period  string `json:"period"`
+	Rate    int64  `json:"rate"` // bytes per second
+
+	// These count the volumes by their worst replica.
+	Verified   int `json:"verified"`   // within the period
+	Pending    int `json:"pending"`    // their first period has not ended
+	Unverified int `json:"unverified"` // while the state is not on
+	Overdue    int `json:"overdue"`
+	Differing  int `json:"differing"`
+
+	Requested        int       `json:"requested"` // volumes for which a request is open
+	OldestVerifiedAt time.Time `json:"oldest_verified_at,omitzero"`
+
+	AllocatedBytes int64  `json:"allocated_bytes"` // of all replicas, as far as they are measured
+	PassTime       string `json:"pass_time"`       // for those bytes at the rate
+	TooLarge       bool   `json:"too_large"`       // that time exceeds the period
+
+	Repairs       uint64 `json:"repairs"`
+	RepairedBytes int64  `json:"repaired_bytes"`
+
+	Problems []VerifiedReplica `json:"problems,omitempty"` // the first 100, the worst first
+
+	ChangedSnapshotCount int               `json:"changed_snapshot_count"`
+	ChangedSnapshots     []ChangedSnapshot `json:"changed_snapshots,omitempty"` // the first 100
+}
+
+// VerifiedReplica is a replica that differs, is overdue, or could not be compared.
+type VerifiedReplica struct {
+	VolumeID   string    `json:"volume_id"`
+	Site       string    `json:"site"`
+	Result     string    `json:"result"` // see [VolumeProtection].Verification
+	VerifiedAt time.Time `json:"verified_at,omitzero"`
+	Detail     string    `json:"detail,omitempty"`
+}
+
+// ChangedSnapshot is a snapshot whose replica has other bytes, and cannot be repaired.
+type ChangedSnapshot struct {
+	ID       string `json:"id"`
+	VolumeID string `json:"volume_id"`
+	Site     string `json:"site,omitempty"`     // of the replica, unless it is promoted
+	Promoted bool   `json:"promoted,omitempty"` // by a failover, so the snapshot itself now has those bytes
+}
+
+// VerificationSettings is a change of a cluster's verification. A zero field keeps its value.
+type VerificationSettings struct {
+	Enabled *bool  `json:"enabled,omitempty"`
+	Period  string `json:"period,omitempty"` // such as 7d or 36h
+	Rate    int64  `json:"rate,omitempty"`   // bytes per second
+}
+
+// VerificationRequest asks for a full comparison of some volumes, or of all if it names none.
+type VerificationRequest struct {
+	Volumes []string `json:"volumes,omitempty"`
+
+	// TrustVolumes allows the repair of their replicas, although a forced failover has promoted the named
+	// volumes from faulty replicas.
+	TrustVolumes bool `json:"trust_volumes,omitempty"`
+}
+
+func verificationPath(cluster string) string {
+	return "/v1/clusters/" + segment(cluster) + "/verification"
+}
+
+// Verification returns that of a cluster. With the id of a volume, it counts and lists only that volume.
+func (c *Client) Verification(ctx context.Context, cluster, volume string) (Verification, error) {
+	return ask[Verification](ctx, c, request{method: http.MethodGet, path: verificationPath(cluster), query: given("volume_id", volume)})
+}
+
+// SetVerification changes the settings of a cluster's verification, and returns the result.
+func (c *Client) SetVerification(ctx context.Context, cluster string, change VerificationSettings) (Verification, error) {
+	return ask[Verification](ctx, c, request{method: http.MethodPut, path: verificationPath(cluster), body: change})
+}
+
+// StartVerification requests comparisons. They are done when [Verification].Requested is 0.
+func (c *Client) StartVerification(ctx context.Context, cluster string, r VerificationRequest) error {
+	return c.do(ctx, request{method: http.MethodPost, path: verificationPath(cluster), body: r}, nil)
+}

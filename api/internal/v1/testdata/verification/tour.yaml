@@ -1,0 +1,3 @@
+- {request: "GET /v1/clusters/mycluster@aa/verification", then: verifiable}
+- {request: "PUT /v1/clusters/mycluster@aa/verification", body: '{"enabled": true, "period": "3d", "rate": 67108864}'}
+- {request: "POST /v1/clusters/mycluster@aa/verification", body: '{}'}

@@ -1,0 +1,108 @@
+package v1_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	verificationPath = "/v1/clusters/" + apitest.ClusterAA + "/verification"
+	volumesMetric    = `lockstep_verification_volumes{cluster="mycluster@aa",result=`
+)
+
+// verifiedLedger is a node with one replicated volume, and a client.
+type verifiedLedger struct {
+	*testing.T
+
+	node   *apitest.Node
+	client *apitest.Client
+}
+
+func newVerifiedLedger(t *testing.T) verifiedLedger {
+	t.Helper()
+	n := nodeWithLedger(t)
+	n.Report(t, apitest.ClusterAA, fsm.Abilities{Verify: true})
+	return verifiedLedger{t, n, apitest.NewClient(t, apitest.NewServer(t, n))}
+}
+
+// report commits the same report for the replica at each target.
+func (l verifiedLedger) report(report fsm.VerificationReport) {
+	l.Helper()
+	report.VolumeID = ledger
+	for _, report.Site = range l.node.Known().Targets(apitest.ClusterAA) {
+		l.node.Do(l.T, fsm.ReportVerification{Host: "vol1@aa", Epoch: 1, Reports: []fsm.VerificationReport{report}})
+	}
+}
+
+func (l verifiedLedger) shows(path string, texts ...string) {
+	l.Helper()
+	body := string(l.client.Do(http.MethodGet, path, nil).Body)
+	for _, text := range texts {
+		if !strings.Contains(body, text) {
+			l.Errorf("%s lacks %q: %.1500s", path, text, body)
+		}
+	}
+}
+
+func TestAReplicaIsPendingThenVerifiedThenOverdue(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newVerifiedLedger(t)
+		l.shows("/v1/protection?all=true", `"verification":"pending"`, `"pending":1`)
+
+		l.report(fsm.VerificationReport{Allocated: 1 << 30, Pass: fsm.VerificationPass{BeganIn: 1}, Ended: true})
+		l.shows("/v1/protection?all=true", `"verification":"verified","verified_at":"2`, `"too_large":false`)
+		l.shows("/metrics", volumesMetric+`"verified"} 1`, volumesMetric+`"overdue"} 0`)
+
+		apitest.WantStatus(t, l.client.Do(http.MethodPut, verificationPath, obj{"period": "10s"}), http.StatusOK)
+		time.Sleep(time.Minute)
+		l.report(fsm.VerificationReport{Allocated: 1 << 30, Error: "still syncing"})
+		l.shows("/v1/protection", "verification is overdue for 1 volume", "longer than the period of 10s")
+		l.shows(verificationPath, `"result":"overdue"`, "still syncing")
+		l.shows("/metrics", volumesMetric+`"overdue"} 1`)
+
+		apitest.WantStatus(t, l.client.Do(http.MethodPut, verificationPath, obj{"enabled": false}), http.StatusOK)
+		l.shows("/metrics", volumesMetric+`"overdue"} 0`, volumesMetric+`"unverified"} 1`)
+		l.shows("/ui/protection", "verification is turned off")
+
+		l.node.Report(t, apitest.ClusterAA, fsm.Abilities{})
+		l.shows("/ui/protection", "the driver cannot compare them")
+	})
+}
+
+func TestADifferenceIsShownEverywhere(t *testing.T) {
+	t.Parallel()
+	l := newVerifiedLedger(t)
+	l.node.Do(t, fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s1", VolumeID: ledger, ProjectID: "owner"}})
+	l.node.Locate(t)
+	l.report(fsm.VerificationReport{Problem: "object 7 differs", Repaired: 256})
+	l.node.Do(t, fsm.ReportChangedSnapshots{Host: "vol1@aa", Epoch: 1, Site: "site-b", Snapshots: []string{"s1"}})
+
+	l.shows("/v1/protection", `"code":"replica_differs","verdict":"unprotected"`, "object 7 differs", "replication has damaged 1 snapshot")
+	l.shows(verificationPath, `"differing":1`, `"id":"s1"`)
+	l.shows(verificationPath+"?volume_id=other", `"differing":0`, `"changed_snapshot_count":0`)
+	l.shows("/metrics", volumesMetric+`"differs"} 1`, `lockstep_verification_changed_snapshots{cluster="mycluster@aa"} 1`)
+	plan := l.client.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": "forced"})
+	for _, text := range []string{"verification has found the replica of 1 volume faulty", "damaged 1 snapshot, first s1"} {
+		if !strings.Contains(string(plan.Body), text) {
+			t.Errorf("the plan lacks %q: %s", text, plan.Body)
+		}
+	}
+}
+
+func TestBadRequestsAboutVerificationAreRefused(t *testing.T) {
+	t.Parallel()
+	l := newVerifiedLedger(t)
+	for _, body := range []obj{{}, {"period": "0s"}, {"period": "1s"}, {"period": "soon"}, {"rate": 5}} {
+		apitest.WantStatus(t, l.client.Do(http.MethodPut, verificationPath, body), http.StatusBadRequest)
+	}
+	apitest.WantStatus(t, l.client.Do(http.MethodPost, verificationPath, obj{"trust_volumes": true}), http.StatusBadRequest)
+	apitest.WantStatus(t, l.client.Do(http.MethodPost, verificationPath, obj{"volumes": []string{"unknown"}}), http.StatusNotFound)
+	apitest.WantStatus(t, l.client.Do(http.MethodGet, "/v1/clusters/unknown/verification", nil), http.StatusNotFound)
+}

@@ -1,0 +1,56 @@
+tag: deployment
+paths:
+  /v1/clusters/{name}/verification:
+    get:
+      summary: Show which replicas are verified, and which differ
+      query: [verified_volume, consistency]
+      answers: {200: verification}
+    put:
+      summary: Change the period or the rate of replica verification, or turn it off
+      description: An absent field keeps its value. The rate is in bytes per second.
+      body: verification_set
+      answers: {200: verification}
+    post:
+      summary: Verify replicas now
+      description: >-
+        Without `volumes`, the request covers all volumes of the cluster. It is done when `requested` is 0. With `trust_volumes`, replicas are
+        repaired although a forced failover has promoted the named volumes from faulty replicas.
+      body: verification_start
+      answers: {204: }
+components:
+  schemas:
+    verification_result: {type: string, enum: [verified, pending, unverified, overdue, differs]}
+    verified_replica:
+      record:
+        volume_id: text
+        site: text
+        result: verification_result
+        verified_at?: {type: string, format: date-time}
+        detail?: {is: text, description: "What differs, or why the replica could not be compared."}
+    changed_snapshot:
+      record:
+        id: text
+        volume_id: text
+        site?: {is: text, description: "Of the damaged replica, unless it is promoted."}
+        promoted?: {const: true, description: "A failover has promoted the replica, so the snapshot itself has changed."}
+    verification:
+      record:
+        cluster: text
+        state: {type: string, enum: ["on", "off", unsupported, unrecorded], description: "`unrecorded` lasts until the upgrade is finalized."}
+        period: duration
+        rate: {is: number, description: Bytes per second.}
+        verified: {is: number, description: Volumes whose replicas were all equal within the period.}
+        pending: {is: number, description: Volumes whose first period has not ended.}
+        unverified: {is: number, description: Volumes without a verification while the state is not `on`.}
+        overdue: number
+        differing: number
+        requested: {is: number, description: Volumes for which a request is open.}
+        oldest_verified_at?: {type: string, format: date-time}
+        allocated_bytes: {is: number, description: "Of all replicas, as far as they are measured."}
+        pass_time: {is: duration, description: How long those bytes take at the rate.}
+        too_large: {is: boolean, description: That time exceeds the period.}
+        repairs: number
+        repaired_bytes: number
+        problems?: {is: [verified_replica], description: "The first 100 replicas that differ, are overdue, or could not be compared."}
+        changed_snapshot_count: number
+        changed_snapshots?: {is: [changed_snapshot], description: The first 100.}

@@ -1,0 +1,67 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
+)
+
+// verifiesReplica damages a replica. The driver must report that until it may repair it.
+func (r *run) verifiesReplica(ctx context.Context, v *driverhost.Volume) error {
+	verifier, ok := r.driver.(driverhost.Verifier)
+	if !ok {
+		return errors.New("the driver declares the capability verify, and lacks the call")
+	}
+	if err := errors.Join(r.writes(ctx, v, undamaged), r.synced(ctx, r.other())); err != nil {
+		return err
+	}
+	req := driverhost.VerifyRequest{Token: r.token, Volume: *v, Target: r.other(), Full: true, MaxBytes: 4 << 20}
+	req.Volume.Site = r.active
+	if problem, err := fullPass(ctx, verifier, req); err != nil || problem != "" {
+		return errors.Join(fmt.Errorf("a sound replica is not verified: %s", problem), err)
+	}
+
+	if _, err := r.Lab.run(ctx, nil, nil, "damage", r.other(), v.ID); err != nil {
+		return err
+	}
+	for _, pass := range []string{"first", "second"} {
+		if problem, err := fullPass(ctx, verifier, req); err != nil || problem == "" {
+			return errors.Join(fmt.Errorf("the %s pass without a repair does not report the damage", pass), err)
+		}
+	}
+
+	req.Repair = true
+	if _, err := fullPass(ctx, verifier, req); err != nil {
+		return err
+	}
+	req.Repair = false
+	if problem, err := fullPass(ctx, verifier, req); err != nil || problem != "" {
+		return errors.Join(fmt.Errorf("the replica is not verified after its repair: %s", problem), err)
+	}
+	return r.holds(ctx, v, undamaged)
+}
+
+// fullPass returns the problem that a pass has found. Like an agent, it repeats a call that could not compare.
+func fullPass(ctx context.Context, verifier driverhost.Verifier, req driverhost.VerifyRequest) (problem string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, replicaPatience)
+	defer cancel()
+	for ctx.Err() == nil {
+		var result driverhost.VerifyResult
+		result, err = verifier.VerifyReplica(ctx, req)
+		if err != nil || result.Incomplete && result.Problem == "" {
+			_ = sleep.For(ctx, 200*time.Millisecond)
+			continue
+		}
+		problem = cmp.Or(problem, result.Problem)
+		if result.Done {
+			return problem, nil
+		}
+		req.Offset = result.Next
+	}
+	return "", errors.Join(errors.New("the pass does not end"), err)
+}
