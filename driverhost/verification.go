@@ -26,7 +26,7 @@ const (
 	failedVerifyWork = 4 << 20
 )
 
-// errNotAdmitted means that the gate has refused or cancelled a comparison, which says nothing about the replica.
+// errNotAdmitted means that the gate has refused or cancelled a call, which says nothing about the storage.
 var errNotAdmitted = errors.New("the call was not admitted")
 
 // replicaVerifier compares the replicas of a cluster with their volumes, one driver call at a time.

@@ -54,7 +54,8 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 		did.VolumeUpdate, err = createVolume(ctx, driver, s, op, volume)
 		return did, err
 	case fsm.OpDeleteVolume:
-		return did, deleteVolume(ctx, driver, s.snapshots(op.Snapshots), volume)
+		snapshots := append(s.snapshots(op.Snapshots), s.returnedSnapshots(driver, v.ID)...)
+		return did, deleteVolume(ctx, driver, snapshots, volume)
 	case fsm.OpExtendVolume:
 		did.VolumeUpdate, err = driver.ExtendVolume(ctx, ExtendVolumeRequest{Token: token, Volume: volume.Volume, NewSizeGiB: op.Size})
 		return did, err

@@ -302,6 +302,7 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	wg.Go(func() { w.killHungDriver(ctx, driver) })
 	wg.Go(func() { w.operate(ctx, driver) })
 	wg.Go(func() { w.reprotect(ctx, driver) })
+	wg.Go(func() { (&snapshotCleaner{w: w, driver: driver}).run(ctx) })
 	wg.Go(func() { w.measure(ctx, driver) })
 	wg.Go(func() { w.runPeriodicWork(ctx, driver) })
 	wg.Go(func() { verifyReplicas(ctx, w, driver) })

@@ -66,7 +66,8 @@ const (
 	retriesSteps       rule = 5 // see run_retry.go and run_auto_fence_age.go
 	leavesBehindOnce   rule = 5 // a failover counts no unreplicated volume twice
 
-	verifiesReplicas rule = 6 // a finding has its log index, and new replicas restart their verification
+	verifiesReplicas   rule = 6 // a finding has its log index, and new replicas restart their verification
+	remembersDeletions rule = 6 // see [DeletedSnapshot]
 )
 
 // has reports whether a rule applies.

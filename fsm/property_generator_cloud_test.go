@@ -39,6 +39,7 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.ManageSnapshot{Snapshot: sn, Host: host},
 		fsm.UnmanageSnapshot{ID: g.snapOf(s)},
 		fsm.DeleteSnapshot{ID: g.snapOf(s), Force: true},
+		deletedAgain(s, host),
 		fsm.ResetSnapshot{ID: g.snapOf(s), Status: fsm.StatusCreating},
 		fsm.UpdateSnapshotStatus{ID: g.snapOf(s), Status: fsm.StatusAvailable, Progress: "9%"},
 		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: fmt.Sprint("a", g.rng.IntN(9)), VolumeID: id, Instance: "server"}},

@@ -20,6 +20,7 @@ type State struct {
 	volumeTypeTable
 	volumeTable
 	snapshotTable
+	deletedSnapshotTable
 	attachmentTable
 	quotaTable
 	groupTypeTable
@@ -118,6 +119,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.backupScheduleTable, stays},
 		{&s.retiredKeyTable, stays},
 		{&s.purgedKeyTable, stays},
+		{&s.deletedSnapshotTable, stays},
 		{&s.migrationTable, fromBackup},
 		{&s.operationTable, fromBackup},
 		{&s.outboxTable, stays},

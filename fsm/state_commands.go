@@ -202,6 +202,7 @@ var commands = [...]declaration{
 	179: bounded(aUser[RequestVerification]).since(6),
 	180: bounded(theService[ReportVerification]).since(6),
 	181: bounded(theService[ReportChangedSnapshots]).since(6),
+	182: bounded(theService[SnapshotsDeletedAgain]).since(6),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

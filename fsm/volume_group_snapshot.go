@@ -210,6 +210,9 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 	kind := OpCreateSnapshot
 	switch {
 	case op.hasFlag(removesRecord) && c.Error == "":
+		for _, id := range gs.Snapshots {
+			s.rememberDeletion(id)
+		}
 		s.dropGroupSnapshot(&gs)
 		s.dropSnapshots(gs.Snapshots)
 		return

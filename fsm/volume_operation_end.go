@@ -174,6 +174,9 @@ func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
 		why = c.adoptSnapshot(s, sn)
 	}
 	if why == nil && op.hasFlag(removesRecord) {
+		if op.Kind == OpDeleteSnapshot { //mutant:unmanaged-snapshot-deleted-again
+			s.rememberDeletion(sn.ID)
+		}
 		s.dropSnapshot(sn)
 		return
 	}

@@ -300,6 +300,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
 	s.verifications.Delete(v.ID)
 	s.restores.Delete(v.ID)
+	s.forgetDeletedSnapshotsOf(v.ID)
 	s.volumeGone(v)
 	s.removeVolume(v)
 	s.retireKeysOfDropped(v)

@@ -442,7 +442,7 @@ class RBD(CinderDriver):
 
     def capabilities(self):
         copies = {"ancestry", "settle", "rescue", "discard"} if len(self.sites(self.options)) == 2 else set()
-        return copies | {"blocks"} | super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
+        return copies | {"blocks", "delete_by_id"} | super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
 
     def manageable_volumes(self, request):
         """Return one page. RBDDriver describes all images for that, and starts a program for each."""

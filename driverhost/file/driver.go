@@ -92,7 +92,7 @@ func (d *Driver) About() driverhost.About {
 func (d *Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
-		Images: true, Revert: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
+		Images: true, Revert: true, DeleteByID: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
 		Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true, Drafts: true, Testify: true, NameID: true, Verify: true,
 	}
 }

@@ -347,7 +347,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
 		Prepare: c.Prepare, Idles: c.Idles, Ancestry: c.Ancestry, Settle: c.Settle, Rescue: c.Rescue, Owners: c.Owners, Blocks: c.Blocks, Drafts: c.Drafts,
-		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas, Verify: c.Verify,
+		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas, Verify: c.Verify, DeleteById: c.DeleteByID,
 	}
 }
 
@@ -360,7 +360,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
 		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
 		Ancestry: c.GetAncestry(), Settle: c.GetSettle(), Rescue: c.GetRescue(), Owners: c.GetOwners(), Blocks: c.GetBlocks(), Drafts: c.GetDrafts(),
-		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(), Verify: c.GetVerify(),
+		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(), Verify: c.GetVerify(), DeleteByID: c.GetDeleteById(),
 	}
 }
 

@@ -99,7 +99,7 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
 		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true, Inherit: true, NameID: true, Drill: true,
-		Prepare: true, Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true, Drafts: true, Testify: true,
+		Prepare: true, DeleteByID: true, Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true, Drafts: true, Testify: true,
 		Verify: true,
 	}
 }

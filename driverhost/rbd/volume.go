@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -208,12 +209,17 @@ func (p *pool) remove(ctx context.Context, name string, within time.Duration) er
 
 // dropHidden removes the snapshots that no user sees, and that keep an image from being deleted:
 // that of the mirror daemon's first copy, and those of drills, clones and backups.
-// An image with other snapshots stays as it is.
+// An image with other snapshots stays as it is, and the error names them.
 func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) error {
 	v.Replicated = false
 	return p.with(d.imageOf(v), func(i *rbd.Image) error {
-		if visible, err := userSnapshots(i); err != nil || len(visible) > 0 {
+		visible, err := userSnapshots(i)
+		if err != nil {
 			return err
+		}
+		if len(visible) > 0 {
+			return fmt.Errorf("%w: the image still has the snapshots %q: adopt them with cinder snapshot-manage, or remove them with rbd snap rm",
+				driverhost.ErrBusy, slices.Sorted(maps.Keys(visible)))
 		}
 		snapshots, err := i.GetSnapshotNames()
 		if err != nil {

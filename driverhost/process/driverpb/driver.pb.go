@@ -1912,7 +1912,7 @@ type VerifyResponse struct {
 	Repaired         int64                  `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`                                        // bytes of the replica that differed, and that this call has repaired
 	Problem          string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`                                           // set if the replica still differs: what is wrong and how to fix it; the agent keeps 255 bytes
 	Incomplete       bool                   `protobuf:"varint,8,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                    // some of the range could not be compared now, so the pass does not count as a verification
-	ChangedSnapshots []string               `protobuf:"bytes,9,rep,name=changed_snapshots,json=changedSnapshots,proto3" json:"changed_snapshots,omitempty"` // ids of snapshots whose replicas have other bytes, and cannot be repaired
+	ChangedSnapshots []string               `protobuf:"bytes,9,rep,name=changed_snapshots,json=changedSnapshots,proto3" json:"changed_snapshots,omitempty"` // ids of snapshots whose replicas have other bytes, and cannot be repaired; each full pass names them again
 	AtRisk           bool                   `protobuf:"varint,10,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`                             // replication can damage changed data: the agent compares changes first, and more often
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -2799,6 +2799,7 @@ type Capabilities struct {
 	Testify         bool `protobuf:"varint,35,opt,name=testify,proto3" json:"testify,omitempty"`                                        // Site.silent and Site.pulse, for automatic failovers
 	ReportsReplicas bool `protobuf:"varint,36,opt,name=reports_replicas,json=reportsReplicas,proto3" json:"reports_replicas,omitempty"` // VolumeUpdate.has_replica
 	Verify          bool `protobuf:"varint,37,opt,name=verify,proto3" json:"verify,omitempty"`                                          // VerifyReplica
+	DeleteById      bool `protobuf:"varint,41,opt,name=delete_by_id,json=deleteById,proto3" json:"delete_by_id,omitempty"`              // DeleteSnapshot needs no provider fields of the snapshot; the agent repeats it for one that a failover may have brought back
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3088,6 +3089,13 @@ func (x *Capabilities) GetReportsReplicas() bool {
 func (x *Capabilities) GetVerify() bool {
 	if x != nil {
 		return x.Verify
+	}
+	return false
+}
+
+func (x *Capabilities) GetDeleteById() bool {
+	if x != nil {
+		return x.DeleteById
 	}
 	return false
 }
@@ -8358,7 +8366,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe9\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\b\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -8400,7 +8408,9 @@ const file_driver_proto_rawDesc = "" +
 	"\x06drafts\x18\" \x01(\bR\x06drafts\x12\x18\n" +
 	"\atestify\x18# \x01(\bR\atestify\x12)\n" +
 	"\x10reports_replicas\x18$ \x01(\bR\x0freportsReplicas\x12\x16\n" +
-	"\x06verify\x18% \x01(\bR\x06verify\"3\n" +
+	"\x06verify\x18% \x01(\bR\x06verify\x12 \n" +
+	"\fdelete_by_id\x18) \x01(\bR\n" +
+	"deleteById\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +

@@ -37,7 +37,7 @@ class Driver:
     name = version = vendor = protocol = ""  # see About in driver.proto
     concurrency = 0  # how many calls may run at a time; 0: any number
     unqueued = ()  # methods that concurrency does not count, such as a long write_image
-    inventory = ()  # capabilities that no method implies: find, discard, ancestry, settle, rescue, owners, testify
+    inventory = ()  # capabilities that no method implies: find, discard, ancestry, settle, rescue, owners, testify, delete_by_id
     groups = False  # whether failover and demote honour replication groups
 
     def __init__(self, request, options):

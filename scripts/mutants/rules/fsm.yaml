@@ -1674,3 +1674,9 @@
   rule: a cached image counts only with the same signature
   new: 'facts := []byte(i.ID)'
   tests: [./fsm ImageCache]
+
+- name: unmanaged-snapshot-deleted-again
+  guarantee: G17
+  rule: after a failover, a member deletes only snapshots that a user has deleted
+  new: 'if true {'
+  tests: [./fsm OnlyASnapshotThatAUserHasDeleted]
