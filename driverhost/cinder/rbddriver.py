@@ -18,6 +18,7 @@ import preview
 import rbdaside
 import rbdblocks
 import rbdclones
+import rbddatapool
 import rbddeletion
 import rbddrill
 import rbdimages
@@ -227,7 +228,7 @@ class RBD(CinderDriver):
                 log.warning("image %s of an interrupted creation stays at site %s: %s", name, site, error)
 
     def create_volume(self, request):
-        with self.pool() as pool:
+        with self.pool() as pool, rbddatapool.explained(pool):
             self._admit_new(pool, request)
             answer = super().create_volume(request)
             if request.volume.replicated:

@@ -96,7 +96,7 @@ func (p *pool) create(name string, sizeGiB int64) error {
 		err = rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options)
 	}
 	if err != nil && code(err) != codeExists {
-		return fmt.Errorf("create %s: %w", name, err)
+		return fmt.Errorf("create %s: %w", name, p.explainDataPool(err))
 	}
 	return nil
 }
