@@ -1,0 +1,4 @@
+package host
+
+// Directory returns the store that keeps its records in a folder.
+func Directory(path string) Store { return directory(path) }
