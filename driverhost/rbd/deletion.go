@@ -230,7 +230,7 @@ func (p *pool) resend(key, deletedID string) error {
 	if err := p.refuseSilentOwner(image); err != nil {
 		return err
 	}
-	// Nobody reads this snapshot, so it needs none of the precautions of takeSnapshot.
+	// This snapshot is never read, so it needs none of the precautions of takeSnapshot.
 	if _, err := image.CreateSnapshot(name); err != nil && code(err) != codeExists {
 		return err
 	}

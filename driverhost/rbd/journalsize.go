@@ -68,7 +68,7 @@ func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mi
 	j.complete = len(sizes) > 0 && (j.complete || !slices.Contains(wasRead, false))
 }
 
-// total returns the size of all journals, or nil if there is none or it is not known yet.
+// total returns the size of all journals, or nil without journals or before the first round has ended.
 func (j *journalSizes) total() *uint64 {
 	if !j.complete {
 		return nil
