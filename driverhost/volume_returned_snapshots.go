@@ -20,7 +20,7 @@ const (
 )
 
 // snapshotCleaner deletes again the snapshots that a failover may have brought back, because their
-// deletion had not been replicated. No user sees them, so nobody else would free their space.
+// deletion had not been replicated. Users cannot see them, and so cannot free their space.
 type snapshotCleaner struct {
 	w      *worker
 	driver Driver
