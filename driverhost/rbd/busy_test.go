@@ -10,7 +10,9 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,7 +25,7 @@ import (
 var (
 	busyMode      = flag.String("busy.mode", "journal", "mirroring mode: journal or snapshot")
 	busyDriver    = flag.String("busy.driver", "ours", "ours for lockstep-driver-rbd, or hosted for Cinder's RBDDriver")
-	busySeed      = flag.Uint64("busy.seed", 0, "seed of the disasters and the volume operations; 0 skips TestBusyPool")
+	busySeed      = flag.Uint64("busy.seed", 0, "seed of the disasters, the volume operations and the clients; 0 skips TestBusyPool")
 	busyImages    = flag.Int("busy.images", 300, "number of replicated volumes")
 	busyClients   = flag.Int("busy.clients", 50, "number of those that a client writes continuously")
 	busyDisasters = flag.String("busy.disasters", "lost,live", "state of the primary site in each forced failover")
@@ -49,7 +51,8 @@ func busyProgram(tb testing.TB) program {
 	return program{}
 }
 
-// busyPool is a pool with clients that write, and users that create, extend and delete volumes.
+// busyPool is a pool with clients that write, discard and zero. Users create, extend, snapshot and
+// delete volumes.
 type busyPool struct {
 	*busyLab
 
@@ -58,6 +61,8 @@ type busyPool struct {
 	sampled  []*trackedVolume // those whose replicas are compared with the reported lag
 	random   *rand.Rand       // chooses the moments of the disasters
 	churn    *volumeChurn
+	rotation *snapshotRotation
+	planted  uint64 // how many bytes the test has changed at replicas
 }
 
 // TestBusyPool takes a busy pool through a site loss, and through a forced failover from a live
@@ -81,6 +86,9 @@ func TestBusyPool(t *testing.T) {
 	b := newBusyLab(t, "lockstep", busyProgram(t), 3)
 	b.progressf("driver %s, %s mirroring, seed %d, %d images, %d clients", *busyDriver, *busyMode, *busySeed, *busyImages, *busyClients)
 	b.createTracked(*busyImages)
+	for i, v := range b.tracked {
+		v.seed = *busySeed<<32 | uint64(i+1)
+	}
 	p := &busyPool{
 		busyLab:  b,
 		mode:     rbd.Mirroring(*busyMode),
@@ -89,6 +97,7 @@ func TestBusyPool(t *testing.T) {
 		random:   rand.New(rand.NewPCG(*busySeed, 0)),
 		churn:    newVolumeChurn(b, *busySeed),
 	}
+	p.rotation = newSnapshotRotation(p, *busySeed)
 	for _, disaster := range disasters {
 		p.startClients()
 		p.runUnderLoad()
@@ -134,6 +143,7 @@ func (p *busyPool) startClients() {
 // keepBusy issues the volume operations that are due, and checks that no client has failed.
 func (p *busyPool) keepBusy() {
 	p.churn.stepIfDue()
+	p.rotation.stepIfDue()
 	for _, v := range p.attached {
 		if isClosed(v.writer.ended) {
 			p.Fatalf("the client of volume %s has failed outside a failover: see writers.log", v.id)
@@ -162,7 +172,7 @@ func (p *busyPool) loseActiveSite() {
 		p.Errorf("the site loss has missed the copy of volume %s, so no rollback is tested", victim.id)
 	}
 	f := p.switchSites(client.Forced)
-	p.verifyVolumes(f.RecoveryPointOf)
+	p.verifyVolumes(f)
 	p.control("start " + lostSite)
 }
 
@@ -177,7 +187,7 @@ func (p *busyPool) awaitCopyInProgress(v *trackedVolume) {
 	for range attempts {
 		beforeBulk := len(v.history())
 		afterBulk := beforeBulk + 2 // the write in flight may precede the bulk data
-		p.check(v.writer.process.Signal(bulkDataSignal))
+		p.check(v.requestBulkData())
 		p.progressf("waiting for the next copy of volume %s", v.id)
 		deadline := time.Now().Add(stallLimit)
 		var state sequenceState
@@ -204,7 +214,7 @@ func (p *busyPool) leaveLiveSite() {
 	p.churn.step()
 	f := p.switchSites(client.Forced)
 	p.verifyFenced(f)
-	p.verifyVolumes(f.RecoveryPointOf)
+	p.verifyVolumes(f)
 }
 
 // failBack makes a planned failover while the clients write. It may lose no write.
@@ -215,7 +225,7 @@ func (p *busyPool) failBack() {
 		p.Errorf("the failback has left volumes or members behind: %+v", f.Results)
 	}
 	p.verifyFenced(f)
-	p.verifyVolumes(func(string) (time.Time, bool) { return time.Now(), true })
+	p.verifyVolumes(f)
 }
 
 // reprotectStandby makes the former primary replicate the active site.
@@ -262,9 +272,9 @@ func (p *busyPool) verifyFenced(f client.Failover) {
 	}
 }
 
-// verifyVolumes checks the data and the record of every volume after a failover, and lets the
-// cluster accept new volumes again.
-func (p *busyPool) verifyVolumes(recoveryPoint func(volume string) (at time.Time, known bool)) {
+// verifyVolumes checks the data, the snapshots and the record of every volume after a failover, and
+// lets the cluster accept new volumes again.
+func (p *busyPool) verifyVolumes(f client.Failover) {
 	countWrites := func() (n int) {
 		for _, v := range p.tracked {
 			n += len(v.history())
@@ -272,26 +282,66 @@ func (p *busyPool) verifyVolumes(recoveryPoint func(volume string) (at time.Time
 		return n
 	}
 	acknowledged := countWrites()
+	stored, err := listObjects(p.pools[p.active])
+	p.check(err)
+
+	var staleBytes atomic.Int64
 	p.check(p.forEach(p.tracked, func(v *trackedVolume) error {
 		got, err := v.read(p.pools[p.active])
 		if err != nil {
 			return err
 		}
-		if arrived := v.arrivedComplete(); got.newest < arrived {
-			return fmt.Errorf("rolled back to write %d, although write %d had arrived in a complete copy", got.newest, arrived)
-		}
-		reported, known := recoveryPoint(v.id)
-		if !known {
-			return errors.New("the failover reports an unknown loss")
-		}
-		if err := v.history().checkRecovery(got, reported); err != nil {
+		if err := p.checkLoss(f, v, got); err != nil {
 			return err
 		}
+		model := v.model(got.newest)
+		model.staleFrom = p.firstUnverified(f, v)
+		stale, err := compareBytes(p.pools[p.active], model, stored)
+		staleBytes.Add(int64(stale))
 		v.continueFrom(got.newest)
 		v.samples = nil
-		return nil
+		return err
 	}))
-	p.progressf("%d volumes hold an exact prefix: %d of %d writes", len(p.tracked), countWrites(), acknowledged)
+	p.progressf("%d volumes hold an exact prefix: %d of %d writes, and %d old bytes in unverified holes",
+		len(p.tracked), countWrites(), acknowledged, staleBytes.Load())
 	p.check(p.api.EnableCluster(p.Context(), clusterName))
 	p.churn.verifyRecords()
+	p.rotation.verify(f)
+}
+
+// checkLoss returns an error if a volume lacks more writes than a failover may lose.
+func (p *busyPool) checkLoss(f client.Failover, v *trackedVolume, got sequenceState) error {
+	if f.Mode == client.Planned {
+		return v.history().checkRecovery(got, time.Now())
+	}
+	// An interrupted copy that carries a tenant's snapshot has overwritten the copy before it.
+	if p.mode == rbd.Snapshot && p.rotation.taken[v.id] && isRolledBack(f, v.id) {
+		return v.history().checkRecovery(got, time.Time{})
+	}
+	if arrived := v.arrivedComplete(); got.newest < arrived {
+		return fmt.Errorf("rolled back to write %d, although write %d had arrived in a complete copy", got.newest, arrived)
+	}
+	reported, known := f.RecoveryPointOf(v.id)
+	if !known {
+		return errors.New("the failover reports an unknown loss")
+	}
+	return v.history().checkRecovery(got, reported)
+}
+
+// firstUnverified returns the first write whose hole may have its old bytes again after a failover,
+// or 0 if none may. With snapshot mirroring, rbd-mirror skips holes, and only a comparison repairs that.
+func (p *busyPool) firstUnverified(f client.Failover, v *trackedVolume) int {
+	switch {
+	case p.mode == rbd.Journal || f.Mode == client.Planned:
+		return 0
+	case isRolledBack(f, v.id): // to a state before the latest repair
+		return v.failedOver + 1
+	}
+	return v.verified + 1
+}
+
+func isRolledBack(f client.Failover, volumeID string) bool {
+	return f.Recovery != nil && slices.ContainsFunc(f.Recovery.Exceptions, func(e client.RecoveryException) bool {
+		return e.ID == volumeID && e.Cause == "rolled_back"
+	})
 }

@@ -62,7 +62,7 @@ func newBusyLab(tb testing.TB, lockstep string, driver program, members int) *bu
 		standby:  target,
 		watchdog: watchdog,
 	}
-	b.check(b.api.SetQuota(b.Context(), "admin", map[string]int64{"volumes": -1, "gigabytes": -1}))
+	b.check(b.api.SetQuota(b.Context(), "admin", map[string]int64{"volumes": -1, "gigabytes": -1, "snapshots": -1}))
 	return b
 }
 

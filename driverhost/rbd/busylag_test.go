@@ -51,8 +51,9 @@ func (p *busyPool) sampleReplica(v *trackedVolume) error {
 
 func (p *busyPool) sampleReplicas() { p.check(p.forEach(p.sampled, p.sampleReplica)) }
 
-// runUnderLoad waits until Lockstep reports a recovery point for every volume. Then it compares the
-// reports with the replicas for a seeded time, which is long enough to expose a report that is stuck.
+// runUnderLoad waits until Lockstep reports a recovery point for every volume, and has replicas
+// verified. Then it compares the reports with the replicas for a seeded time, which is long enough to
+// expose a report that is stuck.
 func (p *busyPool) runUnderLoad() {
 	began := time.Now()
 	p.await("recovery points reported", func() (left int, example string) {
@@ -66,6 +67,8 @@ func (p *busyPool) runUnderLoad() {
 		}
 		return left, example
 	})
+
+	p.checkVerification()
 
 	duration := lagTolerance*3/2 + time.Duration(p.random.Int64N(int64(lagTolerance/2)))
 	end := time.Now().Add(duration)

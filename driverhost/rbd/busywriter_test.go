@@ -21,19 +21,37 @@ import (
 )
 
 // sequenceWriterEnv makes the test binary a client that writes sequence numbers. It holds the
-// folder of the site. The arguments are the image and the first number.
+// folder of the site. The arguments are the image, the first number and the seed of the changes.
 const sequenceWriterEnv = "LOCKSTEP_TEST_SEQUENCE_WRITER"
 
 const (
 	writeInterval = time.Second
-	ringDistance  = 32 * objectSize // leaves room for bulk data
 
 	// bulkDataSignal makes a client write bulk data before its next record.
 	bulkDataSignal = syscall.SIGUSR1
 )
 
-// writeRecord makes write n durable.
-func writeRecord(image *ceph.Image, n int) (writeTimes, error) {
+// applyChange makes a change durable.
+func applyChange(image *ceph.Image, c change) error {
+	var err error
+	switch length := uint64(c.end - c.start); c.kind {
+	case changeWrite:
+		_, err = image.WriteAt(bytes.Repeat([]byte{c.fill}, int(length)), c.start)
+	case changeDiscard:
+		_, err = image.Discard(uint64(c.start), length)
+	case changeWriteZeroes: // go-ceph lacks rbd_write_zeroes, but librbd turns this call into it
+		_, err = image.WriteSame(uint64(c.start), length, []byte{0}, 0)
+	}
+	return errors.Join(err, image.Flush())
+}
+
+// writeRecord makes write n durable, after its change. With the seed 0, there are no changes.
+func writeRecord(image *ceph.Image, seed uint64, n int) (writeTimes, error) {
+	if seed != 0 {
+		if err := applyChange(image, changeBefore(seed, n)); err != nil {
+			return writeTimes{}, err
+		}
+	}
 	began := time.Now()
 	ring, offset := recordPosition(n)
 	if _, err := image.WriteAt(sequenceRecord(image.GetName(), n), int64(ring*ringDistance+offset)); err != nil {
@@ -55,9 +73,14 @@ func readSequence(image *ceph.Image) (sequenceState, error) {
 	return content.state(image.GetName()), nil
 }
 
-// writeSequence writes until a write fails, and prints the times of each acknowledged write.
-func writeSequence(site, name, first string) error {
+// writeSequence writes until a write fails. It prints the times of each acknowledged write, and
+// whether bulk data came before it.
+func writeSequence(site, name, first, seedText string) error {
 	n, err := strconv.Atoi(first)
+	if err != nil {
+		return err
+	}
+	seed, err := strconv.ParseUint(seedText, 10, 64)
 	if err != nil {
 		return err
 	}
@@ -73,44 +96,76 @@ func writeSequence(site, name, first string) error {
 
 	bulkRequests := make(chan os.Signal, 1)
 	signal.Notify(bulkRequests, bulkDataSignal)
-	for ; ; n++ {
-		times, err := writeRecord(image, n)
+	for followsBulk := false; ; n++ {
+		times, err := writeRecord(image, seed, n)
 		if err != nil {
 			return fmt.Errorf("%s: write %d: %w", name, n, err)
 		}
-		fmt.Println(times.began.UnixNano(), times.acknowledged.UnixNano())
+		fmt.Println(times.began.UnixNano(), times.acknowledged.UnixNano(), followsBulk)
 		select {
 		case <-time.After(writeInterval):
 		case <-bulkRequests:
 			if err := writeBulkData(image); err != nil {
 				return fmt.Errorf("%s: write bulk data: %w", name, err)
 			}
+			followsBulk = true
 		}
 	}
 }
 
 // writeBulkData writes 1 MiB to each object between the rings.
 func writeBulkData(image *ceph.Image) error {
-	data := bytes.Repeat([]byte{0xff}, 1<<20)
-	for offset := int64(0); offset < (sequenceObjects-1)*ringDistance; offset += objectSize {
-		if offset%ringDistance == 0 {
+	data := bytes.Repeat([]byte{bulkByte}, bulkSize)
+	for offset := int64(0); offset < changedStart; offset += objectSize {
+		if !isBulkObject(offset) {
 			continue
 		}
 		if _, err := image.WriteAt(data, offset); err != nil {
 			return err
 		}
 	}
-	return nil
+	return image.Flush()
 }
 
 // trackedVolume is a volume whose every write the test knows.
 type trackedVolume struct {
 	id      string
+	seed    uint64          // of the changes before its writes; 0 for none
 	writer  *sequenceWriter // nil for an idle volume
 	samples []replicaSample // since the replica was last rebuilt, oldest first
 
-	mu     sync.Mutex
-	writes writeHistory
+	// The last write before the latest failover, and the last one that a verification has covered.
+	failedOver, verified int
+
+	mu                    sync.Mutex
+	writes                writeHistory
+	bulkAfter, bulkBefore int // as in volumeModel
+}
+
+// model returns what the volume holds after a write.
+func (v *trackedVolume) model(newest int) volumeModel {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return volumeModel{name: v.imageName(), seed: v.seed, newest: newest, bulkAfter: v.bulkAfter, bulkBefore: v.bulkBefore}
+}
+
+// requestBulkData makes the volume's client write bulk data.
+func (v *trackedVolume) requestBulkData() error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.bulkAfter == 0 {
+		v.bulkAfter = len(v.writes)
+	}
+	return v.writer.process.Signal(bulkDataSignal)
+}
+
+// noteBulkData notes that the next write to be recorded has followed bulk data.
+func (v *trackedVolume) noteBulkData() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.bulkBefore == 0 {
+		v.bulkBefore = len(v.writes) + 1
+	}
 }
 
 func (v *trackedVolume) imageName() string { return "volume-" + v.id }
@@ -135,6 +190,14 @@ func (v *trackedVolume) continueFrom(newest int) {
 		v.writes = append(v.writes, v.writes[len(v.writes)-1])
 	}
 	v.writes = v.writes[:newest]
+	v.failedOver = newest
+	v.verified = newest
+	if newest < v.bulkBefore {
+		v.bulkBefore = 0
+	}
+	if newest < v.bulkAfter {
+		v.bulkAfter = 0
+	}
 }
 
 // writeEachRing continues the sequence with one write to each object.
@@ -144,7 +207,7 @@ func (v *trackedVolume) writeEachRing(pool *rados.IOContext) error {
 		return err
 	}
 	for range sequenceObjects {
-		times, err := writeRecord(image, len(v.history())+1)
+		times, err := writeRecord(image, v.seed, len(v.history())+1)
 		if err != nil {
 			return errors.Join(err, image.Close())
 		}
@@ -176,7 +239,7 @@ func (l *lab) startWriter(site string, v *trackedVolume) *sequenceWriter {
 	l.check(err)
 	defer log.Close()
 
-	cmd := exec.CommandContext(l.Context(), os.Args[0], v.imageName(), strconv.Itoa(len(v.history())+1))
+	cmd := exec.CommandContext(l.Context(), os.Args[0], v.imageName(), strconv.Itoa(len(v.history())+1), strconv.FormatUint(v.seed, 10))
 	cmd.Env = append(os.Environ(), sequenceWriterEnv+"="+filepath.Join(l.dir, site))
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -189,8 +252,12 @@ func (l *lab) startWriter(site string, v *trackedVolume) *sequenceWriter {
 		defer close(w.ended)
 		for {
 			var began, acknowledged int64
-			if _, err := fmt.Fscanln(out, &began, &acknowledged); err != nil {
+			var followsBulk bool
+			if _, err := fmt.Fscanln(out, &began, &acknowledged, &followsBulk); err != nil {
 				break
+			}
+			if followsBulk {
+				v.noteBulkData()
 			}
 			v.record(writeTimes{began: time.Unix(0, began), acknowledged: time.Unix(0, acknowledged)})
 		}

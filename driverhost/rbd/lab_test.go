@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 	case os.Getenv(serverEnv) != "":
 		err = keepWriting(os.Getenv(serverEnv), os.Args[1])
 	case os.Getenv(sequenceWriterEnv) != "":
-		err = writeSequence(os.Getenv(sequenceWriterEnv), os.Args[1], os.Args[2])
+		err = writeSequence(os.Getenv(sequenceWriterEnv), os.Args[1], os.Args[2], os.Args[3])
 	case asked:
 		err = serveKit(context.Background(), os.Getenv("LOCKSTEP_CEPH"), connection, os.Args[1:])
 	default:

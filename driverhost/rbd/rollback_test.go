@@ -19,10 +19,7 @@ import (
 )
 
 // Each state of these volumes is one letter, written to the start of many objects.
-const (
-	letterObjects = 250
-	objectSize    = 4 << 20
-)
+const letterObjects = 250
 
 func TestG17_PromotionDuringACopyKeepsTheNewestCompleteReplica(t *testing.T) {
 	withEach(t, func(t *testing.T, driver program) {

@@ -174,7 +174,7 @@ func (p *pool) pauseWriters(ctx context.Context, image *rbd.Image) (supported bo
 	switch code(err) {
 	case codeUnsupported:
 		return false, nil
-	case codeReadOnly, codeInvalid: // the owner keeps the lock, or the image has none
+	case codeReadOnly, codeInvalid: // the owner keeps the lock, or the image lacks that feature
 		return true, nil
 	}
 	return true, err

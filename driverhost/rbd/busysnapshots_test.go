@@ -1,0 +1,158 @@
+//go:build ceph
+
+package rbd_test
+
+import (
+	"bytes"
+	"errors"
+	"hash/crc32"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	ceph "github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd"
+)
+
+const (
+	snapshotInterval = 20 * time.Second
+	keptSnapshots    = 6 // how many exist at a time
+)
+
+// tenantSnapshot is a snapshot of a volume with a client.
+type tenantSnapshot struct {
+	id     string
+	volume *trackedVolume
+	// checksums has one for each object that is not all zeros. It is nil until the snapshot is available.
+	checksums map[int64]uint32
+}
+
+// snapshotRotation takes snapshots while the clients write, and deletes the oldest.
+type snapshotRotation struct {
+	pool     *busyPool
+	random   *rand.Rand
+	lastStep time.Time
+
+	kept  []*tenantSnapshot // oldest first
+	taken map[string]bool   // the ids of the volumes that have had a snapshot since the last failover
+}
+
+func newSnapshotRotation(p *busyPool, seed uint64) *snapshotRotation {
+	return &snapshotRotation{pool: p, random: rand.New(rand.NewPCG(seed, 2)), taken: map[string]bool{}}
+}
+
+// stepIfDue compares new snapshots with the model, and requests the next snapshot.
+func (r *snapshotRotation) stepIfDue() {
+	if time.Since(r.lastStep) < snapshotInterval {
+		return
+	}
+	p := r.pool
+	r.lastStep = time.Now()
+	for _, s := range r.kept {
+		if s.checksums == nil && r.status(s) != "creating" {
+			r.admit(s)
+		}
+	}
+	if len(r.kept) == keptSnapshots && r.kept[0].checksums != nil {
+		p.check(p.api.DeleteSnapshot(p.Context(), r.kept[0].id))
+		r.kept = r.kept[1:]
+	}
+	v := p.attached[r.random.IntN(len(p.attached))]
+	if len(r.kept) < keptSnapshots && !inOperation(p.churn.healthyVolume(v.id)) {
+		snapshot, err := p.api.CreateSnapshot(p.Context(), v.id, "rotated")
+		p.check(err)
+		r.kept = append(r.kept, &tenantSnapshot{id: snapshot.ID, volume: v})
+		r.taken[v.id] = true
+	}
+}
+
+func (r *snapshotRotation) status(s *tenantSnapshot) string {
+	snapshot, err := r.pool.api.Snapshot(r.pool.Context(), s.id)
+	r.pool.check(err)
+	return snapshot.Status
+}
+
+// admit checks that a new snapshot holds an exact prefix of its volume's writes, and notes its bytes.
+func (r *snapshotRotation) admit(s *tenantSnapshot) {
+	if status := r.status(s); status != "available" {
+		r.pool.Fatalf("the new snapshot %s of volume %s is %s", s.id, s.volume.id, status)
+	}
+	var modelErr error
+	s.checksums, modelErr = r.read(s)
+	if modelErr != nil {
+		r.pool.Errorf("the new snapshot %s of volume %s: %v", s.id, s.volume.id, modelErr)
+	}
+}
+
+// read returns the checksums of a snapshot at the active site, and how it differs from the model.
+func (r *snapshotRotation) read(s *tenantSnapshot) (checksums map[int64]uint32, modelErr error) {
+	p := r.pool
+	image, err := ceph.OpenImageReadOnly(p.pools[p.active], s.volume.imageName(), "snapshot-"+s.id)
+	if err != nil {
+		p.Fatalf("open snapshot %s of volume %s: %v", s.id, s.volume.id, err)
+	}
+	defer image.Close()
+	state, err := readSequence(image)
+	p.check(err)
+
+	model := s.volume.model(state.newest)
+	checksums = map[int64]uint32{}
+	p.check(eachObject(image, model, nil, func(object int64, got, want []byte) error {
+		if bytes.Count(got, []byte{0}) < len(got) {
+			checksums[object] = crc32.ChecksumIEEE(got)
+		}
+		_, err := model.check(object, got, want)
+		modelErr = errors.Join(modelErr, err)
+		return nil
+	}))
+	return checksums, modelErr
+}
+
+// verify checks after a failover that each snapshot has kept its bytes, or is reported as changed.
+// A forced failover may lose a snapshot. With snapshot mirroring, it has no time to notice a change.
+func (r *snapshotRotation) verify(f client.Failover) {
+	p := r.pool
+	p.await("snapshot operations finished", func() (left int, example string) {
+		for snapshot, err := range p.api.Snapshots(p.Context()) {
+			p.check(err)
+			if snapshot.Status != "available" && snapshot.Status != "error" {
+				left++
+				example = snapshot.ID + " is " + snapshot.Status
+			}
+		}
+		return left, example
+	})
+
+	var equal, changed, lost int
+	r.kept = slices.DeleteFunc(r.kept, func(s *tenantSnapshot) bool {
+		if status := r.status(s); status != "available" {
+			if f.Mode == client.Planned {
+				p.Errorf("snapshot %s of volume %s is %s after a planned failover", s.id, s.volume.id, status)
+			}
+			lost++
+			p.check(p.api.DeleteSnapshot(p.Context(), s.id))
+			return true
+		}
+		before := s.checksums
+		s.checksums, _ = r.read(s) // the volume may have been rolled back, so the model says nothing
+		reported := slices.Contains(f.ChangedSnapshots, s.id)
+		switch {
+		case before == nil: // the failover has come before the test had read it
+		case maps.Equal(s.checksums, before):
+			equal++
+			if reported {
+				p.Errorf("snapshot %s of volume %s has kept its bytes, but is reported as changed", s.id, s.volume.id)
+			}
+		case p.mode == rbd.Snapshot && (f.Mode == client.Forced || reported):
+			changed++
+		default:
+			p.Errorf("snapshot %s of volume %s has other bytes after the %s failover", s.id, s.volume.id, f.Mode)
+		}
+		return false
+	})
+	clear(r.taken)
+	p.progressf("%d snapshots have kept their bytes, %d have changed, and %d are lost", equal, changed, lost)
+}
