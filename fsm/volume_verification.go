@@ -127,7 +127,7 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 				status.RequestedIn = max(status.RequestedIn, cluster.RequestedIn)
 			}
 			_, status.Faulty = s.suspects.Get(childKey(v.ID, site))
-			status.MayRepair = !sourceFaulty || status.VerifiedAt != 0
+			status.MayRepair = !sourceFaulty || status.VerifiedAt != 0 //mutant:repair-from-a-faulty-volume
 			if !yield(status) {
 				return
 			}

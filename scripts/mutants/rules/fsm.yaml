@@ -1363,6 +1363,12 @@
   new: 'continue'
   tests: ['./fsm FindingStays']
 
+- name: repair-from-a-faulty-volume
+  guarantee: G17
+  rule: a volume that was promoted from a faulty replica overwrites no other without consent
+  new: 'status.MayRepair = sourceFaulty || !sourceFaulty'
+  tests: ['./fsm G17_APromotedFaultyReplica']
+
 - name: drill-outlives-two-failovers
   guarantee: trust
   rule: a drill counts only until the next switch
