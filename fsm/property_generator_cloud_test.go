@@ -131,6 +131,9 @@ func (g *generator) groupCopies(s *fsm.State) fsm.Command {
 func (g *generator) catalog(s *fsm.State) fsm.Command {
 	v, _ := s.Volume(g.volumeOf(s))
 	project := pick(g, "p", "q")
+	if _, open := s.Transfer("t"); open && g.odds(2) { // few histories have a transfer
+		return pick[fsm.Command](g, fsm.DeleteTransfer{ID: "t"}, fsm.AcceptTransfer{ID: "t", ProjectID: project})
+	}
 	return pick[fsm.Command](g,
 		fsm.EditVolumeType{ID: "mirrored", Private: new(true)},
 		fsm.SetTypeAccess{TypeID: "mirrored", ProjectID: project, Granted: g.odds(2)},

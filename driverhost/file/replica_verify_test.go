@@ -136,7 +136,7 @@ func TestVerificationRaisesNoFalseAlarmUnderWrites(t *testing.T) {
 	defer writer.Wait()
 	defer close(stop)
 
-	// Go on until replication has changed the replica several times.
+	// Continue until replication has changed the replica several times.
 	versions := map[int64]bool{}
 	eventually(t, "five versions of the replica", func() bool {
 		req.Full = !req.Full

@@ -27,6 +27,13 @@ func (d *broken) RescueVolume(ctx context.Context, req driverhost.RescueRequest)
 	return d.Driver.RescueVolume(ctx, req)
 }
 
+func (d *broken) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest) (driverhost.VerifyResult, error) {
+	if d.has("overlooks damage") {
+		return driverhost.VerifyResult{Done: true}, nil
+	}
+	return d.Driver.VerifyReplica(ctx, req)
+}
+
 func isStray(path string) bool {
 	file, err := os.Stat(path)
 	return err == nil && file.Mode()&0o200 == 0

@@ -73,7 +73,7 @@ type VerifiedReplica struct {
 	Detail     string   // what differs, or why the replica could not be compared; may be empty
 }
 
-// Of returns the worst replica of a volume. Its Result is empty if the volume has none.
+// Of returns the worst replica of a volume. Its Result is empty without a replica.
 func (v *Verification) Of(volume *fsm.Volume) VerifiedReplica {
 	return v.worst(volume.ID, slices.Collect(v.state.Verifications(volume)))
 }
@@ -116,7 +116,7 @@ func (v *Verification) judge(volume string, status *fsm.VerificationStatus) Veri
 type VerificationSummary struct {
 	Volumes   map[VerificationResult]int
 	Requested int      // volumes for which an operator's request is open
-	OldestAt  fsm.Time // the oldest verification; 0 if there is none
+	OldestAt  fsm.Time // the oldest verification; 0 if no volume is verified
 	Allocated int64    // bytes of all replicas, as far as they are measured
 
 	// Problems are the first replicas that differ, are overdue, or could not be compared. The worst come first.
