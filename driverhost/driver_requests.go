@@ -337,6 +337,12 @@ type FailoverRequest struct {
 	// all groups of the backend. The driver promotes all of them together with the
 	// backend, or none.
 	Groups []GroupMove
+
+	// Completes says that the call completes an earlier failover, whose result had pending volumes. It
+	// is forced, From equals Target, and Volumes has only those that are not open there yet. The
+	// driver closes each at its Site if that answers, promotes it, and reports the state of that site
+	// in [FailoverResult].OldSite. Servers use the other volumes meanwhile, and must not be disturbed.
+	Completes bool
 }
 
 // GroupMove is the move of one replication group in a failover.
@@ -377,6 +383,10 @@ type VolumeResult struct {
 	// RolledBack says that the volume was promoted with complete data that are older than its last
 	// [ReplicaStats].RecoveryPoint, by an unknown time.
 	RolledBack bool
+
+	// Pending says of a volume that has failed in a forced failover that its replica cannot be read now,
+	// and that a later call may promote it. See [FailoverRequest].Completes.
+	Pending bool
 }
 
 // FailoverCompletedRequest tells a driver the active site.
@@ -447,6 +457,10 @@ type Stats struct {
 
 	// Journals has one entry for each site whose volumes keep unreplicated writes in journals.
 	Journals []JournalStats
+
+	// Unreadable has the storage IDs of volumes that cannot be read at the active site, as far as the
+	// driver has noticed. A policy does not try to complete their failover.
+	Unreadable []string
 }
 
 // TargetStats describes how closely a replication target follows the active site.

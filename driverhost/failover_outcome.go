@@ -81,7 +81,7 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out promot
 	var unopened []fsm.VolumeResult
 	if out.reopened && w.supports(fsm.FailoverRefused{Results: 1}) {
 		var err error
-		unopened, err = w.resultsOf(ctx, out.result)
+		unopened, err = w.resultsOf(ctx, out.result, a.task.From)
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ const stageConcurrency = 3
 // commitSwitch stages the results, then commits the switch. If the state rejects the results,
 // the attempt ends, because the same call would return them again.
 func (w *worker) commitSwitch(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
-	results, err := w.resultsOf(ctx, out.result)
+	results, err := w.resultsOf(ctx, out.result, a.task.Target)
 	if err != nil {
 		return err
 	}
@@ -165,9 +165,10 @@ func (w *worker) stageResults(ctx context.Context, a claimedAttempt, results []f
 	return nil
 }
 
-// resultsOf returns one result for each volume. If the driver reports a volume twice, the
+// resultsOf returns one result for each volume of a promotion at a site. If the driver reports a volume twice, the
 // last result counts.
-func (w *worker) resultsOf(ctx context.Context, result FailoverResult) ([]fsm.VolumeResult, error) {
+func (w *worker) resultsOf(ctx context.Context, result FailoverResult, site string) ([]fsm.VolumeResult, error) {
+	recordsPending := w.supports(fsm.StageResults{Results: []fsm.VolumeResult{{PendingAt: site}}})
 	indexByID := make(map[string]int, len(result.Volumes))
 	var results []fsm.VolumeResult
 	for _, r := range result.Volumes {
@@ -182,6 +183,9 @@ func (w *worker) resultsOf(ctx context.Context, result FailoverResult) ([]fsm.Vo
 			w.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
 		}
 		next := storableResult(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
+		if r.Failed && r.Pending && recordsPending {
+			next.PendingAt = site
+		}
 		if i, seen := indexByID[r.VolumeID]; seen {
 			results[i] = next
 			continue

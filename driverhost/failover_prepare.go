@@ -44,7 +44,7 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 		if !ok || !driver.Capabilities().Prepare { // it may have been replaced meanwhile
 			return nil
 		}
-		volumes, _, groups := w.describer(ctx, driver).failoverScope(p.Cluster, p.Group, p.Target)
+		volumes, _, groups := w.describer(ctx, driver).failoverScope(&fsm.Failover{Cluster: p.Cluster, Group: p.Group, Target: p.Target})
 		active, _ := following(volumes)
 		err := preparer.Prepare(ctx, DemoteRequest{
 			Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups,

@@ -21,6 +21,7 @@ type claimedAttempt struct {
 	volumes    []Volume        // to promote
 	others     []Volume        // not promoted by this failover
 	groups     []GroupMove
+	completes  bool         // see [FailoverRequest].Completes
 	contact    *keptContact // from before the promotion, which disturbs the measurements; nil without one
 }
 
@@ -79,7 +80,7 @@ func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) erro
 	// Promote, and commit the outcome. Both steps report progress, because both grow with the number of volumes.
 	progressed, stopProgress := w.commitProgress(claimed, a)
 	defer stopProgress()
-	out := promotionOutcome{err: ErrTargetUnreachable}
+	out := promotionOutcome{err: whyUnreachable(sites, task.Target)}
 	if !w.isSiteUnreachable(sites, task.Target) { //mutant:hung-target-promoted
 		out = w.executeAttempt(WithProgress(claimed, progressed), driver, a)
 	}
@@ -93,6 +94,16 @@ func (w *worker) isSiteUnreachable(found []SiteReport, backendID string) bool {
 	return w.identity(backendID) != "" && slices.ContainsFunc(found, func(r SiteReport) bool {
 		return r.BackendID == backendID && r.Identity == ""
 	})
+}
+
+// whyUnreachable returns [ErrTargetUnreachable] with the driver's reason, if that has given one.
+func whyUnreachable(found []SiteReport, backendID string) error {
+	for _, r := range found {
+		if r.BackendID == backendID && r.Error != "" {
+			return fmt.Errorf("%w: %s", ErrTargetUnreachable, r.Error)
+		}
+	}
+	return ErrTargetUnreachable
 }
 
 // claimAttempt commits the executor's claim. Only the log can tell whether this executor was
@@ -112,13 +123,15 @@ func (w *worker) claimAttempt(ctx context.Context, driver Driver, task fsm.Task)
 		a.claimIndex = f.ClaimIndex
 		a.token = Token{Epoch: task.Epoch, Claim: s.Fence(f.ClaimIndex)}
 	}
-	a.volumes, a.others, a.groups = s.failoverScope(task.Cluster, task.Group, task.Target)
+	a.completes = f.Completes
+	a.volumes, a.others, a.groups = s.failoverScope(&f)
 	return a, nil
 }
 
 // failoverScope returns what a cluster or group failover promotes at a target, and what it leaves behind.
-func (d describer) failoverScope(cluster, group, target string) (volumes, others []Volume, groups []GroupMove) {
-	volumes, others = divide(d.State, cluster, group, target)
+func (d describer) failoverScope(f *fsm.Failover) (volumes, others []Volume, groups []GroupMove) {
+	cluster, group, target := f.Cluster, f.Group, f.Target
+	volumes, others = divide(d.State, f)
 	d.complete(volumes)
 	compareID := func(v Volume, id string) int { return strings.Compare(v.ID, id) }
 	for suspect := range d.Suspects(cluster, group, target) {
@@ -127,6 +140,9 @@ func (d describer) failoverScope(cluster, group, target string) (volumes, others
 		}
 	}
 	for m := range d.Moves(cluster, group) {
+		if f.Completes && !slices.ContainsFunc(volumes, func(v Volume) bool { return v.Group == m.ID }) {
+			continue
+		}
 		groups = append(groups, GroupMove{ID: m.ID, From: m.From, Target: target, Group: d.group(m.ID)})
 	}
 	return volumes, others, groups
@@ -211,7 +227,7 @@ func (w *worker) failOver(ctx context.Context, driver Driver, a claimedAttempt) 
 	req := FailoverRequest{
 		Token: a.token, ID: a.task.Failover, From: a.task.From, Target: a.task.Target,
 		Planned: a.task.Mode == fsm.Planned, Volumes: a.volumes, Others: a.others, Group: a.task.Group, Groups: a.groups,
-		Identity: w.identity(a.task.Target),
+		Identity: w.identity(a.task.Target), Completes: a.completes,
 	}
 	if req.Planned {
 		return w.switchOver(ctx, driver, a, req)

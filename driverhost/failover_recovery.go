@@ -30,10 +30,11 @@ func (w *worker) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.Failov
 		return nil
 	}
 	s := w.cfg.State.Applied()
-	recovery := &fsm.FailoverRecovery{
-		Unmeasured:          a.contact == nil,
-		InconsistentServers: s.InconsistentServers(a.task.Cluster, a.task.Group),
-		InconsistentGroups:  uint64(len(s.InconsistentGroups(a.task.Cluster, a.task.Group))),
+	recovery := &fsm.FailoverRecovery{}
+	if !a.completes { // a completion only names its volumes, as exceptions
+		recovery.Unmeasured = a.contact == nil
+		recovery.InconsistentServers = s.InconsistentServers(a.task.Cluster, a.task.Group)
+		recovery.InconsistentGroups = uint64(len(s.InconsistentGroups(a.task.Cluster, a.task.Group)))
 	}
 
 	// The contact is about the volumes at the cluster's active site, and not about a group elsewhere.

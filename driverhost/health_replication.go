@@ -36,6 +36,7 @@ type Replication struct {
 	Switched      []Switched
 	SetupFaults   []preflight.SetupFault
 	Journals      []preflight.Journals
+	Unreadable    []string // see [Stats].Unreadable
 }
 
 // Replication returns the last measurements by this node's service in a cluster. It is
@@ -68,6 +69,7 @@ func (h *Host) Replication(cluster string) []Replication {
 		all[0].Groups, all[0].Switched = w.stats.Groups, w.switched
 		all[0].SetupFaults = append(setupFaultsOf(w.stats.SetupFaults), w.journals.faults()...)
 		all[0].Journals = w.journals.latest
+		all[0].Unreadable = w.stats.Unreadable
 		for _, group := range w.stats.Groups {
 			all[0].GroupReplicas = append(all[0].GroupReplicas, w.replicas[link{group.BackendID, group.Group}])
 		}

@@ -136,7 +136,7 @@ func (w *worker) promoteAgain(ctx context.Context, driver Driver, task fsm.Task,
 		Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ID: fmt.Sprint("survey-", report.Survey),
 		From: task.Target, Target: task.Target, Identity: w.identity(task.Target),
 	}
-	req.Volumes, req.Others = divide(s, task.Cluster, "", task.Target)
+	req.Volumes, req.Others = divide(s, &fsm.Failover{Cluster: task.Cluster, Target: task.Target})
 	for g := range s.Moves(task.Cluster, "") {
 		req.Groups = append(req.Groups, GroupMove{ID: g.ID, From: g.From, Target: g.From})
 	}
@@ -189,6 +189,9 @@ func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAtte
 
 // promotes reports whether the attempt concerns a volume.
 func (a claimedAttempt) promotes(v *fsm.Volume) bool {
+	if a.completes {
+		return v.Missed() // those that stay so have a failed result
+	}
 	return v.Replicated && (a.task.Group == "" || a.task.Group == v.ReplicaGroup)
 }
 

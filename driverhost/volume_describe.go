@@ -28,9 +28,10 @@ func listed(s *fsm.State, v fsm.Volume) Volume {
 	return out
 }
 
-// divide returns the volumes of a cluster or group that can be opened at a site, and the others.
-// A volume that has missed a failover can be opened only where its newest data are (G17).
-func divide(s *fsm.State, cluster, group, site string) (volumes, others []Volume) {
+// divide returns the volumes that a failover promotes, and those that it leaves at their sites (G17). A
+// completion has the volumes that are open already in neither list.
+func divide(s *fsm.State, f *fsm.Failover) (volumes, others []Volume) {
+	cluster, group := f.Cluster, f.Group
 	if group == "" {
 		volumes = make([]Volume, 0, s.VolumesIn(cluster)) // growing by steps copies a large list five times
 		for v := range s.UnreplicatedVolumes(cluster) {
@@ -40,7 +41,12 @@ func divide(s *fsm.State, cluster, group, site string) (volumes, others []Volume
 		}
 	}
 	for v := range s.PromotedVolumes(cluster, group) {
-		if one := listed(s, v); one.Missed && one.Site != site { //mutant:missed-volume-promoted-elsewhere
+		if f.Completes && !v.Missed() {
+			continue
+		}
+		one := listed(s, v)
+		promoted := s.Promotes(f, &v) && (v.BackendID != "" || one.Site == f.Target) // an older log format records no site
+		if one.Missed && !promoted {                                                 //mutant:missed-volume-promoted-elsewhere
 			others = append(others, one)
 		} else {
 			volumes = append(volumes, one)

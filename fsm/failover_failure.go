@@ -196,6 +196,10 @@ func (c GiveUp) apply(s *State, m Meta) error {
 func (s *State) failFailover(f *Failover, cl *Cluster, refusal DriverRefusal, m Meta) {
 	f.Phase = Failed
 	f.FinishedAt = m.At
+	if f.Completes {
+		s.failCompletion(f, cl, m)
+		return
+	}
 
 	// If the target may be promoted, serving either site would risk split brain (G9).
 	if f.Unknown { //mutant:refusal-after-unknown-opens

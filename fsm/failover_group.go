@@ -32,6 +32,9 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	if cl.Held && cl.HeldGroup != g.ID {
 		return s.serves(cl)
 	}
+	if c.completes(s, cl) {
+		return nil // it disturbs no volume that is in use
+	}
 	replication := []string{"enabled", "failed-over"}
 	if s.groupReplication(g) == ReplicationError { // like a cluster, a group may retry a failed failover
 		replication = append(replication, "error")

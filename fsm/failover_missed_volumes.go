@@ -7,7 +7,8 @@ import (
 
 // A replicated volume that misses a failover has its newest data at one site only, like an
 // unreplicated one. Its record names that site in BackendID, until a failover to that site has
-// promoted it. A copy at any other site is older, so no other failover may promote it (G17).
+// promoted it. A copy at any other site is older, so no other failover may promote it (G17). The
+// exception is in failover_pending_volumes.go.
 
 // missedVolumes yields the id and the site of each volume that f would promote if it had not missed
 // an earlier failover.
@@ -36,7 +37,7 @@ func (s *State) reopensMissed(f *Failover) bool {
 }
 
 // locateResult returns a result with the site at which it leaves its volume. Whatever a driver says, a
-// volume has failed if its newest data are at another site than the target.
+// volume has failed if its newest data are at another site than the target, unless it is pending there.
 func (s *State) locateResult(f *Failover, r VolumeResult) VolumeResult {
 	r.LeftAt = ""
 	v, ok := s.stored(r.VolumeID)
@@ -44,8 +45,18 @@ func (s *State) locateResult(f *Failover, r VolumeResult) VolumeResult {
 	if !s.has(recordsSites) || !ok || !known || !v.Replicated {
 		return r
 	}
-	if v.BackendID != "" && v.BackendID != f.Target && !r.Failed { //mutant:older-copy-promoted
+	leftAlone := v.BackendID != "" && !s.Promotes(f, &v)
+	if leftAlone && !r.Failed { //mutant:older-copy-promoted
 		r = VolumeResult{VolumeID: v.ID, Failed: true}
+	}
+	switch {
+	case leftAlone:
+		r.PendingAt = s.pendingAt(&v)
+	case !r.Failed && v.PendingAt != "":
+		r.PendingAt = ""
+		r.Clear |= FieldReplicationExtendedStatus // it says why the replica was unreadable
+	case !r.Failed:
+		r.PendingAt = ""
 	}
 	if r.Failed {
 		r.LeftAt = cmp.Or(v.BackendID, cl.siteOf(s.replicaGroup(&v)).backend) //mutant:left-where-it-was-not

@@ -128,6 +128,9 @@ type Failover struct {
 	ProgressClaims     uint64 `cbor:"44,keyasint,omitempty" json:"progress_claims,omitempty" since:"5"`
 	ProgressClaimIndex uint64 `cbor:"45,keyasint,omitempty" json:"progress_claim_index,omitempty" since:"5"`
 
+	// Completes says that it promotes only pending volumes, and switches no site. See [State.PendingVolumes].
+	Completes bool `cbor:"55,keyasint,omitempty" json:"completes,omitempty" since:"6"`
+
 	// The snapshots that the switch has promoted with other bytes: their number, and the first ids.
 	ChangedSnapshotCount uint64   `cbor:"56,keyasint,omitempty" json:"changed_snapshot_count,omitempty" since:"6"`
 	ChangedSnapshots     []string `cbor:"57,keyasint,omitempty" json:"changed_snapshots,omitempty" since:"6"`

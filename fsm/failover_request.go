@@ -13,7 +13,7 @@ import (
 // therefore cannot delay the response to a second site loss.
 //
 // A request for the site that is already active is done at once, unless the gates are held, or
-// it is forced and a volume there could not be opened. It at most clears the error of an earlier
+// it is forced and a volume there could not be opened or is pending. It at most clears the error of an earlier
 // failover. If Group is set, only that group switches, but the phases are the same and all
 // members of the cluster follow.
 type RequestFailover struct {
@@ -31,6 +31,9 @@ type RequestFailover struct {
 	// Run asks for more than the switch. With it, or if members have announced steps, the request
 	// opens a [Run] with the same id. A planned failover then begins when the run reaches that step.
 	Run *RunOptions `cbor:"10,keyasint,omitempty" json:",omitempty" since:"3"`
+
+	// OnlyCompletes makes the state reject the request unless it is for pending volumes at the active site.
+	OnlyCompletes bool `cbor:"15,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 func (c RequestFailover) apply(s *State, m Meta) error {
@@ -68,7 +71,7 @@ func (c RequestFailover) admit(s *State, cl *Cluster) error {
 	if err := s.refuseAhead(cl.Name); err != nil { //mutant:ahead-fails-over
 		return err
 	}
-	return cmp.Or(c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s))
+	return cmp.Or(c.checkCompletes(s, cl), c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s))
 }
 
 // newRecord returns the failover in its first phase, without storing it.
@@ -89,6 +92,7 @@ func (c RequestFailover) newRecord(s *State, cl *Cluster, m Meta) *Failover {
 		RequestedIn:    m.Index,
 		AskedTerm:      s.requestTerm(m),
 		StepAt:         m.At,
+		Completes:      c.completes(s, cl),
 	}
 }
 
@@ -103,7 +107,7 @@ func (c RequestFailover) begin(s *State, cl *Cluster, m Meta) {
 
 // switchesNothing reports whether the target is already active, with nothing left to promote there.
 func (s *State) switchesNothing(f *Failover, cl *Cluster) bool {
-	return f.Target == f.From && !cl.Held && !s.reopensMissed(f)
+	return f.Target == f.From && !cl.Held && !f.Completes && !s.reopensMissed(f)
 }
 
 // beginFailover closes the gates of a cluster for a new failover. If there is nothing to

@@ -54,7 +54,10 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	s.commitStaged(next)
 
 	// Record what stays behind. That reads the cluster's former sites, so it precedes switchTo.
-	if f.Group == "" {
+	switch {
+	case f.Completes:
+		s.recordCompletedSites(next, cl, c.OldSite, m)
+	case f.Group == "":
 		next.recordUnreplicated(s)
 		s.recordOldSites(next, cl, c.OldSite, m)
 	}
@@ -84,6 +87,11 @@ func (f *Failover) advanceEpoch(cl *Cluster) {
 // switchTo makes the target of f the active site of its group or cluster. It edits cl, which must
 // be a copy and must already have the new epoch.
 func (s *State) switchTo(f *Failover, cl *Cluster, m Meta) {
+	if f.Completes {
+		cl.ReplicationStatus = f.PreviousStatus
+		return
+	}
+
 	// The active site is certain again, so the risk of split brain is over.
 	wasHeld := cl.Held
 	cl.Held = false

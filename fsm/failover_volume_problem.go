@@ -16,6 +16,8 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	switch {
 	case lost && !seen.Replicated:
 		return refuseField(ErrConflict, VolumeUnreplicated, "site", seen.Site)
+	case lost && seen.PendingAt != "":
+		return s.pendingReason(&seen)
 	case lost:
 		return s.notPromoted(&v, seen.FailedEpoch)
 	case seen.busy():
@@ -29,6 +31,15 @@ func (s *State) VolumeProblem(id string) *Refusal {
 		return refuse(ErrConflict, DataNotRestored)
 	}
 	return s.statusProblem(id, "", seen.Status, v.Nominal, s.createdIn(v.Index))
+}
+
+// pendingReason says what kept a volume from its promotion, and which request completes it.
+func (s *State) pendingReason(v *Volume) *Refusal {
+	why := refuseField(ErrConflict, VolumePending, "site", v.PendingAt, v.clusterName())
+	if cl, _ := s.Cluster(v.clusterName()); cl.ActiveBackendID != v.PendingAt {
+		why = refuseField(ErrConflict, GroupedVolumePending, "site", v.PendingAt, cl.Name, v.GroupID)
+	}
+	return why.because(driverError(v.ReplicationExtendedStatus))
 }
 
 // notPromoted says which failover left a volume behind, and what its driver said.

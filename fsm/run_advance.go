@@ -129,7 +129,7 @@ func (r *Run) holdsUp(earlier *Step, later StepKind) bool {
 		return true
 	case earlier.State == StepFailed && (earlier.Kind == StepFence || earlier.Kind == StepMove):
 		return false // some hosts or servers must not keep all others from working
-	case r.Mode == Planned:
+	case r.Mode == Planned, r.Completes: // before a completion, a list would find its servers blocked
 		return true
 	case later == StepFence:
 		return earlier.Kind == StepFence

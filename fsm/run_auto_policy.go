@@ -106,6 +106,15 @@ func (p *AutoPolicy) Request(cluster string) RequestFailover {
 	}
 }
 
+// Completion returns the request that promotes the pending volumes of the policy's failover.
+func (p *AutoPolicy) Completion(cluster string) RequestFailover {
+	request := p.Request(cluster)
+	request.Reason = "pending volumes may be readable again"
+	request.Run.Enable = false
+	request.OnlyCompletes = true
+	return request
+}
+
 func allBut(names []string, name string) (rest []string) {
 	for _, other := range names {
 		if other != name {

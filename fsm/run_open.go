@@ -21,7 +21,7 @@ func (s *State) PlannedSteps(c RequestFailover) []Step {
 	}
 	o := c.options(s, cl)
 	programs := func(kind StepKind) []Step {
-		if c.idle(s, cl) || kind == StepFence && c.targetSite(s) == cl.ActiveBackendID { // it would fence the target
+		if c.keepsSite(s, cl) || kind == StepFence && c.targetSite(s) == cl.ActiveBackendID { // it would fence the target
 			return nil
 		}
 		if kind == StepFence {
@@ -55,9 +55,14 @@ func (c RequestFailover) idle(s *State, cl *Cluster) bool {
 	return s.switchesNothing(c.newRecord(s, cl, Meta{}), cl)
 }
 
+// keepsSite reports whether the request leaves an earlier switch in force, with its hooks, its fence and its run.
+func (c RequestFailover) keepsSite(s *State, cl *Cluster) bool {
+	return c.idle(s, cl) || c.completes(s, cl)
+}
+
 // overrides reports whether the request supersedes any open run.
 func (c RequestFailover) overrides(s *State, cl *Cluster) bool {
-	return c.Mode == Forced && !c.idle(s, cl)
+	return c.Mode == Forced && !c.keepsSite(s, cl)
 }
 
 // options returns what the request asks for. If it overrides a run that is at work on servers, it
@@ -80,7 +85,7 @@ func (s *State) checkRun(c RequestFailover) error {
 		return refuse(ErrInvalid, RunWithoutServers)
 	case c.Group != "" && asks:
 		return refuseField(ErrInvalid, RunOfGroup, "group", c.Group)
-	case !ok, c.Group != "", !asks && c.idle(s, cl), c.overrides(s, cl):
+	case !ok, c.Group != "", !asks && c.keepsSite(s, cl), c.overrides(s, cl):
 		return nil
 	}
 	return s.admitRun(cl.Name, o)
@@ -118,14 +123,14 @@ func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
 	}
 	steps := s.PlannedSteps(c)
 	if steps == nil {
-		if c.Group == "" && !c.idle(s, cl) {
+		if c.Group == "" && !c.keepsSite(s, cl) {
 			s.supersede(cl.Name, c.ID, m)
 		}
 		c.begin(s, cl, m)
 		return
 	}
 	r := c.run(s, cl, steps)
-	if c.idle(s, cl) {
+	if c.keepsSite(s, cl) {
 		r.Mode = Forced // as in a run that follows
 		s.inherit(r, cl, m)
 	}
@@ -145,6 +150,7 @@ func (c RequestFailover) run(s *State, cl *Cluster, steps []Step) *Run {
 	return &Run{
 		ID: c.ID, Cluster: cl.Name, Kind: RunFailover, From: cl.ActiveBackendID, Target: c.targetSite(s), Mode: c.Mode,
 		Reason: c.Reason, RequestedBy: c.RequestedBy, Options: c.options(s, cl), Contact: c.Contact, Steps: steps,
+		Completes: c.completes(s, cl),
 	}
 }
 

@@ -86,6 +86,8 @@ type Run struct {
 	// ServersExpiry is when the run stops passing its servers to the run of another switch. It is a reading of
 	// the state's own clock, and cannot be compared with any other time.
 	ServersExpiry time.Duration `cbor:"30,keyasint,omitempty" json:"-" since:"5"`
+
+	Completes bool `cbor:"35,keyasint,omitempty" json:"completes,omitempty" since:"6"` // as in its [Failover]
 }
 
 // Frozen returns the run without its index, and whether it has ended. Then it never changes again.

@@ -101,6 +101,20 @@ type FailedVolume struct {
 // [State.LostAt] says where it is.
 func (v *Volume) Missed() bool { return v.ReplicationStatus == ReplicationFailoverError }
 
+// pendingAt returns the site at which a volume's replica waits for its promotion, or "".
+func (s *State) pendingAt(v *Volume) string {
+	if v.PendingAt == "" || v.BackendID == "" || v.FailedEpoch == 0 || !v.Replicated || v.PendingAt != s.activeSiteOf(v) {
+		return ""
+	}
+	return v.PendingAt
+}
+
+// activeSiteOf returns the site of a volume's group, or else that of its cluster.
+func (s *State) activeSiteOf(v *Volume) string {
+	cl, _ := s.Cluster(v.clusterName())
+	return cl.siteOf(s.replicaGroup(v)).backend
+}
+
 // noteMissed keeps the index of the volumes that have missed a failover.
 func (s *State) noteMissed(r *record) {
 	switch {

@@ -53,10 +53,11 @@ type lifecycleFields struct {
 	retention                  VolumeRetention
 	messagesAfter              Time
 	initialStatus              VolumeStatus
+	pendingAt                  string
 }
 
 func packLifecycle(v *Volume) *lifecycleFields {
-	fields := lifecycleFields{v.CreatedZone, v.RequestedZone, v.Retention, v.MessagesAfter, v.InitialStatus}
+	fields := lifecycleFields{v.CreatedZone, v.RequestedZone, v.Retention, v.MessagesAfter, v.InitialStatus, v.PendingAt}
 	if fields == (lifecycleFields{}) {
 		return nil
 	}
@@ -72,6 +73,7 @@ func (f *lifecycleFields) unpackInto(v *Volume) {
 	v.Retention = f.retention
 	v.MessagesAfter = f.messagesAfter
 	v.InitialStatus = f.initialStatus
+	v.PendingAt = f.pendingAt
 }
 
 // packColdest returns the coldest part of v, or nil if all its fields are empty.

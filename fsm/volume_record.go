@@ -120,6 +120,10 @@ type Volume struct {
 	// InitialStatus is what clients see while the volume is created and filled from a backup. Those are
 	// two operations here, and one status in Cinder. See [Volume.ShownStatus].
 	InitialStatus VolumeStatus `cbor:"54,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	// PendingAt is the active site, if the volume has missed the failover to it only because its replica
+	// could not be read. See [State.PendingVolumes].
+	PendingAt string `cbor:"65,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 // VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
@@ -182,6 +186,7 @@ func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
 	g := s.replicaGroup(v)
 	at := cl.siteOf(g)
 	out.Site = at.backend
+	out.PendingAt = s.pendingAt(&out)
 	if g != nil {
 		out.ReplicaGroup = g.ID
 	}

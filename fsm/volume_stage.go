@@ -8,6 +8,8 @@ type VolumeResult struct {
 	VolumeID string `cbor:"1,keyasint"`
 	Failed   bool   `cbor:"2,keyasint,omitempty"`           // the driver's update said error or failover-error
 	LeftAt   string `cbor:"3,keyasint,omitempty" since:"3"` // with Failed: where its newest data stay; the state sets it
+
+	PendingAt string `cbor:"8,keyasint,omitempty" json:",omitempty" since:"6"` // with Failed: the site that could not read its replica
 	VolumeUpdate
 }
 
@@ -82,6 +84,7 @@ func (s *State) merged(v *Volume) Volume {
 		out.update(r.VolumeUpdate)
 		if s.has(recordsSites) && out.Replicated {
 			out.BackendID, out.FailedEpoch = intern(r.LeftAt), 0
+			out.PendingAt = intern(r.PendingAt)
 		}
 		if r.Failed {
 			out.FailedEpoch = st.Epoch

@@ -11,19 +11,21 @@ type storageFacts struct {
 	providerID, location, data, extended string
 	auth, providerData                   string
 	copying, partial                     bool
+	pendingAt                            string
 }
 
 func (v *Volume) facts() storageFacts {
 	return storageFacts{
 		v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch,
 		v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus, v.ProviderAuth, v.ProviderData,
-		v.Copying, v.Partial,
+		v.Copying, v.Partial, v.PendingAt,
 	}
 }
 
 func (v *Volume) setFacts(f storageFacts) {
 	v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal = f.size, f.status, f.previous, f.replicated, f.uncreated, f.nominal
 	v.BackendID, v.FailedEpoch = f.backend, f.failedEpoch
+	v.PendingAt = f.pendingAt
 	v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus = f.providerID, f.location, f.data, f.extended
 	v.ProviderAuth, v.ProviderData, v.Copying, v.Partial = f.auth, f.providerData, f.copying, f.partial
 }

@@ -176,6 +176,8 @@ type Cluster struct {
 
 	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`
+	// Pending has those of them that a repeated failover can still promote.
+	Pending []PendingVolumes `json:"pending,omitempty"`
 	// Rescuable is how many of those are unreplicated, have a restorable backup, and are not rescued yet.
 	Rescuable int `json:"rescuable,omitempty"`
 

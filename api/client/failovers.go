@@ -42,6 +42,8 @@ type Failover struct {
 
 	// Expired reports that the leader aborted the failover because its request was committed late.
 	Expired bool `json:"expired,omitempty"`
+	// Completes says that it promotes only [PendingVolumes], and switches no site.
+	Completes bool `json:"completes,omitempty"`
 
 	// Contact is zero if no member knew one.
 	Contact Contact `json:"last_contact,omitzero"`
@@ -244,6 +246,9 @@ type Plan struct {
 	Checks   []Check   `json:"checks"`
 	MadeAt   time.Time `json:"made_at"`
 
+	// Completes is as in [Failover].
+	Completes bool `json:"completes,omitempty"`
+
 	// Servers is set if the request asks that servers follow, and Nova has answered.
 	Servers *ServerPlan `json:"servers,omitempty"`
 }
@@ -338,4 +343,13 @@ func pages[T any](read func(marker string) (page []T, next string, err error)) i
 			marker = next
 		}
 	}
+}
+
+// PendingVolumes have missed a forced failover because the target could not read their replicas. Another forced
+// failover to that site completes them, and leaves the other volumes alone.
+type PendingVolumes struct {
+	Site    string         `json:"site"`
+	Group   string         `json:"group,omitempty"` // the request must name it, because it is at another site than its cluster
+	Count   int            `json:"count"`
+	Volumes []FailedVolume `json:"volumes"` // the first 50
 }

@@ -50,6 +50,7 @@ type Cause struct {
 	Site    string `json:"site,omitempty"`
 	Message string `json:"message"`
 	Detail  string `json:"detail,omitempty"` // such as the driver's own words
+	Group   string `json:"group,omitempty"`  // as in [PendingVolumes]
 }
 
 // Causes that only servers have, besides the obstacles and doubts of a [PlannedServer].

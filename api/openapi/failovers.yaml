@@ -44,6 +44,7 @@ components:
         from: text
         target: text
         mode: mode
+        completes?: {is: boolean, description: The failover would promote only pending volumes.}
         possible: {is: boolean, description: No check has failed.}
         expected: {is: text, description: "Median duration of the last failovers like it, for example 2.1s. Empty without one."}
         checks: [plan_check]
@@ -84,6 +85,7 @@ components:
         index: number
         attempts: [failover_attempt]
         unknown: {type: boolean, description: "Some attempt may have promoted the target. If such a failover fails, no member serves until another one succeeds."}
+        completes?: {is: boolean, description: 'It promotes only the pending volumes of an earlier failover, and switches no site.'}
         expired?: {is: boolean, description: The leader aborted the failover because its request was committed late.}
         last_contact?:
           description: The last measurement before the request in which the old site worked. Absent if no member knew one.

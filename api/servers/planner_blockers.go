@@ -156,6 +156,10 @@ func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
 	if slices.ContainsFunc(p.attachments(s.ID, v.ID), s.bootsFrom) { // Nova refuses to detach a root volume
 		detach = ""
 	}
+	if v.PendingAt != "" {
+		return Note{"volume_lost", fmt.Sprintf("volume %s could not be read at %s, so its failover is pending: ", v.ID, v.PendingAt) +
+			"complete it by the steps of `lockstep status`"}
+	}
 	if v.Replicated {
 		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: ", v.ID, v.Site) +
 			detach + "return to that site"}

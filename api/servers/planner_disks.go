@@ -135,7 +135,8 @@ func (p *planner) failoverEffect(v *fsm.Volume) (changes, stays bool) {
 		return lost, lost
 	}
 	away := v.Site != r.to
-	return away, away && (lost || !v.Replicated)
+	completed := p.Forced && v.PendingAt == r.to
+	return away, away && (lost && !completed || !v.Replicated)
 }
 
 // isFailingOver reports whether a failover of a cluster is under way, or its run prepares one.

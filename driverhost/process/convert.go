@@ -321,14 +321,14 @@ func snapshotUpdateOf(u *driverpb.SnapshotUpdate) driverhost.SnapshotUpdate {
 func resultToWire(r driverhost.VolumeResult) *driverpb.VolumeResult {
 	return &driverpb.VolumeResult{
 		VolumeId: utf8Of(r.VolumeID), Failed: r.Failed, Error: utf8Of(r.Error), Update: updateToWire(r.VolumeUpdate),
-		RolledBack: r.RolledBack,
+		RolledBack: r.RolledBack, Pending: r.Pending,
 	}
 }
 
 func resultOf(r *driverpb.VolumeResult) driverhost.VolumeResult {
 	return driverhost.VolumeResult{
 		VolumeID: r.GetVolumeId(), Failed: r.GetFailed(), Error: r.GetError(), VolumeUpdate: updateOf(r.GetUpdate()),
-		RolledBack: r.GetRolledBack(),
+		RolledBack: r.GetRolledBack(), Pending: r.GetPending(),
 	}
 }
 

@@ -149,6 +149,7 @@ func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	wire := &driverpb.FailoverRequest{
 		Call: longCallWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned,
 		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity, Others: each(req.Others, volumeToWire),
+		Completes: req.Completes,
 	}
 	volumes, err := withVolumes(wire, req.Volumes)
 	if err != nil {

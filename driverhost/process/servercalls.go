@@ -128,7 +128,7 @@ func (s *server) Failover(ctx context.Context, req *driverpb.FailoverRequest) (*
 	result, err := s.driver.Failover(ctx, driverhost.FailoverRequest{
 		Token: tokenIn(req), ID: req.GetId(), From: req.GetFrom(), Target: req.GetTarget(), Planned: req.GetPlanned(),
 		Volumes: each(req.GetVolumes(), volumeOf), Group: req.GetGroup(), Groups: each(req.GetGroups(), moveOf), Identity: req.GetIdentity(),
-		Others: each(req.GetOthers(), volumeOf),
+		Others: each(req.GetOthers(), volumeOf), Completes: req.GetCompletes(),
 	})
 	return &driverpb.FailoverResponse{
 		Failure: failureOf(err), Volumes: each(result.Volumes, resultToWire), OldSite: oldSiteToWire(result.OldSite),

@@ -10,7 +10,7 @@ import (
 func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 	return &driverpb.StatsResponse{
 		Problem: failureOf(problem), At: nanos(s.At), TotalCapacityGib: s.TotalCapacityGiB, FreeCapacityGib: s.FreeCapacityGiB,
-		ProvisionedCapacityGib: s.ProvisionedGiB, Thin: s.Thin,
+		ProvisionedCapacityGib: s.ProvisionedGiB, Thin: s.Thin, Unreadable: each(s.Unreadable, utf8Of),
 		Offers: eachValue(s.Offers, offerToWire), Pools: each(s.Pools, poolToWire),
 		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
 		Replicas: each(s.Replicas, replicaToWire), SetupFaults: each(s.SetupFaults, setupFaultToWire),
@@ -27,7 +27,8 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(), Offers: eachValue(r.GetOffers(), (*driverpb.Offer).GetValues),
 		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf), Pools: each(r.GetPools(), poolOf),
 		Replicas: each(r.GetReplicas(), replicaOf), SetupFaults: each(r.GetSetupFaults(), setupFaultOf),
-		Journals: each(r.GetJournals(), journalsOf),
+		Journals:   each(r.GetJournals(), journalsOf),
+		Unreadable: r.GetUnreadable(),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {
 			return driverhost.Stray{StorageID: v.GetStorageId(), OpenAt: v.GetOpenAt(), Twice: v.GetTwice()}
 		}),

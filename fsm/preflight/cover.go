@@ -16,6 +16,7 @@ const (
 	NoTarget         Cause = "no_target"
 	Unreplicated     Cause = "unreplicated"
 	LeftBehind       Cause = "left_behind"
+	FailoverPending  Cause = "failover_pending"
 	Switched         Cause = "switched"
 	NotReprotected   Cause = "not_reprotected"
 	TargetLost       Cause = "target_lost"
@@ -173,6 +174,14 @@ func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 	switch {
 	case v.ReplicationStatus == "":
 		e.Cause = NoData
+	case v.PendingAt != "":
+		e.Cause = FailoverPending
+		e.Site = v.PendingAt
+		e.Report = v.ReplicationExtendedStatus
+		if v.PendingAt != c.cluster.ActiveBackendID {
+			g, _ := c.state.Group(v.ReplicaGroup)
+			e.Group = Group{ID: g.ID, Name: g.Name, Site: v.PendingAt}
+		}
 	case v.Missed(), !v.Replicated && v.Site != c.cluster.ActiveBackendID:
 		site, _ := c.state.LostAt(v.ID)
 		e.Cause = LeftBehind

@@ -81,6 +81,11 @@ func (s subject) planChecks() []planCheck {
 	if s.Idle {
 		return all[:1]
 	}
+	if s.Completes { // the other checks are about a site that the cluster would leave
+		return slices.DeleteFunc(all, func(c planCheck) bool {
+			return !slices.Contains([]string{"request", "quorum", "reach", "members", planCheckReadiness, "volumes"}, c.name)
+		})
+	}
 	return slices.DeleteFunc(all, func(c planCheck) bool { return c.needsTarget && !s.knownTarget })
 }
 

@@ -58,6 +58,9 @@ type ProbeReport struct {
 
 	HasComputeHost bool `json:"hosts_left"` // Nova responds, and has a compute host at the target
 
+	// Unreadable names the first [MaxUnreadable] pending volumes that the member's driver cannot read at the active site.
+	Unreadable []string `json:"unreadable,omitempty"`
+
 	// ProbedAt is the end of the last probe. It is only compared with other times of the same member.
 	ProbedAt fsm.Time `json:"probed_at,omitempty"`
 }

@@ -15,6 +15,8 @@ type Request struct {
 	Refused  error  // why the log would refuse it
 	Idle     bool   // the log would accept it, and start no failover
 
+	Completes bool // the failover would promote only pending volumes
+
 	knownTarget bool // To is a site of the cluster
 	opensRun    bool
 }
@@ -41,6 +43,7 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	r.From = cmp.Or(f.From, cl.ActiveBackendID)
 	r.To = cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
+	r.Completes = f.Completes
 	r.opensRun = run.ID != ""
 	r.knownTarget = slices.Contains(private.BackendIDs(cmd.Cluster), r.To)
 	return r

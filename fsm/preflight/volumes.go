@@ -61,6 +61,7 @@ func (s subject) countVolumes() Volumes {
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {
 		case v.Role != "": // an internal volume
+		case s.Completes && !v.Missed(): // it is open already
 		case s.missed(&v):
 			found.Missed++
 		case broken[v.ID]:
@@ -83,7 +84,7 @@ func (s subject) countVolumes() Volumes {
 
 // missed reports whether a volume was left behind at another site than the target.
 func (s subject) missed(v *fsm.Volume) bool {
-	if !v.Missed() {
+	if !v.Missed() || s.Mode == fsm.Forced && v.PendingAt == s.To {
 		return false
 	}
 	site, lost := s.state.LostAt(v.ID)
@@ -92,7 +93,7 @@ func (s subject) missed(v *fsm.Volume) bool {
 
 // leftBehind yields the unreplicated volumes that the failover puts out of reach.
 func (s subject) leftBehind() iter.Seq[fsm.FailedVolume] {
-	if s.Group != "" {
+	if s.Group != "" || s.Completes {
 		return func(func(fsm.FailedVolume) bool) {}
 	}
 	return s.state.LeftBehind(s.Cluster, s.To)

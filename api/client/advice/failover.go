@@ -11,6 +11,8 @@ import (
 func Failover(f client.Failover) Sentence {
 	took := Duration(f.FinishedAt.Sub(f.RequestedAt))
 	switch {
+	case f.Completes:
+		return completion(f, took)
 	case f.Phase == client.PhasePreparing, f.Phase == client.PhaseDraining:
 		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.From, Phase(f, f.Phase)).with(awaitedMembers(f))
 	case !f.Finished():
@@ -28,6 +30,19 @@ func Failover(f client.Failover) Sentence {
 		return say(Warn, "%s switched to %s in %s, but not everything failed over.", f.Subject(), f.Target, took)
 	}
 	return say(Good, "%s switched to %s in %s.", f.Subject(), f.Target, took)
+}
+
+// completion is [Failover] for one that promotes only pending volumes.
+func completion(f client.Failover, took string) Sentence {
+	switch {
+	case !f.Finished():
+		return say(Busy, "%s is promoting its pending volumes at %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaitedMembers(f))
+	case f.Phase != client.PhaseDone:
+		return say(Bad, "The pending volumes of %s were not promoted at %s.", f.Subject(), f.Target).with(f.Error)
+	case f.Partial():
+		return say(Warn, "%s tried its pending volumes at %s for %s, but not everything failed over.", f.Subject(), f.Target, took)
+	}
+	return say(Good, "%s promoted its pending volumes at %s in %s.", f.Subject(), f.Target, took)
 }
 
 // Unneeded reports whether a failover ended at once because its target was already the active site. For a held

@@ -18,6 +18,7 @@ const (
 	rankStuck                   // every failover is refused
 	rankPolicy                  // an automatic failover is under way
 	rankOutage                  // volumes do not work
+	rankPending                 // some volumes do not work, and neither can their instances
 	rankServers                 // instances do not work
 	rankEnable                  // users get no new volumes
 	rankRescue                  // volumes that stayed behind have backups

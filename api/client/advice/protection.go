@@ -125,6 +125,10 @@ func volumeRemedy(c client.Cause) Step {
 				c.Cluster + "`; if the site will not return",
 			Command: "lockstep volume forget VOLUME " + c.Site,
 		},
+		preflight.FailoverPending: {
+			Action:  "repair the storage at " + c.Site + ", and complete the failover; add --servers to recover the instances",
+			Command: completionCommand(c.Cluster, c.Site, c.Group) + " --wait",
+		},
 		preflight.Switched:       {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
 		preflight.NotReprotected: {Action: "reprotect " + c.Site + " by the steps of", Command: status.Command},
 		preflight.TargetLost:     {Action: "make " + c.Site + " reachable again"},

@@ -31,7 +31,10 @@ func recoveryNeeds(cl client.Cluster) (needs []need) {
 		leftBehindCause = failbackCause(cl.Name)
 		needs = append(needs, need{rank: rankFailback, steps: []Step{failbackStep(cl)}, cause: leftBehindCause})
 	}
-	if cl.OutOfReach > 0 {
+	if steps := Pending(cl); len(steps) > 0 {
+		needs = append(needs, rankPending.together(steps...)...)
+	}
+	if leftBehind(cl) > 0 {
 		needs = append(needs, rankUpkeep.effectOf(leftBehindCause, leftBehindStep(cl)))
 	}
 	if cl.Rescuable > 0 && isStable(cl) && !isFailbackDue(cl) { // a failback brings newer data than any backup
@@ -195,7 +198,7 @@ func failbackStep(cl client.Cluster) Step {
 }
 
 func leftBehindStep(cl client.Cluster) Step {
-	volumes := explain.Count(cl.OutOfReach, "volume")
+	volumes := explain.Count(leftBehind(cl), "volume")
 	step := Step{
 		Level:   Warn,
 		Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),

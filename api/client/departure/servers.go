@@ -30,7 +30,7 @@ func (m *Move) resume(ctx context.Context, c *client.Client) bool {
 	}
 	if !advice.ServersWait(cl) { // an earlier command may have resumed it
 		f, err := c.Failover(ctx, underWay(cl))
-		if err != nil || !advice.Unneeded(f) {
+		if err != nil || !advice.Unneeded(f) && !f.Completes {
 			return false
 		}
 		m.Begun = f

@@ -79,5 +79,9 @@ func verdictOf(cause preflight.Cause) string {
 
 func causeOf(cluster string, e preflight.Exposure) client.Cause {
 	message, detail := explain.Exposure(e)
-	return client.Cause{Code: string(e.Cause), Verdict: verdictOf(e.Cause), Cluster: cluster, Site: e.Site, Message: message, Detail: detail}
+	cause := client.Cause{Code: string(e.Cause), Verdict: verdictOf(e.Cause), Cluster: cluster, Site: e.Site, Message: message, Detail: detail}
+	if e.Cause == preflight.FailoverPending {
+		cause.Group = e.Group.ID
+	}
+	return cause
 }

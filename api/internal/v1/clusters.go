@@ -59,8 +59,9 @@ type clusterView struct {
 	Replication       []client.Replication      `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
 	Volumes           uint64                    `json:"volumes"`      // volumes in the replicated state
 	OutOfReach        uint64                    `json:"out_of_reach"` // those that failovers have left at other sites
-	Groups            []client.GroupSite        `json:"groups"`       // replication groups that work at another site
-	Failover          string                    `json:"failover"`     // ID of the unfinished failover
+	Pending           []client.PendingVolumes   `json:"pending,omitempty"`
+	Groups            []client.GroupSite        `json:"groups"`   // replication groups that work at another site
+	Failover          string                    `json:"failover"` // ID of the unfinished failover
 	Rescuable         int                       `json:"rescuable,omitempty"`
 	LastFailover      string                    `json:"last_failover,omitempty"`
 	Run               *client.Run               `json:"run,omitempty"` // the newest one
@@ -136,6 +137,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		v.SiteHosts, v.PreviousSite = t.SitesHaveHosts(cl.Name), t.PreviousSite(cl.Name)
 	}
 	v.Rescuable = countRescuable(t.State, cl)
+	v.Pending = pendingOf(t.State, cl)
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {
 		if r.ID != v.Drill.ID {

@@ -26,7 +26,8 @@ type planView struct {
 	Checks   []checkView `json:"checks"`
 	MadeAt   *time.Time  `json:"made_at"`
 
-	Servers *client.ServerPlan `json:"servers,omitempty"`
+	Completes bool               `json:"completes,omitempty"`
+	Servers   *client.ServerPlan `json:"servers,omitempty"`
 }
 
 // checkView is one thing that decides how a failover would go.
@@ -52,7 +53,7 @@ func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (planView, error
 	p := before.Plan(Nodes(peers), t.live)
 	v := planView{
 		Version: p.Version, Cluster: p.Cluster, Group: p.Group, From: p.From, Target: p.To, Mode: p.Mode,
-		Possible: p.Possible, MadeAt: &t.now, Expected: t.expected(p.RequestFailover),
+		Possible: p.Possible, Completes: p.Completes, MadeAt: &t.now, Expected: t.expected(p.RequestFailover),
 	}
 	for _, c := range p.Checks {
 		w := explain.Finding(c.Finding, p.Mode)

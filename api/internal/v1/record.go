@@ -71,6 +71,8 @@ type failoverView struct {
 
 	Expired bool `json:"expired,omitempty"` // it was aborted because its request was committed late
 
+	Completes bool `json:"completes,omitempty"`
+
 	Contact  client.Contact           `json:"last_contact,omitzero"` // absent if no member knew one
 	Recovery *client.FailoverRecovery `json:"recovery,omitempty"`
 
@@ -96,7 +98,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
-		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f),
+		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f), Completes: f.Completes,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots,
 	}
 	if r, ok := t.RunOfFailover(f.ID); ok {

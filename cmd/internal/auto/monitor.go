@@ -139,8 +139,36 @@ func (m *Monitor) evaluatePolicies(ctx context.Context, peers []raftnode.PeerSta
 				break
 			}
 		}
+		for _, cluster := range p.Terms.Clusters {
+			if err := m.completeFailover(ctx, p.Name, cluster, peers); err != nil {
+				m.Logger.Warn("completion not requested", "policy", p.Name, "backend", cluster, "error", err)
+			}
+		}
 	}
 	m.evaluators = evaluators
+}
+
+// completeFailover requests the promotion of the volumes that a policy's failover has left pending, if that is due.
+func (m *Monitor) completeFailover(ctx context.Context, name, cluster string, peers []raftnode.PeerStatus) error {
+	if len(m.Raft.Applied().PendingVolumes(cluster)) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	inputs, err := m.gatherInputs(ctx, peers)
+	if err != nil {
+		return err
+	}
+	private := m.Raft.Clone()
+	policy, _ := private.AutoPolicy(name)
+	request, due := preflight.DueCompletion(private, &policy, cluster, inputs)
+	if !due {
+		return nil
+	}
+	request.ID = uuid.NewString()
+	m.Logger.Info("completing a failover", "policy", name, "backend", cluster, "failover", request.ID)
+	_, err = m.Raft.Propose(ctx, request.ID, request)
+	return err
 }
 
 // evaluatePolicy commits what is due for a policy, and reports whether that has released a cluster.

@@ -52,6 +52,12 @@ func (m *Monitor) probeOnce(ctx context.Context, state *fsm.State, cluster, targ
 		// Only one measurement has the faults of all sites.
 		faults := preflight.Evidence{Now: time.Now(), Measured: []preflight.Measurement{{At: measured.At, SetupFaults: measured.SetupFaults}}}
 		probe.TargetFull = probe.TargetFull || faults.IsFull(target)
+
+		for _, storageID := range measured.Unreadable {
+			if v, _ := state.VolumeStoredAs(storageID); v.PendingAt != "" && len(probe.Unreadable) < preflight.MaxUnreadable {
+				probe.Unreadable = append(probe.Unreadable, v.ID)
+			}
+		}
 	}
 	if hosts := m.computeHosts.Load(); hosts != nil {
 		probe.HasComputeHost = hosts.HasHostAt(state, cluster, target)

@@ -14,6 +14,7 @@ type Probe struct {
 	Sites          []driverhost.SiteReport
 	Contact        fsm.Contact              // as the member last measured it for the target, or has it on its disk
 	Replicas       *preflight.ReplicaReport // of that contact; nil unless the driver measures single volumes
+	Unreadable     []string                 // see [preflight.ProbeReport]
 	HasComputeHost bool                     // Nova has one at the target
 	TargetFull     bool                     // the member has recently found a full pool there
 }
@@ -68,6 +69,7 @@ func (t *Tracker) Record(now time.Time, state *fsm.State, host, target string, p
 	t.report.ProbedAt = fsm.TimeOf(now)
 	t.report.ResponseAge = ageOf(t.respondedAt, now)
 	t.report.RecoveryPointAge = ageOf(t.recoveryPoint, now)
+	t.report.Unreadable = probe.Unreadable
 	t.report.HasComputeHost = probe.HasComputeHost
 	t.report.TargetFull = probe.TargetFull
 	t.recordLateVolumes(now, probe, cl.Promise.MaxLoss)

@@ -6550,9 +6550,12 @@ type StatsResponse struct {
 	// the driver does not measure single volumes. Otherwise lag and last_sync of a TargetStats cover only
 	// the replicating ones, unhealthy counts the broken ones, and healthy is false only if the link as a
 	// whole fails.
-	Replicas      []*ReplicaStats `protobuf:"bytes,12,rep,name=replicas,proto3" json:"replicas,omitempty"`
-	SetupFaults   []*SetupFault   `protobuf:"bytes,13,rep,name=setup_faults,json=setupFaults,proto3" json:"setup_faults,omitempty"` // of all sites that the driver reaches
-	Journals      []*JournalStats `protobuf:"bytes,14,rep,name=journals,proto3" json:"journals,omitempty"`                          // for each site whose volumes keep unreplicated writes in journals
+	Replicas    []*ReplicaStats `protobuf:"bytes,12,rep,name=replicas,proto3" json:"replicas,omitempty"`
+	SetupFaults []*SetupFault   `protobuf:"bytes,13,rep,name=setup_faults,json=setupFaults,proto3" json:"setup_faults,omitempty"` // of all sites that the driver reaches
+	Journals    []*JournalStats `protobuf:"bytes,14,rep,name=journals,proto3" json:"journals,omitempty"`                          // for each site whose volumes keep unreplicated writes in journals
+	// The storage ids of volumes that cannot be read at the active site, as far as the driver has
+	// noticed. A policy does not try to complete their failover.
+	Unreadable    []string `protobuf:"bytes,20,rep,name=unreadable,proto3" json:"unreadable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6681,6 +6684,13 @@ func (x *StatsResponse) GetSetupFaults() []*SetupFault {
 func (x *StatsResponse) GetJournals() []*JournalStats {
 	if x != nil {
 		return x.Journals
+	}
+	return nil
+}
+
+func (x *StatsResponse) GetUnreadable() []string {
+	if x != nil {
+		return x.Unreadable
 	}
 	return nil
 }
@@ -7201,7 +7211,12 @@ type FailoverRequest struct {
 	// The other volumes of the backend, or of the group: those without replication, and those
 	// that have missed a failover and are not at the target. The site of each must keep its
 	// data. A copy at another site is older: it must not be promoted, nor replicated to that site.
-	Others        []*Volume `protobuf:"bytes,10,rep,name=others,proto3" json:"others,omitempty"`
+	Others []*Volume `protobuf:"bytes,10,rep,name=others,proto3" json:"others,omitempty"`
+	// The call completes an earlier failover, whose result had pending volumes. It is forced, from
+	// equals target, and volumes has only those that are not open there yet. The driver closes each
+	// at its site if that answers, promotes it, and reports the state of that site in old_site.
+	// Servers use the other volumes meanwhile, and must not be disturbed.
+	Completes     bool `protobuf:"varint,11,opt,name=completes,proto3" json:"completes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7304,6 +7319,13 @@ func (x *FailoverRequest) GetOthers() []*Volume {
 		return x.Others
 	}
 	return nil
+}
+
+func (x *FailoverRequest) GetCompletes() bool {
+	if x != nil {
+		return x.Completes
+	}
+	return false
 }
 
 // GroupMove is the move of one replication group in a failover.
@@ -7453,7 +7475,10 @@ type VolumeResult struct {
 	Update   *VolumeUpdate          `protobuf:"bytes,4,opt,name=update,proto3" json:"update,omitempty"`
 	// The volume was promoted with complete data that are older than its last
 	// ReplicaStats.recovery_point, by an unknown time.
-	RolledBack    bool `protobuf:"varint,5,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
+	RolledBack bool `protobuf:"varint,5,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
+	// With failed, in a forced failover: the replica cannot be read now, and a later call may promote
+	// it. See FailoverRequest.completes.
+	Pending       bool `protobuf:"varint,8,opt,name=pending,proto3" json:"pending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7519,6 +7544,13 @@ func (x *VolumeResult) GetUpdate() *VolumeUpdate {
 func (x *VolumeResult) GetRolledBack() bool {
 	if x != nil {
 		return x.RolledBack
+	}
+	return false
+}
+
+func (x *VolumeResult) GetPending() bool {
+	if x != nil {
+		return x.Pending
 	}
 	return false
 }
@@ -8737,7 +8769,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xb1\x06\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xd1\x06\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -8753,7 +8785,10 @@ const file_driver_proto_rawDesc = "" +
 	"\x05pools\x18\v \x03(\v2\x18.lockstep.driver.v1.PoolR\x05pools\x12<\n" +
 	"\breplicas\x18\f \x03(\v2 .lockstep.driver.v1.ReplicaStatsR\breplicas\x12A\n" +
 	"\fsetup_faults\x18\r \x03(\v2\x1e.lockstep.driver.v1.SetupFaultR\vsetupFaults\x12<\n" +
-	"\bjournals\x18\x0e \x03(\v2 .lockstep.driver.v1.JournalStatsR\bjournals\x1aT\n" +
+	"\bjournals\x18\x0e \x03(\v2 .lockstep.driver.v1.JournalStatsR\bjournals\x12\x1e\n" +
+	"\n" +
+	"unreadable\x18\x14 \x03(\tR\n" +
+	"unreadable\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"b\n" +
@@ -8812,7 +8847,7 @@ const file_driver_proto_rawDesc = "" +
 	"\avolumes\x18\b \x01(\x04R\avolumes\x12\x1c\n" +
 	"\tunhealthy\x18\t \x01(\x04R\tunhealthy\x12\x14\n" +
 	"\x05group\x18\n" +
-	" \x01(\tR\x05group\"\xe8\x02\n" +
+	" \x01(\tR\x05group\"\x86\x03\n" +
 	"\x0fFailoverRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -8824,7 +8859,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06groups\x18\b \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups\x12\x1a\n" +
 	"\bidentity\x18\t \x01(\tR\bidentity\x122\n" +
 	"\x06others\x18\n" +
-	" \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x06others\"x\n" +
+	" \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x06others\x12\x1c\n" +
+	"\tcompletes\x18\v \x01(\bR\tcompletes\"x\n" +
 	"\tGroupMove\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -8834,14 +8870,15 @@ const file_driver_proto_rawDesc = "" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
 	"\avolumes\x18\x02 \x03(\v2 .lockstep.driver.v1.VolumeResultR\avolumes\x126\n" +
 	"\bold_site\x18\x03 \x01(\x0e2\x1b.lockstep.driver.v1.OldSiteR\aoldSite\x12+\n" +
-	"\x11changed_snapshots\x18\x04 \x03(\tR\x10changedSnapshots\"\xb4\x01\n" +
+	"\x11changed_snapshots\x18\x04 \x03(\tR\x10changedSnapshots\"\xce\x01\n" +
 	"\fVolumeResult\x12\x1b\n" +
 	"\tvolume_id\x18\x01 \x01(\tR\bvolumeId\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x128\n" +
 	"\x06update\x18\x04 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\x12\x1f\n" +
 	"\vrolled_back\x18\x05 \x01(\bR\n" +
-	"rolledBack\"\xe5\x01\n" +
+	"rolledBack\x12\x18\n" +
+	"\apending\x18\b \x01(\bR\apending\"\xe5\x01\n" +
 	"\x18FailoverCompletedRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12*\n" +
 	"\x11active_backend_id\x18\x02 \x01(\tR\x0factiveBackendId\x12\x1a\n" +

@@ -291,7 +291,7 @@
 - name: missed-volume-promoted-elsewhere
   guarantee: G17
   rule: a driver is not asked to promote an older copy
-  new: 'if one := listed(s, v); false {'
+  new: 'if promoted && false {'
   tests: [./driverhost TestG17_DriverIsTold]
 
 - name: missed-volume-resynchronised

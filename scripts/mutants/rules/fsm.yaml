@@ -952,8 +952,20 @@
 - name: older-copy-promoted
   guarantee: G17
   rule: a volume is promoted only at the site that has its newest data
-  new: 'if false {'
+  new: 'if leftAlone && false {'
   tests: [./fsm TestG17_MissedVolume]
+
+- name: late-completion-fails-over
+  guarantee: G22
+  rule: a policy's completion that arrives after a failback does not fail the cluster over
+  new: 'if false {'
+  tests: [./fsm Completion]
+
+- name: resync-outlives-a-completion
+  guarantee: G17
+  rule: a completion ends the consent to resync the site that its volumes have left
+  new: '_ = site'
+  tests: [./fsm Completion]
 
 - name: left-where-it-was-not
   guarantee: G17

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -33,6 +34,7 @@ type failoverOutcome struct {
 	volumeIndex uint64
 	replicated  bool
 	leftBehind  bool
+	pending     bool
 }
 
 func (o *failoverOutcome) event(volume string) (id, text string) {
@@ -42,6 +44,9 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 			" Restore a backup, or ask an operator."
 	)
 	switch {
+	case o.leftBehind && o.pending:
+		return leftBehindEvent, action + "The volume has not failed over yet, because its replica could not be read." +
+			" It is unusable until an operator has repaired the storage."
 	case o.leftBehind && o.replicated:
 		return leftBehindEvent, action + "The volume did not fail over, because its replica could not be promoted." + remedy
 	case o.leftBehind:
@@ -80,6 +85,9 @@ func newSwitchHistory(state *fsm.State) switchHistory {
 
 // covers reports whether a volume is within the scope of a failover.
 func covers(f *fsm.Failover, v *fsm.Volume) bool {
+	if f.Completes { // it names the volumes that it has promoted
+		return f.Recovery != nil && slices.ContainsFunc(f.Recovery.Exceptions, func(e fsm.RecoveryException) bool { return e.VolumeID == v.ID })
+	}
 	return f.Cluster == cmp.Or(v.Cluster, v.Host) && (f.Group == "" || f.Group == v.ReplicaGroup)
 }
 
@@ -105,7 +113,7 @@ func (h switchHistory) mayHaveMessages(i int) bool {
 		return true
 	}
 	for _, later := range h.switches[:i] {
-		if later.Cluster == f.Cluster && (later.Group == "" || later.Group == f.Group) {
+		if later.Cluster == f.Cluster && !later.Completes && (later.Group == "" || later.Group == f.Group) {
 			return false
 		}
 	}
@@ -120,6 +128,8 @@ func (h switchHistory) promotedReplica(i int, v *fsm.Volume) bool {
 	}
 	previous := h.lastSwitchOf(v, i+1)
 	switch {
+	case f.Completes:
+		return true
 	case previous == nil:
 		return f.From != f.Target
 	case stayedBehind(previous, v): // it can only have returned with its own data
@@ -155,7 +165,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	return message{
 		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},
 		project: v.ProjectID,
-		outcome: &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind},
+		outcome: &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind, pending: v.PendingAt != ""},
 	}, true
 }
 

@@ -18,7 +18,7 @@ import (
 // left the cluster held, it says so, because no member serves then.
 func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
 	failed := f.Phase == client.PhaseFailed
-	if !failed && (f.Phase != client.PhaseDone || f.Group != "") {
+	if !failed && (f.Phase != client.PhaseDone || f.Group != "" && f.Results.Failed == 0) {
 		return
 	}
 	name := cmp.Or(f.Cluster, f.Host)
@@ -29,8 +29,12 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 	switch {
 	case err != nil:
 		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
+	case f.Group != "" && !failed, f.Completes && failed:
+		showStayed(ctx, a, c, f)
+		health.PrintSteps(a.Err, advice.Pending(cl))
 	case !failed:
 		showStayed(ctx, a, c, f)
+		health.PrintSteps(a.Err, advice.Pending(cl))
 		showFallbacks(ctx, a, c, name)
 		health.PrintOldSites(a.Err, cl)
 		if cl.Run != nil && !cl.Run.Finished() { // its steps come first

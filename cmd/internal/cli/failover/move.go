@@ -88,7 +88,7 @@ func (m *move) settle() {
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
 	case m.Run != nil && m.Run.Asked.Enable:
-	case !advice.Unneeded(f) && f.Target != "default" && m.Group == "": // the first site enables the cluster again
+	case !advice.Unneeded(f) && !f.Completes && f.Target != "default" && m.Group == "": // the first site enables the cluster again
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {

@@ -51,7 +51,9 @@ func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags
 	}
 	p := stakes(a, cmd, name, f)
 	showStakes(a, p)
-	if p.Version != "" && p.From == p.Target { // the cluster is held
+	if p.Completes {
+		warning = []string{fmt.Sprintf("This promotes the pending volumes of %s at %s:", subject, p.Target), warning[1]}
+	} else if p.Version != "" && p.From == p.Target { // the cluster is held
 		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
 	}
 	return a.Confirm(f.consent, subject, "a forced failover", append(advice.ServerStakes(f.run), warning...)...)

@@ -67,7 +67,14 @@ func printEnd(w *term.Screen, f client.Failover) {
 	if took := lasted(f.RequestedAt, f.FinishedAt); took != "" {
 		when = fmt.Sprintf(", at %s, after %s", term.Clock(f.FinishedAt), took)
 	}
-	w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+	switch {
+	case f.Completes && f.Results.Failed > 0:
+		w.Printf("%s tried its pending volumes at %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+	case f.Completes:
+		w.Printf("%s promoted its pending volumes at %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+	default:
+		w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+	}
 	printLoss(w, f)
 	for _, m := range f.Members {
 		if !m.Stayed() && m.State != client.MemberSwitched {

@@ -1,0 +1,75 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// namedPending is how many pending volumes a step names.
+const namedPending = 3
+
+// Pending returns the steps that complete the failover of volumes whose replicas were unreadable.
+func Pending(cl client.Cluster) (steps []Step) {
+	if cl.Failover != "" || cl.Held {
+		return nil
+	}
+	lastRun := cmp.Or(cl.Run, &client.Run{}).Asked
+	for _, p := range cl.Pending {
+		command := completionCommand(cl.Name, p.Site, p.Group)
+		recoversInstances := cl.Nova && p.Group == ""
+		if recoversInstances {
+			command += " --servers" + LeaveFlags(lastRun)
+		}
+		steps = append(steps, Step{
+			Level: Bad,
+			Problem: fmt.Sprintf("%s could not read %s of %s, whose failover is pending: %s",
+				p.Site, explain.Count(p.Count, "volume"), cl.Name, namePending(p)),
+			Action:  "repair the storage at " + p.Site + ", and complete the failover",
+			Command: command + " --wait",
+		})
+
+		// The operator's word that hosts are off does not pass to a later run.
+		if recoversInstances && (lastRun.HostsOff || len(lastRun.LostHosts) > 0) {
+			steps = append(steps, followUp("or, if all compute hosts of the lost site are still powered off", command+" --hosts-off --wait"))
+		}
+	}
+	return steps
+}
+
+// completionCommand needs a group only if that is active at another site than its cluster.
+func completionCommand(cluster, site, group string) string {
+	command := "lockstep failover " + cluster + " " + site
+	if group != "" {
+		command += " --group " + group
+	}
+	return command
+}
+
+func namePending(p client.PendingVolumes) string {
+	var names []string
+	for _, v := range p.Volumes[:min(len(p.Volumes), namedPending)] {
+		names = append(names, v.ID)
+	}
+	text := strings.Join(names, ", ")
+	if more := p.Count - len(names); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	if i := slices.IndexFunc(p.Volumes, func(v client.FailedVolume) bool { return v.Reason != "" }); i >= 0 {
+		text += " (" + p.Volumes[i].Reason + ")"
+	}
+	return text
+}
+
+// leftBehind counts the volumes that only a failover to another site brings back.
+func leftBehind(cl client.Cluster) uint64 {
+	count := cl.OutOfReach
+	for _, p := range cl.Pending {
+		count -= min(count, uint64(p.Count)) //nolint:gosec // a count is not negative
+	}
+	return count
+}

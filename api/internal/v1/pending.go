@@ -1,0 +1,30 @@
+package v1
+
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// maxNamedPending bounds [client.PendingVolumes].Volumes.
+const maxNamedPending = 50
+
+// pendingOf returns the pending volumes of a cluster, divided by the request that completes them.
+func pendingOf(state *fsm.State, cl *fsm.Cluster) (all []client.PendingVolumes) {
+	for _, v := range state.PendingVolumes(cl.Name) {
+		group := ""
+		if v.PendingAt != cl.ActiveBackendID {
+			group = v.ReplicaGroup
+		}
+		i := slices.IndexFunc(all, func(p client.PendingVolumes) bool { return p.Group == group })
+		if i < 0 {
+			i = len(all)
+			all = append(all, client.PendingVolumes{Site: v.PendingAt, Group: group})
+		}
+		if all[i].Count++; all[i].Count <= maxNamedPending {
+			all[i].Volumes = append(all[i].Volumes, client.FailedVolume{ID: v.ID, Reason: v.ReplicationExtendedStatus})
+		}
+	}
+	return all
+}
