@@ -43,6 +43,8 @@ func (role siteRole) blocklistDuration() time.Duration {
 // other site, it keeps the locks, and the images stay read-only although their promotion
 // has succeeded. The daemon starts again by itself. An executor that was killed also seems
 // to use its images for another 30 s, and each change of them waits 10 s for its answer.
+//
+// An [unreadableError] means that the clients of all other images are blocklisted.
 func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string, role siteRole) error {
 	// At a site that is being closed, the mirror daemons only read, and must fetch the last writes.
 	var readers map[uint64]bool
@@ -52,10 +54,15 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 
 	var mu sync.Mutex
 	clients := map[string]bool{}
+	var unreadable error
 	err := errors.Join(each(images, step(ctx, func(name string) error {
-		found, err := p.clientsOf(name, readers)
+		found, err := unlessUnreadable(ctx, p, name, func(context.Context) ([]string, error) { return p.clientsOf(name, readers) })
 		mu.Lock()
 		defer mu.Unlock()
+		if isUnreadable(err) {
+			unreadable = fmt.Errorf("list the clients of %s: %w", name, err)
+			return nil
+		}
 		for _, address := range found {
 			clients[address] = true
 		}
@@ -74,7 +81,7 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 	if err != nil {
 		return err
 	}
-	return p.conn.WaitForLatestOSDMap()
+	return cmp.Or(p.conn.WaitForLatestOSDMap(), unreadable)
 }
 
 // blocklistAtOnce is how many blocklist commands are in flight. Each occupies a thread.

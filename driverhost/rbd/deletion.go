@@ -42,7 +42,7 @@ func (p *pool) openForDeletions(name string) (*pool, error) {
 		io.Destroy()
 		return nil, err
 	}
-	return &pool{naming: p.naming, conn: p.conn, io: io, identity: p.identity, ordinary: p}, nil
+	return &pool{naming: p.naming, conn: p.conn, io: io, identity: p.identity, unreadable: p.unreadable, ordinary: p}, nil
 }
 
 // writeRecord changes one of the driver's small objects, even in a full pool.

@@ -215,7 +215,7 @@ func (p *pool) hasCopiedDemotion(image *rbd.Image) (bool, error) {
 func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image) error {
 	name := image.GetName()
 	note := o.d.notes.get(o.req.ID, name)
-	if note.verified() || o.volumes[name].Missed {
+	if note.verified() || o.returnsToItsSite(name) {
 		return nil
 	}
 	copied, err := o.p.hasCopiedDemotion(image)

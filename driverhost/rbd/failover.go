@@ -51,7 +51,8 @@ type poolPromotion struct {
 //
 // A forced failover first tries to close the old site. If that succeeds, it waits
 // while the last data arrive. It forces what is left. A repeated call finds images that are
-// promoted already, and only proves that they accept writes.
+// promoted already, and only proves that they accept writes. A completion is a forced failover
+// of the volumes that did not answer in an earlier one.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (res driverhost.FailoverResult, err error) {
 	target, err := d.site(req.Target)
 	if err != nil {
@@ -72,8 +73,9 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 			return err
 		}
 		if req.Planned {
-			res.OldSite = driverhost.OldSiteFenced // by Demote, or no image can be promoted
-			err = o.planned(ctx)
+			if res.OldSite, err = o.closeLatePromotions(ctx); err == nil {
+				err = o.planned(ctx)
+			}
 		} else {
 			res, err = o.forced(ctx)
 		}
@@ -94,6 +96,11 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 func (o *poolPromotion) begin(ctx context.Context) error {
 	if err := o.p.is(o.req.Identity); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrInvalidReplicationTarget, err)
+	}
+	if !o.req.Planned {
+		if err := o.p.unreadable.probe(ctx, wholePool); err != nil {
+			return fmt.Errorf("%w: site %s: %w", driverhost.ErrTargetUnreachable, o.req.Target, poolUnreadable(err))
+		}
 	}
 	token := o.req.Token
 	was, _, err := o.p.record()
@@ -125,7 +132,7 @@ func (o *poolPromotion) begin(ctx context.Context) error {
 func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
 	images, err := o.existing()
 	switch {
-	case err == nil && o.req.Group == "" && len(o.req.Volumes) > 0 && len(images) == 0:
+	case err == nil && o.req.Group == "" && !o.req.Completes && len(o.req.Volumes) > 0 && len(images) == 0:
 		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
 	case err != nil || begun:
 		return err
@@ -136,14 +143,18 @@ func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
 // takeOver cuts off the executor of an earlier attempt from the images that it has promoted.
 // The volumes have no other users yet, unlike those that worked at the target before.
 func (o *poolPromotion) takeOver(ctx context.Context) error {
-	promoted, err := o.p.primary(ctx)
+	images, err := o.p.readableIn(ctx, allBut(nil))
 	if err != nil {
 		return err
 	}
+	promoted := primaryOf(images)
 	if o.req.Group != "" {
 		promoted = only(o.d.imagesOf(o.req.Volumes)).of(promoted)
 	}
-	return o.d.blocklistClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget)
+	if err := o.d.blocklistClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget); !isUnreadable(err) {
+		return err
+	}
+	return nil // the promotion of that image fails by itself
 }
 
 // planned promotes all images or none.
@@ -181,64 +192,6 @@ func (o *poolPromotion) planned(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", driverhost.ErrUnableToFailOver, err)
 }
 
-// forced promotes as many images as it can.
-func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResult, err error) {
-	old, err := o.closeOld(ctx)
-	if o.req.From != o.req.Target {
-		res.OldSite = old
-	}
-	if err != nil {
-		return res, err
-	}
-	if err := o.open(ctx); err != nil {
-		return res, err
-	}
-	images, err := o.existing()
-	if err != nil {
-		return res, err
-	}
-	left, err := o.withoutForce(ctx, images, old)
-	if err != nil {
-		return res, err
-	}
-	if err := o.d.blocklistClients(ctx, o.p, left, atTarget); err != nil {
-		return res, err
-	}
-	failed := map[string]error{}
-	for _, name := range o.d.imagesOf(o.req.Volumes) {
-		if _, found := slices.BinarySearch(images, name); !found {
-			failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
-		}
-	}
-	for i, err := range o.force(ctx, left) {
-		// A timeout says nothing about the image. It must not stay closed at both sites, so the call is repeated.
-		if replaced(err) || unanswered(err) {
-			return res, err
-		}
-		failed[left[i]] = err
-	}
-	res.Volumes = o.results(failed)
-	return res, driverhost.Allowed(ctx)
-}
-
-// withoutForce makes images writable that need no force, and returns the others. These are
-// the images whose last data arrive from a closed site, and those that are primary already.
-// When a site is reopened, its servers may still use the latter, and must not be cut off.
-func (o *poolPromotion) withoutForce(ctx context.Context, images []string, old driverhost.OldSite) (left []string, err error) {
-	tried, within := images, lastDataStall
-	if old != driverhost.OldSiteFenced {
-		if tried, err = o.p.primary(ctx); err != nil {
-			return nil, err
-		}
-		tried, within = slices.DeleteFunc(tried, func(name string) bool { _, asked := slices.BinarySearch(images, name); return !asked }), 0
-	}
-	writable := map[string]bool{}
-	for i, err := range o.promote(ctx, tried, within, o.complete(ctx)) {
-		writable[tried[i]] = err == nil
-	}
-	return slices.DeleteFunc(slices.Clone(images), func(name string) bool { return writable[name] }), nil
-}
-
 // existing returns the images of the request that the target has, in order. To open an image
 // that does not exist takes as long as to promote one.
 func (o *poolPromotion) existing() ([]string, error) {
@@ -259,6 +212,7 @@ func (o *poolPromotion) results(failed map[string]error) []driverhost.VolumeResu
 		_, all[i].RolledBack = o.rolledBack.Load(name)
 		if err := failed[name]; err != nil {
 			all[i].Failed = true
+			all[i].Pending = mayAnswerLater(err)
 			all[i].Error = err.Error()
 		}
 	}
@@ -279,25 +233,4 @@ func (o *poolPromotion) open(ctx context.Context) error {
 		return o.p.admit(ctx, o.req.Token, nil)
 	}
 	return o.p.admit(ctx, o.req.Token, func(r *record) { r.open(o.req.Token) })
-}
-
-// closeOld tries to close the old site, and returns its state. It fails only if a newer
-// failover has used that site, so that this one is over.
-func (o *poolPromotion) closeOld(ctx context.Context) (driverhost.OldSite, error) {
-	from, what := o.closes()
-	if from == nil {
-		return "", nil
-	}
-	begin := time.Now()
-	state, err := o.d.fenceSoon(ctx, from, what)
-	log := o.d.log.With("site", from.id, "took", time.Since(begin).Round(time.Millisecond).String())
-	if err != nil {
-		log.Warn("old site not closed", "state", state, "error", err)
-	} else {
-		log.Info("old site closed before the promotion")
-	}
-	if errors.Is(err, driverhost.ErrFenced) {
-		return state, err
-	}
-	return state, nil
 }

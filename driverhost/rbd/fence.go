@@ -51,7 +51,7 @@ type closing struct {
 
 // fence closes a site: its record refuses lower tokens, its clients are cut off, and its
 // images are demoted. Clients are cut off first, because a demotion waits 30 s for a client
-// that is stopped.
+// that is stopped. An [unreadableError] means that only such images are left.
 func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
 	return s.use(ctx, func(p *pool) error {
 		if err := p.is(s.bound()); err != nil {
@@ -60,12 +60,16 @@ func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
 		if err := p.admit(ctx, c.token, func(r *record) { r.Open = r.Open && !c.backend }); err != nil {
 			return err
 		}
-		open, err := p.primary(ctx)
+		images, err := p.readableIn(ctx, c.images)
 		if err != nil {
 			return err
 		}
-		open = c.images.of(open)
+		p.markUnreadable(ctx, images, primaryOf(images))
+		open := primaryOf(images)
 		if err := d.withoutClients(ctx, p, open, func() error { return d.demoteAll(ctx, p, open, c.failover) }); err != nil {
+			return err
+		}
+		if err := firstUnreadable(images); err != nil {
 			return err
 		}
 		listed, err := p.roster() // those that were demoted already

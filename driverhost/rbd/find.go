@@ -19,6 +19,7 @@ type holding struct {
 	site     string
 	mirrored bool
 	writable bool // it is primary, or not mirrored
+	unknown  bool // it does not answer
 }
 
 // Find implements [driverhost.Finder].
@@ -34,6 +35,8 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 		}
 	}
 	if len(req.Snapshots) > 0 {
+		unreadable := only(d.current().unreadableVolumes(ctx))
+		req.Snapshots = slices.DeleteFunc(slices.Clone(req.Snapshots), func(sn driverhost.Snapshot) bool { return unreadable(sn.Volume.StorageID()) })
 		res.Snapshots, err = d.findSnapshots(ctx, req)
 	}
 	return res, err
@@ -78,6 +81,11 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 	}
 	res.Unreached = unreached
 	sizes := map[string][]string{} // the images whose size counts, by site
+
+	// Without a finding, the record of a volume that does not answer stays as it is.
+	req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool {
+		return slices.ContainsFunc(held[d.imageOf(v)], func(h holding) bool { return h.unknown })
+	})
 	for _, v := range req.Volumes {
 		found, all := driverhost.FoundVolume{ID: v.ID}, held[d.imageOf(v)]
 		if v.Group != "" && (v.Site != req.ActiveBackendID) != v.Missed { // one that has missed a failover is not at its group's site
@@ -134,10 +142,12 @@ func (p *pool) hold(ctx context.Context, site string, held map[string][]holding)
 	if err != nil {
 		return err
 	}
-	all, err := p.mirrored(ctx)
-	for _, name := range names {
+	all, err := p.readableIn(ctx, allBut(nil))
+	probed := p.unreadable.among(ctx, names) // the role of a replica can be read without its name or its header
+	for i, name := range names {
 		image, mirrored := all[name]
-		held[name] = append(held[name], holding{site: site, mirrored: mirrored, writable: image.primary || !mirrored})
+		unknown := image.unreadable != nil || isUnreadable(probed[i])
+		held[name] = append(held[name], holding{site: site, mirrored: mirrored, writable: image.primary || !mirrored, unknown: unknown})
 	}
 	return err
 }

@@ -100,9 +100,13 @@ func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
 
 // closes returns what a forced failover closes before it promotes, or a nil site. If the backend
 // stays where it is, that is only the images of groups: they are at the other site, or a failover
-// with an unknown outcome may have opened them there.
+// with an unknown outcome may have opened them there. A completion closes only its own images.
 func (o *poolPromotion) closes() (*site, closing) {
 	c := closing{token: o.req.Token, failover: o.req.ID}
+	if o.req.Completes {
+		c.images = only(o.d.imagesOf(o.req.Volumes))
+		return o.d.otherThan(o.req.Target), c
+	}
 	if o.req.Group == "" && o.req.From != o.req.Target {
 		c.backend, c.images = true, allBut(o.away)
 		return o.d.sites[o.req.From], c
@@ -149,9 +153,17 @@ func (o *poolPromotion) notePlaces(ctx context.Context, results []driverhost.Vol
 			images[v.Group] = append(images[v.Group], o.d.imageOf(v))
 		}
 	}
+	var before places
+	if o.req.Completes { // its request lacks the volumes that have failed over already
+		var err error
+		if before, err = o.p.places(); err != nil {
+			return err
+		}
+	}
 	now := places{}
 	for _, m := range o.req.Groups {
-		now[m.ID] = place{Site: m.Target, Token: o.req.Token, Images: images[m.ID]}
+		earlier := allBut(images[m.ID]).of(before[m.ID].Images)
+		now[m.ID] = place{Site: m.Target, Token: o.req.Token, Images: append(earlier, images[m.ID]...)}
 	}
 	if len(now) == 0 {
 		return nil

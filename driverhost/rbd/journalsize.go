@@ -33,10 +33,12 @@ type journalSize struct {
 // update reads the sizes that have waited longest, until the time is up.
 func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mirrored) {
 	sizes := map[string]*journalSize{}
+	names := map[string]string{} // by image id
 	for _, image := range images {
 		if !image.primary || !image.Journal {
 			continue
 		}
+		names[image.ID] = image.name
 		sizes[image.ID] = j.byImage[image.ID]
 		if sizes[image.ID] == nil {
 			sizes[image.ID] = &journalSize{}
@@ -60,7 +62,8 @@ func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mi
 			return false
 		}
 		sizes[id].read = time.Now()
-		if bytes, err := p.journalBytes(id); err == nil { // otherwise the last size holds
+		bytes, err := unlessUnreadable(ctx, p, names[id], func(context.Context) (uint64, error) { return p.journalBytes(id) })
+		if err == nil { // otherwise the last size holds
 			sizes[id].bytes = bytes
 		}
 		return true

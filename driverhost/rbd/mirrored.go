@@ -26,8 +26,9 @@ const listPage = 512
 type mirrored struct {
 	cls.MirroredImage
 
-	name    string
-	primary bool
+	name       string
+	primary    bool
+	unreadable error // why its role is unknown
 
 	// Only a [monitor] sets the following fields.
 
@@ -68,7 +69,7 @@ func (p *pool) listMirrored() (map[string]mirrored, error) {
 }
 
 // readRoles finds out which of the named images are primary. It drops an image that is gone or
-// unreadable, so that one damaged image does not hide the others.
+// damaged, and marks one that does not answer, so that neither hides the others.
 func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names []string) error {
 	type role struct {
 		primary bool
@@ -76,16 +77,18 @@ func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names 
 	}
 	roles := each(names, func(name string) (r role) {
 		r.err = step(ctx, func(name string) (err error) {
-			r.primary, err = p.isPrimary(images[name])
+			image := images[name]
+			r.primary, err = unlessUnreadable(ctx, p, name, func(context.Context) (bool, error) { return p.isPrimary(image) })
 			return err
 		})(name)
 		return r
 	})
 	for i, name := range names {
 		switch err := roles[i].err; {
-		case err == nil:
+		case err == nil, isUnreadable(err):
 			image := images[name]
 			image.primary = roles[i].primary
+			image.unreadable = err
 			images[name] = image
 		case code(err) == 0, unanswered(err), replaced(err): // the call or the connection has failed
 			return fmt.Errorf("read the mirroring of %s: %w", name, err)
@@ -126,6 +129,15 @@ func (p *pool) mirrored(ctx context.Context) (map[string]mirrored, error) {
 
 // mirroredIn is mirrored for some images.
 func (p *pool) mirroredIn(ctx context.Context, chosen scope) (map[string]mirrored, error) {
+	images, err := p.readableIn(ctx, chosen)
+	if err != nil {
+		return nil, err
+	}
+	return images, firstUnreadable(images)
+}
+
+// readableIn is mirroredIn for a caller that can do without the roles of unreadable images.
+func (p *pool) readableIn(ctx context.Context, chosen scope) (map[string]mirrored, error) {
 	images, err := p.listMirrored()
 	if err != nil {
 		return nil, err
@@ -137,16 +149,32 @@ func (p *pool) mirroredIn(ctx context.Context, chosen scope) (map[string]mirrore
 	return images, nil
 }
 
-// primary returns the names of the images that accept writes at this site, of all mirrored
-// volumes.
-func (p *pool) primary(ctx context.Context) (names []string, err error) {
-	all, err := p.mirrored(ctx)
-	for _, one := range all {
+// markUnreadable probes some of the images. The role of an image can be read while its other objects cannot.
+func (p *pool) markUnreadable(ctx context.Context, images map[string]mirrored, names []string) {
+	for i, err := range p.unreadable.among(ctx, names) {
+		if image := images[names[i]]; isUnreadable(err) {
+			images[names[i]] = mirrored{MirroredImage: image.MirroredImage, name: image.name, unreadable: err}
+		}
+	}
+}
+
+func firstUnreadable(images map[string]mirrored) error {
+	for _, name := range slices.Sorted(maps.Keys(images)) {
+		if err := images[name].unreadable; err != nil {
+			return fmt.Errorf("read the mirroring of %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// primaryOf returns the names of the images that accept writes.
+func primaryOf(images map[string]mirrored) (names []string) {
+	for _, one := range images {
 		if one.primary {
 			names = append(names, one.name)
 		}
 	}
-	return names, err
+	return names
 }
 
 // localStatus returns what the mirror daemon of an open image's site reports about it, if anything.

@@ -106,7 +106,7 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 		_, isDoubtful := m.doubtful.LoadAndDelete(name)
 		_, isOpen := open[name]
 		_, wasOpen := m.roster[name]
-		isDue := before.ID != image.ID || isDoubtful || isOpen != wasOpen || i == m.rotation%len(images)
+		isDue := before.ID != image.ID || before.unreadable != nil || isDoubtful || isOpen != wasOpen || i == m.rotation%len(images)
 
 		// A daemon that reports another state may have noticed a switch.
 		states := before.statesAtRole.Update(image.MirroredImage)
@@ -192,7 +192,7 @@ func (j *journalState) measure(ctx context.Context, p *pool, image mirrored, com
 		return image.recoveryPoint
 	}
 	j.read = time.Now()
-	journal, err := p.classes().Journal(image.ID)
+	journal, err := unlessUnreadable(ctx, p, image.name, func(context.Context) (cls.Journal, error) { return p.classes().Journal(image.ID) })
 	if err != nil {
 		return image.recoveryPoint
 	}

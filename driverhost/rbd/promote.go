@@ -10,6 +10,7 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
+	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
@@ -17,21 +18,29 @@ import (
 
 // promote makes images primary with how, and returns an error for each.
 func (o *poolPromotion) promote(ctx context.Context, images []string, stall time.Duration, how func(*rbd.Image) error) []error {
+	return o.tryEach(ctx, images, stall, func(ctx context.Context, name string) error { return o.makeWritable(ctx, name, how) })
+}
+
+// tryEach repeats a promotion while that may help. It gives up on an image that stops answering.
+func (o *poolPromotion) tryEach(ctx context.Context, images []string, stall time.Duration, try func(context.Context, string) error) []error {
 	return retryEach(ctx, images, stall, func(name string) (bool, error) {
-		err := o.makeWritable(ctx, name, how)
-		return isTransient(err), err
+		if o.req.Planned { // it promotes all images or none, so it must not leave a request running
+			err := try(ctx, name)
+			return isTransient(err), err
+		}
+		_, err := unlessUnreadable(ctx, o.p, name, func(ctx context.Context) (struct{}, error) { return struct{}{}, try(ctx, name) })
+		return isTransient(err) && !mayAnswerLater(err), err
 	})
 }
 
 // force promotes images with their newest complete data, and returns an error for each.
 func (o *poolPromotion) force(ctx context.Context, images []string) []error {
 	byForce := func(i *rbd.Image) error { return i.MirrorPromote(true) }
-	return retryEach(ctx, images, promoteStall, func(name string) (bool, error) {
-		err := o.p.view(name, func(i *rbd.Image) error { return o.prepareForce(ctx, i) })
-		if err == nil {
-			err = o.makeWritable(ctx, name, byForce)
+	return o.tryEach(ctx, images, promoteStall, func(ctx context.Context, name string) error {
+		if err := o.p.view(name, func(i *rbd.Image) error { return o.prepareForce(ctx, i) }); err != nil {
+			return err
 		}
-		return isTransient(err), err
+		return o.makeWritable(ctx, name, byForce)
 	})
 }
 
@@ -92,7 +101,7 @@ func (p *pool) finishPromotion(image *rbd.Image) error {
 func (o *poolPromotion) makeWritable(ctx context.Context, name string, how func(*rbd.Image) error) error {
 	verified := false
 	err := o.p.with(name, func(i *rbd.Image) error {
-		if err := o.promoteOne(i, how); err != nil {
+		if err := o.promoteOne(ctx, i, how); err != nil {
 			return err
 		}
 		verified = o.verify(ctx, i) == nil
@@ -122,15 +131,18 @@ func (o *poolPromotion) verify(ctx context.Context, image *rbd.Image) error {
 	return err
 }
 
-func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error) error {
+func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, how func(*rbd.Image) error) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
 	}
+	if err := driverhost.Allowed(ctx); err != nil { // the call may have ended while the image did not answer
+		return err
+	}
 	if info.Primary {
 		return o.p.finishPromotion(image)
 	}
-	if info.State == rbd.MirrorImageDisabled && o.volumes[image.GetName()].Missed {
+	if info.State == rbd.MirrorImageDisabled && o.returnsToItsSite(image.GetName()) {
 		return nil // it has stayed here because its mirroring was turned off, and was never demoted
 	}
 	if err := how(image); err != nil {
@@ -138,6 +150,12 @@ func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error)
 	}
 	o.d.log.Debug("promoted", "image", image.GetName())
 	return nil
+}
+
+// returnsToItsSite reports whether a volume has missed a failover away from the target, which has its newest data.
+func (o *poolPromotion) returnsToItsSite(name string) bool {
+	v := o.volumes[name]
+	return v.Missed && v.Site == o.req.Target
 }
 
 // complete returns the step that promotes an image that has all data.
@@ -157,7 +175,7 @@ func (o *poolPromotion) complete(ctx context.Context) func(*rbd.Image) error {
 }
 
 // arrived returns an error unless the target has the last data of an image. A volume that has
-// missed the failover away from here has only older data elsewhere.
+// missed a failover has no mark: either it has only older data elsewhere, or its site was demoted earlier.
 func (o *poolPromotion) arrived(image *rbd.Image) error {
 	if o.volumes[image.GetName()].Missed {
 		return nil

@@ -89,7 +89,8 @@ func (r replication) images() []string {
 	names := slices.Clone(r.unmirrored)
 	for name, image := range r.source.images {
 		_, isStray := r.strays[name]
-		if r.chosen(name) && (image.primary || isStray) {
+		_, isListed := r.source.roster[name]
+		if r.chosen(name) && (image.primary || isStray || isListed && image.unreadable != nil) {
 			names = append(names, name)
 		}
 	}
@@ -105,6 +106,8 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 	switch {
 	case !isMirrored:
 		return driverhost.ReplicaBroken, errNotMirrored
+	case image.unreadable != nil:
+		return driverhost.ReplicaBroken, fmt.Errorf("the volume is unreadable at site %s: %w", r.source.site, image.unreadable)
 	case isStray:
 		return driverhost.ReplicaBroken, errStray
 	case r.unsealed(name):

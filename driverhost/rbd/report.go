@@ -39,7 +39,7 @@ func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteRepor
 			defer cancel()
 			r, err := sites[id].report(ctx)
 			if err != nil {
-				r = driverhost.SiteReport{Error: err.Error(), Silent: sites[id].mute(err)}
+				r = driverhost.SiteReport{Error: sites[id].withCause(ctx, err).Error(), Silent: sites[id].mute(err)}
 			}
 			r.BackendID = id
 			all[i] = r

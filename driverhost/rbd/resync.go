@@ -84,7 +84,7 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 		return left, err
 	}
 	volumes := d.imagesOf(req.Volumes)
-	inUse, unknown, err := d.kept(ctx, active, slices.Concat(volumes, d.imagesOf(req.Others)))
+	inUse, unknown, err := d.kept(ctx, active, volumes, d.imagesOf(req.Others))
 	if err != nil {
 		return left, err
 	}
@@ -161,11 +161,12 @@ func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site,
 // kept returns the images that accept writes at the active site, and those that the failover
 // has left behind there because the log does not know them, as after an older backup was
 // restored. No user has deleted these. Unlike the copies that removeCopies removes, they were
-// there before the site got its token.
-func (d *Driver) kept(ctx context.Context, active *site, volumes []string) (inUse, unknown []string, err error) {
+// there before the site got its token. It does not read the others, which [stranded] keeps: the
+// replica of a volume that has missed the failover may not answer.
+func (d *Driver) kept(ctx context.Context, active *site, volumes, others []string) (inUse, unknown []string, err error) {
 	isKnown := only(volumes)
 	err = active.use(ctx, func(p *pool) error {
-		all, err := p.mirrored(ctx)
+		all, err := p.mirroredIn(ctx, allBut(others))
 		if err != nil {
 			return err
 		}

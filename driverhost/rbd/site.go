@@ -58,6 +58,8 @@ type pool struct {
 	// Exactly one of these is set. Each leads to the other handle of the same pool.
 	deletions *pool // works in a full pool; see [pool.openForDeletions]
 	ordinary  *pool
+
+	unreadable *unreadableImages
 }
 
 // dial is an attempt to connect.
@@ -144,7 +146,7 @@ func open(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, er
 		conn.Shutdown()
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	p := &pool{naming: names, conn: conn}
+	p := &pool{naming: names, conn: conn, unreadable: newUnreadableImages(cfg, names)}
 	if p.io, err = conn.OpenIOContext(cfg.Pool); err != nil {
 		conn.Shutdown()
 		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)
@@ -164,7 +166,11 @@ func open(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, er
 
 func seconds(d time.Duration) string { return fmt.Sprint(int(d.Seconds())) }
 
+// close leaves a connection with abandoned work open. That ends with the process.
 func (p *pool) close() {
+	if !p.unreadable.close() {
+		return
+	}
 	if p.deletions != nil {
 		p.deletions.io.Destroy()
 	}

@@ -22,8 +22,20 @@ type sized struct {
 	at       time.Time // zero if it was not read
 }
 
-func (p *pool) sizeOf(ctx context.Context, name string) (s sized) {
-	err := p.view(name, func(i *rbd.Image) error {
+// sizeOf returns a zero time for an image that was deleted meanwhile, or that must be asked for again.
+func (p *pool) sizeOf(ctx context.Context, name string) sized {
+	s, err := unlessUnreadable(ctx, p, name, func(context.Context) (sized, error) { return p.readSize(name) })
+	if err == nil {
+		s.at = time.Now()
+	}
+	if err == nil || isUnreadable(err) {
+		driverhost.ReportProgress(ctx)
+	}
+	return s
+}
+
+func (p *pool) readSize(name string) (s sized, err error) {
+	err = p.view(name, func(i *rbd.Image) error {
 		_, err := i.GetMetadata(wholeKey)
 		if s.sealed = err == nil; !s.sealed && code(err) != codeNotFound {
 			return err
@@ -32,11 +44,7 @@ func (p *pool) sizeOf(ctx context.Context, name string) (s sized) {
 		s.gib = float64(size) / gib
 		return err
 	})
-	if err == nil { // else it was deleted meanwhile, or is asked for again
-		s.at = time.Now()
-		driverhost.ReportProgress(ctx)
-	}
-	return s
+	return s, err
 }
 
 // sizeFor is how long the driver relies on the size of an image. To read it, librbd has to

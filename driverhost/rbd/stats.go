@@ -74,6 +74,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		stats.Groups = append(stats.Groups, target)
 		stats.Replicas = append(stats.Replicas, replicas...)
 	}
+	stats.Unreadable = active.unreadableVolumes(ctx)
 	stats.At = time.Now()
 	return stats, err
 }

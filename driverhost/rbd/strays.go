@@ -33,7 +33,7 @@ type sight struct {
 
 // look reads every image of a site now.
 func (s *site) look(ctx context.Context) sight {
-	return s.lookWith(ctx, func(p *pool, _ roster) (map[string]mirrored, error) { return p.mirrored(ctx) })
+	return s.lookWith(ctx, func(p *pool, _ roster) (map[string]mirrored, error) { return p.readableIn(ctx, allBut(nil)) })
 }
 
 // observe is look for periodic work. It takes the images from the site's monitor.
@@ -95,7 +95,7 @@ func (n naming) strays(home, other sight, told driverhost.FailoverCompletedReque
 		return found
 	}
 	for name, one := range home.images {
-		if !strayed(home.standing(name, told), other.standing(name, told)) {
+		if one.unreadable != nil || !strayed(home.standing(name, told), other.standing(name, told)) {
 			continue
 		}
 		stray := driverhost.Stray{StorageID: n.storageID(name), Twice: one.primary}
