@@ -2,6 +2,7 @@
 import dataclasses
 import errno
 import struct
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 import rados
@@ -130,6 +131,26 @@ class Snapshot:
     def is_drivers_orphan(self) -> bool:
         """Report whether add_orphan has added the snapshot."""
         return self.is_orphan() and self.name.startswith(_DRIVERS_ORPHAN)
+
+
+def image_parts(io: Any, name: str, pool_id: int) -> Iterator[str]:
+    """Yield the objects that librbd needs to open and lock an image, apart from its data. Each is yielded before it is read."""
+    feature_object_map = 1 << 3
+    feature_journaling = 1 << 6
+    yield f"rbd_id.{name}"
+    image_id = _read(io, f"rbd_id.{name}", "rbd", "get_id").string().decode()
+    yield header(image_id)
+    features = _read(io, header(image_id), "rbd", "get_features", struct.pack("<Q", HEAD)).uint(64)
+    if features & feature_object_map:
+        yield f"rbd_object_map.{image_id}"
+    if not features & feature_journaling:
+        return
+    journal_header = f"journal.{image_id}"
+    yield journal_header
+    if _read(io, journal_header, "journal", "get_pool_id").uint(64) in (pool_id, 2**64 - 1):  # or another pool has the entries
+        width = _read(io, journal_header, "journal", "get_splay_width").uint(8)
+        active_set = _read(io, journal_header, "journal", "get_active_set").uint(64)
+        yield from (f"journal_data.{pool_id}.{image_id}.{active_set * width + n}" for n in range(width))
 
 
 def header(image_id: str) -> str:

@@ -24,6 +24,7 @@ import rbddrill
 import rbdimages
 import rbdinherit
 import rbdmarks
+import rbdprobe
 import rbdpromote
 import rbdreplication
 import rbdroster
@@ -36,7 +37,7 @@ import rbdwait
 import siterecord
 from lockstep_driver import Failed, allowed, blocks, copy_name, pb, report_progress, serve, token
 from rbdnames import image_of, is_internal
-from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark
+from rbdpool import INCOMING, MARK, MAY_ANSWER_LATER, Pool, arrived, flatten, follows, is_primary, mark
 
 WRITING_CALLS = ("extend_volume", "create_snapshot", "manage_snapshot")  # of those that admitted returns
 
@@ -125,7 +126,7 @@ class RBD(CinderDriver):
         measured = self.measured
         if measured.error:  # RBDDriver would wait for a lost site for minutes
             raise measured.error
-        return {**super().stats(request), "strays": measured.strays, "journals": measured.journals}
+        return {**super().stats(request), "strays": measured.strays, "journals": measured.journals, "unreadable": measured.unreadable}
 
     def _require_space(self, pool: Pool) -> None:
         """Refuse a call that would wait for a full pool. That costs no request unless the last measurement has found one."""
@@ -497,10 +498,12 @@ class RBD(CinderDriver):
     def failover(self, request):
         names = self.names_to_switch(request) if request.planned else self.names(request)
         with Pool(self.options, request.target, request.identity) as target:
+            if cause := not request.planned and rbdprobe.whole_pool(target):
+                raise Failed(f"site {request.target}: all volumes need an object that is unreadable: {cause}", pb.CODE_TARGET_UNREACHABLE)
             rbdspace.refuse_full_target(target, request)
             target.take_over(request)
             there = set(rbd.RBD().list(target.io)) & set(names)
-            if names and not there:
+            if names and not there and not request.completes:
                 raise Failed(f"site {request.target} lacks all volumes", pb.CODE_UNABLE_TO_FAIL_OVER)
             promotion = rbdpromote.Promotion(target, request)
             if not request.planned:
@@ -509,13 +512,14 @@ class RBD(CinderDriver):
                 rbdroster.enrol(target, set(names) - set(failed))
                 return {"old_site": old, "volumes": promotion.results(failed)}
             moved = [name for name in names if not names[name].missed]
+            old = self.close_late_promotions(request, set(names) - set(moved))
             behind = target.each(moved, lambda image: arrived(image, request.id))
             if not behind:
                 target.admit(request, opens=True)
                 behind = promotion.without_force(names)
             if not behind:
                 rbdroster.enrol(target, names)
-                return {"old_site": pb.OLD_SITE_FENCED}
+                return {"old_site": old}
             if self.may_wait(request.id, target, behind):
                 raise Failed(f"wait for the last data: {first(behind)}", retry_after=1)
             target.admit(request, opens=False)
@@ -528,28 +532,55 @@ class RBD(CinderDriver):
         Return the state of the old site, and why volumes do not accept writes.
         """
         old = self.leave(request)
-        target.admit(request, opens=True)
+        failed = {}
+        for _ in range(rbdpromote.FORCED_PASSES):
+            target.admit(request, opens=True)  # this also notices a cluster that has paused as a whole
+            errors = rbdprobe.images(target, names)
+            errors |= self.force_readable(request, target, promotion, {name: names[name] for name in names if name not in errors}, old)
+            failed = {name: error for name, error in failed.items() if name not in names} | errors
+            names = {name: names[name] for name, error in errors.items() if isinstance(error, MAY_ANSWER_LATER)}
+            if not names:
+                break
+        return old, failed
+
+    def force_readable(self, request: Any, target: Pool, promotion: rbdpromote.Promotion, names: dict[str, Any], old: int) -> rbdpromote.Errors:
+        """Try each image once, and return why volumes do not accept writes."""
         if old == pb.OLD_SITE_FENCED:
-            left = set(promotion.without_force(names, rbdpromote.LAST_DATA_STALL))
+            left = set(promotion.without_force(names, rbdpromote.COMPLETION_DATA_STALL if request.completes else rbdpromote.LAST_DATA_STALL))
         else:  # the servers of a reopened site keep their volumes
-            primary = {name for name, image in target.images().items() if image["primary"] and name in names}
+            primary = target.select(names, is_primary)
             left = (set(names) - primary) | set(promotion.without_force(primary))
         volumes = {}
         for name in left:
             volumes[name] = self.volume(names[name])
             report_progress()
         # RBDDriver gets one volume per call, because it promotes one after the other, and reports no progress.
-        return old, promotion.force(left, lambda name: self.driver.failover(self.context, [volumes[name]], secondary_id=request.target))
+        return promotion.force(left, lambda name: self.driver.failover(self.context, [volumes[name]], secondary_id=request.target))
+
+    def close_late_promotions(self, request: Any, missed: set[str]) -> int:
+        """Demote the replicas of the volumes that a planned failover returns to, like closeLatePromotions in driverhost/rbd/forced.go."""
+        if not missed or getattr(request, "from") == request.target:
+            return pb.OLD_SITE_FENCED
+        with Pool(self.options, getattr(request, "from")) as old:
+            replicas = {name: image for name, image in old.images().items() if name in missed}
+            unreadable = rbdprobe.images(old, replicas)
+            readable = [name for name, image in replicas.items() if not image["unreadable"] and name not in unreadable]
+            old.admit(request)
+            old.close([name for name in readable if replicas[name]["primary"]], request.id)
+            demoted = old.select(readable, lambda image: image.metadata_get(MARK) == request.id)
+        return pb.OLD_SITE_UNREACHABLE if demoted or len(readable) < len(replicas) else pb.OLD_SITE_FENCED
 
     def leave(self, request):
         """Try to close the old site, and return its state."""
         site = getattr(request, "from")
+        if request.completes:
+            site = next((volume.site for volume in request.volumes if volume.site != request.target), site)
         if site == request.target:
             return pb.OLD_SITE_UNSPECIFIED
         try:
             with Pool(self.options, site, patience=2, within=30) as old:
                 rbdspace.cut_off_if_full(old, request)
-                old.shut(request, request.id)
+                old.shut(request, request.id, only=self.names(request) if request.completes else None)
             return pb.OLD_SITE_FENCED
         except (Failed, rados.Error, rbd.Error) as error:
             allowed()  # or the lease has ended, not the site
@@ -581,7 +612,7 @@ class RBD(CinderDriver):
         with Pool(self.options, request.backend_id, request.identity) as old, Pool(self.options, request.active_backend_id) as active:
             old.admit(request)
             copies, images = old.images(), active.images()
-            in_use = {name for name, image in images.items() if image["primary"]}
+            in_use = {name for name, image in images.items() if image["primary"] or image["unreadable"]}
             unmirrored = set(rbd.RBD().list(active.io)) - set(images)  # their copies at the old site are outdated
             keep = in_use | set(self.names(request)) | set(map(image_of, request.others)) - unmirrored
             for name in active.earlier([name for name in images if name not in keep]):  # the failover has left it behind
@@ -594,7 +625,7 @@ class RBD(CinderDriver):
                 if not follows(copies.get(name)) and rbdaside.is_namesake(old, active, name):
                     rbddrill.remove_copy(old, rbdaside.set_aside(old, name))
             for pool, found in (old, copies), (active, images):  # volumes may have been deleted meanwhile
-                pool.remove([name for name, image in found.items() if not image["primary"] and name not in keep])
+                pool.remove([name for name, image in found.items() if not image["primary"] and not image["unreadable"] and name not in keep])
             # Newer volumes replicate by themselves. On a busy pool, one of them is always in its first copy.
             resync = (request.backend_id, *token(request))
             initial = self.initial_images.setdefault(resync, set(map(image_of, [*request.volumes, *request.others])))

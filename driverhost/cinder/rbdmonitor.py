@@ -20,7 +20,7 @@ import rbdroster
 import siterecord
 from rbdjournalsize import JournalSizes
 from rbdnames import is_volume
-from rbdpool import UNANSWERED, WHOLE, is_primary
+from rbdpool import MAY_ANSWER_LATER, UNANSWERED, WHOLE, is_primary
 
 # Seconds between reads. A small pool is read more often, which costs little.
 LIST_EVERY = 10
@@ -29,6 +29,7 @@ BUSY_JOURNAL_EVERY = 10
 IDLE_JOURNAL_EVERY = 30
 JOURNAL_TIME_PER_IMAGE = 0.1
 UNSEALED_EVERY = 30
+UNREADABLE_EVERY = 30  # each try holds up a measurement until its request times out
 
 COMMIT_MARGIN = 5  # seconds that a client may need to save its position in the journal
 
@@ -70,6 +71,7 @@ class Monitor:
     def __init__(self) -> None:
         self.images: dict[str, Mirrored] = {}
         self.unmirrored: set[str] = set()  # images in the roster that two lists in a row have omitted
+        self.unreadable: dict[str, float] = {}  # when the role of an image last timed out
         self.has_snapshot_mirroring = False
         self.journal_sizes = JournalSizes()
         self._statuses: dict[str, Any] = {}
@@ -96,8 +98,11 @@ class Monitor:
         images = {name: image for name, image in self.images.items() if name in statuses}
 
         # Read the roles that may have changed, and the one that was read longest ago.
-        oldest = min(images, key=lambda name: images[name].role_read, default=None)
+        self.unreadable = {name: at for name, at in self.unreadable.items() if name in statuses}
+        retried = {name for name, at in self.unreadable.items() if time.monotonic() - at >= UNREADABLE_EVERY}
+        oldest = min(images.keys() - self.unreadable.keys(), key=lambda name: images[name].role_read, default=None)
         names = [name for name, status in statuses.items() if name in due or name == oldest or self._may_have_changed(status)]
+        names = [name for name in names if name not in self.unreadable] + sorted(retried)
         for name, image in zip(names, rbdparallel.each(names, lambda name: self._read_role(io, statuses[name]))):
             if image:
                 images[name] = image
@@ -130,10 +135,15 @@ class Monitor:
                 uses_snapshots = handle.mirror_image_get_mode() == rbd.RBD_MIRROR_IMAGE_MODE_SNAPSHOT
                 image = Mirrored(status["id"], status["info"]["global_id"], is_primary(handle), uses_snapshots)
                 is_sealed = WHOLE in dict(handle.metadata_list())
+        except MAY_ANSWER_LATER:  # if the whole site is silent, the update fails when it reads the record
+            self.unreadable[status["name"]] = time.monotonic()
+            return self.images.get(status["name"])
         except UNANSWERED:
             raise
         except rbd.Error:
+            self.unreadable.pop(status["name"], None)
             return None
+        self.unreadable.pop(status["name"], None)
         known = self.images.get(status["name"])
         if known and (known.id, known.global_id, known.is_primary) == (image.id, image.global_id, image.is_primary):
             image = known
@@ -172,7 +182,7 @@ def _read_journal(io: Any, image: Mirrored, commit_delay: float) -> None:
     committed_until = time.time() - commit_delay
     try:
         journal = rbdcls.journal(io, image.id)
-    except UNANSWERED:
+    except rados.ConnectionShutdown:
         raise
     except rados.Error:
         return  # the last recovery point remains true, and the lag grows

@@ -10,6 +10,7 @@ import rbd
 
 import rbdcls
 import rbdparallel
+import rbdprobe
 import rbdroster
 import siterecord
 from lockstep_driver import Failed, allowed, pb, report_progress, token
@@ -25,6 +26,7 @@ INCOMING = "incoming-"  # begins the name of a new volume until it has all data 
 # The bindings omit these fields of an image's status while only another site's mirror daemon has reported it.
 UNREPORTED = {"up": False, "state": rbd.MIRROR_IMAGE_STATUS_STATE_UNKNOWN, "description": "not reported yet"}
 UNANSWERED = (rados.TimedOut, rbd.Timeout, rados.ConnectionShutdown, rbd.ConnectionShutdown)  # errors that say nothing about an image
+MAY_ANSWER_LATER = (rados.TimedOut, rbd.Timeout, rbdprobe.Unreadable)  # as from an inactive placement group
 BLOCKLIST_AT_ONCE = 256  # the monitors put commands that arrive together into one map, once a second
 
 
@@ -74,7 +76,18 @@ class Pool:
         states = list(rbd.RBD().mirror_image_status_list(self.io))
         primary = {id: info["primary"] for id, info in rbd.RBD().mirror_image_info_list(self.io)  # the states lack it
                    if info["state"] != rbd.RBD_MIRROR_IMAGE_DISABLING}  # a replica that a resync removes looks primary
-        return {one["name"]: {**UNREPORTED, **one, "primary": primary[one["id"]]}
+
+        def read_role(image):
+            info = image.mirror_image_get_info()
+            if info["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED:
+                primary[image.id()] = info["primary"]
+
+        # The list skips an image that does not answer. A caller must not take that one for unmirrored, or for demoted.
+        skipped = {one["name"]: one["id"] for one in states
+                   if one["id"] not in primary and is_volume(one["name"]) and one["info"]["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED}
+        unreadable = {name: error for name, error in self.each(skipped, read_role).items() if isinstance(error, (*MAY_ANSWER_LATER, TimeoutError))}
+        primary.update({skipped[name]: False for name in unreadable})
+        return {one["name"]: {**UNREPORTED, **one, "primary": primary[one["id"]], "unreadable": unreadable.get(one["name"])}
                 for one in states if one["id"] in primary and is_volume(one["name"])}
 
     def each(self, names, work):
@@ -83,6 +96,17 @@ class Pool:
             with rbd.Image(self.io, name) as image:
                 work(image)
         return self.each_name(names, one)
+
+    def select(self, names: Collection[str], holds: Callable[[rbd.Image], bool]) -> set[str]:
+        """Return the images of which something is known to be true."""
+        selected = set()
+
+        def look(name: str) -> None:
+            with rbd.Image(self.io, name, read_only=True) as image:
+                if holds(image):
+                    selected.add(name)
+        self.each_name(names, look)
+        return selected
 
     def each_name(self, names: Collection[str], work: Callable[[str], None]) -> dict[str, Exception]:
         """Like each, for work that opens the image itself."""
@@ -113,7 +137,8 @@ class Pool:
             clients.update(address for client, _, address in lockers["lockers"] if client != f"client.{own}")
             clients.update(watcher["addr"] for watcher in image.watchers_list() if watcher["id"] not in spared)
         for name, error in self.each(names, look).items():
-            if not isinstance(error, rbd.ImageNotFound):
+            fails_alone = seconds == AT_TARGET and isinstance(error, MAY_ANSWER_LATER)
+            if not isinstance(error, rbd.ImageNotFound) and not fails_alone:
                 raise Failed(f"list the clients of {name}: {error}")
 
         def blocklist(address: str) -> None:
@@ -136,14 +161,19 @@ class Pool:
             raise Failed(f"close {name}: {error}")
         rbdroster.withdraw(self, names)
 
-    def shut(self, request, failover=""):
-        """Make the whole site reject lower tokens and writes, also those of clients that do not answer."""
-        self.admit(request, opens=False)
-        names = [name for name, image in self.images().items() if image["primary"]]
+    def shut(self, request, failover="", only=None):
+        """Make the whole site, or only some images, reject lower tokens and writes, also those of clients that do not answer."""
+        self.admit(request, opens=False if only is None else None)
+        images = {name: image for name, image in self.images().items() if only is None or name in only}
+        unreadable = {name: image["unreadable"] for name, image in images.items() if image["unreadable"]}
+        unreadable |= rbdprobe.images(self, [name for name, image in images.items() if image["primary"]])
+        names = [name for name, image in images.items() if image["primary"] and name not in unreadable]
         self.cut(names, AT_OLD_SITE)
         self.cluster.conf_set("rbd_blocklist_on_break_lock", "false")  # or a demotion replaces an entry with one that ends after an hour
         self.close(names, failover)
-        rbdroster.withdraw(self, rbdroster.read(self))
+        for name, error in unreadable.items():
+            raise Failed(f"close {name}: {error}")
+        rbdroster.withdraw(self, rbdroster.read(self) if only is None else only)
 
     def follow(self, names, resyncs):
         """Have the mirror daemon copy images again that have data of their own. Return the number of those that do not follow yet."""

@@ -3,7 +3,6 @@ import time
 from collections.abc import Callable, Collection
 from typing import Any
 
-import rados
 import rbd
 
 import rbdcls
@@ -12,11 +11,13 @@ from imagecalls import GIB
 from lockstep_driver import Failed, allowed, pause
 from rbdflaws import owners
 from rbdnames import image_of
-from rbdpool import UNANSWERED, arrived, prove, whole
+from rbdpool import MAY_ANSWER_LATER, UNANSWERED, arrived, prove, whole
 
 # A failover has no deadline. These are the seconds for which a step may finish no image.
 PROMOTE_STALL = 45  # Ceph takes 30 s to forget a dead client
 LAST_DATA_STALL = 15  # a forced failover's wait for the last data of a demoted site
+COMPLETION_DATA_STALL = 90  # the same for a completion, which keeps no other volume offline
+FORCED_PASSES = 2  # the second one catches a placement group that was only peering
 
 Errors = dict[str, Exception]  # why images accept no writes, by name
 
@@ -70,19 +71,19 @@ class Promotion:
         self._pool.cut(names)
         errors = self._retry(names, attempt, PROMOTE_STALL)
         for name, error in errors.items():
-            # A timeout says nothing about the image. It must not stay demoted at both sites, so the agent repeats the call.
-            if isinstance(error, UNANSWERED):
+            if isinstance(error, UNANSWERED) and not isinstance(error, MAY_ANSWER_LATER):  # another executor has cut off this one
                 raise Failed(f"promote {name}: {error}") from error
         return errors
 
     def results(self, errors: Errors) -> list[dict[str, Any]]:
         """Return the fields of VolumeResult for the volumes that have failed or were rolled back."""
-        failed = [{"volume_id": self._volumes[name].id, "failed": True, "error": str(error)} for name, error in errors.items()]
+        failed = [{"volume_id": self._volumes[name].id, "failed": True, "pending": isinstance(error, MAY_ANSWER_LATER), "error": str(error)}
+                  for name, error in errors.items()]
         return failed + [{"volume_id": self._volumes[name].id, "rolled_back": True} for name in sorted(self._rolled_back - errors.keys())]
 
     def _retry(self, names: Collection[str], attempt: Callable[[str], None], stall: float) -> Errors:
         """Give up only after a round that began when no image had succeeded for the stall time."""
-        permanent = (rbd.ImageNotFound, rbd.ConnectionShutdown, rados.ConnectionShutdown, rbdrollback.Incomplete)
+        permanent = (rbd.ImageNotFound, rbdrollback.Incomplete, *UNANSWERED)
         final: Errors = {}
         last_success = time.monotonic()
         while True:
@@ -99,7 +100,8 @@ class Promotion:
     def _needs_promotion(self, image: Any) -> bool:
         """A volume that has stayed here because its mirroring was turned off was never demoted."""
         info = image.mirror_image_get_info()
-        stayed_open = info["state"] == rbd.RBD_MIRROR_IMAGE_DISABLED and self._volumes[image.get_name()].missed
+        volume = self._volumes[image.get_name()]
+        stayed_open = info["state"] == rbd.RBD_MIRROR_IMAGE_DISABLED and volume.missed and volume.site == self._request.target
         return not info["primary"] and not stayed_open
 
     def _finish(self, image: Any) -> None:

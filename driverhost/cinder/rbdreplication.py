@@ -32,6 +32,7 @@ class Measurement:
     strays: list[Fields] = dataclasses.field(default_factory=list)
     faults: list[Fault] = dataclasses.field(default_factory=list)
     journals: list[Fields] = dataclasses.field(default_factory=list)
+    unreadable: list[str] = dataclasses.field(default_factory=list)  # storage ids, at the active site
 
 
 class Replication:
@@ -69,6 +70,7 @@ class Replication:
                 sights, found.error = self._observe([name for name in sights[self.active].images if storage_id(name) in suspects])
                 found.strays = [stray for stray in self._strays(sights) if stray["storage_id"] in suspects]
 
+            found.unreadable = sorted(map(storage_id, self._monitors[self.active].unreadable))
             found.faults = self._faults(reachable=sights)
             found.journals = self._journals if self.active in sights else []
             for site in self._targets:
