@@ -338,7 +338,7 @@ func TestVolumeThatSickensDuringItsPromotionFailsAlone(t *testing.T) {
 		t.Fatalf("got %+v, want that only %s is pending", results, sick.ID)
 	}
 
-	// The member must go on serving.
+	// The member must continue to serve.
 	ctx, cancel := driverhost.WithProgressTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	stats, err := d.Stats(ctx)
