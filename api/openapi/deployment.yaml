@@ -436,7 +436,7 @@ components:
         cleaning?: {is: [run], description: Earlier drills that still cannot clean up.}
         missing_steps?: {is: [text], description: A clause for each program that some node cannot start.}
         pending?:
-          is: [{record: {site: string, group?: string, count: number, volumes: [failed_volume]}}]
+          is: [{record: {site: text, group?: text, count: number, volumes: [failed_volume]}}]
           description: Volumes that have missed a forced failover because `site` could not read them. Another forced failover to that site completes them, and must name the `group` if there is one. Each entry names the first 50.
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
         setup_faults?: [setup_fault]

@@ -32,7 +32,7 @@ components:
         site?: text
         message: text
         detail?: {is: text, description: Such as the words of the driver.}
-        group?: {is: string, description: 'With `failover_pending`: the group that the request must name.'}
+        group?: {is: text, description: 'With `failover_pending`: the group that the request must name.'}
     shared_cause:
       extends: protection_cause
       record:
