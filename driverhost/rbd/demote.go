@@ -124,15 +124,14 @@ func (h handOver) awaitFollower(ctx context.Context) error {
 		h.d.endWait(h.req.ID)
 		return nil
 	}
-	mayWait := h.d.mayWait(ctx, h.req.ID, h.target, left, dataStall)
-	if !mayWait {
-		err = cmp.Or(h.findSplitBrain(ctx, left), err)
+	if h.d.mayWait(ctx, h.req.ID, h.target, left, dataStall) {
+		return driverhost.RetryAfter(time.Second, h.notFollowing(err))
 	}
-	err = fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, h.target.id, err)
-	if mayWait {
-		return driverhost.RetryAfter(time.Second, err)
-	}
-	return err
+	return h.notFollowing(cmp.Or(h.findSplitBrain(ctx, left), err))
+}
+
+func (h handOver) notFollowing(cause error) error {
+	return fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, h.target.id, cause)
 }
 
 // findSplitBrain returns an error if the target's mirror daemon has given up on one of the images.
