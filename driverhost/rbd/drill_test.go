@@ -181,7 +181,9 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 func TestDrillNamesNoDamageWhereAServerWrites(t *testing.T) {
 	drillers(t, func(d *drilled) {
 		all := d.filled(1)
-		d.rot(all[0])
+		if d.program.name != oursWithSnapshots.name { // mirror snapshots do not race, so there it would be damage
+			d.rot(all[0])
+		}
 		image, err := ceph.OpenImage(d.a, "volume-"+all[0].ID, ceph.NoSnapshot)
 		d.must(err)
 		write := func() error {
