@@ -168,7 +168,7 @@ LEASES ?=
 FILES ?= 10000
 #: Turns of bench-peers
 ROUNDS ?= 5
-#: Images of Ceph in bench-peers
+#: Images of Ceph in bench-peers and bench-ceph-verify
 IMAGES ?= 100
 
 ##@ Everyday
@@ -663,12 +663,22 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, 
 	for bench in librbd floor ours; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=$(IMAGES)" | $(call results,^$$bench|preflight); done
 
-.PHONY: bench-ceph-idle
-bench-ceph-idle: ceph-programs ## Fail unless 1 and 3 idle members with 300 images send at most a tenth of the Ceph requests of 0.4.0
+.PHONY: previous-ceph-programs
+previous-ceph-programs:
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
-		git archive 6c7dd233 | tar -x -C "$$source"; cd "$$source"; \
+		git archive '$(or $(PREVIOUS),$(RELEASE))' | tar -x -C "$$source"; cd "$$source"; \
 		go build -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep; \
 		CGO_ENABLED=1 go build -tags=ceph -o $(CURDIR)/bin/lockstep-driver-rbd-previous ./cmd/lockstep-driver-rbd
+
+.PHONY: bench-ceph-verify
+bench-ceph-verify: ceph-programs ## Fail if a planned failover of IMAGES verified images takes over 1.5 times as long as with 0.5.0, or if verification slows a writer by a tenth
+	$(MAKE) previous-ceph-programs PREVIOUS=28694eb5
+	$(TESTCEPH) -test.run='^$$' -test.bench=VerifiedSwitchover -test.benchtime=1x -volumes=$(IMAGES)
+	$(TESTBUSY) -test.run='^$$' -test.bench=WriterDuringVerification -test.benchtime=1x $(BUSY)
+
+.PHONY: bench-ceph-idle
+bench-ceph-idle: ceph-programs ## Fail unless 1 and 3 idle members with 300 images send at most a tenth of the Ceph requests of 0.4.0
+	$(MAKE) previous-ceph-programs PREVIOUS=6c7dd233
 	$(TESTBUSY) -test.run='^$$' -test.bench=IdleRequests -test.benchtime=1x $(BUSY)
 
 .PHONY: bench-ceph-scale

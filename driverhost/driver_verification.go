@@ -35,6 +35,9 @@ type VerifyRequest struct {
 	// Repair allows the driver to overwrite the parts of the replica that differ. The replica must
 	// stay usable for a forced failover at all times.
 	Repair bool
+	// TrustVolume is an operator's word that the volume has the right data. The driver then also repairs
+	// a former primary that it would otherwise keep, because that may be the intact copy.
+	TrustVolume bool
 }
 
 // VerifyResult is the outcome of one call of a pass.

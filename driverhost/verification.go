@@ -248,7 +248,8 @@ func (v *replicaVerifier) request(d describer, job *verificationJob) VerifyReque
 	status, _ := v.comparableIn(d.State, id)
 	req := VerifyRequest{
 		Volume: d.volume(volume), Target: id.site, Full: job.full, Offset: job.pass.Offset, Repair: status.MayRepair,
-		MaxBytes: min(max(v.settings.policy.Rate, minVerifyBytes), maxVerifyBytes),
+		TrustVolume: status.Trusted,
+		MaxBytes:    min(max(v.settings.policy.Rate, minVerifyBytes), maxVerifyBytes),
 	}
 	for _, snapshot := range d.VolumeSnapshots(id.volume) {
 		if sn, _ := d.Snapshot(snapshot); sn.Status == fsm.StatusAvailable {

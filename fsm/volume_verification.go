@@ -39,6 +39,7 @@ type volumeVerification struct {
 	Since       Time                  `cbor:"2,keyasint,omitempty"` // when it got new replicas, as by a retype or a migration
 	RequestedIn uint64                `cbor:"3,keyasint,omitempty"`
 	Replicas    []ReplicaVerification `cbor:"4,keyasint,omitempty"`
+	TrustedIn   uint64                `cbor:"5,keyasint,omitempty"` // log index of the last request with TrustVolumes
 }
 
 type verificationTable struct {
@@ -71,6 +72,8 @@ type VerificationStatus struct {
 	// MayRepair is false if a forced failover has promoted the volume from a faulty replica. This
 	// replica may then be the last good copy, unless it has equalled the volume since.
 	MayRepair bool
+	// Trusted is true from a request with TrustVolumes until the end of the full pass that answers it.
+	Trusted bool
 }
 
 // Requested reports whether an operator waits for a full pass.
@@ -128,6 +131,7 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 			}
 			_, status.Faulty = s.suspects.Get(childKey(v.ID, site))
 			status.MayRepair = !sourceFaulty || status.VerifiedAt != 0 //mutant:repair-from-a-faulty-volume
+			status.Trusted = stored.TrustedIn > status.EndedPass
 			if !yield(status) {
 				return
 			}
@@ -248,8 +252,8 @@ type RequestVerification struct {
 	Cluster string   `cbor:"1,keyasint"`
 	Volumes []string `cbor:"2,keyasint,omitempty" items:"1000"`
 
-	// TrustVolumes is an operator's word that the named volumes have the right data, although a forced
-	// failover has promoted them from faulty replicas. Their replicas may then be repaired.
+	// TrustVolumes is an operator's word that the named volumes have the right data, although a
+	// failover has promoted them from faulty or unverified replicas. Their replicas may then be repaired.
 	TrustVolumes bool `cbor:"3,keyasint,omitempty"`
 }
 
@@ -267,10 +271,11 @@ func (c RequestVerification) apply(s *State, m Meta) error {
 		stored, _ := deref(s.verifications.Get(id))
 		stored.VolumeID = id
 		stored.RequestedIn = m.Index
-		s.putVerification(&stored)
 		if v, _ := s.Volume(id); c.TrustVolumes {
+			stored.TrustedIn = m.Index
 			s.suspects.Delete(childKey(id, v.Site))
 		}
+		s.putVerification(&stored)
 	}
 	return nil
 }

@@ -140,6 +140,17 @@ func TestAReportFromBeforeASwitchIsRefused(t *testing.T) {
 	l.refused(fsm.ReportVerification{Host: n1, Epoch: 1, Reports: []fsm.VerificationReport{l.cleanPass("site-c")}}, fsm.ErrStale)
 }
 
+func TestG17_TrustInAVolumeLastsForOnePass(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	l.do(fsm.RequestVerification{Cluster: dev, Volumes: []string{"v"}})
+	equal(t, "trusted after a plain request", l.verification("site-b").Trusted, false)
+	l.do(fsm.RequestVerification{Cluster: dev, Volumes: []string{"v"}, TrustVolumes: true})
+	equal(t, "trusted at the operator's word", l.verification("site-b").Trusted, true)
+	l.reportsVerification(l.cleanPass("site-b"))
+	equal(t, "trusted after the pass", l.verification("site-b").Trusted, false)
+}
+
 func TestG17_APromotedFaultyReplicaOverwritesNoOtherWithoutConsent(t *testing.T) {
 	t.Parallel()
 	for name, allow := range map[string]func(*log){

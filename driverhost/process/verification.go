@@ -22,14 +22,14 @@ func (s *server) VerifyReplica(ctx context.Context, req *driverpb.VerifyRequest)
 func verifyRequestToWire(req driverhost.VerifyRequest) *driverpb.VerifyRequest {
 	return &driverpb.VerifyRequest{
 		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), Target: req.Target, Snapshots: each(req.Snapshots, snapshotToWire),
-		Full: req.Full, Offset: req.Offset, MaxBytes: req.MaxBytes, Repair: req.Repair,
+		Full: req.Full, Offset: req.Offset, MaxBytes: req.MaxBytes, Repair: req.Repair, TrustVolume: req.TrustVolume,
 	}
 }
 
 func verifyRequestOf(req *driverpb.VerifyRequest) driverhost.VerifyRequest {
 	return driverhost.VerifyRequest{
 		Token: tokenIn(req), Volume: volumeOf(req.GetVolume()), Target: req.GetTarget(), Snapshots: each(req.GetSnapshots(), snapshotOf),
-		Full: req.GetFull(), Offset: req.GetOffset(), MaxBytes: req.GetMaxBytes(), Repair: req.GetRepair(),
+		Full: req.GetFull(), Offset: req.GetOffset(), MaxBytes: req.GetMaxBytes(), Repair: req.GetRepair(), TrustVolume: req.GetTrustVolume(),
 	}
 }
 

@@ -46,9 +46,10 @@ type comparison struct {
 
 	// The caller sets these.
 
-	full    bool  // also compare objects that have not changed since they were found equal
-	repair  bool  // overwrite the chunks of the replica that differ
-	maxWork int64 // stop after about so many bytes
+	full        bool  // also compare objects that have not changed since they were found equal
+	repair      bool  // overwrite the chunks of the replica that differ
+	trustSource bool  // even of a former primary that may be the intact copy
+	maxWork     int64 // stop after about so many bytes
 
 	// These are the results so far.
 
@@ -127,7 +128,7 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.record, err = loadComparisonRecord(c.source, c.replica)
+	c.record, err = loadComparisonRecord(c.source, c.replica, c.mode)
 	return c, err
 }
 

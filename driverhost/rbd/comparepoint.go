@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ceph/go-ceph/rbd"
 
@@ -21,11 +22,16 @@ var errCopying = errors.New("rbd-mirror is changing the replica: try again")
 type imageCopy struct {
 	p       *pool
 	id      string
+	created time.Time
 	objects native.Objects // of the image itself
 }
 
 func (p *pool) copyOf(image *rbd.Image) (imageCopy, error) {
 	id, err := image.GetId()
+	if err != nil {
+		return imageCopy{}, err
+	}
+	created, err := image.GetCreateTimestamp()
 	if err != nil {
 		return imageCopy{}, err
 	}
@@ -39,7 +45,7 @@ func (p *pool) copyOf(image *rbd.Image) (imageCopy, error) {
 	if objects.Pool < 0 {
 		objects.Pool = p.io.GetPoolID()
 	}
-	return imageCopy{p: p, id: id, objects: objects}, nil
+	return imageCopy{p: p, id: id, created: time.Unix(created.Sec, created.Nsec), objects: objects}, nil
 }
 
 func (c imageCopy) snapshots() ([]cls.Snapshot, error) { return c.p.classes().Snapshots(c.id) }

@@ -54,7 +54,7 @@ type unverifiedDemotion struct {
 	VerifiedObjects uint64 `json:"verified_objects"` // the objects below this number were found equal since
 }
 
-func loadComparisonRecord(source, replica imageCopy) (*comparisonRecord, error) {
+func loadComparisonRecord(source, replica imageCopy, mode Mirroring) (*comparisonRecord, error) {
 	r := &comparisonRecord{source: source, replica: replica, snapshots: map[string]snapshotProgress{}}
 	for _, image := range []imageCopy{source, replica} {
 		var found map[string]snapshotProgress
@@ -63,8 +63,23 @@ func loadComparisonRecord(source, replica imageCopy) (*comparisonRecord, error) 
 		}
 		r.mergeSnapshots(found)
 	}
-	err := replica.readJSON(demotionKey, &r.unverifiedDemotion)
+	err := r.loadDemotion(mode)
 	return r, err
+}
+
+// loadDemotion also notices a failover by a release that compared nothing, and recorded nothing. It may
+// have promoted a damaged replica. The original image is then the replica, and is the older of the two.
+func (r *comparisonRecord) loadDemotion(mode Mirroring) error {
+	stored, err := r.replica.readKey(demotionKey)
+	if err != nil {
+		return err
+	}
+	if stored == nil && mode == Snapshot && r.replica.created.Before(r.source.created) {
+		if err := r.replica.noteDemotion(false); err != nil {
+			return err
+		}
+	}
+	return r.replica.readJSON(demotionKey, &r.unverifiedDemotion)
 }
 
 func (r *comparisonRecord) mergeSnapshots(found map[string]snapshotProgress) {
@@ -185,25 +200,19 @@ func (f *fingerprints) save() error {
 
 // readKey returns a value from the map of the image's header, or nil.
 func (c imageCopy) readKey(key string) ([]byte, error) {
-	op := rados.CreateReadOp()
-	defer op.Release()
-	values := op.GetOmapValuesByKeys([]string{key})
-	if err := op.Operate(c.p.io, cls.Header(c.id), rados.OperationNoFlag); err != nil {
+	values, err := c.p.omapValues(cls.Header(c.id), []string{key})
+	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
-	found, err := values.Next()
-	if err != nil || found == nil {
-		return nil, err
-	}
-	return found.Value, nil
+	return values[key], nil
 }
 
 func (c imageCopy) writeKey(key string, value []byte) error {
-	op := rados.CreateWriteOp()
-	defer op.Release()
-	op.AssertExists() // or it would bring back the header of a deleted image
-	op.SetOmap(map[string][]byte{key: value})
-	if err := op.Operate(c.p.io, cls.Header(c.id), rados.OperationNoFlag); err != nil {
+	err := c.p.writeRecord(cls.Header(c.id), func(op *rados.WriteOp) {
+		op.AssertExists() // or it would bring back the header of a deleted image
+		op.SetOmap(map[string][]byte{key: value})
+	})
+	if err != nil {
 		return fmt.Errorf("write %s: %w", key, err)
 	}
 	return nil

@@ -107,7 +107,7 @@ func (c *comparison) resolve(ctx context.Context, pt point, pair objectPair, kno
 	switch {
 	case c.mayBeBetter(pt, pair):
 		c.damage = fmt.Errorf("it differs from its former primary near byte %d, which may be the intact copy: "+
-			"check the data, then run rbd mirror image resync for %s at the target", offsetOf(pt, pair), c.name)
+			"check the volume's data, then run lockstep verification start CLUSTER VOLUME --trust-volume", offsetOf(pt, pair))
 		return nil
 	case !c.repair:
 		c.noteDamage(pt, pair)
@@ -142,13 +142,13 @@ func (c *comparison) resolve(ctx context.Context, pt point, pair objectPair, kno
 // object since.
 func (c *comparison) mayBeBetter(pt point, pair objectPair) bool {
 	demotion := c.record.unverifiedDemotion
-	if demotion == nil || pair.number < demotion.VerifiedObjects {
+	if c.trustSource || demotion == nil || pair.number < demotion.VerifiedObjects {
 		return false
 	}
 	if !pair.Source.Exists {
 		return pt.source.objectMap.MayExist(pair.number) // a server's discard clears the entry
 	}
-	return pair.Source.Written < demotion.At
+	return pair.Source.Written <= demotion.At
 }
 
 // overwrite gives the differing chunks of the replica the data of the source, in one transaction.
@@ -174,6 +174,9 @@ func (c *comparison) overwrite(ctx context.Context, pt point, pair objectPair) e
 
 // write sends one request that changes the replica, unless the call has ended.
 func (c *comparison) write(ctx context.Context, request func() error) error {
+	if err := c.replica.p.refuseIfFull(siteSpace.blocksData); err != nil {
+		return err
+	}
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	if err := driverhost.Allowed(ctx); err != nil {

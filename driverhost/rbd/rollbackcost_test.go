@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -224,8 +223,7 @@ func BenchmarkThinRollback(b *testing.B) {
 
 	var median []time.Duration
 	for _, size := range sizes {
-		slices.Sort(times[size])
-		middle := times[size][len(times[size])/2]
+		middle := medianOf(times[size])
 		b.ReportMetric(middle.Seconds()*1000, fmt.Sprintf("%dGiB-ms", size))
 		median = append(median, middle)
 	}

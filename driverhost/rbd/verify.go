@@ -44,6 +44,7 @@ func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (
 	}
 	c.full = req.Full
 	c.repair = req.Repair
+	c.trustSource = req.TrustVolume
 	c.maxWork = max(req.MaxBytes, 1)
 
 	first := uint64(max(req.Offset, 0))

@@ -122,7 +122,7 @@ func (g *guest) plant(pool *rados.IOContext, object, offset uint64) {
 // pass makes all calls of a pass, each with little work, and adds up their results.
 func (g *guest) pass(req driverhost.VerifyRequest) (total driverhost.VerifyResult) {
 	g.Helper()
-	verifier := g.lab.driver(g.site)
+	verifier, _ := g.driver.(driverhost.Verifier)
 	req.Token = driverhost.Token{Epoch: g.epoch, Claim: 1}
 	req.Volume = g.volume
 	req.Volume.Site = g.site
@@ -157,9 +157,13 @@ func (g *guest) move(planned bool, between func()) driverhost.FailoverResult {
 		result, err = g.driver.Failover(g.leased(), req)
 		return err
 	}))
+	g.swapSites()
+	return result
+}
+
+func (g *guest) swapSites() {
 	g.here, g.there = g.there, g.here
 	g.site, g.other = g.other, g.site
-	return result
 }
 
 // zeroEverywhere discards a whole object, and the end, the middle and the start of others.
@@ -284,8 +288,7 @@ func TestG17_VerificationRepairsSnapshotsOrReportsThem(t *testing.T) {
 	repairable := g.snapshot()
 	g.flush()
 	if g.sitesAgree("") {
-		t.Log("this Ceph replicates discards")
-		return
+		t.Fatal("this Ceph replicates discards, so the test needs another way to damage a replica")
 	}
 	result := g.pass(driverhost.VerifyRequest{Repair: true})
 	if result.Problem != "" || len(result.ChangedSnapshots) > 0 || !result.AtRisk {
@@ -313,23 +316,32 @@ func TestG17_VerificationRepairsSnapshotsOrReportsThem(t *testing.T) {
 	}
 }
 
-func TestG17_VerificationSparesTheFormerPrimaryOfAForcedFailover(t *testing.T) {
-	g := newGuest(newDrilled(t, ours))
-	want := g.read(g.here, "")
-	g.plant(g.there, 2, 99)
-	planted := time.Now().Unix()
-	g.eventually(time.Minute, "the next second", func() error { // objects have their time in seconds
-		if time.Now().Unix() == planted {
-			return errors.New("not yet")
+func TestG17_VerificationSparesAFormerPrimaryThatMayBeIntact(t *testing.T) {
+	check := func(g *guest, failOver func()) {
+		g.plant(g.there, 2, 99)
+		failOver()
+		g.flush()
+		want := g.read(g.there, "")
+		result := g.pass(driverhost.VerifyRequest{Repair: true})
+		if !strings.Contains(result.Problem, "may be the intact copy") || !bytes.Equal(g.read(g.there, ""), want) {
+			g.Errorf("got %+v, want a problem, and the former primary unchanged", result)
 		}
-		return nil
-	})
-	g.move(false, func() {})
-	g.flush()
-	result := g.pass(driverhost.VerifyRequest{Repair: true})
-	if !strings.Contains(result.Problem, "may be the intact copy") || !bytes.Equal(g.read(g.there, ""), want) {
-		t.Errorf("got %+v, want a problem, and the former primary unchanged", result)
+		result = g.pass(driverhost.VerifyRequest{Repair: true, TrustVolume: true})
+		if result.Problem != "" || !g.sitesAgree("") {
+			g.Errorf("with the operator's consent, got %+v, want a repair", result)
+		}
 	}
+	t.Run("forced failover", func(t *testing.T) {
+		g := newGuest(newDrilled(t, ours))
+		check(g, func() { g.move(false, func() {}) })
+	})
+	t.Run("failover by an earlier release", func(t *testing.T) {
+		g := newGuest(newDrilled(t, oursWithSnapshots))
+		check(g, func() {
+			g.switchByHand(g.here, g.there, g.all())
+			g.swapSites()
+		})
+	})
 }
 
 func TestVerificationRaisesNoFalseAlarmUnderWrites(t *testing.T) {

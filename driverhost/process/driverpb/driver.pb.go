@@ -1811,7 +1811,10 @@ type VerifyRequest struct {
 	MaxBytes int64 `protobuf:"varint,7,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"` // the call returns after about this much work
 	// The driver may overwrite the parts of the replica that differ. The replica must stay usable for
 	// a forced failover at all times.
-	Repair        bool `protobuf:"varint,8,opt,name=repair,proto3" json:"repair,omitempty"`
+	Repair bool `protobuf:"varint,8,opt,name=repair,proto3" json:"repair,omitempty"`
+	// An operator says that the volume has the right data. The driver then also repairs a former primary
+	// that it would otherwise keep, because that may be the intact copy.
+	TrustVolume   bool `protobuf:"varint,9,opt,name=trust_volume,json=trustVolume,proto3" json:"trust_volume,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1898,6 +1901,13 @@ func (x *VerifyRequest) GetMaxBytes() int64 {
 func (x *VerifyRequest) GetRepair() bool {
 	if x != nil {
 		return x.Repair
+	}
+	return false
+}
+
+func (x *VerifyRequest) GetTrustVolume() bool {
+	if x != nil {
+		return x.TrustVolume
 	}
 	return false
 }
@@ -8300,7 +8310,7 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\"o\n" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
-	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xa6\x02\n" +
+	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xc9\x02\n" +
 	"\rVerifyRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
 	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12\x16\n" +
@@ -8309,7 +8319,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x04full\x18\x05 \x01(\bR\x04full\x12\x16\n" +
 	"\x06offset\x18\x06 \x01(\x03R\x06offset\x12\x1b\n" +
 	"\tmax_bytes\x18\a \x01(\x03R\bmaxBytes\x12\x16\n" +
-	"\x06repair\x18\b \x01(\bR\x06repair\"\xbd\x02\n" +
+	"\x06repair\x18\b \x01(\bR\x06repair\x12!\n" +
+	"\ftrust_volume\x18\t \x01(\bR\vtrustVolume\"\xbd\x02\n" +
 	"\x0eVerifyResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x03R\x04next\x12\x12\n" +

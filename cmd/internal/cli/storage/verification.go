@@ -89,7 +89,7 @@ one could not be compared completely.`,
 		},
 	}
 	cmd.Flags().BoolVar(&s.wait, "wait", false, "wait for the result, and show the progress")
-	cmd.Flags().BoolVar(&s.trust, "trust-volume", false, "overwrite its replicas, although a forced failover has promoted the volume from a faulty one")
+	cmd.Flags().BoolVar(&s.trust, "trust-volume", false, "overwrite its replicas, although a failover has promoted the volume from a faulty or unverified one")
 	return a.TakesReason(cmd)
 }
 
