@@ -147,14 +147,14 @@ func (w *widePool) holdsAny(group string, objects []string) bool {
 	return slices.ContainsFunc(objects, func(name string) bool { return w.groupOf(name) == group })
 }
 
-// sicken makes one part of some volume unreadable at site b, and no part of the spared volumes or of the pool as a whole.
+// sicken makes one part of some volume unreadable at site b, and no part of the other spared volumes or of the pool as a whole.
 func (w *widePool) sicken(part string, candidates, spared []driverhost.Volume) (sick driverhost.Volume, heal func()) {
 	w.Helper()
-	needed := poolObjects()
-	for _, v := range spared {
-		needed = slices.AppendSeq(needed, maps.Values(w.parts(v)))
-	}
 	for _, v := range candidates {
+		needed := poolObjects()
+		for _, other := range withoutVolume(spared, v) {
+			needed = slices.AppendSeq(needed, maps.Values(w.parts(other)))
+		}
 		if group := w.groupOf(w.parts(v)[part]); !w.holdsAny(group, needed) {
 			return v, w.deactivate(group)
 		}
@@ -174,7 +174,7 @@ func (w *widePool) deactivate(group string) (heal func()) {
 	}
 	w.monCommand(w.mon, object{"prefix": "osd create", "uuid": uuid.NewString()}, &dead)
 	do(object{"prefix": "osd crush add", "id": dead.ID, "weight": 0.0001, "args": []string{"root=default", "host=dead"}})
-	do(object{"prefix": "osd in", "ids": []string{fmt.Sprint(dead.ID)}})
+	do(object{"prefix": "osd reweight", "id": dead.ID, "weight": 0.0001}) // it is in, but CRUSH chooses it for no other group
 	do(object{"prefix": "osd pg-upmap", "pgid": group, "id": []int{dead.ID}})
 	heal = sync.OnceFunc(func() {
 		do(object{"prefix": "osd rm-pg-upmap", "pgid": group})
@@ -362,7 +362,7 @@ func TestVolumeWithUnreadableDataIsPromoted(t *testing.T) {
 		parts := w.parts(v)
 		group := w.groupOf(parts["data"])
 		delete(parts, "data")
-		if w.holdsAny(group, slices.Concat(poolObjects(), slices.Collect(maps.Values(parts)))) {
+		if w.holdsAny(group, slices.AppendSeq(poolObjects(), maps.Values(parts))) {
 			continue
 		}
 		one := []driverhost.Volume{v}
@@ -438,19 +438,20 @@ func TestPendingVolume(t *testing.T) { withEach(t, pendingVolume) }
 func pendingVolume(t *testing.T, driver program) {
 	w := newLab(t).newWidePool()
 	n := w.startDeployment("lockstep", w.program(driver), 1)
-	all := n.create(6)
+	all := n.create(4)
 	w.writeAll(w.a, all, "before the disaster")
 	w.replicated(w.b, all, w.sums(w.a, all))
-	want := w.sums(w.a, all[:1])
 	w.control("kill a")
-	sick, heal := w.sicken("header", all[1:], all[:1])
+	sick, heal := w.sicken("header", all, all) // the resync reads the data of all other volumes
+	healthy := withoutVolume(all, sick)
+	want := w.sums(w.b, healthy)
 
 	if f := n.requestFailover(target, client.Forced); f.Phase != client.PhaseDone || f.Results.Failed == 0 {
 		t.Fatalf("got %+v, want a failover without the sick volume", f)
 	}
 	n.settled(target)
-	n.available(all[:1])
-	if got := w.sums(w.b, all[:1]); got != want {
+	n.available(healthy)
+	if got := w.sums(w.b, healthy); got != want {
 		t.Errorf("site b has %s, want %s", got, want)
 	}
 	for _, command := range []string{"status", "protection"} {
