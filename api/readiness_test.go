@@ -181,7 +181,7 @@ func TestG22_WhatBlocksAForcedFailoverBlocksAPolicy(t *testing.T) {
 		if c.Forced < preflight.Stalls {
 			continue
 		}
-		probedByPolicy := c.Code == "target_unreachable"
+		probedByPolicy := c.Code == "target_unreachable" || c.Code == "target_full" // package auto tests both
 		if c.Auto != preflight.BlocksPromotion && !probedByPolicy {
 			t.Errorf("%s blocks a forced failover, so it needs Auto: BlocksPromotion", c.Code)
 		}

@@ -21,14 +21,23 @@ func (h *Handlers) verificationRoutes() []web.Route {
 	}
 }
 
-// showVerification answers GET /v1/clusters/{name}/verification.
-func showVerification(x *web.Exchange) (any, error) {
+// existingCluster returns the name in the path, if that cluster exists.
+func existingCluster(x *web.Exchange) (string, error) {
 	if err := x.EnsureFresh(); err != nil {
-		return nil, err
+		return "", err
 	}
 	name := x.Param("name")
 	if _, ok := x.State.Cluster(name); !ok {
-		return nil, noCluster(x.State, "cluster", web.Cut(name))
+		return "", noCluster(x.State, "cluster", web.Cut(name))
+	}
+	return name, nil
+}
+
+// showVerification answers GET /v1/clusters/{name}/verification.
+func showVerification(x *web.Exchange) (any, error) {
+	name, err := existingCluster(x)
+	if err != nil {
+		return nil, err
 	}
 	only := x.Query.Get("volume_id")
 	return cover.Verification(x.State, name, func(v *fsm.Volume) bool { return only == "" || v.ID == only }), nil
@@ -40,7 +49,11 @@ func (h *Handlers) setVerification(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "verification_set", &asked); err != nil {
 		return err
 	}
-	change := fsm.SetVerification{Cluster: x.Param("name"), Enabled: asked.Enabled, Rate: asked.Rate}
+	name, err := existingCluster(x)
+	if err != nil {
+		return err
+	}
+	change := fsm.SetVerification{Cluster: name, Enabled: asked.Enabled, Rate: asked.Rate}
 	period, err := durationOf("period", asked.Period)
 	switch {
 	case err != nil:
@@ -67,7 +80,10 @@ func (h *Handlers) startVerification(x *web.Exchange) error {
 	if asked.TrustVolumes && len(asked.Volumes) == 0 {
 		return web.FieldFault("trust_volumes", "true", "trust_volumes needs volumes: name each volume whose data you have checked.")
 	}
-	name := x.Param("name")
+	name, err := existingCluster(x)
+	if err != nil {
+		return err
+	}
 	if err := x.Commit(name, fsm.RequestVerification{Cluster: name, Volumes: asked.Volumes, TrustVolumes: asked.TrustVolumes}); err != nil {
 		return err
 	}
