@@ -63,7 +63,8 @@ func callReader(call reflect.Value, given ...string) {
 		case reflect.TypeFor[*fsm.Cluster]():
 			arg.Set(reflect.ValueOf(&fsm.Cluster{Name: dev, ActiveBackendID: "site-b"}))
 		case reflect.TypeFor[*fsm.Volume](), reflect.TypeFor[*fsm.Group](), reflect.TypeFor[*fsm.VolumeType](), reflect.TypeFor[*fsm.VolumeBackup](),
-			reflect.TypeFor[*fsm.AutoPolicy](), reflect.TypeFor[*fsm.AutoTerms](), reflect.TypeFor[*fsm.BackupSchedule](), reflect.TypeFor[*fsm.Run]():
+			reflect.TypeFor[*fsm.AutoPolicy](), reflect.TypeFor[*fsm.AutoTerms](), reflect.TypeFor[*fsm.BackupSchedule](), reflect.TypeFor[*fsm.Run](),
+			reflect.TypeFor[*fsm.Failover]():
 			arg.Set(reflect.New(in.Elem()))
 		case reflect.TypeFor[fsm.Command]():
 			arg.Set(reflect.ValueOf(fsm.SetFrozen{Cluster: given[0]}))

@@ -6,8 +6,9 @@ import (
 )
 
 // ChangedSnapshot is the finding that the replica of a snapshot has other bytes than the snapshot, and
-// cannot be repaired. A failover that promotes the replica turns the finding into a [Failure] of the
-// snapshot, which its owner sees as a message.
+// cannot be repaired. A failover that promotes the replica adds a [Failure] of the snapshot, which its
+// owner sees as a message. The finding stays, and is then about the volume's own site. While it does, a
+// replica that differs is the intact snapshot, and a failback to that replica ends the failure.
 type ChangedSnapshot struct {
 	VolumeID   string `cbor:"1,keyasint"`
 	SnapshotID string `cbor:"2,keyasint"`
@@ -29,9 +30,28 @@ func (t *changedSnapshotTable) sections(s *State) []section {
 
 func (s *State) putChangedSnapshot(c *ChangedSnapshot) { s.changedSnapshots.Set(c.key(), c) }
 
-// ChangedSnapshots yields the findings about the replicas that a failover to a site would promote: those
-// of a group, or of the whole cluster.
+// ChangedSnapshots yields the findings about the damaged replicas that a failover to a site would promote:
+// those of a group, or of the whole cluster.
 func (s *State) ChangedSnapshots(cluster, group, site string) iter.Seq[ChangedSnapshot] {
+	return func(yield func(ChangedSnapshot) bool) {
+		for c := range s.differingSnapshots(cluster, group, site) {
+			if !s.isChangedAtOwnSite(&c) && !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// isChangedAtOwnSite reports whether the snapshot of a finding was promoted from a damaged replica.
+func (s *State) isChangedAtOwnSite(c *ChangedSnapshot) bool {
+	v, _ := s.Volume(c.VolumeID)
+	own := ChangedSnapshot{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Site: v.Site}
+	_, changed := s.changedSnapshots.Get(own.key())
+	return changed
+}
+
+// differingSnapshots is [State.ChangedSnapshots], including the replicas that are the intact ones.
+func (s *State) differingSnapshots(cluster, group, site string) iter.Seq[ChangedSnapshot] {
 	return func(yield func(ChangedSnapshot) bool) {
 		for c := range values(s.changedSnapshots) {
 			_, exists := s.snapshots.Get(c.SnapshotID) // a restore may have dropped it
@@ -83,8 +103,14 @@ func (s *State) clearChangedSnapshotsBefore(volume, site string, passBeganIn uin
 // promoteChangedSnapshots tells the owners of the changed snapshots that a switch promotes. It returns
 // the ids of those snapshots.
 func (s *State) promoteChangedSnapshots(cluster, group, site string, m Meta) (ids []string) {
-	for _, c := range slices.Collect(s.ChangedSnapshots(cluster, group, site)) {
-		s.changedSnapshots.Delete(c.key())
+	for _, c := range slices.Collect(s.differingSnapshots(cluster, group, site)) {
+		if s.isChangedAtOwnSite(&c) { // the switch brings the intact snapshot back
+			s.changedSnapshots.Delete(c.key())
+			if f, failed := s.failureOf(c.VolumeID, c.SnapshotID); failed && f.IsChangedSnapshot() {
+				s.forgetFailure(c.VolumeID, c.SnapshotID)
+			}
+			continue
+		}
 		why := refuseField(ErrConflict, SnapshotChanged, "site", site)
 		s.addFailure(&Failure{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Why: why}, m)
 		ids = append(ids, c.SnapshotID)

@@ -213,3 +213,22 @@ func TestAFailoverTellsOfTheChangedSnapshotsThatItPromotes(t *testing.T) {
 		t.Errorf("the failover names %q and the state %q, want %q", f.ChangedSnapshots, promoted, want)
 	}
 }
+
+func TestAFailbackToTheIntactSnapshotEndsItsMessage(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	l.snapshot("s", "v")
+	differsAt := func(site string) {
+		l.do(fsm.ReportChangedSnapshots{Host: n1, Epoch: l.cluster(dev).Epoch, Site: site, Snapshots: []string{"s"}})
+	}
+	damagedAt := func(site string) int { return len(slices.Collect(l.s.ChangedSnapshots(dev, "", site))) }
+	differsAt("site-b")
+	l.failsOver("away", "site-b")
+	differsAt("default")
+	equal(t, "damaged snapshots at the former primary", damagedAt("default"), 0)
+
+	l.failsOver("back", "default")
+	equal(t, "snapshots that the failback has changed", l.failover("back").ChangedSnapshotCount, 0)
+	equal(t, "messages", len(slices.Collect(l.s.PromotedChangedSnapshots(dev))), 0)
+	equal(t, "damaged snapshots at site-b", damagedAt("site-b"), 1)
+}
