@@ -13,7 +13,7 @@ from rbdsetup import Fault
 
 READ_EVERY = 5  # seconds, for measurements
 NEARLY_FULL = 0.85  # share of a quota; Ceph's default for OSDs
-FREE_SPACE = "delete volumes or snapshots, or "
+FREE_SPACE = "free space in the pool, or "
 
 
 class PoolSpace(NamedTuple):
@@ -31,7 +31,7 @@ class PoolSpace(NamedTuple):
     def problem(self) -> tuple[str, str] | None:
         """Return why the pool is full or nearly full, and the remedy."""
         used, quota = max((_share(self.used_bytes, self.max_bytes), "max_bytes"), (_share(self.used_objects, self.max_objects), "max_objects"))
-        raise_quota = f"{FREE_SPACE}raise the quota with ceph osd pool set-quota {self.name} {quota}"
+        raise_quota = f"{FREE_SPACE}raise the quota with ceph osd pool set-quota {self.name} {quota} LIMIT"
         add_osds = f"{FREE_SPACE}add OSDs; see ceph health detail"
         if "full_quota" in self.flags:
             return f"pool {self.name} is full: it has reached its quota {quota}", raise_quota

@@ -75,7 +75,7 @@ func (r *comparisonRecord) loadDemotion(mode Mirroring) error {
 		return err
 	}
 	if stored == nil && mode == Snapshot && r.replica.created.Before(r.source.created) {
-		if err := r.replica.noteDemotion(false); err != nil {
+		if err := r.replica.noteUnverifiedDemotion(); err != nil {
 			return err
 		}
 	}
@@ -119,11 +119,11 @@ func (r *comparisonRecord) noteVerified(first, end uint64) error {
 	return r.replica.writeJSON(demotionKey, r.unverifiedDemotion)
 }
 
-// noteDemotion records at a primary whether its successor is known to have the same bytes.
-func (c imageCopy) noteDemotion(verified bool) error {
-	if verified {
-		return c.writeJSON(demotionKey, nil)
-	}
+// noteVerifiedDemotion records at a primary that its successor has the same bytes.
+func (c imageCopy) noteVerifiedDemotion() error { return c.writeJSON(demotionKey, nil) }
+
+// noteUnverifiedDemotion records at a primary that its successor may have other bytes.
+func (c imageCopy) noteUnverifiedDemotion() error {
 	return c.writeJSON(demotionKey, unverifiedDemotion{At: time.Now().Unix()})
 }
 

@@ -119,6 +119,10 @@ func (c *comparison) resolve(ctx context.Context, pt point, pair objectPair, kno
 		c.incomplete = true
 		return nil
 	}
+	if err != nil && driverhost.Allowed(ctx) == nil && !replaced(err) { // the difference is certain, whatever keeps it
+		c.damage = fmt.Errorf("its replica differs near byte %d, and cannot be repaired now: %w", offsetOf(pt, pair), err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

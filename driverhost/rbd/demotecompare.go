@@ -159,13 +159,18 @@ func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, fail
 		return err
 	}
 	note := d.notes.get(failover, image.GetName())
-	planned := note.source == p.identity
-	if !planned || mode == Journal {
-		return source.noteDemotion(planned)
+	if planned := note.source == p.identity; !planned {
+		return source.noteUnverifiedDemotion()
+	}
+	if mode == Journal {
+		return source.noteVerifiedDemotion()
 	}
 	note.changed = source.changedSince(note.equalAt)
 	d.notes.set(failover, image.GetName(), note)
-	return source.noteDemotion(note.verified())
+	if !note.verified() {
+		return source.noteUnverifiedDemotion()
+	}
+	return source.noteVerifiedDemotion()
 }
 
 // changedSince returns the objects that may have changed after a snapshot, or nil if the object maps
@@ -258,7 +263,7 @@ func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, chang
 		if c.incomplete {
 			return nil, errStillChanging
 		}
-		return snapshots, c.source.noteDemotion(true)
+		return snapshots, c.source.noteVerifiedDemotion()
 	})
 	if err != nil {
 		return nil, fmt.Errorf("compare it with site %s: %w", from.id, err)

@@ -38,12 +38,16 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 		failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 	}
 
+	withoutForce := o.provePrimaries
+	if demoted {
+		withoutForce = o.promoteAfterLastWrites
+	}
 	for range forcedPasses {
 		// This also waits for a cluster that has paused as a whole.
 		if err := o.open(ctx); err != nil {
 			return res, err
 		}
-		if err := o.forcePass(ctx, images, demoted, failed); err != nil {
+		if err := o.forcePass(ctx, images, withoutForce, failed); err != nil {
 			return res, err
 		}
 		images = scope(func(name string) bool { return mayAnswerLater(failed[name]) }).of(images)
@@ -63,9 +67,11 @@ func mayAnswerLater(err error) bool {
 	return unanswered(err) || isUnreadable(err) || errors.Is(err, errStillRunning)
 }
 
-// forcePass tries each image once, and notes its error in failed. Demoted says that the old site
-// sends the last writes.
-func (o *poolPromotion) forcePass(ctx context.Context, images []string, demoted bool, failed map[string]error) error {
+// unforcedStep makes the images writable that need no force, and returns an error for each.
+type unforcedStep func(ctx context.Context, images []string) ([]error, error)
+
+// forcePass tries each image once, and notes its error in failed.
+func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutForce unforcedStep, failed map[string]error) error {
 	// note records the results of a step, and returns the images whose error is of a kind.
 	note := func(names []string, errs []error, chosen func(error) bool) []string {
 		for i, name := range names {
@@ -79,7 +85,7 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, demoted 
 	images = note(images, o.p.unreadable.among(ctx, images), succeeded)
 	images = note(images, each(images, func(name string) error { return o.p.unreadable.awaitIdle(ctx, name) }), succeeded)
 
-	errs, err := o.withoutForce(ctx, images, demoted)
+	errs, err := withoutForce(ctx, images)
 	if err != nil {
 		return err
 	}
@@ -97,13 +103,14 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, demoted 
 
 var errNeedsForce = errors.New("it needs a forced promotion")
 
-// withoutForce makes images writable that need no force, and returns an error for each. These are
-// the images whose last data arrive from a closed site, and those that are primary already.
-// When a site is reopened, its servers may still use the latter, and must not be cut off.
-func (o *poolPromotion) withoutForce(ctx context.Context, images []string, demoted bool) ([]error, error) {
-	if demoted {
-		return o.promote(ctx, images, o.lastDataWait(), o.complete(ctx)), nil
-	}
+// promoteAfterLastWrites is the [unforcedStep] if the old site is demoted, and sends its last writes.
+func (o *poolPromotion) promoteAfterLastWrites(ctx context.Context, images []string) ([]error, error) {
+	return o.promote(ctx, images, o.lastDataWait(), o.complete(ctx)), nil
+}
+
+// provePrimaries is the [unforcedStep] for the images that are primary already. When a site is
+// reopened, its servers may still use them, and must not be cut off.
+func (o *poolPromotion) provePrimaries(ctx context.Context, images []string) ([]error, error) {
 	roles, err := o.p.readableIn(ctx, only(images))
 	if err != nil {
 		return nil, err

@@ -216,7 +216,7 @@ func isPrimary(io *rados.IOContext, v driverhost.Volume) (primary bool, err erro
 }
 
 // forceToB makes a forced failover, and returns the results by volume.
-func (w *widePool) forceToB(d *rbd.Driver, req driverhost.FailoverRequest) (map[string]driverhost.VolumeResult, driverhost.OldSite) {
+func (w *widePool) forceToB(d *rbd.Driver, req driverhost.FailoverRequest) map[string]driverhost.VolumeResult {
 	w.Helper()
 	req.Token, req.ID, req.Target = w.token(), uuid.NewString(), target
 	began := time.Now()
@@ -230,7 +230,7 @@ func (w *widePool) forceToB(d *rbd.Driver, req driverhost.FailoverRequest) (map[
 	for _, r := range result.Volumes {
 		byVolume[r.VolumeID] = r
 	}
-	return byVolume, result.OldSite
+	return byVolume
 }
 
 func missedAtA(v driverhost.Volume) driverhost.Volume {
@@ -274,7 +274,7 @@ func (w *widePool) failsAlone(d *rbd.Driver, healthy, sick driverhost.Volume, he
 	group := uuid.NewString()
 	healthy.Group, sick.Group = group, group
 	want := w.sums(w.a, []driverhost.Volume{healthy, sick})
-	results, _ := w.forceToB(d, driverhost.FailoverRequest{
+	results := w.forceToB(d, driverhost.FailoverRequest{
 		From: rbd.Primary, Volumes: []driverhost.Volume{healthy, sick},
 		Group: group, Groups: []driverhost.GroupMove{{ID: group, From: rbd.Primary, Target: target}},
 	})
@@ -290,7 +290,7 @@ func (w *widePool) failsAlone(d *rbd.Driver, healthy, sick driverhost.Volume, he
 	w.must(errors.Join(err, server.Flush()))
 
 	heal()
-	results, _ = w.forceToB(d, driverhost.FailoverRequest{
+	results = w.forceToB(d, driverhost.FailoverRequest{
 		From: target, Completes: true, Volumes: []driverhost.Volume{missedAtA(sick)},
 		Group: group, Groups: []driverhost.GroupMove{{ID: group, From: target, Target: target}},
 	})
@@ -323,7 +323,7 @@ func TestVolumeThatSickensDuringItsPromotionFailsAlone(t *testing.T) {
 	var results map[string]driverhost.VolumeResult
 	var failover sync.WaitGroup
 	failover.Go(func() {
-		results, _ = w.forceToB(d, driverhost.FailoverRequest{From: rbd.Primary, Volumes: []driverhost.Volume{healthy, sick}})
+		results = w.forceToB(d, driverhost.FailoverRequest{From: rbd.Primary, Volumes: []driverhost.Volume{healthy, sick}})
 	})
 	w.eventually(time.Minute, "the target is open", func() error {
 		sites, err := d.Sites(t.Context())
@@ -368,7 +368,7 @@ func TestVolumeWithUnreadableDataIsPromoted(t *testing.T) {
 		one := []driverhost.Volume{v}
 		want := w.sums(w.a, one)
 		heal := w.deactivate(group)
-		if results, _ := w.forceToB(d, driverhost.FailoverRequest{From: rbd.Primary, Volumes: one}); results[v.ID].Failed {
+		if results := w.forceToB(d, driverhost.FailoverRequest{From: rbd.Primary, Volumes: one}); results[v.ID].Failed {
 			t.Errorf("got %+v, want a promotion", results)
 		}
 		heal()

@@ -63,7 +63,7 @@ func (s poolSpace) isFull() bool { return s.has("full") }
 // problem says why the pool is full or nearly full. Both results are empty if it is neither.
 func (s poolSpace) problem() (message, remedy string) {
 	const (
-		freeSpace = "delete volumes or snapshots, or "
+		freeSpace = "free space in the pool, or "
 		addOSDs   = freeSpace + "add OSDs; see ceph health detail"
 	)
 	bytesUsed := share(s.Bytes, s.MaxBytes)
@@ -72,7 +72,7 @@ func (s poolSpace) problem() (message, remedy string) {
 	if objectsUsed > bytesUsed {
 		quota, used = "max_objects", objectsUsed
 	}
-	raiseQuota := fmt.Sprintf("%sraise the quota with ceph osd pool set-quota %s %s", freeSpace, s.Name, quota)
+	raiseQuota := fmt.Sprintf("%sraise the quota with ceph osd pool set-quota %s %s LIMIT", freeSpace, s.Name, quota)
 
 	switch {
 	case s.has("full_quota"):

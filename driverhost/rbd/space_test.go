@@ -27,11 +27,11 @@ func (l *lab) monitor(site, format string, args ...any) {
 	}
 }
 
-// setQuota gives a pool a quota until the test ends, or the result is called.
-func (l *lab) setQuota(site, pool, field string, value uint64) (lift func()) {
-	const command = `{"prefix": "osd pool set-quota", "pool": %q, "field": %q, "val": "%d"}`
-	l.monitor(site, command, pool, field, value)
-	return func() { l.monitor(site, command, pool, field, 0) }
+// setQuota gives the pool a quota until the test ends, or the result is called.
+func (l *lab) setQuota(site, field string, value uint64) (lift func()) {
+	const command = `{"prefix": "osd pool set-quota", "pool": "volumes", "field": %q, "val": "%d"}`
+	l.monitor(site, command, field, value)
+	return func() { l.monitor(site, command, field, 0) }
 }
 
 // fillOSD lowers the full ratio of a site below what its OSD stores.
@@ -64,7 +64,7 @@ func (d *drilled) hasUserSnapshot(io *rados.IOContext, v driverhost.Volume) bool
 	return slices.ContainsFunc(all, func(s ceph.SnapInfo) bool { return strings.HasPrefix(s.Name, "snapshot-") })
 }
 
-func (d *drilled) awaitReplicaSnapshot(v driverhost.Volume, want bool, meanwhile func()) {
+func (d *drilled) awaitReplicaSnapshot(v driverhost.Volume, want bool, meanwhile func()) { //nolint:revive // it is an expectation, and no control flag
 	d.Helper()
 	d.eventually(2*time.Minute, fmt.Sprintf("the replica has the snapshot: %t", want), func() error {
 		meanwhile()
@@ -80,10 +80,10 @@ func TestDeletionsWorkInAFullPool(t *testing.T) {
 		program program
 		fill    func(*drilled) (lift func())
 	}{
-		"journal, byte quota":    {ours, func(d *drilled) func() { return d.setQuota("a", "volumes", "max_bytes", 1) }},
+		"journal, byte quota":    {ours, func(d *drilled) func() { return d.setQuota("a", "max_bytes", 1) }},
 		"journal, full OSD":      {ours, func(d *drilled) func() { return d.fillOSD("a") }},
-		"snapshot, object quota": {oursWithSnapshots, func(d *drilled) func() { return d.setQuota("a", "volumes", "max_objects", 1) }},
-		"hosted, byte quota":     {hosted, func(d *drilled) func() { return d.setQuota("a", "volumes", "max_bytes", 1) }},
+		"snapshot, object quota": {oursWithSnapshots, func(d *drilled) func() { return d.setQuota("a", "max_objects", 1) }},
+		"hosted, byte quota":     {hosted, func(d *drilled) func() { return d.setQuota("a", "max_bytes", 1) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDrilled(t, tc.program)
@@ -163,11 +163,11 @@ func TestAFullTargetIsNamedAndRefused(t *testing.T) {
 		d.awaitReplica(all[0], "it replicates", func(r driverhost.ReplicaStats) bool { return r.State == driverhost.ReplicaReplicating })
 
 		// The quota follows the pool, whose figures arrive late.
-		defer d.setQuota("b", "volumes", "max_bytes", 0)()
+		defer d.setQuota("b", "max_bytes", 0)()
 		stats := d.awaitStats("nearly full", func(stats driverhost.Stats) bool {
 			used, err := d.b.GetPoolStats()
 			d.must(err)
-			d.setQuota("b", "volumes", "max_objects", used.Num_objects+1)
+			d.setQuota("b", "max_objects", used.Num_objects+1)
 			return slices.ContainsFunc(stats.SetupFaults, func(f driverhost.SetupFault) bool {
 				return f.Code == driverhost.SetupPoolNearlyFull && f.BackendID == target
 			})
@@ -176,7 +176,7 @@ func TestAFullTargetIsNamedAndRefused(t *testing.T) {
 			t.Errorf("a nearly full target is unhealthy: %+v", stats.Targets[0])
 		}
 
-		defer d.setQuota("b", "volumes", "max_objects", 1)()
+		defer d.setQuota("b", "max_objects", 1)()
 		if stats := d.awaitFault(target, driverhost.SetupPoolFull, true); stats.Targets[0].Healthy {
 			t.Error("a full target is healthy")
 		}

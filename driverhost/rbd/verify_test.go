@@ -18,6 +18,7 @@ import (
 	ceph "github.com/ceph/go-ceph/rbd"
 	"github.com/google/uuid"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -145,10 +146,11 @@ func (g *guest) pass(req driverhost.VerifyRequest) (total driverhost.VerifyResul
 }
 
 // move fails over to the other site. between runs after the demotion.
-func (g *guest) move(planned bool, between func()) driverhost.FailoverResult {
+func (g *guest) move(mode string, between func()) driverhost.FailoverResult {
 	g.Helper()
-	req := driverhost.FailoverRequest{Token: g.token(), ID: uuid.NewString(), From: g.site, Target: g.other, Planned: planned, Volumes: g.all()}
-	if planned {
+	req := driverhost.FailoverRequest{Token: g.token(), ID: uuid.NewString(), From: g.site, Target: g.other, Volumes: g.all()}
+	req.Planned = mode == client.Planned
+	if req.Planned {
 		g.must(patient(func() error { return g.driver.Demote(g.leased(), demotion(req)) }))
 	}
 	between()
@@ -191,7 +193,7 @@ func bothModes(t *testing.T, test func(*guest)) {
 
 func TestG17_SwitchoverAndFailbackKeepZeroedRanges(t *testing.T) {
 	bothModes(t, func(g *guest) {
-		for _, planned := range []bool{true, true, false} {
+		for _, mode := range []string{client.Planned, client.Planned, client.Forced} {
 			g.write(0, bytes.Repeat([]byte(g.site[:1]), guestBytes))
 			g.flush()
 			g.zeroEverywhere()
@@ -199,9 +201,9 @@ func TestG17_SwitchoverAndFailbackKeepZeroedRanges(t *testing.T) {
 			want := g.read(g.here, "")
 			wantSnapshot := g.read(g.here, snapshot)
 
-			result := g.move(planned, func() {})
+			result := g.move(mode, func() {})
 			if !bytes.Equal(g.read(g.here, ""), want) {
-				g.Errorf("the volume has other bytes at %s (planned: %v)", g.site, planned)
+				g.Errorf("the volume has other bytes at %s after a %s failover", g.site, mode)
 			}
 			reported := slices.Contains(result.ChangedSnapshots, snapshot)
 			if changed := !bytes.Equal(g.read(g.here, snapshot), wantSnapshot); changed != reported {
@@ -231,7 +233,7 @@ func TestG17_SwitchoverRepairsTheLastDiscards(t *testing.T) {
 				<-pace
 			}
 		})
-		g.move(true, func() {
+		g.move(client.Planned, func() {
 			if newExecutor {
 				g.driver = g.start(g.program, io.Discard)
 				t.Cleanup(func() { _ = g.driver.Close() })
@@ -311,7 +313,7 @@ func TestG17_VerificationRepairsSnapshotsOrReportsThem(t *testing.T) {
 	if !slices.Equal(result.ChangedSnapshots, []string{lost}) || g.sitesAgree(lost) || !g.sitesAgree("") {
 		t.Errorf("got %+v, want that only snapshot %s has changed", result, lost)
 	}
-	if got := g.move(true, func() {}).ChangedSnapshots; !slices.Equal(got, []string{lost}) {
+	if got := g.move(client.Planned, func() {}).ChangedSnapshots; !slices.Equal(got, []string{lost}) {
 		t.Errorf("the failover reports the snapshots %q as changed, want %s", got, lost)
 	}
 }
@@ -333,7 +335,7 @@ func TestG17_VerificationSparesAFormerPrimaryThatMayBeIntact(t *testing.T) {
 	}
 	t.Run("forced failover", func(t *testing.T) {
 		g := newGuest(newDrilled(t, ours))
-		check(g, func() { g.move(false, func() {}) })
+		check(g, func() { g.move(client.Forced, func() {}) })
 	})
 	t.Run("failover by an earlier release", func(t *testing.T) {
 		g := newGuest(newDrilled(t, oursWithSnapshots))
@@ -342,6 +344,22 @@ func TestG17_VerificationSparesAFormerPrimaryThatMayBeIntact(t *testing.T) {
 			g.swapSites()
 		})
 	})
+}
+
+func TestG17_DifferenceThatCannotBeRepairedIsReported(t *testing.T) {
+	g := newGuest(newDrilled(t, oursWithSnapshots))
+	g.plant(g.there, 1, 5)
+	defer g.setQuota("b", "max_bytes", 1)()
+	g.eventually(2*time.Minute, "the target is full", func() error {
+		stats, _ := g.driver.Stats(g.leased())
+		if !slices.ContainsFunc(stats.SetupFaults, func(f driverhost.SetupFault) bool { return f.Code == driverhost.SetupPoolFull }) {
+			return fmt.Errorf("got %+v", stats.SetupFaults)
+		}
+		return nil
+	})
+	if result := g.pass(driverhost.VerifyRequest{Repair: true}); !strings.Contains(result.Problem, "cannot be repaired now") {
+		t.Errorf("got %+v, want a problem", result)
+	}
 }
 
 func TestVerificationRaisesNoFalseAlarmUnderWrites(t *testing.T) {
