@@ -94,6 +94,9 @@ func compareImage[T any](ctx context.Context, from, to *site, name string, do fu
 }
 
 func newComparison(from, to *pool, name string) (*comparison, error) {
+	if from.identity == to.identity { // an image would always equal itself
+		return nil, errNoReplica
+	}
 	c := &comparison{name: name, maxWork: math.MaxInt64}
 	var globalID string
 	err := from.view(name, func(image *rbd.Image) error {

@@ -173,7 +173,26 @@ func (c *comparison) overwrite(ctx context.Context, pt point, pair objectPair) e
 			return err
 		}
 	}
-	return c.write(ctx, func() error { return pt.replica.Apply(pair.number, patch) })
+	return c.apply(ctx, pt, pair, patch)
+}
+
+// apply writes a patch. With journal mirroring, the replica of a busy object changes all the time, so
+// the patch is repeated for the newer version while the damaged chunks are still the same.
+func (c *comparison) apply(ctx context.Context, pt point, pair objectPair, patch native.Patch) error {
+	const tries = 32
+	for try := 1; ; try++ {
+		err := c.write(ctx, func() error { return pt.replica.Apply(pair.number, patch) })
+		if !errors.Is(err, native.ErrChanged) || !pt.live() || patch.Remove || try == tries {
+			return err
+		}
+		patch.Expected, err = pt.replica.checksum(pair.number, patch.Expected)
+		if err != nil {
+			return err
+		}
+		if !pair.Remains(patch.Expected) {
+			return native.ErrChanged
+		}
+	}
 }
 
 // write sends one request that changes the replica, unless the call has ended.

@@ -166,6 +166,7 @@ func (g *guest) move(mode string, between func()) driverhost.FailoverResult {
 func (g *guest) swapSites() {
 	g.here, g.there = g.there, g.here
 	g.site, g.other = g.other, g.site
+	g.tell(g.site, nil)
 }
 
 // zeroEverywhere discards a whole object, and the end, the middle and the start of others.

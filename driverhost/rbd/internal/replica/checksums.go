@@ -79,6 +79,12 @@ func (d Difference) Confirm(later Difference) Difference {
 	return later
 }
 
+// Remains reports whether a later state of the replica still has the same bytes in the differing chunks.
+func (d Difference) Remains(replica Object) bool {
+	written := func(chunk int) bool { return replica.checksum(chunk) != d.Replica.checksum(chunk) }
+	return replica.Exists == d.Replica.Exists && !slices.ContainsFunc(d.Chunks, written)
+}
+
 // Run is a series of adjacent chunks that are all zero at the source, or all not.
 type Run struct {
 	First int

@@ -45,6 +45,16 @@ func TestG17_AWriteHidesNoDamageBesideIt(t *testing.T) {
 	}
 }
 
+func TestG17_RepairOverwritesNoNewerChunk(t *testing.T) {
+	damage := replica.Compare(object("ab"), object("ax"), false)
+	if !damage.Remains(object("Ax")) {
+		t.Error("a write beside the damage prevents the repair")
+	}
+	if damage.Remains(object("aB")) {
+		t.Error("a write over the damage does not prevent the repair")
+	}
+}
+
 func TestRepairKeepsHoles(t *testing.T) {
 	got := replica.Compare(object("ab..cd"), object("xxxxcxx"), false).Runs()
 	want := []replica.Run{
