@@ -25,9 +25,12 @@ func (l passLane) weight() int64 {
 	return [laneCount]int64{faultyLane: 8, snapshotLane: 8, firstLane: 4, atRiskLane: 2, changesLane: 1, periodicLane: 2}[l]
 }
 
-// These times shrink with a short period.
-func startDelay(p fsm.VerificationPolicy) time.Duration     { return min(time.Minute, p.Period/10) }
+// The following times shrink with a short period.
+
+func startDelay(p fsm.VerificationPolicy) time.Duration { return min(time.Minute, p.Period/10) }
+
 func atRiskInterval(p fsm.VerificationPolicy) time.Duration { return min(3*time.Minute, p.Period/10) }
+
 func changeInterval(p fsm.VerificationPolicy) time.Duration { return min(time.Hour, p.Period/4) }
 
 // turnLength is how much of the rate one pass gets before the others of its lane have their turn.

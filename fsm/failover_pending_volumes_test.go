@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-func pendingResult(id string) fsm.VolumeResult {
-	return fsm.VolumeResult{VolumeID: id, Failed: true, PendingAt: "site-b", VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: "no answer"}}
+func sickIsPending() fsm.VolumeResult {
+	return fsm.VolumeResult{VolumeID: "sick", Failed: true, PendingAt: "site-b", VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: "no answer"}}
 }
 
 // promotesWith takes a requested failover to its end.
@@ -35,7 +35,7 @@ func withPending(t *testing.T) *log {
 	l.volume("v1", true)
 	l.volume("sick", true)
 	l.ask("f1", "site-b")
-	l.promotesWith("f1", fsm.OldSiteClosed, pendingResult("sick"))
+	l.promotesWith("f1", fsm.OldSiteClosed, sickIsPending())
 	return l
 }
 
@@ -60,7 +60,7 @@ func TestCompletionPromotesOnlyPendingVolumes(t *testing.T) {
 	l.ask("f2", "site-b")
 	f := l.failover("f2")
 	equal(t, "promoted", fmt.Sprint(l.s.Promotes(&f, new(l.vol("v1"))), l.s.Promotes(&f, new(l.vol("sick")))), "false true")
-	l.promotesWith("f2", fsm.OldSiteClosed, pendingResult("sick"))
+	l.promotesWith("f2", fsm.OldSiteClosed, sickIsPending())
 	l.pendingIs("[sick at site-b]")
 
 	l.ask("f3", "site-b")
@@ -80,7 +80,7 @@ func TestG17_CompletionEndsTheConsentToResync(t *testing.T) {
 	l := withPending(t)
 	l.do(fsm.ReprotectSite{Cluster: dev})
 	l.ask("f2", "site-b")
-	l.promotesWith("f2", fsm.OldSiteClosed, pendingResult("sick"))
+	l.promotesWith("f2", fsm.OldSiteClosed, sickIsPending())
 	equal(t, "after nothing was promoted", l.old(), fsm.OldSiteResyncing)
 	l.ask("f3", "site-b")
 	l.promotesWith("f3", fsm.OldSiteClosed)
@@ -92,7 +92,7 @@ func TestCompletionDoesNotDeclareAnOpenSiteClosed(t *testing.T) {
 	l := newDeployment(t)
 	l.volume("sick", true)
 	l.ask("f1", "site-b")
-	l.promotesWith("f1", fsm.OldSiteUnreachable, pendingResult("sick"))
+	l.promotesWith("f1", fsm.OldSiteUnreachable, sickIsPending())
 	l.ask("f2", "site-b")
 	l.promotesWith("f2", fsm.OldSiteClosed)
 	equal(t, "old site", l.old(), fsm.OldSiteUnreachable)
@@ -140,7 +140,7 @@ func TestGroupHasItsOwnCompletion(t *testing.T) {
 	l := newDeployment(t)
 	l.replicationGroup("g1", "v1", "sick")
 	l.do(askGroup("f1", "g1", "site-b"))
-	l.promotesWith("f1", "", pendingResult("sick"))
+	l.promotesWith("f1", "", sickIsPending())
 	equal(t, "the problem", l.s.VolumeProblem("sick").Reason, fsm.GroupedVolumePending)
 	before := l.g1().Switch
 	l.do(askGroup("f2", "g1", "site-b"))
@@ -155,7 +155,7 @@ func TestCompletionRecoversServersWithTheFenceOfItsFailover(t *testing.T) {
 	l := newDeployment(t)
 	l.volume("sick", true)
 	l.do(fsm.AnnounceSteps{Host: n1, Offer: fullOffer}, withServers("f1", "site-b", fsm.Forced))
-	l.promotesWith("f1", fsm.OldSiteUnreachable, pendingResult("sick"))
+	l.promotesWith("f1", fsm.OldSiteUnreachable, sickIsPending())
 	l.refused(withServers("early", "site-b", fsm.Forced), fsm.ErrConflict)
 	l.runsStep("power")
 	l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerBlocked})

@@ -80,3 +80,13 @@ func compareBytes(pool *rados.IOContext, model volumeModel, stored storedObjects
 	})
 	return stale, err
 }
+
+// objects returns where the objects begin that may hold data.
+func (m volumeModel) objects() (all []int64) {
+	for start := int64(0); start < changedStart+changedObjects*objectSize; start += objectSize {
+		if !isBulkObject(start) || m.bulkAfter != 0 {
+			all = append(all, start)
+		}
+	}
+	return all
+}

@@ -115,16 +115,6 @@ type volumeModel struct {
 	staleFrom int
 }
 
-// objects returns where the objects begin that may hold data.
-func (m volumeModel) objects() (all []int64) {
-	for start := int64(0); start < changedStart+changedObjects*objectSize; start += objectSize {
-		if !isBulkObject(start) || m.bulkAfter != 0 {
-			all = append(all, start)
-		}
-	}
-	return all
-}
-
 func (m volumeModel) isChanged(object int64) bool {
 	return m.seed != 0 && object >= changedStart && object < changedStart+changedObjects*objectSize
 }
