@@ -50,9 +50,9 @@ func TestDocumentedMetricsStay(t *testing.T) {
 // ofOldSites matches a metric that the file driver lacks, because it never leaves a site waiting.
 func ofOldSites(name string) bool { return name == "lockstep_cluster_old_site" }
 
-// usual matches the metrics of a deployment with the file driver and without Nova.
+// usual matches the metrics of a deployment with the file driver, and without Nova or a backup schedule.
 func usual(name string) bool {
-	return !ofOldSites(name) && !strings.HasPrefix(name, "lockstep_servers_")
+	return !ofOldSites(name) && !strings.HasPrefix(name, "lockstep_servers_") && !strings.HasPrefix(name, "lockstep_backup_schedule_")
 }
 
 // documentedMetrics returns the wanted metrics that a version lists, if it has such a page.
