@@ -25,6 +25,7 @@ type cloud struct {
 	t      *testing.T
 	mu     sync.Mutex
 	state  *fsm.State
+	view   *fsm.State                                              // the copy of state that readers share; nil after a command
 	crash  context.CancelFunc                                      // ends the member's attempt
 	onAct  func(action servers.Action, deliver func() error) error // stands between the member and Nova
 	reject func(fsm.Command) bool                                  // answers Nova with 503
@@ -59,7 +60,10 @@ func (c *cloud) answerNova(cmd fsm.Command) error {
 func (c *cloud) Applied() *fsm.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.state.Clone()
+	if c.view == nil {
+		c.view = c.state.Clone()
+	}
+	return c.view
 }
 
 func (c *cloud) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
@@ -72,6 +76,7 @@ func (c *cloud) Propose(ctx context.Context, request string, cmd fsm.Command) (u
 		return 0, err
 	}
 	m := fsm.Meta{Index: c.state.Index() + 1, Term: 1, At: fsm.TimeOf(time.Now()), Request: request}
+	c.view = nil
 	return m.Index, c.state.Apply(m, cmd)
 }
 

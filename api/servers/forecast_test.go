@@ -67,11 +67,11 @@ func (s *twoSites) populate(r *rand.Rand) {
 }
 
 func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
-	for n := range uint64(160) {
-		seed := n
-		if n >= 60 {
-			seed = 31 // in one run of some hundred, a crash comes between the unshelves of an affinity group
-		}
+	seeds := uint64(60)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
 		atTwoSites(t, func(t *testing.T, s *twoSites) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			s.populate(r)
@@ -95,6 +95,34 @@ func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Placement already counts the member that is being unshelved, so a successor must not reserve its room again.
+func TestACrashBetweenTheUnshelvesOfAnAffinityGroupLeavesRoomForOthers(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		const early, late, other = "member", "first-member", "other"
+		s.add(early, late, other)
+		s.ServerGroups = []room.Group{{ID: "near", Policy: room.Affinity, Members: []string{early, late}}}
+		s.MemoryMB["b1"] = 3
+		s.MemoryMB["b2"] = 0
+
+		// The mover dies after the first unshelve, before Nova receives the others.
+		var crashed atomic.Bool
+		s.before = func(id string, _ servers.Action) {
+			if id != early {
+				time.Sleep(time.Millisecond)
+			}
+		}
+		s.crashes = func() bool { return !crashed.Swap(true) }
+		s.failOver("site-b", fsm.Planned)
+
+		if !crashed.Load() {
+			t.Error("the mover did not crash")
+		}
+		for _, id := range []string{early, late, other} {
+			s.want(id, "followed active az2/ [os-stop shelve unshelve]")
+		}
+	})
 }
 
 func TestAMoveWaitsForPlacementButNotForLong(t *testing.T) {
