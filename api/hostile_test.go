@@ -107,8 +107,12 @@ func TestHostileBodies(t *testing.T) {
 		`{"size": 1, "snapshot_id": "x"}`, `{"size": 1, "imageRef": "x"}`, `{"new_size": []}`, `{"new_size": 1e999}`, `{"volume_id": 7}`, `{"volume_id": "x"}`, `{"name": null}`, `{"name": ["x"]}`,
 		`{"name": "t", "extra_specs": {"a": {}}}`, `{"name": "t", "extra_specs": 7}`, `{"name": "t", "extra_specs": {}, "os-volume-type-access:is_public": "perhaps"}`,
 	}
+	stride := 1
+	if testing.Short() {
+		stride = 10 // each route gets other bodies than the one before it
+	}
 	last := ""
-	for _, rt := range bodyRoutes(t) {
+	for route, rt := range bodyRoutes(t) {
 		var all []string
 		if at := rt[0] + rt[1]; at != last {
 			all, last = slices.Clone(bodies), at
@@ -116,7 +120,8 @@ func TestHostileBodies(t *testing.T) {
 		for _, v := range values {
 			all = append(all, fmt.Sprintf(`{%q: %s}`, rt[2], v))
 		}
-		for _, body := range all {
+		for i := route % stride; i < len(all); i += stride {
+			body := all[i]
 			got := c.Do(rt[0], rt[1], body)
 			if got.Status >= 500 || got.Status < 400 && body == "" {
 				t.Errorf("%s %s %.80q: got %d %.200s", rt[0], rt[1], body, got.Status, got.Body)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ func TestHostileWire(t *testing.T) {
 	address, _ := apitest.Listen(t, apitest.NewServer(t, n, func(c *api.Config) { c.RequestTimeout = 300 * time.Millisecond }))
 	address = strings.TrimPrefix(address, "http://")
 	before := n.Count()
+	var requests sync.WaitGroup // several wait for a timeout of the server
 	for name, request := range map[string]string{
 		"a body that does not come":      post + "Content-Length: 23\r\n\r\n",
 		"an unexpected body":             look + "Content-Length: 23\r\n\r\n",
@@ -71,16 +73,19 @@ func TestHostileWire(t *testing.T) {
 		"another protocol":               "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\r\n\r\n",
 		"nothing":                        "\r\n\r\n\r\n",
 	} {
-		t.Run(name, func(t *testing.T) {
-			status := exchangeRaw(t, address, request)
-			if name == "an unexpected body" && status == http.StatusOK {
-				status = http.StatusBadRequest // it is answered before the body is missed
-			}
-			if status != 0 && (status < 400 || status >= 500) && status != http.StatusNotImplemented && status != http.StatusHTTPVersionNotSupported {
-				t.Errorf("got %d", status)
-			}
+		requests.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				status := exchangeRaw(t, address, request)
+				if name == "an unexpected body" && status == http.StatusOK {
+					status = http.StatusBadRequest // it is answered before the body is missed
+				}
+				if status != 0 && (status < 400 || status >= 500) && status != http.StatusNotImplemented && status != http.StatusHTTPVersionNotSupported {
+					t.Errorf("got %d", status)
+				}
+			})
 		})
 	}
+	requests.Wait()
 	if n.Count() != before {
 		t.Error("something changed")
 	}

@@ -114,12 +114,12 @@ func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-c
 	t.Helper()
 	for i := range 1500 {
 		all.Go(func() {
-			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/ui/login", &slowBody{sent: 16_000, rest: rest})
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/ui/login", &slowBody{sent: 16_000, rest: rest, cut: true})
 			r.Header.Set("X-Auth-Token", fmt.Sprintf("unchecked:s%d", i)) // so that no limit for one caller applies
 			h.ServeHTTP(httptest.NewRecorder(), r)
 		})
 		all.Go(func() {
-			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", &slowBody{sent: 110_000, rest: rest})
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", &slowBody{sent: 110_000, rest: rest, cut: true})
 			r.Header.Set("Content-Type", "application/json")
 			r.Header.Set("X-Auth-Token", fmt.Sprintf("%s:%d", user, i))
 			h.ServeHTTP(httptest.NewRecorder(), r)
@@ -153,11 +153,15 @@ func TestBodiesOfOthersDoNotHoldUpAnOperator(t *testing.T) {
 type slowBody struct {
 	sent int
 	rest <-chan struct{}
+	cut  bool // after the wait, the client leaves without ending the body
 }
 
 func (b *slowBody) Read(p []byte) (int, error) {
 	if b.sent == 0 {
 		<-b.rest
+		if b.cut {
+			return 0, io.ErrUnexpectedEOF
+		}
 		return 0, io.EOF
 	}
 	n := copy(p, strings.Repeat(" ", min(len(p), b.sent))) // the race detector would look at each byte of a loop

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,9 +26,18 @@ import (
 type Description struct {
 	Doc obj
 
+	templates map[int][]template // the paths of Doc, by their number of segments
+
 	mu       sync.Mutex
 	versions map[int]*jsonschema.Compiler // by microversion
 	compiled map[string]*jsonschema.Schema
+}
+
+// template is a path of the document, such as /v1/runs/{id}.
+type template struct {
+	path       string
+	segments   []string
+	operations obj // by method, in lower case
 }
 
 // described returns the OpenAPI document of the servers in these tests.
@@ -53,7 +61,17 @@ func newDescription(text []byte) (*Description, error) {
 		return nil, err
 	}
 	root, _ := doc.(obj)
-	return &Description{Doc: root, versions: map[int]*jsonschema.Compiler{}, compiled: map[string]*jsonschema.Schema{}}, nil
+	c := &Description{
+		Doc:       root,
+		templates: map[int][]template{},
+		versions:  map[int]*jsonschema.Compiler{},
+		compiled:  map[string]*jsonschema.Schema{},
+	}
+	for path, item := range AsObj(root["paths"]) {
+		segments := strings.Split(path, "/")
+		c.templates[len(segments)] = append(c.templates[len(segments)], template{path, segments, AsObj(item)})
+	}
+	return c, nil
 }
 
 // At resolves a pointer and any reference that it leads to. It returns the object and
@@ -163,12 +181,9 @@ type Exchange struct {
 func (c *Description) Operation(path, method string) (op map[string]any, pointer string) {
 	segments := strings.Split(path, "/")
 	best := -1
-	paths, _ := c.Doc["paths"].(obj)
-	for template, item := range paths {
-		if strings.Count(template, "/")+1 != len(segments) {
-			continue
-		}
-		parts := strings.Split(template, "/")
+	method = strings.ToLower(method)
+	for _, candidate := range c.templates[len(segments)] {
+		parts := candidate.segments
 		literal := 0
 		for i, part := range parts {
 			switch {
@@ -178,9 +193,9 @@ func (c *Description) Operation(path, method string) (op map[string]any, pointer
 				literal = -len(parts)
 			}
 		}
-		if _, ok := AsObj(item)[strings.ToLower(method)]; literal > best && (ok || literal >= len(parts)-1) {
+		if literal > best && (candidate.operations[method] != nil || literal >= len(parts)-1) {
 			best = literal
-			op, pointer = c.At("/paths/" + Escape(template) + "/" + strings.ToLower(method))
+			op, pointer = c.At("/paths/" + Escape(candidate.path) + "/" + method)
 		}
 	}
 	return op, pointer
@@ -230,7 +245,10 @@ func minorOf(header http.Header) int {
 
 // asRead returns a path as the description says that paths of Cinder's API are read.
 func asRead(path string) string {
-	read := regexp.MustCompile("/+").ReplaceAllString(path, "/")
+	read := path
+	for strings.Contains(read, "//") {
+		read = strings.ReplaceAll(read, "//", "/")
+	}
 	if !strings.HasPrefix(read, "/v3") || strings.Contains(read, "/metadata/") || strings.Contains(read, "_specs/") {
 		return read
 	}
