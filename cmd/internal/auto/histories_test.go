@@ -70,7 +70,11 @@ func (w *world) recoverFromOppositeFence() bool {
 func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 	t.Parallel()
 	var early, withdrawn, retried, opposed int
-	for seed := 0; seed < *histories && !t.Failed(); seed++ {
+	count := *histories
+	if testing.Short() {
+		count = min(count, 12)
+	}
+	for seed := 0; seed < count && !t.Failed(); seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			w, dice := newWorld(t, []string{first, second}[:1+seed%4/3]...), rand.New(rand.NewPCG(uint64(seed), 0))
 			w.forget = func(entries int) int { return dice.IntN(entries + 1) }
@@ -103,7 +107,7 @@ func TestG22_AnyHistoryHasOneWriterAndOneFailover(t *testing.T) {
 	}
 	t.Logf("%d failed over amid faults, %d runs were withdrawn, %d retried the fence, %d fenced the other site",
 		early, withdrawn, retried, opposed)
-	if early*withdrawn*retried*opposed == 0 {
+	if !testing.Short() && early*withdrawn*retried*opposed == 0 {
 		t.Error("the histories miss one of these")
 	}
 }
