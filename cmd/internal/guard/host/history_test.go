@@ -13,6 +13,13 @@ import (
 
 var histories = flag.Int("histories", 1000, "how many random histories each simulation runs")
 
+func historyCount() int {
+	if testing.Short() {
+		return min(*histories, 100)
+	}
+	return *histories
+}
+
 const (
 	historySeconds = 600
 	clockError     = 0.01
@@ -220,7 +227,7 @@ func (h *history) targetWrites() bool {
 func TestG24_NoHistoryHasTwoWriters(t *testing.T) {
 	t.Parallel()
 	var promotions, pauses, resets int
-	for seed := range *histories {
+	for seed := range historyCount() {
 		h := newHistory(t, seed)
 		h.maxDelay = []int{0, 2, 10, 120}[h.rng.IntN(4)]
 		for h.now < historySeconds {
@@ -240,14 +247,14 @@ func TestG24_NoHistoryHasTwoWriters(t *testing.T) {
 		resets += h.resets
 	}
 	t.Logf("%d promotions, %d pauses, %d resets", promotions, pauses, resets)
-	if min(promotions, pauses, resets) < *histories/10 {
+	if min(promotions, pauses, resets) < historyCount()/10 {
 		t.Error("the histories are too harmless")
 	}
 }
 
 func TestG24_AGuardThatReachesAMajorityPausesNothing(t *testing.T) {
 	t.Parallel()
-	for seed := range *histories {
+	for seed := range historyCount() {
 		h := newHistory(t, seed)
 		h.maxDelay = h.rng.IntN(11) // voters stall
 		for h.now < historySeconds {
