@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
@@ -35,13 +36,15 @@ func TestLostSiteLooksLost(t *testing.T) {
 
 func TestVotesAreShownWithoutALeader(t *testing.T) {
 	t.Parallel()
-	n := apitest.NewNode(t)
-	n.PeerList = []api.Peer{{ID: "a", Voter: true, Alive: true, LastIndex: 9}, {ID: "b", Voter: true, Alive: true}, {ID: "c", Voter: true}}
-	n.LoseLeader()
-	c := apitest.NewClient(t, apitest.NewServer(t, n))
-	answerHas(t, c, "/v1/status", `"quorum":{"voters":3,"able":1,"needed":2}`)
-	answerHas(t, c, "/v1/peers", `"vote":"able"`, `"vote":"emptied"`, `"vote":"silent"`)
-	answerHas(t, c, "/metrics", "\nlockstep_raft_voters 3", "\nlockstep_raft_voters_able 1", "\nlockstep_raft_quorum 0")
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		n.PeerList = []api.Peer{{ID: "a", Voter: true, Alive: true, LastIndex: 9}, {ID: "b", Voter: true, Alive: true}, {ID: "c", Voter: true}}
+		n.LoseLeader()
+		c := apitest.NewClient(t, apitest.NewServer(t, n))
+		answerHas(t, c, "/v1/status", `"quorum":{"voters":3,"able":1,"needed":2}`)
+		answerHas(t, c, "/v1/peers", `"vote":"able"`, `"vote":"emptied"`, `"vote":"silent"`)
+		answerHas(t, c, "/metrics", "\nlockstep_raft_voters 3", "\nlockstep_raft_voters_able 1", "\nlockstep_raft_quorum 0")
+	})
 }
 
 func answerHas(t *testing.T, c *apitest.Client, path string, parts ...string) {
