@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -26,6 +27,11 @@ import (
 // TestMain makes the test binary a driver program, which agents start.
 func TestMain(m *testing.M) {
 	if len(os.Args) != 3 || os.Args[1] != "driver" {
+		// Most of the time is spent waiting for the timers of nodes, so more tests run at once than there are
+		// processors. The command line can still set another number.
+		if err := flag.Set("test.parallel", "8"); err != nil {
+			panic(err)
+		}
 		os.Exit(m.Run())
 	}
 	if err := serveDriver(os.Args[2]); err != nil {
@@ -92,8 +98,7 @@ type pair struct {
 }
 
 // startPair starts the nodes. More is added to the configuration of the first backend, and
-// settings to that of each node. Under the race detector three nodes keep a core busy, so
-// their tests do not run in parallel.
+// settings to that of each node.
 func startPair(t *testing.T, size int, more string, settings ...string) *pair {
 	t.Helper()
 	p := &pair{t: t, dir: t.TempDir(), host: loopback.Host(t)}
@@ -194,7 +199,8 @@ func (p *pair) hung(backend string) string { return filepath.Join(p.dir, backend
 const soon = 9 * time.Second
 
 // TestHungBackendDelaysNoOther has the drivers of one backend hang on every node. That delays
-// neither the operations and the failover of the other backend, nor Raft.
+// neither the operations and the failover of the other backend, nor Raft. It measures time,
+// so it does not run in parallel.
 func TestHungBackendDelaysNoOther(t *testing.T) {
 	p := startPair(t, 3, "")
 	for _, backend := range []string{"one", "two"} {

@@ -72,6 +72,7 @@ func (p *pager) locked(fn func() bool) func() bool {
 // The receiver is down during a failover, and the leader changes. Then the receiver still
 // gets every phase, in order.
 func TestWebhookGetsEveryPhaseFromTheNextLeader(t *testing.T) {
+	t.Parallel()
 	receiver := &pager{T: t, seen: map[string]bool{}}
 	server := httptest.NewServer(receiver)
 	t.Cleanup(server.Close)
