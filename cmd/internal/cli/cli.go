@@ -34,6 +34,10 @@ type Process struct {
 func Main(ctx context.Context, p Process) int {
 	a := &term.App{In: p.In, Out: term.NewScreen(p.Out), Err: term.NewScreen(p.Err), Release: release(p.Release)}
 	root := rootCommand(a) //nolint:contextcheck // cobra passes ctx to the commands
+	if asksForCompletion(p.Args) {
+		// This takes as long as building the commands, and cobra never frees what it registers.
+		complete(a, root) //nolint:contextcheck // as above
+	}
 	root.SetArgs(p.Args)
 	root.SetIn(p.In)
 	root.SetOut(p.Out)
@@ -77,7 +81,6 @@ id to its first 8 characters, or to 4 if the command only reads.`,
 	shortenHelp(a, root)
 	a.Bind(root)
 	answerGuesses(root)
-	complete(a, root)
 	return root
 }
 

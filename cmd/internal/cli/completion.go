@@ -33,6 +33,11 @@ type names struct {
 	ask func(ctx context.Context, c *client.Client, args []string) []string
 }
 
+// asksForCompletion reports whether a command line may be a shell's request for completions.
+func asksForCompletion(args []string) bool {
+	return slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd)
+}
+
 // complete lets the shell complete the arguments and flags of a command and its subcommands.
 // It recognises an argument by its name in the usage line.
 func complete(a *term.App, cmd *cobra.Command) {

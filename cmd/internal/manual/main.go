@@ -137,7 +137,7 @@ func (p *page) tree(cmd *cobra.Command) {
 func (p *page) command(cmd *cobra.Command) {
 	if hasUsage(cmd) {
 		p.macro("PP")
-		p.macro("B", cmd.UseLine())
+		p.macro("B", useLine(cmd))
 	}
 	if cmd.Long != "" {
 		p.macro("PP")
@@ -151,4 +151,10 @@ func (p *page) command(cmd *cobra.Command) {
 		p.macro("PP")
 		p.text("Examples:\n\n" + cmd.Example)
 	}
+}
+
+// useLine returns the usage line as the help shows it, where the global flags count too.
+func useLine(cmd *cobra.Command) string {
+	cmd.InheritedFlags() // adds them to the flags of cmd
+	return cmd.UseLine()
 }

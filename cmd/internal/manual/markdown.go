@@ -46,7 +46,7 @@ func writeSection(b *strings.Builder, heading string, cmd *cobra.Command) {
 	fmt.Fprintf(b, "\n%s %s\n\n%s.\n", heading, cmd.CommandPath(), cmd.Short)
 	var parts []string
 	if hasUsage(cmd) {
-		parts = append(parts, "Usage: "+cmd.UseLine())
+		parts = append(parts, "Usage: "+useLine(cmd))
 	}
 	if cmd.Long != "" {
 		parts = append(parts, cmd.Long)

@@ -61,7 +61,8 @@ func checkFlags(cmd *cobra.Command) (err error) {
 // pflag would drop the first in silence.
 func refuseRepeats(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
-		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		// Flags has no global flag yet. LocalNonPersistentFlags would add them to every command, which is slow.
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if slices.Contains([]string{"string", "int", "int64", "duration"}, f.Value.Type()) {
 				f.Value = &single{Value: f.Value, flag: f}
 			}
