@@ -17,7 +17,8 @@ import (
 )
 
 // A file appears beside a volume, at the other site. The commands keep its bytes until reprotect.
-func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path, addr := soleNode(t, dir)
 	must := func(errs ...error) {

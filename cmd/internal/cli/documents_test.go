@@ -27,6 +27,7 @@ func TestTheCommandsOfThePagesExist(t *testing.T) {
 	pages = append(pages, nested...)
 	typed := regexp.MustCompile("(?m)(?:^ {4,}|^\\w*[$] (?:sudo -u lockstep )?|&& |; do |`)lockstep ([a-z][^\n#;&|`]*)")
 	found := 0
+	checked := map[string]bool{}
 	for _, path := range append(pages, "../../../README.md") {
 		page, err := os.ReadFile(path)
 		if err != nil {
@@ -34,7 +35,11 @@ func TestTheCommandsOfThePagesExist(t *testing.T) {
 		}
 		for _, line := range typed.FindAllStringSubmatch(string(page), -1) {
 			found++
-			root := cli.Commands()
+			if checked[line[1]] {
+				continue
+			}
+			checked[line[1]] = true
+			root := cli.Commands() // parsing changes the flags
 			root.InitDefaultHelpCmd()
 			cmd, rest, err := root.Find(strings.Fields(line[1]))
 			if err == nil {

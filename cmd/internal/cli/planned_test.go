@@ -17,7 +17,8 @@ import (
 
 // A planned failover to a site whose directory is missing is rejected at once, and the
 // cluster keeps serving. It succeeds once the directory is back.
-func TestPlannedFailoverNeedsItsTarget(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+func TestPlannedFailoverNeedsItsTarget(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path, addr := soleNode(t, dir)
 	for _, site := range []string{"site-a", "site-b"} {

@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -27,6 +28,11 @@ func TestMain(m *testing.M) {
 	// Some commands set this umask for the whole process. Setting it first keeps the tests
 	// independent of their order.
 	syscall.Umask(0o077)
+	// Most of the time is spent waiting for agents and timeouts, so more tests run at once than there are
+	// processors. The command line can still set another number.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
 	os.Exit(m.Run())
 }
 

@@ -307,7 +307,8 @@ func TestFailoverOfASiteBeginsWithThePriority(t *testing.T) {
 
 // A real node whose two clusters lose their primary site serves both at the other one after
 // a single command.
-func TestARealSiteFailsOverWithOneCommand(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+func TestARealSiteFailsOverWithOneCommand(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path, addr := soleNode(t, dir)
 	config, err := os.ReadFile(path)

@@ -84,7 +84,8 @@ func (n vaultNode) expect(line string, wantCode int, phrases ...string) (said st
 	return said
 }
 
-func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) {
+	t.Parallel()
 	const restore = "volume backup store restore vault prod@files"
 	n := startVaultNode(t)
 	var gold struct{ ID string }
@@ -124,7 +125,8 @@ func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) { //nolint:parallel
 	n.expect(restore, term.ExitDone, older+" is already restored")
 }
 
-func TestRestoringADeletedVolumeWarnsOfADuplicateName(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+func TestRestoringADeletedVolumeWarnsOfADuplicateName(t *testing.T) {
+	t.Parallel()
 	n := startVaultNode(t)
 	n.create("volume create --size 1 --name db")
 	n.expect("volume retention set --scope all --period 720h", term.ExitDone)

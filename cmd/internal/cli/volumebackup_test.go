@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) {
+	t.Parallel()
 	n := startVaultNode(t)
 	says := func(want, line string) string { t.Helper(); return untilItSays(t, want, line+" --addr "+n.addr) }
 	idOf := func(line string) string {
