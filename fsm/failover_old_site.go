@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ type OldSite struct {
 	AskedBy   string       `cbor:"7,keyasint,omitempty"`
 	Remaining uint64       `cbor:"8,keyasint,omitempty"` // volumes that do not follow yet; counts while resyncing, after the first report
 	Note      string       `cbor:"9,keyasint,omitempty"` // what the driver is waiting for
+
+	// DamageRisk is about the volumes that have replaced those of the site.
+	DamageRisk DamageRisk `cbor:"10,keyasint,omitzero" json:",omitzero" since:"6"`
 }
 
 // OldSiteState says what is due at an old site.
@@ -146,12 +150,19 @@ func (c *Cluster) uncertainSites() []string {
 func (s *State) addOldSite(f *Failover, backendID string, state OldSiteState, m Meta) {
 	s.expectClosed(f.Cluster, backendID)
 	old := &OldSite{Cluster: f.Cluster, BackendID: intern(backendID), State: state, Owner: f.Executor, LeftAt: m.At}
+	old.DamageRisk = f.DamageRisk
+
+	// A completion concerns only a few of the volumes that the site still has.
+	if earlier, ok := s.oldSite(f.Cluster, backendID); ok && earlier.State != OldSiteResyncing {
+		old.DamageRisk = cmp.Or(earlier.DamageRisk, f.DamageRisk)
+	}
 	s.putOldSite(old, m)
 }
 
 // resetOldSite sets the state and the owner of an old site, and drops any resync request and its progress.
 func (s *State) resetOldSite(old *OldSite, state OldSiteState, owner string, m Meta) {
 	next := &OldSite{Cluster: old.Cluster, BackendID: old.BackendID, State: state, Owner: owner, LeftAt: old.LeftAt}
+	next.DamageRisk = old.DamageRisk
 	s.putOldSite(next, m)
 }
 

@@ -134,6 +134,8 @@ type Failover struct {
 	// The snapshots that the switch has promoted with other bytes: their number, and the first ids.
 	ChangedSnapshotCount uint64   `cbor:"56,keyasint,omitempty" json:"changed_snapshot_count,omitempty" since:"6"`
 	ChangedSnapshots     []string `cbor:"57,keyasint,omitempty" json:"changed_snapshots,omitempty" since:"6"`
+
+	DamageRisk DamageRisk `cbor:"58,keyasint,omitzero" json:"damage_risk,omitzero" since:"6"` // set by the switch
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

@@ -42,6 +42,8 @@ type ClusterVerification struct {
 
 	Repairs       uint64 `cbor:"6,keyasint,omitempty"`
 	RepairedBytes int64  `cbor:"7,keyasint,omitempty"`
+
+	AtRisk bool `cbor:"8,keyasint,omitempty"` // the driver has reported [VerificationReport].AtRisk for some volume
 }
 
 type clusterVerificationTable struct {

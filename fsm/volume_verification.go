@@ -31,6 +31,9 @@ type ReplicaVerification struct {
 
 	// Error says why the last attempt at a full pass has not verified the replica, unless it found a difference.
 	Error string `cbor:"7,keyasint,omitempty"`
+
+	RepairedIn uint64 `cbor:"8,keyasint,omitempty"` // log index of the last report of a repair
+	Repaired   int64  `cbor:"9,keyasint,omitempty"` // bytes, since the last request before RepairedIn
 }
 
 // volumeVerification is the stored record of one volume.
@@ -40,6 +43,9 @@ type volumeVerification struct {
 	RequestedIn uint64                `cbor:"3,keyasint,omitempty"`
 	Replicas    []ReplicaVerification `cbor:"4,keyasint,omitempty"`
 	TrustedIn   uint64                `cbor:"5,keyasint,omitempty"` // log index of the last request with TrustVolumes
+
+	// NotAtRisk says that the driver has compared the volume, and has not reported [VerificationReport].AtRisk.
+	NotAtRisk bool `cbor:"6,keyasint,omitempty"`
 }
 
 type verificationTable struct {
@@ -78,6 +84,11 @@ type VerificationStatus struct {
 
 // Requested reports whether an operator waits for a full pass.
 func (v *VerificationStatus) Requested() bool { return v.RequestedIn > v.EndedPass }
+
+// RepairedSinceRequest reports whether the replica was repaired after an operator's last request.
+func (v *VerificationStatus) RepairedSinceRequest() bool {
+	return v.RequestedIn != 0 && v.RepairedIn > v.RequestedIn
+}
 
 // OverdueAt returns when the replica will have gone without a verification for a whole period.
 func (v *VerificationStatus) OverdueAt(p VerificationPolicy) Time {
@@ -166,6 +177,8 @@ type VerificationReport struct {
 	Repaired int64  `cbor:"6,keyasint,omitempty"` // bytes
 	Problem  string `cbor:"7,keyasint,omitempty"` // set if the replica still differs
 	Error    string `cbor:"8,keyasint,omitempty"` // see [ReplicaVerification].Error
+
+	AtRisk bool `cbor:"9,keyasint,omitempty"` // with a Pass: replication can damage the volume's changed data
 }
 
 // ReportVerification records the results of comparisons. It is [ErrStale] after a switch, and skips
@@ -191,7 +204,7 @@ func (c ReportVerification) apply(s *State, m Meta) error {
 		}
 		for status := range s.verificationsAt(&v, sites) {
 			if status.Site == report.Site {
-				s.recordVerification(cl.Name, status.ReplicaVerification, report, m)
+				s.recordVerification(cl.Name, status, report, m)
 			}
 		}
 	}
@@ -211,7 +224,8 @@ func (s *State) clusterInEpoch(host string, epoch uint64) (*Cluster, error) {
 	return cl, nil
 }
 
-func (s *State) recordVerification(cluster string, r ReplicaVerification, report VerificationReport, m Meta) {
+func (s *State) recordVerification(cluster string, status VerificationStatus, report VerificationReport, m Meta) {
+	r := status.ReplicaVerification
 	r.Allocated = max(report.Allocated, 0)
 	if report.Pass.BeganIn != 0 {
 		r.Pass = report.Pass
@@ -233,14 +247,26 @@ func (s *State) recordVerification(cluster string, r ReplicaVerification, report
 		s.clearChangedSnapshotsBefore(report.VolumeID, report.Site, report.Pass.BeganIn)
 	}
 	if repaired {
+		if !status.RepairedSinceRequest() {
+			r.Repaired = 0
+		}
+		r.Repaired += max(report.Repaired, 0)
+		r.RepairedIn = m.Index
 		s.editClusterVerification(cluster, func(v *ClusterVerification) {
 			v.Repairs++
 			v.RepairedBytes += max(report.Repaired, 0)
 		})
 	}
 
+	if report.AtRisk {
+		s.editClusterVerification(cluster, func(v *ClusterVerification) { v.AtRisk = true })
+	}
+
 	stored, _ := deref(s.verifications.Get(report.VolumeID))
 	stored.VolumeID = report.VolumeID
+	if report.Pass.BeganIn != 0 {
+		stored.NotAtRisk = !report.AtRisk
+	}
 	others := slices.DeleteFunc(slices.Clone(stored.Replicas), func(old ReplicaVerification) bool { return old.Site == r.Site })
 	stored.Replicas = append(others, r)
 	s.putVerification(&stored)

@@ -58,7 +58,7 @@ func (l *log) verifies() {
 		fsm.RequestVerification{Cluster: member, Volumes: []string{"verified"}, TrustVolumes: true},
 		fsm.ReportChangedSnapshots{Host: member, Epoch: 1, Site: "far", Snapshots: []string{"changed"}},
 		fsm.ReportVerification{Host: member, Epoch: 1, Reports: []fsm.VerificationReport{{
-			VolumeID: "verified", Site: "far", Allocated: 9, Repaired: 2, Problem: "differs", Error: "busy",
+			VolumeID: "verified", Site: "far", Allocated: 9, Repaired: 2, Problem: "differs", Error: "busy", AtRisk: true,
 			Pass: fsm.VerificationPass{BeganIn: 3, Offset: 4, Flawed: true},
 		}}})
 }
@@ -231,4 +231,82 @@ func TestAFailbackToTheIntactSnapshotEndsItsMessage(t *testing.T) {
 	equal(t, "snapshots that the failback has changed", l.failover("back").ChangedSnapshotCount, 0)
 	equal(t, "messages", len(slices.Collect(l.s.PromotedChangedSnapshots(dev))), 0)
 	equal(t, "damaged snapshots at site-b", damagedAt("site-b"), 1)
+}
+
+func (l *log) damageRiskAt(site string) fsm.DamageRisk {
+	for old := range l.s.OldSites(dev) {
+		if old.BackendID == site {
+			return old.DamageRisk
+		}
+	}
+	return fsm.DamageRisk{}
+}
+
+// atRisk returns a log in which the replica of v at site-b is verified, and is at risk.
+func atRisk(t *testing.T) *log {
+	t.Helper()
+	l := verifiable(t)
+	pass := l.cleanPass("site-b")
+	pass.AtRisk = true
+	l.reportsVerification(pass)
+	return l
+}
+
+func TestOnlyAForcedFailoverOfVolumesAtRiskMayPromoteDamage(t *testing.T) {
+	t.Parallel()
+	riskIn := func(l *log, mode fsm.Mode) fsm.DamageRisk {
+		return l.s.DamageRiskOf(&fsm.Failover{Cluster: dev, Target: "site-b", Mode: mode})
+	}
+	equal(t, "with a driver that reports no risk", riskIn(verifiable(t), fsm.Forced), fsm.DamageRisk{})
+
+	l := atRisk(t)
+	want := fsm.DamageRisk{Volumes: 1, VerifiedAt: l.verification("site-b").VerifiedAt}
+	l.reportsVerification(fsm.VerificationReport{VolumeID: "v", Site: "site-b", Error: "busy"})
+	equal(t, "forced", riskIn(l, fsm.Forced), want)
+	equal(t, "planned", riskIn(l, fsm.Planned), fsm.DamageRisk{})
+
+	l.volume("new", true)
+	equal(t, "with a volume that was never compared", riskIn(l, fsm.Forced), fsm.DamageRisk{Volumes: 2})
+	safe := l.cleanPass("site-b")
+	safe.VolumeID = "new"
+	l.reportsVerification(safe)
+	equal(t, "once that has proved safe", riskIn(l, fsm.Forced), want)
+}
+
+func TestAFormerPrimaryKeepsItsDamageRiskThroughACompletion(t *testing.T) {
+	t.Parallel()
+	l := atRisk(t)
+	l.volume("sick", true)
+	l.ask("f1", "site-b")
+	l.promotesWith("f1", fsm.OldSiteClosed, sickIsPending())
+	equal(t, "the failover", l.failover("f1").DamageRisk.Volumes, 2)
+	equal(t, "the former primary", l.damageRiskAt("default").Volumes, 2)
+
+	l.do(fsm.ReprotectSite{Cluster: dev})
+	l.ask("f2", "site-b")
+	l.promotesWith("f2", fsm.OldSiteClosed)
+	equal(t, "the completion", l.failover("f2").DamageRisk.Volumes, 1)
+	equal(t, "the former primary after its resync had begun", l.damageRiskAt("default").Volumes, 1)
+
+	l = atRisk(t)
+	l.volume("sick", true)
+	l.ask("f1", "site-b")
+	l.promotesWith("f1", fsm.OldSiteClosed, sickIsPending())
+	l.ask("f2", "site-b")
+	l.promotesWith("f2", fsm.OldSiteClosed)
+	l.s = restored(t, l.s)
+	equal(t, "the former primary without a resync", l.damageRiskAt("default").Volumes, 2)
+}
+
+func TestRepairsAreCountedFromTheLastRequest(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	repair := fsm.VerificationReport{VolumeID: "v", Site: "site-b", Repaired: 100}
+	l.reportsVerification(repair)
+	l.do(fsm.RequestVerification{Cluster: dev})
+	equal(t, "an earlier repair counts", new(l.verification("site-b")).RepairedSinceRequest(), false)
+	l.reportsVerification(repair)
+	l.reportsVerification(repair)
+	equal(t, "a later repair counts", new(l.verification("site-b")).RepairedSinceRequest(), true)
+	equal(t, "bytes", l.verification("site-b").Repaired, 200)
 }

@@ -30,9 +30,7 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return reachWords(f)
 	case preflight.Replication:
 		w := replicationWords(f, mode)
-		if n := f.Replicas.Excluded(); n > 0 {
-			w.Message += fmt.Sprintf(" (not counting %s with a broken or syncing replica)", Count(n, "volume"))
-		}
+		w.Message += excludedNote(f.Replicas)
 		if g := f.Group; g.ID != "" {
 			w.Message = fmt.Sprintf("group %s at %s: %s", cmp.Or(g.Name, g.ID), g.Site, w.Message)
 		}
@@ -147,6 +145,17 @@ func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	return w
 }
 
+// excludedNote says which replicas a lag does not cover. The report may be nil.
+func excludedNote(r *preflight.ReplicaReport) string {
+	switch {
+	case r.Excluded() == 0:
+		return ""
+	case r.Replicating == 0:
+		return " (every replica is broken or syncing, and may be further behind)"
+	}
+	return fmt.Sprintf(" (not counting %s with a broken or syncing replica)", Count(r.Excluded(), "volume"))
+}
+
 func whyBroken(m preflight.Measurement) string { return cmp.Or(m.Error, "the site is unreachable") }
 
 // Lag returns a replication lag as people see it, or "" if it is negative and so unknown.
@@ -176,6 +185,9 @@ func volumesWords(v preflight.Volumes) Words {
 	outcomes := subject(v.Follow, "fails over", "fail over")
 	if v.Broken > 0 {
 		outcomes += fmt.Sprintf(", %d with a broken replica may not", v.Broken)
+	}
+	if v.Unreadable > 0 {
+		outcomes += ", " + subject(v.Unreadable, "stays", "stay") + " pending until the target's storage is repaired"
 	}
 	if v.Unreplicated > 0 {
 		outcomes += ", " + subject(v.Unreplicated, "stays because it is", "stay because they are") + " not replicated"

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -23,8 +24,11 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 		doubts = append(doubts, suspects(c, mode))
 	}
 	if n := len(c.ChangedSnapshots); n > 0 {
-		doubts = append(doubts, fmt.Sprintf("replication has damaged %s, first %s: the failover changes those data, and tells the owners",
-			Count(n, "snapshot"), c.ChangedSnapshots[0].SnapshotID))
+		doubts = append(doubts, fmt.Sprintf("replication has damaged %s, first %s: the failover changes those data, and tells the owners; "+
+			"to see what to do, type: lockstep verification show %s", Count(n, "snapshot"), c.ChangedSnapshots[0].SnapshotID, c.Cluster))
+	}
+	if risk := c.DamageRisk; risk.Volumes > 0 {
+		doubts = append(doubts, DamageRisk(risk.Volumes, risk.VerifiedAt.Time()))
 	}
 	if c.Strays > 0 {
 		doubts = append(doubts, fmt.Sprintf("someone has switched %s at the storage; to undo that, type: lockstep cluster settle %s", Count(c.Strays, "volume"), c.Cluster))
@@ -33,6 +37,17 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 		doubts = append(doubts, "the storage cannot tell whether a replica is damaged or newer than its source, so replication may overwrite a better copy")
 	}
 	return Words{Value: strconv.Itoa(len(doubts)), Threshold: "0 doubts", Message: cmp.Or(strings.Join(doubts, "; "), "none is known to be faulty, or newer elsewhere")}
+}
+
+// DamageRisk explains the fields of an [fsm.DamageRisk], and says what to do.
+func DamageRisk(volumes uint64, verifiedAt time.Time) string {
+	when := "not every replica has had one"
+	if !verifiedAt.IsZero() {
+		when = verifiedAt.UTC().Format(time.DateTime) + " UTC or later"
+	}
+	return fmt.Sprintf("replication may have damaged up to %s where data were discarded or zeroed since the last verification (%s); "+
+		"the former primary may have the only intact copies, so rescue the volumes that you doubt before you reprotect it",
+		Count(volumes, "volume"), when)
 }
 
 func suspects(c preflight.Copies, mode fsm.Mode) string {

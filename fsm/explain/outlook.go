@@ -66,6 +66,9 @@ func Loss(l preflight.Loss) string {
 	if l.Excluded > 0 {
 		parts = append(parts, "possibly more on "+Count(l.Excluded, "volume")+" with a broken or syncing replica")
 	}
+	if l.AtRisk > 0 {
+		parts = append(parts, "possibly data on up to "+Count(l.AtRisk, "volume")+" that replication has damaged since the last verification")
+	}
 	if l.Unreplicated > 0 {
 		parts = append(parts, "access to "+Count(l.Unreplicated, "unreplicated volume"))
 	}

@@ -70,6 +70,8 @@ func SetupProblem(f preflight.SetupFault, activeSite string) string {
 		return fmt.Sprintf("site %s is nearly full: %s", f.BackendID, f.Message)
 	case preflight.SetupJournalGrowth:
 		return fmt.Sprintf("unreplicated writes are filling site %s: %s", f.BackendID, f.Message)
+	case preflight.SetupUnreadable:
+		return fmt.Sprintf("site %s cannot read some replicas, so a forced failover leaves their volumes pending: %s", f.BackendID, f.Message)
 	case preflight.SetupMirrorStalled:
 		return fmt.Sprintf("the mirror daemon at site %s has stalled: %s", f.BackendID, f.Message)
 	}

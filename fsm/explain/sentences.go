@@ -73,7 +73,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 
 	// Old sites.
 	fsm.SiteNotOwed:     `"{1}" no longer owes this report on site "{2}"`,
-	fsm.SiteNotClosed:   `site "{value}" of "{1}" is {2} since a failover left it, and may accept writes: the cluster closes it as soon as a member reaches it; to see whether it has, type: lockstep cluster show {1}`,
+	fsm.SiteNotClosed:   `site "{value}" of "{1}" is not demoted yet (its recorded state is {2}), and may accept writes: the cluster demotes it as soon as a member can; to see whether it has, type: lockstep cluster show {1}`,
 	fsm.SiteUnprotected: `site "{value}" of "{1}" is closed (demoted) after a failover, and is not replicating; to discard its unreplicated writes, type: lockstep reprotect {1} {value}`,
 	fsm.SiteResyncing:   `site "{value}" of "{1}" is resyncing, and has not caught up with the active site yet; to wait for that, type: lockstep reprotect {1} {value} --wait`,
 	fsm.SiteForgotten:   `site "{value}" of "{1}" was forgotten, and no storage there replicates from the active site: connect its new storage and restart the members; they demote the site, and then show the next step: lockstep cluster show {1}`,

@@ -42,10 +42,12 @@ type Copies struct {
 	Ancestry bool // the driver can tell whether a replica equals or precedes its source
 
 	ChangedSnapshots []fsm.ChangedSnapshot
+	DamageRisk       fsm.DamageRisk
 }
 
 func (c Copies) warns() bool {
-	return c.Newer != "" || len(c.Suspects) > 0 || c.Strays > 0 || !c.Ancestry || len(c.ChangedSnapshots) > 0
+	mayBeDamaged := len(c.Suspects) > 0 || len(c.ChangedSnapshots) > 0 || c.DamageRisk.Volumes > 0
+	return mayBeDamaged || c.Newer != "" || c.Strays > 0 || !c.Ancestry
 }
 
 func (c Copies) fingerprint() string {
@@ -57,9 +59,14 @@ func (s subject) checkCopies() Finding {
 	c := Copies{Cluster: s.Cluster, Ancestry: can.Ancestry}
 	c.Suspects = slices.Collect(s.state.Suspects(s.Cluster, s.Group, s.To))
 	c.ChangedSnapshots = slices.Collect(s.state.ChangedSnapshots(s.Cluster, s.Group, s.To))
+	c.DamageRisk = s.damageRisk()
 	c.Newer, c.NewerBy = s.newerSite()
 	_, c.Strays = s.Strays(s.state)
 	return c
+}
+
+func (s subject) damageRisk() fsm.DamageRisk {
+	return s.state.DamageRiskOf(&fsm.Failover{Cluster: s.Cluster, Group: s.Group, Target: s.To, Mode: s.Mode, Completes: s.Completes})
 }
 
 // leastLead is how much newer a site must be. Replication reaches no two sites at one instant.

@@ -58,6 +58,7 @@ type Measurement struct {
 	MoreStrays  int          // that the list leaves out
 	SetupFaults []SetupFault `json:",omitempty"`
 	Journals    []Journals   `json:",omitempty"`
+	Unreadable  []string     `json:",omitempty"` // storage ids of volumes at the active site, at most [MaxUnreadable]
 }
 
 // staleAfter is the age at which a measurement no longer counts. A member measures every two

@@ -109,6 +109,7 @@ type Loss struct {
 	Uncopied     int           // as in [Volumes], but 0 while the target keeps catching up
 	Newer        string        // as in [Copies]
 	Excluded     int           // volumes with a broken or syncing replica, which Writes does not cover
+	AtRisk       uint64        // the volumes of [fsm.DamageRisk], but 0 while the target keeps catching up
 }
 
 // Loss returns what a forced failover to the site would lose. It counts volumes, so it costs
@@ -126,5 +127,6 @@ func (o Outlook) Loss() Loss {
 	volumes := o.forced.countVolumes()
 	loss.Unreplicated = volumes.Unreplicated
 	loss.Uncopied = volumes.Uncopied
+	loss.AtRisk = o.forced.damageRisk().Volumes
 	return loss
 }

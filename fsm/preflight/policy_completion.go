@@ -14,7 +14,7 @@ const (
 	longestCompletionPause = 15 * time.Minute
 )
 
-// MaxUnreadable bounds [ProbeReport].Unreadable.
+// MaxUnreadable bounds [ProbeReport].Unreadable and [Measurement].Unreadable.
 const MaxUnreadable = 1000
 
 // DueCompletion returns the request by which a policy completes its own failover of a cluster, if that is due. It needs

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -65,5 +66,28 @@ func TestPolicyCompletesItsFailoverOnceAVolumeIsReadable(t *testing.T) {
 		if _, due := preflight.DueCompletion(s.state, s.policy, cluster, in); due != test.due {
 			t.Errorf("%s: due is %v", name, due)
 		}
+	}
+}
+
+func TestThePlanOfACompletionCountsVolumesThatAreStillUnreadable(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.do(fsm.FinalizeFormat{Format: fsm.Format})
+	s.create(fsm.Volume{ID: "sick", Replicated: true})
+	request := fsm.RequestFailover{Cluster: cluster, Target: "site-b", Mode: fsm.Forced}
+	s.leavesPending(request, "f1")
+	volumesCheck := func() string {
+		checks := preflight.NewPlan(s.state, preflight.Try(s.state, request), s.Evidence).Checks
+		last := checks[len(checks)-1]
+		return string(last.Result) + ": " + explain.Finding(last.Finding, fsm.Forced).Message
+	}
+
+	s.Measured = []preflight.Measurement{{BackendID: "default", At: s.Now, Unreadable: []string{"sick"}}}
+	if got, want := volumesCheck(), "warning: 0 fail over, 1 stays pending until the target's storage is repaired"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	s.Measured[0].Unreadable = nil
+	if got, want := volumesCheck(), "ok: 1 fails over"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -8,6 +8,7 @@ const (
 	SetupPoolFull       = "pool_full"        // the site accepts no writes
 	SetupPoolNearlyFull = "pool_nearly_full" // it still does
 	SetupMirrorStalled  = "mirror_stalled"   // the site's mirror daemon runs, but makes no progress
+	SetupUnreadable     = "unreadable"       // the site cannot read some of its replicas
 	SetupJournalGrowth  = "journal_growth"   // journals will soon fill the site's pool; the agent adds this one
 )
 
@@ -28,7 +29,7 @@ func (f SetupFault) IsEarlyWarning() bool {
 // isMisconfiguration reports whether the fault explains a broken link better than the driver's report
 // on each replica does.
 func (f SetupFault) isMisconfiguration() bool {
-	return !f.IsEarlyWarning() && f.Code != SetupMirrorStalled
+	return !f.IsEarlyWarning() && f.Code != SetupMirrorStalled && f.Code != SetupUnreadable
 }
 
 // IsFull reports whether a recent measurement has found a full pool at a site.

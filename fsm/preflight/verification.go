@@ -34,7 +34,7 @@ func (r VerificationResult) rank() int {
 	return slices.Index([]VerificationResult{"", Verified, Pending, Unverified, Overdue, Differs}, r)
 }
 
-// maxVerificationProblems bounds the list of a [VerificationSummary].
+// maxVerificationProblems bounds the lists of a [VerificationSummary].
 const maxVerificationProblems = 100
 
 // Verification judges the replicas of one cluster at one time.
@@ -122,8 +122,26 @@ type VerificationSummary struct {
 	// Problems are the first replicas that differ, are overdue, or could not be compared. The worst come first.
 	Problems []VerifiedReplica
 
+	// Repaired are the first replicas that were repaired since the last request for them.
+	Repaired []RepairedReplica
+
 	ChangedSnapshots  []fsm.ChangedSnapshot // at any target
 	PromotedSnapshots []string              // ids of those that a failover has promoted with other bytes
+}
+
+// RepairedReplica is a replica that has differed from its volume.
+type RepairedReplica struct {
+	VolumeID string
+	Site     string
+	Bytes    int64 // 0 if the storage has repaired it by other means
+}
+
+func (sum *VerificationSummary) addRepaired(volume string, replicas []fsm.VerificationStatus) {
+	for i := range replicas {
+		if r := &replicas[i]; r.RepairedSinceRequest() && len(sum.Repaired) < maxVerificationProblems {
+			sum.Repaired = append(sum.Repaired, RepairedReplica{VolumeID: volume, Site: r.Site, Bytes: r.Repaired})
+		}
+	}
 }
 
 // Summary looks at every replicated volume of the cluster, and counts the users' volumes that it should include.
@@ -142,6 +160,7 @@ func (v *Verification) Summary(include func(*fsm.Volume) bool) VerificationSumma
 		if requested && v.State == VerificationOn {
 			sum.Requested++
 		}
+		sum.addRepaired(volume.ID, replicas)
 		r := v.worst(volume.ID, replicas)
 		sum.Volumes[r.Result]++
 		if r.VerifiedAt != 0 && (sum.OldestAt == 0 || r.VerifiedAt < sum.OldestAt) {
@@ -155,6 +174,13 @@ func (v *Verification) Summary(include func(*fsm.Volume) bool) VerificationSumma
 	sum.Problems = all[:min(len(all), maxVerificationProblems)]
 	v.addSnapshots(&sum, include)
 	return sum
+}
+
+// ChangedSnapshotCount counts the snapshots of a [VerificationSummary], without looking at every volume.
+func (v *Verification) ChangedSnapshotCount() int {
+	var sum VerificationSummary
+	v.addSnapshots(&sum, func(*fsm.Volume) bool { return true })
+	return len(sum.ChangedSnapshots) + len(sum.PromotedSnapshots)
 }
 
 func (v *Verification) addSnapshots(sum *VerificationSummary, include func(*fsm.Volume) bool) {

@@ -15,6 +15,7 @@ type Volumes struct {
 	Uncopied     int     // newer than the last sync, so a forced failover may find no replica
 	Unreplicated int     // they stay, because they are not replicated
 	Missed       int     // they stay where an earlier failover has left them
+	Unreadable   int     // they stay pending, because the target still cannot read them
 	TakenAlong   []Group // they leave the site that has their newest data
 
 	stalled bool // the target has stopped catching up
@@ -27,10 +28,11 @@ type Group struct{ ID, Name, Site string }
 // Stay returns how many volumes the failover would leave behind. Uncopied ones count only once
 // the target has stopped catching up: in a busy cluster some volume is always new.
 func (v Volumes) Stay() int {
+	stay := v.Unreplicated + v.Missed + v.Unreadable
 	if v.stalled {
-		return v.Unreplicated + v.Missed + v.Uncopied
+		return stay + v.Uncopied
 	}
-	return v.Unreplicated + v.Missed
+	return stay
 }
 
 // A planned failover leaves no broken replica behind: it waits for the replica, or is refused.
@@ -52,6 +54,7 @@ func (s subject) countVolumes() Volumes {
 	target := s.targetReplication()
 	from := cmp.Or(target.Group.Site, cl.ActiveBackendID)
 	broken, unnamedBroken := s.brokenReplicas()
+	unreadable := s.unreadableAtTarget()
 	found := Volumes{
 		Unreplicated: s.countLeftBehind(),
 		TakenAlong:   s.takenAlong(&cl),
@@ -64,6 +67,8 @@ func (s subject) countVolumes() Volumes {
 		case s.Completes && !v.Missed(): // it is open already
 		case s.missed(&v):
 			found.Missed++
+		case unreadable[v.ID]:
+			found.Unreadable++
 		case broken[v.ID]:
 			found.Broken++
 		case s.Mode == fsm.Forced && v.Site == from && target.mayLack(&v):
@@ -80,6 +85,22 @@ func (s subject) countVolumes() Volumes {
 		found.Follow -= unnamedBroken
 	}
 	return found
+}
+
+// unreadableAtTarget returns the IDs of the volumes that a completion at the active site cannot read.
+func (s subject) unreadableAtTarget() map[string]bool {
+	if !s.Completes || s.To != s.cluster().ActiveBackendID {
+		return nil
+	}
+	unreadable := map[string]bool{}
+	for _, m := range s.Measured {
+		for _, storageID := range m.Unreadable {
+			if v, known := s.state.VolumeStoredAs(storageID); known && !s.stale(m) {
+				unreadable[v.ID] = true
+			}
+		}
+	}
+	return unreadable
 }
 
 // missed reports whether a volume was left behind at another site than the target.

@@ -1,0 +1,45 @@
+package preflight_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func TestAForcedFailoverWarnsOfDamageSinceTheLastVerification(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.do(fsm.FinalizeFormat{Format: fsm.Format})
+	for _, host := range hosts {
+		s.do(fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Verify: true, Ancestry: true}})
+	}
+	s.create(fsm.Volume{ID: "v", Replicated: true})
+	s.wantCheck(fsm.Forced, "copies", preflight.Passed)
+
+	pass := fsm.VerificationReport{VolumeID: "v", Site: "site-b", Pass: fsm.VerificationPass{BeganIn: 1}, Ended: true, AtRisk: true}
+	s.do(fsm.ReportVerification{Host: hosts[0], Epoch: 1, Reports: []fsm.VerificationReport{pass}})
+	s.wantCheck(fsm.Planned, "copies", preflight.Passed)
+	s.lose()
+	s.wantCheck(fsm.Forced, "copies", preflight.Warning, "may have damaged up to 1 volume", "2026-01-01 03:00:00 UTC", "rescue")
+	if _, target := s.survey(); !strings.Contains(explain.Loss(target.Loss()), "up to 1 volume that replication has damaged") {
+		t.Errorf("a forced failover loses %s", explain.Loss(target.Loss()))
+	}
+}
+
+func TestAPlanNamesUnreadableReplicasAfterASiteLoss(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.lose()
+	s.target.SetupFaults = []preflight.SetupFault{{Code: preflight.SetupUnreadable, BackendID: "site-b", Message: "placement group 2.1f"}}
+	s.wantCheck(fsm.Forced, "setup", preflight.Warning, "site-b cannot read some replicas", "placement group 2.1f")
+}
+
+func TestALagThatCoversNoReplicaSaysSo(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.target.Replicas = &preflight.ReplicaReport{At: s.Now, Syncing: 6, Lag: -1}
+	s.wantCheck(fsm.Forced, "replication", preflight.Passed, "every replica is broken or syncing")
+}
