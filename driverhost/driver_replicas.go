@@ -67,6 +67,7 @@ const (
 	SetupMirrorStalled  SetupFaultCode = "mirror_stalled"   // the site's mirror daemon runs, but makes no progress
 	SetupPoolFull       SetupFaultCode = "pool_full"        // the site accepts no writes, so no failover can lead there
 	SetupPoolNearlyFull SetupFaultCode = "pool_nearly_full" // only a warning
+	SetupUnreadable     SetupFaultCode = "unreadable"       // the site cannot read some replicas, and [Stats].Replicas cannot say so
 )
 
 // JournalStats is the space that replication journals take at one site. A journal keeps each write

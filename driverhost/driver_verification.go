@@ -62,6 +62,6 @@ type VerifyResult struct {
 	ChangedSnapshots []string
 
 	// AtRisk says that replication can damage this volume's changed data, as Ceph's snapshot mirroring
-	// can. The agent then compares its changes first, and more often.
+	// can. The agent then compares its changes first, and more often. A forced failover warns of the risk.
 	AtRisk bool
 }

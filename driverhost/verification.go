@@ -265,11 +265,32 @@ func (v *replicaVerifier) noteFailure(job *verificationJob, err error) {
 	v.schedule.postpone(job)
 
 	// An outage of a site fails every call, so the log gets only the errors that an operator looks for.
+	if !job.full || !v.schedule.isAwaited(r) {
+		return
+	}
 	text := sanitizeLabel(sanitizeText(err.Error()))
-	if job.full && v.schedule.isAwaited(r) && r.status.Error != text {
+	if v.isBeingCopied(r.id) {
+		text = "the replica is still being copied" // the driver may not even find it
+	}
+	if r.status.Error != text {
 		r.status.Error = text
 		v.reports.addError(r, text)
 	}
+}
+
+// isBeingCopied reports whether a replica is syncing, or is too new for the last measurement.
+func (v *replicaVerifier) isBeingCopied(id replicaID) bool {
+	const measuredWithin = time.Minute
+	v.worker.mu.Lock()
+	report := v.worker.replicas[link{backendID: id.site}]
+	v.worker.mu.Unlock()
+	if report != nil {
+		if replica, listed := report.Lookup()(id.volume); listed {
+			return replica.Problem == fsm.RecoverySyncing
+		}
+	}
+	volume, _ := v.worker.cfg.State.Applied().Volume(id.volume)
+	return time.Since(volume.CreatedAt.Time()) < measuredWithin
 }
 
 func (v *replicaVerifier) noteResult(job *verificationJob, result VerifyResult) {

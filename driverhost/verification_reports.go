@@ -69,6 +69,7 @@ func (rs *verificationReports) addResult(job *verificationJob, pass fsm.Verifica
 	}
 	report.Pass = pass
 	report.Ended = result.Done
+	report.AtRisk = result.AtRisk
 	report.Error = ""
 	if result.Done && pass.Flawed && !r.status.Faulty && result.Problem == "" {
 		report.Error = "the driver could not compare all of it, for example because it is written too often"

@@ -2,6 +2,7 @@ package driverhost_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -361,6 +362,39 @@ func TestAFailoverRecordsTheSnapshotsThatItsDriverFoundChanged(t *testing.T) {
 		n.promote(fsm.Planned)
 		if f := n.failover("f"); !slices.Equal(f.ChangedSnapshots, []string{"s"}) {
 			t.Errorf("got %+v", f)
+		}
+	})
+}
+
+func TestTheLogLearnsWhichVolumesAreAtRisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := verifyingIn(t, fsm.Format)
+		n.comparer.answerWith(func(req driverhost.VerifyRequest, r *driverhost.VerifyResult) { r.AtRisk = req.Volume.ID == "risky" })
+		n.add("risky", 1)
+		n.add("safe", 1)
+		time.Sleep(5 * time.Minute)
+		got := n.Applied().DamageRiskOf(&fsm.Failover{Cluster: clusterName, Target: "site-b", Mode: fsm.Forced})
+		if want := (fsm.DamageRisk{Volumes: 1, VerifiedAt: n.status("risky").VerifiedAt}); got != want || want.VerifiedAt == 0 {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
+func TestANewVolumeIsNotBlamedForItsMissingReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := verifyingIn(t, fsm.Format)
+		n.comparer.on("verify", func(context.Context) error { return errors.New("image not found") })
+		n.add("v", 1)
+		n.must(fsm.RequestVerification{Cluster: clusterName})
+		time.Sleep(30 * time.Second)
+		if got := n.status("v").Error; got != "the replica is still being copied" {
+			t.Errorf("a new volume has the problem %q", got)
+		}
+		time.Sleep(5 * time.Minute)
+		if got := n.status("v").Error; got != "image not found" {
+			t.Errorf("later it has the problem %q, want that of the driver", got)
 		}
 	})
 }

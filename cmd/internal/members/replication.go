@@ -54,7 +54,8 @@ func (m *Members) Measured(cluster string) []api.Replication {
 			Past: r.Past, PastUntil: r.PastUntil, Counted: r.Volumes, Unhealthy: r.Unhealthy,
 			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && (r.Error == "" || r.Probed),
 			Replicas: r.Replicas, SetupFaults: r.SetupFaults, Journals: r.Journals,
-			Groups: groupsOf(r), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
+			Unreadable: r.Unreadable[:min(len(r.Unreadable), preflight.MaxUnreadable)],
+			Groups:     groupsOf(r), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
 		})
 	}
 	return all
