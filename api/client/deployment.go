@@ -181,6 +181,8 @@ type Cluster struct {
 	// Rescuable is how many of those are unreplicated, have a restorable backup, and are not rescued yet.
 	Rescuable int `json:"rescuable,omitempty"`
 
+	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"` // as in [Verification]
+
 	// Groups are the replication groups that work at another site.
 	Groups []GroupSite `json:"groups"`
 

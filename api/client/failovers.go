@@ -55,6 +55,8 @@ type Failover struct {
 	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
 	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
 
+	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`

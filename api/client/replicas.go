@@ -54,6 +54,13 @@ type RecoveryException struct {
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"` // zero if unknown
 }
 
+// DamageRisk describes the volumes that a forced failover has promoted, although replication can have damaged
+// their replicas since the last verification. The zero value means that no such risk is known.
+type DamageRisk struct {
+	Volumes    uint64    `json:"volumes"`              // an upper bound
+	VerifiedAt time.Time `json:"verified_at,omitzero"` // the oldest complete verification; zero if a replica has had none
+}
+
 // LostWrites returns how far the target of a forced failover was behind, and when that was measured.
 // The lag is empty if it is unknown. It does not cover the exceptions of [Failover].Recovery.
 func (f Failover) LostWrites() (lag string, measuredAt time.Time) {

@@ -48,6 +48,9 @@ type OldSite struct {
 	AskedBy   string    `json:"asked_by"`         // the user who requested the resync
 	Remaining uint64    `json:"remaining"`        // volumes that do not follow yet
 	Note      string    `json:"note"`             // what the driver is waiting for
+
+	// DamageRisk is about the volumes that have replaced those of the site.
+	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
 }
 
 // States of an old site.

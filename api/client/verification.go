@@ -31,6 +31,7 @@ type Verification struct {
 	RepairedBytes int64  `json:"repaired_bytes"`
 
 	Problems []VerifiedReplica `json:"problems,omitempty"` // the first 100, the worst first
+	Repaired []RepairedReplica `json:"repaired,omitempty"` // the first 100
 
 	ChangedSnapshotCount int               `json:"changed_snapshot_count"`
 	ChangedSnapshots     []ChangedSnapshot `json:"changed_snapshots,omitempty"` // the first 100
@@ -43,6 +44,13 @@ type VerifiedReplica struct {
 	Result     string    `json:"result"` // see [VolumeProtection].Verification
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 	Detail     string    `json:"detail,omitempty"`
+}
+
+// RepairedReplica is a replica that was repaired after the last [VerificationRequest] for its volume.
+type RepairedReplica struct {
+	VolumeID string `json:"volume_id"`
+	Site     string `json:"site"`
+	Bytes    int64  `json:"bytes"` // 0 if the storage has repaired it by other means
 }
 
 // ChangedSnapshot is a snapshot whose replica has other bytes, and cannot be repaired.

@@ -358,6 +358,7 @@ components:
         asked_by: {is: text, description: The user who requested the resync.}
         remaining: {is: number, description: Volumes that do not follow yet.}
         note: {is: text, description: What the driver is waiting for.}
+        damage_risk?: damage_risk
     replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, health_unknown?: {const: true, description: The driver cannot tell whether it follows.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, replicas?: replica_counts, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
     replica_counts:
       description: Absent unless the driver measures single volumes. The lag covers only the replicating ones.
@@ -370,7 +371,7 @@ components:
     setup_fault:
       description: A problem of the storage's configuration or capacity that prevents replication to a site, or soon will.
       record:
-        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full` or `journal_growth`."}
+        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full`, `unreadable` or `journal_growth`."}
         backend_id: text
         message: text
         remedy: text
@@ -452,6 +453,7 @@ components:
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}
         out_of_reach: {is: number, description: Number of volumes that failovers have left at other sites.}
+        changed_snapshot_count?: {is: number, description: Snapshots that replication has damaged. The cluster's verification lists them.}
         rescuable?: {is: number, description: "How many of those are unreplicated, have a restorable backup, and are not rescued yet."}
         groups: {is: [group_site], description: Replication groups that work at another site.}
         failover: {is: text, description: "ID of the unfinished failover, or empty."}

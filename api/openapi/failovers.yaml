@@ -106,6 +106,7 @@ components:
             inconsistent_groups: {is: number, description: The same for groups whose type demands consistent replication.}
         changed_snapshot_count?: {is: number, description: Snapshots that the switch has promoted with other bytes.}
         changed_snapshots?: {is: [text], description: The IDs of the first 20.}
+        damage_risk?: damage_risk
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
         run?: {is: uuid, description: The run around this failover.}
         runs?: {is: [run], description: "That run, and the later ones in which servers followed, oldest first. Lists leave them out."}

@@ -27,6 +27,18 @@ components:
         result: verification_result
         verified_at?: {type: string, format: date-time}
         detail?: {is: text, description: "What differs, or why the replica could not be compared."}
+    repaired_replica:
+      record:
+        volume_id: text
+        site: text
+        bytes: {is: number, description: 0 if the storage has repaired it by other means.}
+    damage_risk:
+      description: >-
+        A forced failover has promoted replicas that replication can have damaged since their last verification.
+        The former primary may have the only intact copies.
+      record:
+        volumes: {is: number, description: An upper bound.}
+        verified_at?: {type: string, format: date-time, description: The oldest complete verification. It is absent if a replica has had none.}
     changed_snapshot:
       record:
         id: text
@@ -52,5 +64,6 @@ components:
         repairs: number
         repaired_bytes: number
         problems?: {is: [verified_replica], description: "The first 100 replicas that differ, are overdue, or could not be compared."}
+        repaired?: {is: [repaired_replica], description: The first 100 replicas that were repaired after the last request for their volumes.}
         changed_snapshot_count: number
         changed_snapshots?: {is: [changed_snapshot], description: The first 100.}

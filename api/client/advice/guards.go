@@ -16,15 +16,20 @@ func guardNeeds(guards client.GuardCounts) []need {
 			Command: "lockstep guard list",
 		})
 	}
-	if guards.Fenced > 0 {
-		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "a fence keeps instances from starting on " + explain.Count(guards.Fenced, "compute host"),
-			Action:  "once the instances are recovered and the hosts are back, readmit the hosts",
-			Command: "lockstep guard readmit --all",
-		})
+	return rankFault.each(append(steps, FencedHosts(guards)...)...)
+}
+
+// FencedHosts returns the step for compute hosts that are still fenced, if there are any.
+func FencedHosts(guards client.GuardCounts) []Step {
+	if guards.Fenced == 0 {
+		return nil
 	}
-	return rankFault.each(steps...)
+	return []Step{{
+		Level:   Warn,
+		Problem: "a fence keeps instances from starting on " + explain.Count(guards.Fenced, "compute host"),
+		Action:  "once the instances are recovered and the hosts are back, readmit the hosts",
+		Command: "lockstep guard readmit --all",
+	}}
 }
 
 // pausedGuestsNeeds warns that the loss of the quorum also stops instances.

@@ -14,7 +14,16 @@ import (
 const namedPending = 3
 
 // Pending returns the steps that complete the failover of volumes whose replicas were unreadable.
-func Pending(cl client.Cluster) (steps []Step) {
+func Pending(cl client.Cluster) []Step {
+	return pendingSteps(cl, func(p client.PendingVolumes) string { return ": " + namePending(p) })
+}
+
+// PendingBriefly is [Pending] for a screen that has already named the volumes, with their reasons.
+func PendingBriefly(cl client.Cluster) []Step {
+	return pendingSteps(cl, func(client.PendingVolumes) string { return "" })
+}
+
+func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string) (steps []Step) {
 	if cl.Failover != "" || cl.Held {
 		return nil
 	}
@@ -27,8 +36,8 @@ func Pending(cl client.Cluster) (steps []Step) {
 		}
 		steps = append(steps, Step{
 			Level: Bad,
-			Problem: fmt.Sprintf("%s could not read %s of %s, whose failover is pending: %s",
-				p.Site, explain.Count(p.Count, "volume"), cl.Name, namePending(p)),
+			Problem: fmt.Sprintf("%s could not read %s of %s, whose failover is pending%s",
+				p.Site, explain.Count(p.Count, "volume"), cl.Name, details(p)),
 			Action:  "repair the storage at " + p.Site + ", and complete the failover",
 			Command: command + " --wait",
 		})

@@ -65,7 +65,7 @@ func (s Site) canTakeOver(cl client.Cluster) bool {
 func readinessSteps(cl client.Cluster) []Step {
 	covered := []string{
 		"held", "not_reprotected", "request_refused", "wrong_storage", "no_live_member", "stuck_member",
-		"not_replicating", "target_unreachable", "broken_replicas",
+		"not_replicating", "target_unreachable", "broken_replicas", "target_full",
 	}
 	var steps []Step
 	for _, o := range cl.Outlook {

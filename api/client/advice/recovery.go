@@ -83,12 +83,16 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 		step.Action = fmt.Sprintf("make %s reachable again", site.Name)
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
+	case site.State == siteNotDemoted:
+		step.Action = fmt.Sprintf("wait until a member has demoted it; if that takes minutes, repair the storage at %s", site.Name)
+		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
+
 	case former.State == client.OldSiteUnreachable:
 		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has demoted it", site.Name)
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case former.State == client.OldSiteClosed:
-		const problem = "is demoted and not replicating; it may have writes that no other site has"
+		problem := join("; ", "is demoted and not replicating; it may have writes that no other site has", DamageWarning(cl, site.Name))
 		return rankReprotect.effectOf(reprotectCause(cl.Name, site.Name), reprotectSteps(cl, site.Name, problem)...), true
 
 	case wasPrimary: // it is resyncing

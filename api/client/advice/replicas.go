@@ -73,19 +73,26 @@ func (s Site) Replicas() string {
 		explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
 }
 
-// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: changed snapshots, the
-// volumes that may have lost more, and how far apart related volumes can be. The notes have no final period.
+// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: changed snapshots, possible damage,
+// the volumes that may have lost more, and how far apart related volumes can be. The notes have no final period.
 func RecoveryNotes(f client.Failover) []string {
 	r := f.Recovery
 	notes := changedSnapshotNotes(f)
+	if warning := damageWarning(f.DamageRisk); warning != "" {
+		notes = append(notes, warning)
+	}
 	if r == nil {
 		return notes
 	}
+	lost := " may have lost more"
+	if f.Completes { // it has no lag to compare with
+		lost = " may have lost writes that had not been replicated"
+	}
 	for _, e := range r.Exceptions {
-		notes = append(notes, explain.Replica(e.ID, fsm.RecoveryCause(e.Cause), e.RecoveryPoint)+" may have lost more")
+		notes = append(notes, explain.Replica(e.ID, fsm.RecoveryCause(e.Cause), e.RecoveryPoint)+lost)
 	}
 	if named := uint64(len(r.Exceptions)); r.ExceptionCount > named {
-		notes = append(notes, explain.Count(r.ExceptionCount-named, "further volume")+" may have lost more, by an unknown amount")
+		notes = append(notes, explain.Count(r.ExceptionCount-named, "further volume")+lost+", by an unknown amount")
 	}
 	if r.Unmeasured && r.Lag != "" {
 		notes = append(notes, "any volume whose first copy was still running may have lost more: the executor had no measurement")

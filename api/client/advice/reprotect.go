@@ -73,7 +73,26 @@ func DiscardAt(cl client.Cluster, site string) Discard {
 	if cl.OutOfReach > 0 {
 		stakes = append(stakes, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
 	}
+	if warning := DamageWarning(cl, site); warning != "" {
+		stakes = append(stakes, "Warning: "+warning+".")
+	}
 	return Discard{Stakes: stakes}
+}
+
+// DamageWarning is empty unless a former primary may have the only intact copies of some volumes.
+func DamageWarning(cl client.Cluster, site string) string {
+	former, _ := findFormerPrimary(cl, site)
+	if former.State == client.OldSiteResyncing { // it is being overwritten
+		return ""
+	}
+	return damageWarning(former.DamageRisk)
+}
+
+func damageWarning(risk client.DamageRisk) string {
+	if risk.Volumes == 0 {
+		return ""
+	}
+	return explain.DamageRisk(risk.Volumes, risk.VerifiedAt)
 }
 
 // StayedWhole explains why a list of unreplicated writes omits the volumes that did not fail over. It is empty

@@ -13,7 +13,7 @@ type Site struct {
 	InUse bool
 	Lost  bool // it is the active site, and no member reaches it
 	Level Level
-	State string // "in use", "closed", or the state of its [client.Outlook] or [client.OldSite]
+	State string // "in use", "closed", "not demoted", or the state of its [client.Outlook] or [client.OldSite]
 
 	// Mode is the mode in which a failover to the site can work: planned if both can, and empty
 	// if neither can.
@@ -30,6 +30,10 @@ type Site struct {
 
 	Measured *client.Replication // nil if the answering node knows no measurement
 }
+
+// siteNotDemoted is the state of a former primary that answers, although the log has it as unreachable.
+// It stays so for as long as its storage cannot read one of the volumes.
+const siteNotDemoted = "not demoted"
 
 // Sites returns the sites of a cluster, the primary first.
 func Sites(cl client.Cluster) (sites []Site) {
@@ -102,6 +106,8 @@ func (s Site) condition(cl client.Cluster, state string) (Level, string) {
 		return Bad, "closed"
 	case state == client.SiteWorking:
 		return Good, "in use"
+	case former.State == client.OldSiteUnreachable && state == client.SiteBehind:
+		return Warn, siteNotDemoted
 	case wasPrimary:
 		return formerPrimaryLevel(former), former.State
 	case state == client.SiteFollowing || state == client.SiteStandby:

@@ -52,6 +52,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 		downMembers,
 		rankFault.each(ReplicationFaults(cl)...),
 		rankFault.each(readinessSteps(cl)...),
+		rankFault.each(changedSnapshotSteps(cl)...),
 		recoveryNeeds(cl),
 		rankFault.each(groupReplicationSteps(cl)...),
 		missingHookNeeds(cl),

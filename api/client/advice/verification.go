@@ -23,6 +23,9 @@ func Verification(v client.Verification) Sentence {
 	case preflight.VerificationOn:
 	}
 	total := v.Verified + v.Pending + v.Overdue + v.Differing
+	if total == 0 {
+		return say(Unknown, "%s: no volume has a replica to verify; a former primary is verified once it is reprotected", v.Cluster)
+	}
 	parts := []string{fmt.Sprintf("%s: %d of %s verified within %s", v.Cluster, v.Verified, explain.Count(total, "replicated volume"), LongSpan(v.Period))}
 	level := Good
 	if v.Pending > 0 {
@@ -63,7 +66,6 @@ func VerificationWarnings(v client.Verification) (warnings []string) {
 	if v.TooLarge {
 		warnings = append(warnings, TooLargeToVerify(v))
 	}
-	isPromoted := func(c client.ChangedSnapshot) bool { return c.Promoted }
 	if v.ChangedSnapshotCount == 0 {
 		return warnings
 	}
@@ -71,8 +73,40 @@ func VerificationWarnings(v client.Verification) (warnings []string) {
 	if slices.ContainsFunc(v.ChangedSnapshots, isPromoted) {
 		consequence = "a failover has changed the data of at least one"
 	}
-	return append(warnings, fmt.Sprintf("%s: replication has damaged %s, and %s; to list them, type: %s",
+	return append(warnings, fmt.Sprintf("%s: replication has damaged %s, and %s; to see what to do, type: %s",
 		v.Cluster, explain.Count(v.ChangedSnapshotCount, "snapshot"), consequence, show))
+}
+
+func isPromoted(c client.ChangedSnapshot) bool { return c.Promoted }
+
+// HasDamagedSnapshotReplica reports whether a failover would change the data of a snapshot.
+func HasDamagedSnapshotReplica(v client.Verification) bool {
+	return slices.ContainsFunc(v.ChangedSnapshots, func(c client.ChangedSnapshot) bool { return !c.Promoted })
+}
+
+// SnapshotRemedies says what to do about the changed snapshots of a cluster.
+func SnapshotRemedies(v client.Verification) (remedies []string) {
+	if HasDamagedSnapshotReplica(v) {
+		remedies = append(remedies, "The replica of a snapshot cannot be repaired, but the snapshot is intact at the active site. "+
+			"Before a failover, create a volume from the snapshot or back it up, and then delete the snapshot.")
+	}
+	if slices.ContainsFunc(v.ChangedSnapshots, isPromoted) {
+		remedies = append(remedies, "A failback brings back a snapshot that a failover has changed, unless the former primary was resynced. "+
+			"Otherwise delete the snapshot, or have its owner delete the message about it.")
+	}
+	return remedies
+}
+
+func changedSnapshotSteps(cl client.Cluster) []Step {
+	if cl.ChangedSnapshotCount == 0 {
+		return nil
+	}
+	return []Step{{
+		Level:   Warn,
+		Problem: fmt.Sprintf("%s: replication has damaged %s", cl.Name, explain.Count(cl.ChangedSnapshotCount, "snapshot")),
+		Action:  "see which, and what to do",
+		Command: "lockstep verification show " + cl.Name,
+	}}
 }
 
 // TooLargeToVerify explains [client.Verification].TooLarge.

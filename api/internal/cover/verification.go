@@ -38,6 +38,9 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 			VolumeID: r.VolumeID, Site: r.Site, Result: string(r.Result), VerifiedAt: r.VerifiedAt.Time(), Detail: r.Detail,
 		})
 	}
+	for _, r := range sum.Repaired {
+		view.Repaired = append(view.Repaired, client.RepairedReplica(r))
+	}
 
 	var changed []client.ChangedSnapshot
 	for _, id := range sum.PromotedSnapshots {

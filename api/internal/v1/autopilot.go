@@ -63,7 +63,7 @@ func durationOf(field, text string) (*time.Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return nil, web.FieldFault(field, text, fmt.Sprintf("%s %q must be a duration such as 10s or 48h.", field, web.Cut(text)))
+		return nil, web.FieldFault(field, text, fmt.Sprintf("%s %q must be a duration such as 10s, 48h or 7d.", field, web.Cut(text)))
 	}
 	return &d, nil
 }

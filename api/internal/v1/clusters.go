@@ -80,6 +80,8 @@ type clusterView struct {
 	StaleAttachments  int                       `json:"stale_attachments,omitempty"`
 	Outlook           []client.Outlook          `json:"outlook,omitempty"`
 	Index             uint64                    `json:"index"`
+
+	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"`
 }
 
 func (t viewContext) isUp(host string) *bool {
@@ -138,6 +140,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	}
 	v.Rescuable = countRescuable(t.State, cl)
 	v.Pending = pendingOf(t.State, cl)
+	v.ChangedSnapshotCount = preflight.NewVerification(t.State, cl.Name, t.now).ChangedSnapshotCount()
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {
 		if r.ID != v.Drill.ID {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -20,6 +21,8 @@ type oldSiteView struct {
 	AskedBy   string           `json:"asked_by"` // the user who requested the resync
 	Remaining uint64           `json:"remaining"`
 	Note      string           `json:"note"`
+
+	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
 }
 
 func oldSitesOf(state *fsm.State, cluster string) []oldSiteView {
@@ -27,10 +30,14 @@ func oldSitesOf(state *fsm.State, cluster string) []oldSiteView {
 	for old := range state.OldSites(cluster) {
 		all = append(all, oldSiteView{
 			BackendID: old.BackendID, State: old.State, Message: meaningOf(old), Owner: old.Owner, LeftAt: timeOf(old.LeftAt),
-			AskedBy: old.AskedBy, Remaining: old.Remaining, Note: old.Note,
+			AskedBy: old.AskedBy, Remaining: old.Remaining, Note: old.Note, DamageRisk: damageRiskOf(old.DamageRisk),
 		})
 	}
 	return all
+}
+
+func damageRiskOf(risk fsm.DamageRisk) client.DamageRisk {
+	return client.DamageRisk{Volumes: risk.Volumes, VerifiedAt: risk.VerifiedAt.Time()}
 }
 
 func meaningOf(old fsm.OldSite) string {
@@ -49,7 +56,7 @@ func meaningOf(old fsm.OldSite) string {
 		return fmt.Sprintf("site %s was forgotten: to use it again, connect its new storage and restart the members", old.BackendID)
 	case fsm.OldSiteUnreachable, fsm.OldSiteProtected:
 	}
-	return fmt.Sprintf("site %s cannot be demoted yet: it may be writable when it returns", old.BackendID) + noteOf(old)
+	return fmt.Sprintf("site %s is not demoted yet, so it may still accept writes", old.BackendID) + noteOf(old)
 }
 
 func noteOf(old fsm.OldSite) string {

@@ -79,6 +79,8 @@ type failoverView struct {
 	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
 	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
 
+	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
+
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -99,7 +101,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f), Completes: f.Completes,
-		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots,
+		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 	}
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID

@@ -85,6 +85,7 @@ func TestADifferenceIsShownEverywhere(t *testing.T) {
 	l.node.Do(t, fsm.ReportChangedSnapshots{Host: "vol1@aa", Epoch: 1, Site: "site-b", Snapshots: []string{"s1"}})
 
 	l.shows("/v1/protection", `"code":"replica_differs","verdict":"unprotected"`, "object 7 differs", "replication has damaged 1 snapshot")
+	l.shows("/v1/clusters/"+apitest.ClusterAA, `"changed_snapshot_count":1`)
 	l.shows(verificationPath, `"differing":1`, `"id":"s1"`)
 	l.shows(verificationPath+"?volume_id=other", `"differing":0`, `"changed_snapshot_count":0`)
 	l.shows("/metrics", volumesMetric+`"differs"} 1`, `lockstep_verification_changed_snapshots{cluster="mycluster@aa"} 1`)
@@ -102,7 +103,23 @@ func TestBadRequestsAboutVerificationAreRefused(t *testing.T) {
 	for _, body := range []obj{{}, {"period": "0s"}, {"period": "1s"}, {"period": "soon"}, {"rate": 5}} {
 		apitest.WantStatus(t, l.client.Do(http.MethodPut, verificationPath, body), http.StatusBadRequest)
 	}
+	if refusal := l.client.Do(http.MethodPut, verificationPath, obj{"period": "1w"}).Body; !strings.Contains(string(refusal), "7d") {
+		t.Errorf("the refusal does not offer days: %s", refusal)
+	}
 	apitest.WantStatus(t, l.client.Do(http.MethodPost, verificationPath, obj{"trust_volumes": true}), http.StatusBadRequest)
 	apitest.WantStatus(t, l.client.Do(http.MethodPost, verificationPath, obj{"volumes": []string{"unknown"}}), http.StatusNotFound)
 	apitest.WantStatus(t, l.client.Do(http.MethodGet, "/v1/clusters/unknown/verification", nil), http.StatusNotFound)
+}
+
+func TestTheDamageRiskOfAForcedFailoverStaysWithTheFormerPrimary(t *testing.T) {
+	t.Parallel()
+	l := newVerifiedLedger(t)
+	l.report(fsm.VerificationReport{Pass: fsm.VerificationPass{BeganIn: 1}, Ended: true, AtRisk: true})
+	const id = "15092c10-b393-5910-a1ec-825a81da95ef"
+	l.node.Do(t, fsm.RequestFailover{ID: id, Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
+	l.node.Finish(t, fsm.OldSiteClosed)
+	for _, path := range []string{"/v1/failovers/" + id, "/v1/clusters/" + apitest.ClusterAA} {
+		l.shows(path, `"damage_risk":{"volumes":1,"verified_at":"2`)
+	}
+	l.shows("/ui", "may have damaged up to 1 volume")
 }
