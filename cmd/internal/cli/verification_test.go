@@ -45,7 +45,7 @@ func TestAPlantedDifferenceIsFoundAndRepaired(t *testing.T) { //nolint:parallelt
 	must(err)
 	overwrite(replica, "x")
 	must(os.Chtimes(replica, before.ModTime(), before.ModTime()))
-	says("1 of 1 replicated volume verified", "verification start prod@files --wait")
+	says("repaired the replica of volume "+v.ID+" at site-b", "verification start prod@files --wait")
 	says(`"repairs": 1,`, "verification show prod@files -o json")
 	f, err := os.Open(replica)
 	must(err)

@@ -31,10 +31,10 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
 	case f.Group != "" && !failed, f.Completes && failed:
 		showStayed(ctx, a, c, f)
-		health.PrintSteps(a.Err, advice.Pending(cl))
+		showPending(a, cl, f)
 	case !failed:
 		showStayed(ctx, a, c, f)
-		health.PrintSteps(a.Err, advice.Pending(cl))
+		showPending(a, cl, f)
 		showFallbacks(ctx, a, c, name)
 		health.PrintOldSites(a.Err, cl)
 		if cl.Run != nil && !cl.Run.Finished() { // its steps come first
@@ -121,6 +121,15 @@ func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Fai
 	}
 }
 
+// showPending follows [showStayed], and does not repeat the reasons that it has given.
+func showPending(a *term.App, cl client.Cluster, f client.Failover) {
+	if f.Results.Failed > 0 {
+		health.PrintSteps(a.Err, advice.PendingBriefly(cl))
+		return
+	}
+	health.PrintSteps(a.Err, advice.Pending(cl))
+}
+
 // showStaleAttachments tells of connections to an old site. It says nothing to users
 // who may not see them.
 func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
@@ -142,9 +151,8 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 
 // showFencedHosts matters most after a failback, whose instances cannot start on these hosts.
 func showFencedHosts(ctx context.Context, a *term.App, c *client.Client) {
-	if s, err := c.Status(ctx); err == nil && s.Guards.Fenced > 0 { // only a hint
-		a.Err.Printf("a fence keeps instances from starting on %s\nonce their instances are recovered, type: lockstep guard readmit --all\n",
-			explain.Count(s.Guards.Fenced, "compute host"))
+	if s, err := c.Status(ctx); err == nil { // only a hint
+		health.PrintSteps(a.Err, advice.FencedHosts(s.Guards))
 	}
 }
 

@@ -84,7 +84,7 @@ func (m *move) settle() {
 	case !f.Finished():
 		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), watchCommand(f), term.ExitRunning
 	case f.Partial():
-		m.Result, m.Why, m.Next = resultPartly, laggards(f), "lockstep failovers show "+f.ID
+		m.Result, m.Why, m.Next = resultPartly, laggards(f, firstFailed(f)), "lockstep failovers show "+f.ID
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
 	case m.Run != nil && m.Run.Asked.Enable:

@@ -43,6 +43,10 @@ This command deletes the quarantined copies.`,
 			}
 			discard := advice.DiscardAt(cl, site)
 			warning := slices.Concat(discard.Stakes, rescuesAt(a, cmd, cl.Name, site))
+			asks := ok == (term.Consent{}) && a.CanAsk()
+			if damage := advice.DamageWarning(cl, site); damage != "" && !asks { // otherwise the question has it
+				a.Err.Say("warning: " + damage)
+			}
 			if err := a.Confirm(ok, args[0], "discarding unreplicated writes", warning...); err != nil {
 				return err
 			}

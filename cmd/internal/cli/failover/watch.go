@@ -110,16 +110,18 @@ func verdict(f client.Failover) error {
 	case f.Phase == client.PhaseFailed:
 		return fmt.Errorf("failover %s failed: %s", f.ID, cmp.Or(f.Error, "no reason was given"))
 	case f.Partial():
-		return term.Exit(term.ExitPartly, fmt.Errorf("failover %s is done, but not everything failed over: %s", f.ID, laggards(f)))
+		which := laggards(f, "") // showStayed has given the reasons
+		return term.Exit(term.ExitPartly,
+			fmt.Errorf("failover %[1]s is done, but not everything failed over: %[2]s; see: lockstep failovers show %[1]s", f.ID, which))
 	}
 	return nil
 }
 
-// laggards lists the volumes and members that did not follow a failover.
-func laggards(f client.Failover) string {
+// laggards lists the volumes and members that did not follow a failover. The note follows the number of volumes.
+func laggards(f client.Failover, volumesNote string) string {
 	var parts []string
 	if f.Results.Failed > 0 {
-		parts = append(parts, explain.Count(f.Results.Failed, "volume")+firstFailed(f))
+		parts = append(parts, explain.Count(f.Results.Failed, "volume")+volumesNote)
 	}
 	for _, m := range f.Members {
 		if m.Stayed() {

@@ -54,7 +54,7 @@ func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		w.Say("no copy has unreplicated writes")
 		return
 	}
-	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "LAST WRITE", "RESCUED AS"}}
+	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "CREATED OR WRITTEN", "RESCUED AS"}}
 	var sites []string
 	for _, c := range all {
 		t.Add(c.BackendID, cmp.Or(c.Kind, "no record"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt),
@@ -62,12 +62,18 @@ func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		sites = append(sites, c.BackendID)
 	}
 	w.Table(t)
+	sites = slices.Compact(sites)
+	for _, site := range sites {
+		if warning := advice.DamageWarning(cl, site); warning != "" {
+			w.Say(warning)
+		}
+	}
 	if slices.ContainsFunc(all, func(c client.LostCopy) bool { return c.RescuedID == "" }) {
 		w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cl.Name)
 	} else {
 		w.Line("Each of these copies is rescued.")
 	}
-	printWayOn(w, cl, slices.Compact(sites)...)
+	printWayOn(w, cl, sites...)
 }
 
 // printWayOn says what follows the rescues at some sites.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -47,6 +48,12 @@ func verificationSetCommand(a *term.App) *cobra.Command {
 		if cmd.Flags().Changed("rate") && (rate < 1 || rate > maxMebibyteRate) {
 			return term.Usage("--rate %d must be 1 to %d MiB per second; to stop verifying, pass --off", rate, maxMebibyteRate)
 		}
+		if isZeroPeriod(change.Period) {
+			return term.Usage("--period must not be zero; to stop verifying, pass --off")
+		}
+		if on && off {
+			return term.Usage("pass either --on or --off")
+		}
 		change.Rate = rate * mebibyte
 		if on || off {
 			change.Enabled = &on
@@ -64,8 +71,12 @@ func verificationSetCommand(a *term.App) *cobra.Command {
 	cmd.Flags().Int64Var(&rate, "rate", 0, "read at most this many MiB per second at each site")
 	cmd.Flags().BoolVar(&on, "on", false, "turn verification on again")
 	cmd.Flags().BoolVar(&off, "off", false, "turn verification off")
-	cmd.MarkFlagsMutuallyExclusive("on", "off")
 	return a.TakesReason(cmd)
+}
+
+func isZeroPeriod(period string) bool {
+	d, err := time.ParseDuration(period)
+	return period == "0d" || (err == nil && d == 0)
 }
 
 func verificationStartCommand(a *term.App) *cobra.Command {
@@ -73,8 +84,8 @@ func verificationStartCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "start CLUSTER [VOLUME]", Short: "Verify the replicas of a volume or of a cluster now", Args: term.Arguments("CLUSTER", "[VOLUME]"),
 		Long: `Compare every allocated byte of the replicas with their volumes, at the cluster's rate, and
-repair what differs. With --wait, the exit code is 10 if a replica still differs, else 11 if
-one could not be compared completely.`,
+repair what differs. With --wait, the exit code is 10 if the replica of a volume or of a
+snapshot still differs, else 11 if one could not be compared completely.`,
 		Example: "  lockstep verification start prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if s.trust && len(args) < 2 {
@@ -123,11 +134,17 @@ func (s *verificationStart) run(ctx context.Context, c *client.Client, args []st
 	if err != nil {
 		return err
 	}
-	switch err := showVerification(s.App, result); {
+	err = s.Show(result, func(w *term.Screen) {
+		printVerification(w, result)
+		printRepaired(w, result)
+	})
+	switch {
 	case err != nil:
 		return err
 	case result.Differing > 0:
 		return term.Exit(term.ExitUnprotected, errors.New("a replica differs from its volume"))
+	case advice.HasDamagedSnapshotReplica(result):
+		return term.Exit(term.ExitUnprotected, errors.New("the replica of a snapshot differs, and cannot be repaired"))
 	case len(result.Problems) > 0, result.State != string(preflight.VerificationOn):
 		return term.Exit(term.ExitUnchecked, errors.New("not every replica could be compared"))
 	}
@@ -155,22 +172,34 @@ func (s *verificationStart) await(ctx context.Context, c *client.Client, cluster
 }
 
 func showVerification(a *term.App, v client.Verification) error {
-	return a.Show(v, func(w *term.Screen) {
-		w.Say(advice.Verification(v).Text)
+	return a.Show(v, func(w *term.Screen) { printVerification(w, v) })
+}
+
+func printRepaired(w *term.Screen, v client.Verification) {
+	w.Blank()
+	if len(v.Repaired) == 0 {
+		w.Line("this verification has repaired nothing")
+	}
+	for _, r := range v.Repaired {
+		w.Printf("repaired the replica of volume %s at %s: %d bytes\n", r.VolumeID, r.Site, r.Bytes)
+	}
+}
+
+func printVerification(w *term.Screen, v client.Verification) {
+	w.Say(advice.Verification(v).Text)
+	w.Blank()
+	var t term.Table
+	t.Add("period", advice.LongSpan(v.Period))
+	t.Add("rate", fmt.Sprintf("%d MiB/s", v.Rate/mebibyte))
+	t.Add("allocated", fmt.Sprintf("%.1f GiB, which take %s", float64(v.AllocatedBytes)/(1<<30), advice.LongSpan(v.PassTime)))
+	t.Add("requested", explain.Count(v.Requested, "volume"))
+	t.Add("repairs", fmt.Sprintf("%d, of %d bytes", v.Repairs, v.RepairedBytes))
+	w.Table(t)
+	if v.TooLarge {
 		w.Blank()
-		var t term.Table
-		t.Add("period", advice.LongSpan(v.Period))
-		t.Add("rate", fmt.Sprintf("%d MiB/s", v.Rate/mebibyte))
-		t.Add("allocated", fmt.Sprintf("%.1f GiB, which take %s", float64(v.AllocatedBytes)/(1<<30), advice.LongSpan(v.PassTime)))
-		t.Add("requested", explain.Count(v.Requested, "volume"))
-		t.Add("repairs", fmt.Sprintf("%d, of %d bytes", v.Repairs, v.RepairedBytes))
-		w.Table(t)
-		if v.TooLarge {
-			w.Blank()
-			w.Say(advice.TooLargeToVerify(v))
-		}
-		printVerificationProblems(w, v)
-	})
+		w.Say(advice.TooLargeToVerify(v))
+	}
+	printVerificationProblems(w, v)
 }
 
 func printVerificationProblems(w *term.Screen, v client.Verification) {
@@ -193,5 +222,8 @@ func printVerificationProblems(w *term.Screen, v client.Verification) {
 		}
 		w.Blank()
 		w.Table(t)
+	}
+	for _, remedy := range advice.SnapshotRemedies(v) {
+		w.Say(remedy)
 	}
 }
