@@ -27,6 +27,8 @@ type replication struct {
 	unsealed   scope
 	stalled    scope    // images that wait for a mirror daemon that hangs
 	unmirrored []string // volumes whose mirroring someone has disabled
+
+	unreadable map[string]error // replicas at the target, by image
 }
 
 // describe returns the state of each replica, and their summary. A syncing or broken replica
@@ -110,6 +112,8 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 		return driverhost.ReplicaBroken, fmt.Errorf("the volume is unreadable at site %s: %w", r.source.site, image.unreadable)
 	case isStray:
 		return driverhost.ReplicaBroken, errStray
+	case r.unreadable[name] != nil:
+		return driverhost.ReplicaBroken, fmt.Errorf("the replica is unreadable at site %s: %w", r.target, r.unreadable[name])
 	case r.unsealed(name):
 		return driverhost.ReplicaBroken, errUnsealed
 	case status.Updated.IsZero() && time.Since(image.firstSeen) < firstReportWithin:

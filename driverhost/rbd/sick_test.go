@@ -353,6 +353,47 @@ func TestVolumeThatSickensDuringItsPromotionFailsAlone(t *testing.T) {
 	heal()
 }
 
+// TestUnreadableReplicaIsReportedBeforeAFailover loses an object that neither the driver nor an idle mirror daemon reads.
+func TestUnreadableReplicaIsReportedBeforeAFailover(t *testing.T) {
+	w := newLab(t).newWidePool()
+	d := w.driver(rbd.Journal)
+	all := w.replicatedVolumes(d, 3)
+	sick, heal := w.sicken("object map", all, all)
+	awaitStats := func(what string, holds func(driverhost.Stats) bool) {
+		t.Helper()
+		w.eventually(2*time.Minute, what, func() error {
+			ctx, cancel := driverhost.WithProgressTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			if stats, err := d.Stats(ctx); !holds(stats) {
+				return errors.Join(fmt.Errorf("got %+v", stats), err)
+			}
+			return nil
+		})
+	}
+	blamed := func(stats driverhost.Stats) (ids []string) {
+		for _, r := range stats.Replicas {
+			if r.State == driverhost.ReplicaBroken && strings.Contains(r.Error, "placement group") {
+				ids = append(ids, r.StorageID)
+			}
+		}
+		return ids
+	}
+	hasFault := func(stats driverhost.Stats) bool {
+		return slices.ContainsFunc(stats.SetupFaults, func(f driverhost.SetupFault) bool {
+			return f.Code == driverhost.SetupUnreadable && f.BackendID == target && strings.Contains(f.Message, sick.ID)
+		})
+	}
+
+	awaitStats("only its replica is broken", func(stats driverhost.Stats) bool {
+		return slices.Equal(blamed(stats), []string{sick.ID}) && !hasFault(stats)
+	})
+	w.control("kill a")
+	defer w.control("start a")
+	awaitStats("the target has a fault after the site loss", hasFault)
+	heal()
+	awaitStats("the fault has ended", func(stats driverhost.Stats) bool { return len(stats.Targets) > 0 && !hasFault(stats) })
+}
+
 // TestVolumeWithUnreadableDataIsPromoted loses a placement group that only servers need.
 func TestVolumeWithUnreadableDataIsPromoted(t *testing.T) {
 	w := newLab(t).newWidePool()

@@ -56,9 +56,17 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	stats.SetupFaults = slices.Concat(active.setupFaults(here, there), other.setupFaults(there, here), outgoing.faults(other.id), incoming.faults(active.id))
 	stats.Journals = slices.Concat(here.journals, there.journals)
 
+	active.sweep(ctx, here)
+	other.sweep(ctx, there)
+	unreadableThere := other.unreadableReasons(ctx)
+	if here.err != nil {
+		stats.SetupFaults = append(stats.SetupFaults, unreadableFaults(other.id, unreadableThere)...)
+	}
+
 	// Describe the replicas of the active site, and then those of each group that works at the other one.
 	backend := replication{source: here, target: other.id, strays: strays, unsealed: m.unsealed, unmirrored: d.turnedOff(here, told)}
 	backend.stalled = only(outgoing.images)
+	backend.unreadable = unreadableThere
 	backend.chosen = func(name string) bool { return !there.standing(name, told).due }
 	target, replicas := d.describe(backend, stats.SetupFaults)
 	stats.Targets = []driverhost.TargetStats{target}
@@ -69,6 +77,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		}
 		away := replication{source: there, target: active.id, group: group, strays: strays, unsealed: only(nil)}
 		away.stalled = only(incoming.images)
+		away.unreadable = active.unreadableReasons(ctx)
 		away.chosen = func(name string) bool { return there.roster[name] == group }
 		target, replicas := d.describe(away, stats.SetupFaults)
 		stats.Groups = append(stats.Groups, target)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -21,6 +22,9 @@ const (
 	findingLifetime = time.Minute
 	// probesAtOnce bounds the probes of a call, and those in the background. Each occupies a thread.
 	probesAtOnce = 256
+	// Each sweepEvery, the next imagesPerSweep replicas of a pool are probed.
+	sweepEvery     = 10 * time.Second
+	imagesPerSweep = 50
 )
 
 // wholePool takes the place of an image's name in the finding about the [poolObjects].
@@ -37,6 +41,9 @@ type unreadableImages struct {
 	findings map[string]finding
 	renewing map[string]bool
 	running  map[string]int // goroutines that use the pool, by image
+
+	sweptAt   time.Time
+	sweptUpTo string // the last image of that sweep
 }
 
 // finding is the result of the last probe of an unreadable image.
@@ -100,16 +107,45 @@ func (u *unreadableImages) known(ctx context.Context, name string) error {
 	return last.err
 }
 
-// names returns the images that are known to be unreadable, in order.
-func (u *unreadableImages) names(ctx context.Context) []string {
-	var names []string
+// all returns the images that are known to be unreadable, with the reasons.
+func (u *unreadableImages) all(ctx context.Context) map[string]error {
 	u.mu.Lock()
-	for name := range u.findings {
-		names = append(names, name)
-	}
+	names := slices.Collect(maps.Keys(u.findings))
 	u.mu.Unlock()
-	slices.Sort(names)
-	return slices.DeleteFunc(names, func(name string) bool { return name == wholePool || u.known(ctx, name) == nil })
+	reasons := map[string]error{}
+	for _, name := range names {
+		if name == wholePool {
+			continue
+		}
+		if err := u.known(ctx, name); err != nil {
+			reasons[name] = err
+		}
+	}
+	return reasons
+}
+
+// nextSweep returns the replicas that are due for a probe. Nothing else reads a replica regularly, and
+// its mirror daemon reports no error while it waits for an object.
+func (u *unreadableImages) nextSweep(images map[string]mirrored) []string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if time.Since(u.sweptAt) < sweepEvery {
+		return nil
+	}
+	var due []string
+	for name, image := range images {
+		if !image.primary && name > u.sweptUpTo {
+			due = append(due, name)
+		}
+	}
+	slices.Sort(due)
+	u.sweptAt = time.Now()
+	u.sweptUpTo = ""
+	if len(due) > imagesPerSweep {
+		due = due[:imagesPerSweep]
+		u.sweptUpTo = due[imagesPerSweep-1]
+	}
+	return due
 }
 
 // among probes images before they are changed, and returns an error for each.
@@ -206,14 +242,47 @@ func poolUnreadable(cause error) error {
 
 // unreadableVolumes returns the storage ids of the volumes that are known to be unreadable at a site.
 func (s *site) unreadableVolumes(ctx context.Context) (ids []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.unreadableReasons(ctx))) {
+		ids = append(ids, s.names.storageID(name))
+	}
+	return ids
+}
+
+// unreadableReasons returns the images that are known to be unreadable at a site, with the reasons.
+func (s *site) unreadableReasons(ctx context.Context) map[string]error {
 	s.mu.Lock()
 	p := s.pool
 	s.mu.Unlock()
 	if p == nil {
 		return nil
 	}
-	for _, name := range p.unreadable.names(ctx) {
-		ids = append(ids, s.names.storageID(name))
+	return p.unreadable.all(ctx)
+}
+
+// sweep probes some of a site's replicas in the background.
+func (s *site) sweep(ctx context.Context, seen sight) {
+	s.mu.Lock()
+	p := s.pool
+	s.mu.Unlock()
+	if p == nil || seen.err != nil {
+		return
 	}
-	return ids
+	for _, name := range p.unreadable.nextSweep(seen.images) {
+		p.unreadable.probeSoon(ctx, name)
+	}
+}
+
+// unreadableFaults describes the unreadable images of a target while the active site is lost. Otherwise the
+// state of each replica tells it.
+func unreadableFaults(site string, reasons map[string]error) []driverhost.SetupFault {
+	if len(reasons) == 0 {
+		return nil
+	}
+	first := slices.Min(slices.Collect(maps.Keys(reasons)))
+	return []driverhost.SetupFault{{
+		Code:      driverhost.SetupUnreadable,
+		BackendID: site,
+		Message:   fmt.Sprintf("unreadable images: %d, such as %s: %v", len(reasons), first, reasons[first]),
+		Remedy:    "make the placement groups active again",
+	}}
 }
