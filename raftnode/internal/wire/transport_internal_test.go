@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -206,6 +207,11 @@ func TestClosingEndsHandshakesUnderWay(t *testing.T) {
 	t.Parallel()
 	a := startTransport(t, func(*Config) {})
 	conn := dial(t, a.LocalAddr())
+	testkit.Eventually(t, func() bool { // the handshake has begun
+		a.layer.mu.Lock()
+		defer a.layer.mu.Unlock()
+		return len(a.layer.conns) == 1
+	})
 	start := time.Now()
 	if err := a.Close(); err != nil {
 		t.Fatal(err)
@@ -213,13 +219,14 @@ func TestClosingEndsHandshakesUnderWay(t *testing.T) {
 	if took := time.Since(start); took > handshakeTimeout/2 {
 		t.Errorf("closing took %v: it waited for a stranger", took)
 	}
-	// The kernel may have completed the connection although the transport never accepted
-	// it.
-	if _, err := io.ReadAll(conn); err == nil {
-		return
+	if err := conn.SetReadDeadline(time.Now().Add(handshakeTimeout / 2)); err != nil {
+		t.Fatal(err)
 	}
-	if _, err := new(net.Dialer).DialContext(t.Context(), "tcp", string(a.LocalAddr())); err == nil {
-		t.Error("it still listens")
+	if _, err := io.ReadAll(conn); err != nil {
+		t.Errorf("the stranger's connection has not ended: %v", err)
+	}
+	if err := a.layer.listener.Close(); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("it still listens: closing the listener again returns %v", err)
 	}
 }
 
