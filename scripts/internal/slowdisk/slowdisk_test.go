@@ -2,19 +2,43 @@ package slowdisk_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lockstep-storage/lockstep/scripts/internal/slowdisk"
 )
 
+// kernelCannotWatch reports whether the machine is the cause of an error of Watch. Its kernel
+// lacks seccomp or is older than 5.19, or a container has taken the only listener.
+func kernelCannotWatch(t *testing.T, err error) bool {
+	t.Helper()
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EBUSY) {
+		return true
+	}
+	var system unix.Utsname
+	if err := unix.Uname(&system); err != nil {
+		t.Fatal(err)
+	}
+	var major, minor int
+	if _, err := fmt.Sscanf(unix.ByteSliceToString(system.Release[:]), "%d.%d", &major, &minor); err != nil {
+		t.Fatal(err)
+	}
+	return major < 5 || (major == 5 && minor < 19)
+}
+
 func TestOnlySyncsBelowASlowDirectoryWait(t *testing.T) {
 	disks, err := slowdisk.Watch()
-	if err != nil {
+	if err != nil && kernelCannotWatch(t, err) {
 		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	slow := filepath.Join(t.TempDir(), "data")
 	inside, beside := filepath.Join(slow, "log"), slow+"2"
