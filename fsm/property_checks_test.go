@@ -191,11 +191,14 @@ func (h *history) checkFailovers() {
 				_ = facts(h, m.Error)
 			}
 		}
-		if was, over := h.ended[f.ID]; over && was != atItsEnd(h, f) {
+		was, over := h.ended[f.ID]
+		if over && was != atItsEnd(h, f) {
 			h.Errorf("failover %s had ended as\n%s and is now\n%s", f.ID, was, atItsEnd(h, f))
 		}
 		if f.Phase.Terminal() {
-			h.ended[f.ID] = atItsEnd(h, f)
+			if !over {
+				h.ended[f.ID] = atItsEnd(h, f)
+			}
 			continue
 		}
 		if open[f.Cluster] {

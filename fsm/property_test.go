@@ -24,7 +24,11 @@ func TestAnyHistory(t *testing.T) {
 		runHistory(t, *seedFlag)
 		return
 	}
-	for seed := uint64(1); seed <= *seedsFlag; seed++ {
+	seeds := *seedsFlag
+	if testing.Short() {
+		seeds = min(seeds, kindsOfHistory)
+	}
+	for seed := uint64(1); seed <= seeds; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			runHistory(t, seed)
@@ -36,6 +40,9 @@ func TestAnyHistory(t *testing.T) {
 }
 
 const historyLength = 400
+
+// kindsOfHistory is the number of seeds after which the beginnings of [runHistory] repeat.
+const kindsOfHistory = 12
 
 // history is one run. It holds replicas that must stay equal, and values from before the
 // current command.
@@ -170,7 +177,10 @@ func (h *history) apply(cmd fsm.Command) {
 		h.equalsEarlier()
 	}
 	cluster, only := h.s.Concerns(cmd)
-	others := h.duties(cluster)
+	var others []any
+	if only {
+		others = h.duties(cluster)
+	}
 	err := h.s.Apply(h.m, cmd)
 	h.onReplicas(cmd, err)
 	h.check(cmd)
@@ -299,6 +309,9 @@ func (h *history) remember() {
 // property test is meant to cover.
 func TestHistoriesReachEverything(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("the rarest states need many histories")
+	}
 	wanted := []string{
 		"draining", "promoting", "switching", "held true", "epoch 3",
 		"group with a site of its own", "group enabled", "group failed-over", "group failing-over", "group error",

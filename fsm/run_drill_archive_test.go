@@ -45,6 +45,9 @@ func TestDrillsOfTwoYearsStayInBoundedSpace(t *testing.T) {
 		"daily":                       {[]string{""}, 766, 350_000},
 		"more often, and half failed": {[]string{"", "its copy differs from it", "", "its copy differs from it"}, 1704, 1_500_000},
 	} {
+		if testing.Short() && len(c.day) > 1 {
+			continue
+		}
 		l := drillable(t)
 		size := func() (n int) { // without the events, which have their own bound
 			for r := range l.s.DrillsOnRecord("") {

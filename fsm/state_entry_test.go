@@ -48,8 +48,10 @@ func goldenState(tb testing.TB, format uint8) []byte {
 // FuzzDecode decodes any bytes. A decoded command must apply, and must survive another
 // round trip unchanged.
 func FuzzDecode(f *testing.F) {
-	for _, entry := range goldenEntries(f) {
-		f.Add(entry)
+	for i, entry := range goldenEntries(f) {
+		if !testing.Short() || i%10 == 0 {
+			f.Add(entry)
+		}
 	}
 	snapshot := goldenState(f, fsm.Format)
 	f.Fuzz(func(t *testing.T, entry []byte) {
@@ -186,7 +188,10 @@ func TestAnEntryIsBounded(t *testing.T) {
 func TestReadStateRefusesATornSnapshot(t *testing.T) {
 	t.Parallel()
 	snapshot := goldenState(t, fsm.Format)
-	const step = 31 // The fuzzing tries the others. Each read is of the whole snapshot.
+	step := 31 // The fuzzing tries the others. Each read is of the whole snapshot.
+	if testing.Short() {
+		step *= 10
+	}
 	for n := 0; n < len(snapshot); n += step {
 		if _, err := fsm.ReadState(bytes.NewReader(snapshot[:n])); err == nil {
 			t.Fatalf("ReadState accepts the first %d of %d bytes as a whole snapshot", n, len(snapshot))

@@ -34,12 +34,17 @@ func TestReadersOfACopyNeedNoLock(t *testing.T) {
 // callReaders calls every method that reads a state, with the names of records of all kinds.
 func callReaders(s *fsm.State) {
 	names := []string{dev, lone, n1, "node1", "site-b", "v0", "v4", "s0", "gold", "replicating", "g1", "promoting", "p", ""}
-	for _, first := range names {
-		for _, second := range names {
-			for method, call := range reflect.ValueOf(s).Methods() {
-				if method.Name != "Apply" && method.Name != "Clone" {
-					callReader(call, first, second)
-				}
+	for method, call := range reflect.ValueOf(s).Methods() {
+		if method.Name == "Apply" || method.Name == "Clone" {
+			continue
+		}
+		if call.Type().NumIn() == 0 || method.Name == "WriteTo" { // no name changes the call
+			callReader(call)
+			continue
+		}
+		for _, first := range names {
+			for _, second := range names {
+				callReader(call, first, second)
 			}
 		}
 	}
