@@ -100,6 +100,7 @@ linters:
           files: ["**/driverhost/*/**", "!$test"]
           deny:
             - {pkg: github.com/lockstep-storage/lockstep/fsm, desc: "a driver knows storage, not the state machine"}
+            - {pkg: github.com/lockstep-storage/lockstep/driverhost/internal/testkit, desc: "it is for tests"}
         raftnode:
           files: ["**/raftnode/**", "!$test"]
           deny:

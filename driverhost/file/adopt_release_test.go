@@ -25,7 +25,7 @@ func TestReleasedVolumeStaysAtEverySite(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newBackend(t, secondary, third)
+			b := newBackendInMemory(t, secondary, third)
 			d := b.open("n1", primary)
 			b.lay("lun", gib)
 			_, err := manage(t, d, epoch(1), replicated("v1"), "lun")

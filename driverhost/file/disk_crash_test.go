@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/testkit"
 )
 
 // crashDir is the environment variable that names the directory of the sites for a
@@ -33,7 +34,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "give up root's right to ignore file modes:", err)
 		os.Exit(1)
 	}
-	os.Exit(m.Run())
+	os.Exit(testkit.RunInParallel(m, 6))
 }
 
 // obeyModes restarts a test binary that runs as root, without the capability to ignore
@@ -91,7 +92,11 @@ func replicateUntilKilled(ctx context.Context, dir string) error {
 // that of the round, or the previous one.
 func TestKilledWhileReplicating(t *testing.T) {
 	t.Parallel()
-	for kill := range 10 {
+	kills := 10
+	if testing.Short() {
+		kills = 2
+	}
+	for kill := range kills {
 		t.Run(fmt.Sprint(kill), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()

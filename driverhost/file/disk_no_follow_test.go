@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/testkit"
 )
 
 // outside creates a file that no driver may touch, and returns a check for that.
@@ -97,7 +98,7 @@ func TestNoLinkIsFollowed(t *testing.T) {
 		for _, call := range kind.follow {
 			t.Run(fmt.Sprintf("%s by %s", kind.link, call), func(t *testing.T) {
 				t.Parallel()
-				b := newBackend(t, secondary)
+				b := newBackendInMemory(t, secondary)
 				d := b.open("n1", primary)
 				create(t, d, epoch(1), v)
 				b.synced(d, secondary)
@@ -106,7 +107,7 @@ func TestNoLinkIsFollowed(t *testing.T) {
 				secret, untouched := outside(t)
 				target, path := secret, b.path(primary, kind.link)
 				if info, err := os.Stat(path); err == nil && info.IsDir() {
-					target = filepath.Join(t.TempDir(), "aside")
+					target = filepath.Join(testkit.MemoryDir(t), "aside")
 					must(t, os.Rename(path, target))
 				}
 				byLink(t, target, path)

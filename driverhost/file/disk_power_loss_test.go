@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/testkit"
 )
 
 // quiet opens a driver that replicates only when a test tells it to.
@@ -24,7 +25,7 @@ func (b *backend) quiet() *file.Driver {
 // at returns the backend in another directory, with the state that a power loss has left.
 func (b *backend) at(t *testing.T, s diskState) *backend {
 	t.Helper()
-	root := inMemory(t)
+	root := testkit.MemoryDir(t)
 	s.restore(t, root)
 	next := &backend{t: t, cfg: b.cfg}
 	next.cfg.Sites = map[string]string{}
@@ -32,18 +33,6 @@ func (b *backend) at(t *testing.T, s diskState) *backend {
 		next.cfg.Sites[id] = filepath.Join(root, id)
 	}
 	return next
-}
-
-// inMemory returns a new directory, in memory where Linux offers that. A test restores hundreds
-// of states, and no second power loss depends on their syncs.
-func inMemory(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "lockstep-test-") //nolint:usetesting // t.TempDir is on a disk
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
-	return dir
 }
 
 func (b *backend) root() string { return filepath.Dir(b.cfg.Sites[primary]) }

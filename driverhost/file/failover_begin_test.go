@@ -65,7 +65,7 @@ func TestNotBegunOnlyBeforeTheFirstEffect(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newBackend(t, secondary)
+			b := newBackendInMemory(t, secondary)
 			d := b.open("node1", primary)
 			create(t, d, epoch(1), replicated("v1"))
 			b.synced(d, secondary)

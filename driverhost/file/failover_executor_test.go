@@ -278,9 +278,12 @@ func TestFailoverCancelledAnywhere(t *testing.T) {
 	t.Parallel()
 	vs := []driverhost.Volume{replicated("v1"), replicated("v2"), replicated("v3")}
 	for asked := range int64(40) {
+		if testing.Short() && asked%4 != 0 {
+			continue
+		}
 		t.Run(fmt.Sprint(asked), func(t *testing.T) {
 			t.Parallel()
-			b := newBackend(t, secondary)
+			b := newBackendInMemory(t, secondary)
 			d := b.open("node1", primary)
 			must(t, d.Close())
 			for i, v := range vs {

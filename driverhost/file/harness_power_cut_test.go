@@ -242,14 +242,21 @@ func (s diskState) restore(t *testing.T, root string) {
 
 // eachLeft checks every state that a power loss before now could have left. It also
 // checks the states that a power loss can leave now, with returned set to true: the
-// driver has answered, so its answer must hold.
+// driver has answered, so its answer must hold. With -short, it checks a sample of both.
 func (c *powerCut) eachLeft(check func(t *testing.T, s diskState, returned bool)) {
 	c.t.Helper()
 	before := c.left
 	c.left = map[string]diskState{}
 	c.collect()
 	run := func(returned bool, states map[string]diskState) {
+		step := 1
+		if testing.Short() {
+			step += len(states) / 16
+		}
 		for i, key := range slices.Sorted(maps.Keys(states)) {
+			if i%step != 0 {
+				continue
+			}
 			c.t.Run(fmt.Sprintf("returned %v, %d", returned, i), func(t *testing.T) {
 				t.Parallel()
 				check(t, states[key], returned)

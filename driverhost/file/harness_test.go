@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/testkit"
 )
 
 const (
@@ -35,11 +36,21 @@ type backend struct {
 // replication follow each other almost without a pause.
 func newBackend(t testing.TB, targets ...string) *backend {
 	t.Helper()
+	return backendIn(t, t.TempDir(), targets)
+}
+
+// newBackendInMemory is a cheaper newBackend, for a test with many cases. The driver does not
+// trust the times of files there, so it does not suit a test of how changes are found.
+func newBackendInMemory(t testing.TB, targets ...string) *backend {
+	t.Helper()
+	return backendIn(t, testkit.MemoryDir(t), targets)
+}
+
+func backendIn(t testing.TB, dir string, targets []string) *backend {
 	cfg := file.DefaultConfig()
 	cfg.ReplicationInterval = 50 * time.Millisecond
 	cfg.BlockSize = block
 	cfg.Sites = map[string]string{}
-	dir := t.TempDir()
 	for _, id := range append(targets, primary) {
 		cfg.Sites[id] = filepath.Join(dir, id)
 	}

@@ -124,7 +124,7 @@ func TestCallsSucceedIfTheirResultExists(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newBackend(t, secondary)
+			b := newBackendInMemory(t, secondary)
 			d := b.open("node1", primary)
 			for _, s := range tt.steps {
 				must(t, s(t, b, d))

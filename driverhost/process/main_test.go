@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/testkit"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 )
 
@@ -54,7 +55,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("1|1|unix|/nowhere|grpc")
 		time.Sleep(time.Hour)
 	default:
-		os.Exit(m.Run())
+		os.Exit(testkit.RunInParallel(m, 4))
 	}
 }
 

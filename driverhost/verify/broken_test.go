@@ -65,14 +65,8 @@ func (o options) begin(ctx context.Context, req driverhost.OpenRequest) error {
 		}
 		limit.Cur = limit.Max
 		return unix.Setrlimit(unix.RLIMIT_CORE, &limit)
-	case o.Fault == "": // a sound driver may take longer to open than a lease lasts
-		if ownAgent() {
-			select {
-			case <-time.After(4 * time.Second):
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-		}
+	case o.Fault == failedOver && ownAgent(): // a sound driver may take longer to open than a lease lasts
+		return outlastShortLease(ctx, req.Lease)
 	case o.has("leaves a daemon behind"): // one that no signal to the driver's group reaches
 		if !ownAgent() {
 			break // the checks would wait for it
@@ -86,6 +80,21 @@ func (o options) begin(ctx context.Context, req driverhost.OpenRequest) error {
 		}
 	}
 	return nil
+}
+
+// outlastShortLease waits until the present deadline has passed, unless that is far away.
+func outlastShortLease(ctx context.Context, lease driverhost.Deadline) error {
+	until, _ := lease.Deadline()
+	now, err := driverhost.BootTime()
+	if err != nil || until-now > 10*time.Second {
+		return err
+	}
+	select {
+	case <-time.After(until - now + 100*time.Millisecond):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // ownAgent reports whether this driver belongs to one of the last checks, which have agents

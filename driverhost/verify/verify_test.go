@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/testkit"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 	"github.com/lockstep-storage/lockstep/driverhost/verify"
 )
@@ -36,7 +37,7 @@ func TestMain(m *testing.M) {
 	case "agent":
 		err = verify.Agent(ctx, os.Stdin, os.Stdout)
 	default:
-		os.Exit(m.Run())
+		os.Exit(testkit.RunInParallel(m, 4))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -72,7 +73,7 @@ func decode(raw []byte) (o options, err error) {
 // lab writes a program that moves the directory of a site away, as if a mount were gone.
 func lab(t *testing.T, dir string) verify.Lab {
 	t.Helper()
-	path := filepath.Join(dir, "lab")
+	path := filepath.Join(t.TempDir(), "lab") // no program may run from memory on some machines
 	script := "#!/bin/sh\ncd " + dir + `
 case $1 in
 down) mv $2 $2.down ;;
@@ -92,7 +93,7 @@ esac
 // checks, and ends when as many checks have failed.
 func check(t *testing.T, fault string, rules ...string) (all, failed []verify.Result) {
 	t.Helper()
-	o := options{Dir: t.TempDir(), Fault: fault}
+	o := options{Dir: testkit.MemoryDir(t), Fault: fault}
 	if fault == "" || strings.Contains(fault, "password") { // the search for it reads all of /proc, again and again
 		o.Password = "correct horse"
 	}
@@ -169,6 +170,9 @@ func failOver(t *testing.T, o options) {
 
 func TestASoundDriverPassesOnItsTarget(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("a second run of all checks")
+	}
 	if _, failed := check(t, failedOver); len(failed) > 0 {
 		t.Errorf("%+v", failed)
 	}
@@ -307,7 +311,11 @@ func faults() map[string][]string {
 // Each fault breaks a rule. A check that cannot fail would prove nothing.
 func TestEachFaultIsFound(t *testing.T) {
 	t.Parallel()
+	sample := []string{"does not open", "has other targets", "ignores the lease", "demotes nothing"}
 	for fault, rules := range faults() {
+		if first, _, _ := strings.Cut(fault, "; "); testing.Short() && !slices.Contains(sample, first) {
+			continue
+		}
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			only := rules
