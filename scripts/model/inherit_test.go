@@ -138,6 +138,9 @@ func (s heirs) electable(candidate uint8) bool {
 // necessary for that.
 func TestWaitForInheritedLeases(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("a search through many states")
+	}
 	if missed, states := missedLeaseOf(heirRules{true, true, true, true}); missed || states < 10_000 {
 		t.Errorf("a lease is missed: %v, in %d states", missed, states)
 	}

@@ -91,6 +91,9 @@ func generous() limits { return limits{memory: 2 << 30, states: 1 << 30, time: 5
 // model runs all.
 func TestMutantsAreNoticed(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("a search through many states")
+	}
 	noticed := 0
 	for _, r := range mutants() {
 		m := r.model()
@@ -123,6 +126,9 @@ func TestRunsHold(t *testing.T) {
 		}
 		l := generous()
 		l.states = 20_000
+		if testing.Short() {
+			l.states = 2_000
+		}
 		if v := newSearch(&m, l).run(); !errors.Is(v.err(), errLimits) {
 			t.Errorf("%s: %v after %d states", r.name, v.err(), v.states)
 		}
@@ -132,6 +138,9 @@ func TestRunsHold(t *testing.T) {
 // The model detects a failover that only a fault could end.
 func TestConvergence(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("a search through many states")
+	}
 	m := standard()
 	m.attempts, m.volumes, m.outcomes, m.hangs, m.stuck, m.live = 1, false, true, 0, false, true
 	if v := newSearch(&m, generous()).run(); v.err() != nil {

@@ -123,6 +123,9 @@ func (s *readers) restart(r rules, v uint8) {
 // rule is necessary for that.
 func TestReadLease(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("a search through many states")
+	}
 	all := rules{true, true, true, true}
 	if stale, states := staleReadOf(all); stale || states < 10_000 {
 		t.Errorf("a stale read: %v, in %d states", stale, states)

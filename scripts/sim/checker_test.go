@@ -16,6 +16,9 @@ import (
 // guarantee. A checker that reports nothing there proves nothing elsewhere.
 func TestTheCheckerSees(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("it searches through whole histories")
+	}
 	for _, world := range []struct {
 		name   string
 		first  int64 // seed of the first history; a later one may be the first with a report
@@ -23,8 +26,8 @@ func TestTheCheckerSees(t *testing.T) {
 		says   []string // the checker must report one of these
 	}{
 		{"disks that acknowledge what they have not synced", 15, func(o *Options) { o.Liars = true }, []string{"G13:", "G2:", "G6:", "G8:"}},
-		{"clocks that are off by more than the margin", 30, func(o *Options) { o.Drift = 0.6 }, []string{"G4:", "G3:"}},
-		{"replication that stalls after a failed answer", 3, func(o *Options) { o.Sulking = true }, []string{"gave up waiting for"}},
+		{"clocks that are off by more than the margin", 51, func(o *Options) { o.Drift = 0.6 }, []string{"G4:", "G3:"}},
+		{"replication that stalls after a failed answer", 23, func(o *Options) { o.Sulking = true }, []string{"gave up waiting for"}},
 	} {
 		t.Run(world.name, func(t *testing.T) {
 			t.Parallel()

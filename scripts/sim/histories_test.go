@@ -29,6 +29,11 @@ var (
 	evidence = flag.String("evidence", "", "directory for the evidence of a failed history; default: the one for temporary files")
 )
 
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // otherwise, a third of the time goes into collecting a few megabytes
+	os.Exit(m.Run())
+}
+
 // TestHistories injects random faults while clients request failovers and volumes. It then
 // repairs everything and checks that every guarantee held throughout. A seed identifies a
 // history; docs/testing.md says what it does not determine.
@@ -42,8 +47,16 @@ func TestHistories(t *testing.T) {
 	r.all()
 }
 
+// shortHistory is the number of events in a history with -short.
+const shortHistory = 10
+
 // all runs the histories that the flags ask for.
 func (r *runner) all() {
+	r.events = *events
+	if testing.Short() {
+		r.count = 1
+		r.events = shortHistory
+	}
 	if *seed >= 0 {
 		for range max(1, min(*seeds, 1000)) {
 			r.one(*seed)
@@ -67,6 +80,7 @@ type runner struct {
 	begin  func(t *testing.T, seed int64) (s *story, run func())
 	prefix string // of the files with evidence
 	count  int
+	events int      // in each history
 	needed []string // events that must occur in enough histories
 	enough int64
 
@@ -79,7 +93,6 @@ type runner struct {
 }
 
 func (r *runner) many() {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // otherwise, a third of the time goes into collecting a few megabytes
 	progress := time.NewTicker(10 * time.Second)
 	defer progress.Stop()
 	stop := make(chan struct{})
@@ -132,6 +145,7 @@ func (r *runner) one(seed int64) {
 		defer func() { r.judge(t, seed, running.Load()) }() // runs even if the history was abandoned
 		synctest.Test(t, func(t *testing.T) {
 			s, run := r.begin(t, seed)
+			s.events = r.events
 			running.Store(s)
 			run()
 		})
@@ -192,7 +206,7 @@ func (r *runner) keep(t *testing.T, seed int64, s *story, result history.Result)
 		dir = os.TempDir()
 	}
 	path := filepath.Join(dir, fmt.Sprintf("%shistory-%d", r.prefix, seed))
-	t.Logf("replay until it fails: go test ./scripts/sim -run %s -seed %d -seeds 500 -events %d -history", r.t.Name(), seed, *events)
+	t.Logf("replay until it fails: go test ./scripts/sim -run %s -seed %d -seeds 500 -events %d -history", r.t.Name(), seed, r.events)
 	if err := os.WriteFile(path+".txt", []byte(s.text()), 0o600); err != nil {
 		t.Logf("cannot write the evidence: %v", err)
 		return
@@ -217,13 +231,13 @@ func (r *runner) keep(t *testing.T, seed int64, s *story, result history.Result)
 func (r *runner) report() {
 	took := time.Since(r.began)
 	text := fmt.Sprintf("%d histories of %d events from seed %d in %.0f s, %.0f a minute\n%s",
-		r.done.Load(), *events, *first, took.Seconds(), float64(r.done.Load())/took.Minutes(), r.stats)
+		r.done.Load(), r.events, *first, took.Seconds(), float64(r.done.Load())/took.Minutes(), r.stats)
 	if *lasting > 0 {
 		fmt.Fprint(os.Stderr, text)
 	} else {
 		r.t.Log(text)
 	}
-	if r.done.Load() < r.enough || r.t.Failed() || *events < 60 || *seed >= 0 {
+	if r.done.Load() < r.enough || r.t.Failed() || r.events < 60 || *seed >= 0 {
 		return
 	}
 	for _, what := range r.needed {

@@ -21,7 +21,11 @@ var returns = flag.Int("returns", 10, "how many times a lost majority returns to
 // old deployment, and must neither elect a leader nor serve.
 func TestLostMajorityReturnsAndStaysOut(t *testing.T) {
 	t.Parallel()
-	for seed := range *returns {
+	count := *returns
+	if testing.Short() {
+		count = 1
+	}
+	for seed := range count {
 		t.Run(fmt.Sprint("seed ", seed+1), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) { lostMajorityReturns(t, uint64(seed+1)) })

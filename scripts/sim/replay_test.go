@@ -11,8 +11,13 @@ import (
 // again then tries the same events.
 func TestASeedNamesItsEvents(t *testing.T) {
 	t.Parallel()
-	for seed := range int64(4) {
-		once, again := eventsOf(t, seed), eventsOf(t, seed)
+	count, length := int64(4), *events
+	if testing.Short() {
+		count = 1
+		length = shortHistory
+	}
+	for seed := range count {
+		once, again := eventsOf(t, seed, length), eventsOf(t, seed, length)
 		if len(once) == 0 || !slices.Equal(once, again) {
 			i := 0
 			for i < min(len(once), len(again)) && once[i] == again[i] {
@@ -24,10 +29,11 @@ func TestASeedNamesItsEvents(t *testing.T) {
 }
 
 // eventsOf returns the events of a history.
-func eventsOf(t *testing.T, seed int64) (drawn []string) {
+func eventsOf(t *testing.T, seed int64, length int) (drawn []string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStory(t, seed, nil, func(*Options) {})
+		s.events = length
 		s.run()
 		drawn = s.drawn
 	})

@@ -17,6 +17,7 @@ type story struct {
 	t         testing.TB
 	c         *Cluster
 	seed      int64
+	events    int        // how many faults and requests the history has
 	rnd       *rand.Rand // random numbers for the current event
 	stats     *Coverage
 	clients   sync.WaitGroup
@@ -77,7 +78,7 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 	opts.Far = seed%8 == 7
 	change(&opts)
 	s := &story{
-		t: t, seed: seed, rnd: rnd, stats: stats, broken: map[*Member]func(){}, left: make(chan departure, 1),
+		t: t, seed: seed, events: *events, rnd: rnd, stats: stats, broken: map[*Member]func(){}, left: make(chan departure, 1),
 		unknown: map[string]unanswered{}, raised: map[string]bool{},
 	}
 	s.c = Start(t, opts)
@@ -125,7 +126,7 @@ var weathers = []Weather{
 
 // run breaks and repairs the deployment, and checks it.
 func (s *story) run() {
-	for n := range *events {
+	for n := range s.events {
 		s.rnd = chance(s.seed, n)
 		pause := time.Duration(s.rnd.Int64N(int64(500 * time.Millisecond)))
 		<-time.After(pause)
@@ -133,7 +134,7 @@ func (s *story) run() {
 		s.moveVotes(chance(^s.seed, n))
 		s.check()
 	}
-	s.rnd = chance(s.seed, *events)
+	s.rnd = chance(s.seed, s.events)
 	for _, a := range s.c.Arrays {
 		a.UseLocks(false)
 	}
