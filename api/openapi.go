@@ -93,7 +93,10 @@ func (s *Server) facts(method, path string) (openapi.Facts, bool) {
 // parameters. An OpenAPI parameter {id} matches only the router's parameter :id.
 func routeOf(routes []web.Route, method, path string) (found web.Route, params map[string]string, ok bool) {
 	for _, rt := range routes {
-		if p, matches := fill(rt.Path, path); matches && rt.Method == method && (!ok || len(p) < len(params)) {
+		if rt.Method != method {
+			continue
+		}
+		if p, matches := fill(rt.Path, path); matches && (!ok || len(p) < len(params)) {
 			found, params, ok = rt, p, true
 		}
 	}
@@ -101,10 +104,11 @@ func routeOf(routes []web.Route, method, path string) (found web.Route, params m
 }
 
 func fill(pattern, path string) (params map[string]string, ok bool) {
-	parts, segments := strings.Split(pattern, "/"), strings.Split(path, "/")
-	if len(parts) != len(segments) {
+	if strings.Count(pattern, "/") != strings.Count(path, "/") {
 		return nil, false
 	}
+	parts := strings.Split(pattern, "/")
+	segments := strings.Split(path, "/")
 	params = map[string]string{}
 	for i, part := range parts {
 		name, isParam := strings.CutPrefix(part, ":")
