@@ -161,7 +161,8 @@ func TestFailedSnapshotsAreRetriedLessOften(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var store *fullStore
-		f := startAdapted(t, 1, 1, func(_ *fleet, _ *fleetNode, c *Config) {
+		f := startAdapted(t, 1, 1, func(f *fleet, n *fleetNode, c *Config) {
+			unhurried(f, n, c)
 			store = &fullStore{SnapshotStore: c.Storage.Snapshots}
 			c.Storage.Snapshots, c.snapshotBytes = store, 1
 		})

@@ -99,6 +99,16 @@ func (f *fleet) config(n *fleetNode) Config {
 	}
 }
 
+// unhurried gives a node longer pauses between its messages and its checks. A test of many
+// simulated minutes then costs a fraction.
+func unhurried(_ *fleet, _ *fleetNode, cfg *Config) {
+	cfg.Timing.Heartbeat = 4 * time.Second
+	cfg.Timing.Election = 4 * time.Second
+	cfg.Timing.LeaderLease = 4 * time.Second
+	cfg.Timing.Commit = time.Second
+	cfg.Interval = time.Second
+}
+
 // unpipelined sends one message at a time, like the real transport to a near follower.
 type unpipelined struct{ *raft.InmemTransport }
 
@@ -237,7 +247,8 @@ func (f *fleet) place(n *fleetNode, directory string) {
 	n.directory = directory
 }
 
-func (f *fleet) Peers() (all []identity.Peer) {
+func (f *fleet) Peers() []identity.Peer {
+	all := make([]identity.Peer, 0, len(f.nodes))
 	for _, n := range f.nodes {
 		all = append(all, identity.Peer{ID: n.id, Addr: n.id, Meta: f.meta(n.id), Alive: !f.isCut(n.id)})
 	}
@@ -372,9 +383,15 @@ func (f *fleet) service(n *fleetNode) string {
 // story runs a test on a new fleet in a synctest bubble.
 func story(t *testing.T, name string, size, expect int, tell func(t *testing.T, f *fleet)) {
 	t.Helper()
+	storyWith(t, name, size, expect, nil, tell)
+}
+
+// storyWith is like story, with changes to each node's configuration.
+func storyWith(t *testing.T, name string, size, expect int, adapt func(*fleet, *fleetNode, *Config), tell func(t *testing.T, f *fleet)) {
+	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		synctest.Test(t, func(t *testing.T) { tell(t, startFleet(t, size, expect)) })
+		synctest.Test(t, func(t *testing.T) { tell(t, startAdapted(t, size, expect, adapt)) })
 	})
 }
 

@@ -40,10 +40,7 @@ func withDirectories() func(*fleet, *fleetNode, *Config) {
 // directoryStory runs a test on a fleet whose nodes have registered their directories.
 func directoryStory(t *testing.T, name string, size, expect int, tell func(t *testing.T, f *fleet)) {
 	t.Helper()
-	t.Run(name, func(t *testing.T) {
-		t.Parallel()
-		synctest.Test(t, func(t *testing.T) { tell(t, startAdapted(t, size, expect, withDirectories())) })
-	})
+	storyWith(t, name, size, expect, withDirectories(), tell)
 }
 
 // adaptedStory runs a test on a fleet whose configuration adapt changes.
@@ -166,16 +163,16 @@ func (a whoAsker) Ask(ctx context.Context, node, address, method string, body []
 // whoStory runs a test on a fleet of three nodes whose identity questions go to answer.
 func whoStory(t *testing.T, name string, answer func(f *fleet, node, address string) (roster.Introduction, error), tell func(t *testing.T, f *fleet)) {
 	t.Helper()
-	t.Run(name, func(t *testing.T) {
-		t.Parallel()
-		synctest.Test(t, func(t *testing.T) {
-			directories := withDirectories()
-			tell(t, startAdapted(t, 3, 3, func(f *fleet, n *fleetNode, cfg *Config) {
-				directories(f, n, cfg)
-				cfg.Asker = whoAsker{cfg.Asker, func(node, address string) (roster.Introduction, error) { return answer(f, node, address) }}
-			}))
-		})
-	})
+	storyWith(t, name, 3, 3, withWho(answer), tell)
+}
+
+// withWho gives each node a data directory, and sends its identity questions to answer.
+func withWho(answer func(f *fleet, node, address string) (roster.Introduction, error)) func(*fleet, *fleetNode, *Config) {
+	directories := withDirectories()
+	return func(f *fleet, n *fleetNode, cfg *Config) {
+		directories(f, n, cfg)
+		cfg.Asker = whoAsker{cfg.Asker, func(node, address string) (roster.Introduction, error) { return answer(f, node, address) }}
+	}
 }
 
 func TestAnswersThatProveNothing(t *testing.T) {
@@ -276,7 +273,7 @@ func TestLeaderAsksAgainBeforeItActs(t *testing.T) {
 func TestNodeThatNeverReplicatedIsForgotten(t *testing.T) {
 	t.Parallel()
 	var gone atomic.Bool
-	whoStory(t, "a node that answered once", func(_ *fleet, node, _ string) (roster.Introduction, error) {
+	answering := withWho(func(_ *fleet, node, _ string) (roster.Introduction, error) {
 		if node != "new" {
 			return roster.Introduction{}, nil
 		}
@@ -286,6 +283,10 @@ func TestNodeThatNeverReplicatedIsForgotten(t *testing.T) {
 		return roster.Introduction{Node: node, Meta: identity.Meta{
 			Deployment: "test", Raft: "new:1", API: "new:80", Format: int(fsm.Format), Directory: "made up",
 		}}, nil
+	})
+	storyWith(t, "a node that answered once", 3, 3, func(f *fleet, n *fleetNode, cfg *Config) {
+		unhurried(f, n, cfg)
+		answering(f, n, cfg)
 	}, func(t *testing.T, f *fleet) {
 		f.gossiping(func(all []identity.Peer) []identity.Peer {
 			return append(all, identity.Peer{ID: "new", Alive: true, Meta: identity.Meta{Deployment: "test", Raft: "new:1", API: "new:80", Format: int(fsm.Format)}})
@@ -306,7 +307,7 @@ func TestNodeThatNeverReplicatedIsForgotten(t *testing.T) {
 			t.Errorf("the configuration is %v, registered: %v", got, hasNode(leader, "new"))
 		}
 	})
-	story(t, "not one that was a peer", 4, 3, func(t *testing.T, f *fleet) {
+	storyWith(t, "not one that was a peer", 4, 3, unhurried, func(t *testing.T, f *fleet) {
 		f.until("the fourth is added", func() bool { return len(configured(t, f)) == len(f.nodes) })
 		f.kill(f.nodes[3])
 		<-time.After(13 * time.Minute)

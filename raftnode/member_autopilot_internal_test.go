@@ -13,7 +13,10 @@ import (
 func TestLeaderFollowsTheRulesOfTheDeployment(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := startAdapted(t, 5, 3, func(_ *fleet, _ *fleetNode, cfg *Config) { cfg.VoterLimit = 3 })
+		f := startAdapted(t, 5, 3, func(f *fleet, n *fleetNode, cfg *Config) {
+			unhurried(f, n, cfg)
+			cfg.VoterLimit = 3
+		})
 		f.use(fsm.Format)
 		votes := func(want int) {
 			t.Helper()

@@ -65,7 +65,11 @@ func TestStopWhileNothingCommits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for range 8 {
+			tries := 8 // the scheduler chooses the order of events
+			if testing.Short() {
+				tries = 1
+			}
+			for range tries {
 				synctest.Test(t, func(t *testing.T) { stopWhileDisksHang(t, disks.leader, disks.followers) })
 			}
 		})
