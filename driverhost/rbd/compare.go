@@ -207,7 +207,7 @@ func (c *comparison) compareAtLatestPoint(ctx context.Context, first uint64, sel
 
 // afterExtension returns the point once the replica has replayed an extension of the volume.
 func (c *comparison) afterExtension(ctx context.Context, before point) (point, error) {
-	if err := c.catchUp(ctx); err != nil {
+	if err := c.awaitReplica(ctx); err != nil {
 		return point{}, err
 	}
 	pt, err := c.volumePoint()
@@ -217,8 +217,8 @@ func (c *comparison) afterExtension(ctx context.Context, before point) (point, e
 	return pt, err
 }
 
-// catchUp waits for the replica. It leaves a paused server alone, which librbd would blocklist.
-func (c *comparison) catchUp(ctx context.Context) error {
+// awaitReplica waits until the replica has caught up. It leaves a paused server alone, which librbd would blocklist.
+func (c *comparison) awaitReplica(ctx context.Context) error {
 	if err := c.source.p.view(c.name, c.source.p.refuseSilentOwner); err != nil {
 		return err
 	}
@@ -395,7 +395,7 @@ func (c *comparison) compareAgain(pt point, pairs []objectPair) ([]objectPair, e
 // confirm tells damage from writes that were on their way to the replica.
 func (c *comparison) confirm(ctx context.Context, pt point, doubts []objectPair) ([]objectPair, error) {
 	for round := 0; round < confirmations && len(doubts) > 0; round++ {
-		if err := c.catchUp(ctx); err != nil {
+		if err := c.awaitReplica(ctx); err != nil {
 			return nil, err
 		}
 		earlier := map[uint64]replica.Difference{}

@@ -35,15 +35,28 @@ type handOverNotes struct {
 }
 
 type handOverNote struct {
-	source  string // identity of the pool that a planned failover leaves
-	equalAt uint64 // the snapshot of the source at which the replica was found equal, or 0
-	// changed are the objects that differ between that snapshot and the demotion. It is nil if they are unknown.
-	changed          []uint64
-	changedSnapshots []string // ids
+	source           string      // identity of the pool that a planned failover leaves
+	equalAt          uint64      // the snapshot of the source at which the replica was found equal, or 0
+	uncompared       lastChanges // between that snapshot and the demotion
+	changedSnapshots []string    // ids
 }
 
 // verified reports whether the replica will equal the demoted image without another comparison.
-func (n handOverNote) verified() bool { return n.changed != nil && len(n.changed) == 0 }
+func (n handOverNote) verified() bool { return n.uncompared.known && len(n.uncompared.objects) == 0 }
+
+// lastChanges are the objects that have changed since a comparison. The zero value means that any
+// object may have.
+type lastChanges struct {
+	known   bool
+	objects []uint64 // in ascending order
+}
+
+func (c lastChanges) selection() selection {
+	if !c.known {
+		return allObjects
+	}
+	return someObjects(c.objects)
+}
 
 func (n *handOverNotes) get(failover, image string) handOverNote {
 	n.mu.Lock()
@@ -165,7 +178,7 @@ func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, fail
 	if mode == Journal {
 		return source.noteVerifiedDemotion()
 	}
-	note.changed = source.changedSince(note.equalAt)
+	note.uncompared = source.changedSince(note.equalAt)
 	d.notes.set(failover, image.GetName(), note)
 	if !note.verified() {
 		return source.noteUnverifiedDemotion()
@@ -173,19 +186,19 @@ func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, fail
 	return source.noteVerifiedDemotion()
 }
 
-// changedSince returns the objects that may have changed after a snapshot, or nil if the object maps
-// do not tell. rbd-mirror removes a mirror snapshot as soon as it has copied the next one.
-func (c imageCopy) changedSince(snapshot uint64) []uint64 {
+// changedSince returns the objects that may have changed after a snapshot. The object maps do not
+// always tell, because rbd-mirror removes a mirror snapshot as soon as it has copied the next one.
+func (c imageCopy) changedSince(snapshot uint64) lastChanges {
 	before, err := c.snapshots()
 	first := slices.IndexFunc(before, func(s cls.Snapshot) bool { return s.ID == snapshot })
 	if err != nil || first < 0 {
-		return nil
+		return lastChanges{}
 	}
 	var maps []cls.ObjectMap
 	for _, s := range slices.Concat(before[first:], []cls.Snapshot{{ID: cls.Head, Namespace: cls.NamespaceMirror}}) {
 		objectMap, err := c.p.classes().ObjectMap(c.id, s.ID)
 		if err != nil || !objectMap.Valid() || s.Namespace != cls.NamespaceMirror { // a new user snapshot must be compared
-			return nil
+			return lastChanges{}
 		}
 		maps = append(maps, objectMap)
 	}
@@ -193,9 +206,9 @@ func (c imageCopy) changedSince(snapshot uint64) []uint64 {
 	// A new snapshot takes over the changes in the image's map.
 	after, err := c.snapshots()
 	if err != nil || newestID(after) != newestID(before) {
-		return nil
+		return lastChanges{}
 	}
-	return replica.ChangedObjects(maps)
+	return lastChanges{known: true, objects: replica.ChangedObjects(maps)}
 }
 
 // hasCopiedDemotion reports whether an image has snapshot mirroring, and is a copy of an image that
@@ -232,10 +245,10 @@ func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image)
 		ctx, cancel = context.WithDeadline(ctx, o.comparisonDeadline())
 		defer cancel()
 	}
-	note.changedSnapshots, err = o.d.repairDemoted(ctx, o.d.sites[o.req.Target], name, note.changed)
+	note.changedSnapshots, err = o.d.repairDemoted(ctx, o.d.sites[o.req.Target], name, note.uncompared.selection())
 	switch {
 	case err == nil:
-		note.changed = []uint64{}
+		note.uncompared = lastChanges{known: true}
 		o.d.notes.set(o.req.ID, name, note)
 	case !o.req.Planned:
 		o.d.log.Warn("promoting a replica that is not verified", "image", name, "error", err)
@@ -244,15 +257,10 @@ func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image)
 	return err
 }
 
-// repairDemoted compares the replica at a site with a source that no longer changes. changed are the
-// objects to compare, or nil for all.
-func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, changed []uint64) (changedSnapshots []string, err error) {
+// repairDemoted compares the replica at a site with a source that no longer changes.
+func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, selected selection) (changedSnapshots []string, err error) {
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, err
-	}
-	selected := selection(allObjects)
-	if changed != nil {
-		selected = someObjects(changed)
 	}
 	from := d.otherThan(to.id)
 	changedSnapshots, err = compareImage(ctx, from, to, name, func(c *comparison) ([]string, error) {

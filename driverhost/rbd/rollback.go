@@ -122,7 +122,7 @@ func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica
 	if err != nil {
 		return false, err
 	}
-	changes, err := replica.FindChanges(plan, snapshots, p.mapLoader(ctx, id))
+	changes, err := replica.RollbackChanges(plan, snapshots, p.mapLoader(ctx, id))
 	if err != nil {
 		return false, err
 	}

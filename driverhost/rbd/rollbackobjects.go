@@ -66,7 +66,7 @@ func (r rollback) restoreObjects(ctx context.Context, image *rbd.Image) error {
 		return err
 	}
 	load := r.p.mapLoader(ctx, r.imageID)
-	if o.changes, err = replica.FindChanges(r.plan, snapshots, load); err != nil {
+	if o.changes, err = replica.RollbackChanges(r.plan, snapshots, load); err != nil {
 		return err
 	}
 	if o.headMap, err = load(cls.Head); err != nil {

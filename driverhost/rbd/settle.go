@@ -107,7 +107,7 @@ func (s settling) afterDemotion(ctx context.Context, image *rbd.Image) error {
 	}
 	copied, err := s.home.hasCopiedDemotion(image)
 	if err == nil && copied {
-		_, err = s.d.repairDemoted(ctx, s.homeSite, s.name, nil)
+		_, err = s.d.repairDemoted(ctx, s.homeSite, s.name, allObjects)
 	}
 	if err != nil {
 		return err

@@ -25,9 +25,9 @@ type Changes struct {
 	carried []cls.ObjectMap // of the user snapshots whose data the target's own copy may have written into it
 }
 
-// FindChanges reads the object maps for a plan with an interrupted copy. The snapshots are those of
+// RollbackChanges reads the object maps for a plan with an interrupted copy. The snapshots are those of
 // the replica. If any map cannot be trusted, the result includes every object.
-func FindChanges(plan Rollback, snapshots []cls.Snapshot, load MapLoader) (Changes, error) {
+func RollbackChanges(plan Rollback, snapshots []cls.Snapshot, load MapLoader) (Changes, error) {
 	var later, carried []uint64
 	for _, s := range snapshots {
 		switch {

@@ -31,7 +31,7 @@ func findChanges(t *testing.T, snapshots []cls.Snapshot, load replica.MapLoader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return replica.FindChanges(plan, snapshots, load)
+	return replica.RollbackChanges(plan, snapshots, load)
 }
 
 func TestG17_RollbackVisitsEveryObjectThatMayHaveChanged(t *testing.T) {
