@@ -27,6 +27,7 @@ NEEDS_disaster   := $(PYTHON_DRIVER)
 NEEDS_keep       := $(PYTHON_DRIVER)
 NEEDS_drivers    := $(PYTHON_DRIVER)
 NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder qemu-img=qemu-utils
+NEEDS_python     := $(NEEDS_cinder)
 NEEDS_twin       := $(NEEDS_cinder)
 NEEDS_policy     := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_placement  := $(PYTHON_LIBRARIES)/cinder=python3-cinder
@@ -39,8 +40,10 @@ NEEDS_terminal   := tmux=tmux
 NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
 NEEDS_install    := $(NEEDS_tags) rpm=rpm jq=jq curl=curl
 NEEDS_root       := mkfs.ext4=e2fsprogs
+NEEDS_cache      := strace=strace
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
+NEEDS_deployment := $(NEEDS_ceph)
 NEEDS_backups    := $(NEEDS_tags) $(foreach name,swift boto3,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
 	ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd=ceph-common radosgw=radosgw curl=curl $(NEEDS_cinder) /usr/share/doc/qemu-block-extra=qemu-block-extra
 CONTAINERS       := $(NEEDS_ceph) buildah=buildah mmdebstrap=mmdebstrap jq=jq socat=socat $(PYTHON_LIBRARIES)/pip=python3-pip
@@ -66,9 +69,11 @@ NEEDS_deploy     := $(NEEDS_systemd) $(CONTAINERS) ansible-playbook=ansible-core
 PKG ?= ./...
 #: Longest time for the tests of one package
 TIMEOUT ?= 20m
-#: Seed of the order of the tests; "on" takes a new one each time
-SHUFFLE ?= 1
-TESTFLAGS = -shuffle=$(SHUFFLE) -timeout=$(TIMEOUT)
+#: Seed of the order of the tests, or "on" for a new one; with it, make test uses no cached results
+SHUFFLE ?=
+# Four packages run at once, so that tests which compute fill the pauses of those which wait.
+TESTFLAGS = -vet=off -p=4 -timeout=$(TIMEOUT) $(if $(SHUFFLE),-count=1 -shuffle=$(SHUFFLE))
+TESTRUN  := go run ./scripts/testrun
 #: Time for each fuzz target
 FUZZ ?= 10s
 #: Seed for fuzz, chaos, bad-day and ceph-busy; without one, each run of the first two is new
@@ -180,14 +185,17 @@ build: ## Build bin/lockstep
 install: ## Install lockstep into Go's bin directory, or into GOBIN
 	go install $(STAMP) ./cmd/lockstep
 
-# Four packages run at once, so that tests which compute fill the pauses of those which wait.
 .PHONY: test
-test: ## The tests of all Go packages
-	go test -vet=off -p=4 $(TESTFLAGS) $(PKG)
+test: ## The tests of all Go packages, with short searches; repeats only what a change affects
+	go test -short $(TESTFLAGS) $(PKG)
 
 .PHONY: race
-race: ## The tests under the race detector, except long searches
-	scripts/race-test '$(TESTFLAGS)' $(PKG)
+race: ## The same under the race detector
+	$(TESTRUN) race '$(TESTFLAGS)' $(PKG)
+
+.PHONY: searches
+searches: ## The random searches and exhaustive sweeps of make test, at full length
+	$(TESTRUN) searches '$(TESTFLAGS)' $(PKG)
 
 .PHONY: lint
 lint: ## Static checks of Go and of prose
@@ -371,8 +379,13 @@ sim-race: ## All tests of the simulation and 12 random histories, under the race
 	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/sim -seeds=12
 
 .PHONY: race-sweeps
-race-sweeps: ## The long tests with goroutines that make race leaves out, under the race detector
-	scripts/race-test -sweeps '$(TESTFLAGS)' $(PKG)
+race-sweeps: ## The slow tests that make race leaves out, and the searches at full length, under the race detector
+	$(TESTRUN) race-sweeps '$(TESTFLAGS)' $(PKG)
+
+.PHONY: cache-check
+cache-check: ## Fail if a test of make test depends on a file that Go's test cache does not see
+	$(INSTALL) $(NEEDS_cache)
+	$(TESTRUN) cache-check '$(TESTFLAGS)' $(PKG)
 
 .PHONY: root-test
 root-test: ## The tests that mount file systems or change owners; needs root
@@ -384,8 +397,12 @@ root-test: ## The tests that mount file systems or change owners; needs root
 .PHONY: drivers
 drivers: build ## Check the file driver and the example in Python against the driver contract
 	$(INSTALL) $(NEEDS_drivers)
-	/usr/bin/python3 driverhost/python/lockstep_driver_test.py
 	scripts/drivers bin/lockstep file example
+
+.PHONY: python-test
+python-test: ## The unit tests of the Python driver library, and of the host of Cinder's drivers
+	$(INSTALL) $(NEEDS_python)
+	scripts/python-test
 
 .PHONY: cinder
 cinder: build ## Hold the host of Cinder's drivers to the driver contract, a real Cinder and models of arrays; also in SUITES='trixie forky'
@@ -406,6 +423,12 @@ TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=3h
 ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'
 	$(TESTCEPH) $(CEPH)
 	$(foreach suite,$(SUITES),scripts/hosted/root $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
+
+# A selection that matches no test would pass, so the output must name the test.
+.PHONY: ceph-deployment
+ceph-deployment: ceph-programs ## Three nodes with the Ceph driver lose a site, fail back and compare checksums
+	$(TESTCEPH) -test.run='^TestDeployment$$/lockstep' | tee bin/ceph-deployment.log
+	grep -q -e '--- PASS: TestDeployment/lockstep' bin/ceph-deployment.log
 
 .PHONY: ceph-chaos
 ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
@@ -705,7 +728,7 @@ recovery: build ## How long it takes to continue after kill -9, RUNS times each;
 .PHONY: cover
 cover: ## Coverage of all packages by all tests
 	@mkdir -p bin
-	go test -coverpkg=./... -coverprofile=bin/cover.out -timeout=$(TIMEOUT) $(PKG)
+	go test -count=1 -coverpkg=./... -coverprofile=bin/cover.out -timeout=$(TIMEOUT) $(PKG)
 	go tool cover -func=bin/cover.out | tail -1
 
 .PHONY: vuln

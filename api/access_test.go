@@ -86,6 +86,8 @@ type useName api.Use
 // testdata/access.txt shows which role may use which route, for people to review. The
 // routes come from the router itself, and every way to authenticate must give the same
 // result.
+//
+//race:skip It only computes, on one goroutine.
 func TestWhoMayUseWhichRoute(t *testing.T) {
 	t.Parallel()
 	roles := apitest.EveryRole()

@@ -150,6 +150,8 @@ func normal(body string) any {
 
 // TestRecordedExchangesAreAsDescribed checks the OpenAPI document against recorded
 // exchanges with Cinder. No code of this package answers here.
+//
+//race:slow It builds the API's whole description.
 func TestRecordedExchangesAreAsDescribed(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(recordings, "*", "*.json"))

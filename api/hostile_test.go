@@ -88,6 +88,7 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 	}
 }
 
+//race:skip It only computes, on one goroutine.
 func TestHostileBodies(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
@@ -287,6 +288,8 @@ func TestHostilePathsAndHeaders(t *testing.T) {
 
 // FuzzBodies sends arbitrary bodies to all routes. No response may be a server error,
 // and a rejected request must change nothing.
+//
+//race:slow It visits every route.
 func FuzzBodies(f *testing.F) {
 	routes := bodyRoutes(f)
 	for i, rt := range routes {

@@ -126,6 +126,8 @@ func exchangeRaw(t *testing.T, address, request string) (status int) {
 
 // FuzzQueries sends arbitrary queries and headers to all read routes. No response may be
 // a server error, and nothing may change.
+//
+//race:slow It visits every route.
 func FuzzQueries(f *testing.F) {
 	routes := queryRoutes(f)
 	at := func(path string) uint8 {

@@ -64,6 +64,8 @@ func TestAProjectThatWritesTooOften(t *testing.T) {
 
 // Traffic between nodes has no write limit and a budget of its own. A late lease renewal
 // would cost a node its services.
+//
+//race:slow It sends a flood of requests.
 func TestNodesAreNotPaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -128,6 +130,7 @@ func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-c
 	}
 }
 
+//race:slow It sends a flood of requests.
 func TestBodiesOfOthersDoNotHoldUpAnOperator(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

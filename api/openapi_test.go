@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 )
 
+//race:slow It builds the API's whole description.
 func TestTheDescriptionIsServed(t *testing.T) {
 	t.Parallel()
 	s := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.Authenticator = apitest.EveryRole() })
@@ -45,6 +46,7 @@ func TestTheDescriptionIsServed(t *testing.T) {
 	}
 }
 
+//race:slow It builds the API's whole description.
 func TestTheDescriptionIsValid(t *testing.T) {
 	t.Parallel()
 	c := apitest.Described(t)
@@ -165,6 +167,8 @@ func refsIn(v any) (refs []string) {
 
 // Every route of the router, every action of a path or of a body that is served,
 // and both forms of a path of Cinder's API.
+//
+//race:slow It visits every route.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	t.Parallel()
 	c := apitest.Described(t)
@@ -202,6 +206,8 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 
 // Every operation of the description gets to a handler. That it names a route, the
 // server has checked when it made the description.
+//
+//race:slow It visits every route.
 func TestEveryOperationIsServed(t *testing.T) {
 	t.Parallel()
 	h, _ := handler(t, nil)

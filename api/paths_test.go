@@ -79,6 +79,8 @@ func TestPathsAreAuthorizedAsTheyAreRead(t *testing.T) {
 }
 
 // HEAD has the answer of GET without its body, on every route.
+//
+//race:slow It visits every route.
 func TestHeadIsAnsweredWhereGetIs(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)

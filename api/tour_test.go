@@ -167,6 +167,8 @@ func idIn(t *testing.T, body []byte) string {
 
 // TestATourSeesEveryAnswer holds every operation's answers against the description,
 // with the project in the path and without it. Each tour begins with a new node.
+//
+//race:slow It visits every route.
 func TestATourSeesEveryAnswer(t *testing.T) {
 	t.Parallel()
 	c := apitest.Described(t)

@@ -12,6 +12,8 @@ import (
 // Readers share one copy of the state without a lock, while the original changes. So only
 // Apply and Clone may write to a state. The race detector notices any other method that
 // does, even if it only fills a cache.
+//
+//race:run It is the one test of fsm that starts goroutines.
 func TestReadersOfACopyNeedNoLock(t *testing.T) {
 	t.Parallel()
 	l := deploymentIn(t, 1)

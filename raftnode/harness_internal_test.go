@@ -59,6 +59,7 @@ func startFleet(tb testing.TB, size, expect int) *fleet {
 	return startAdapted(tb, size, expect, nil)
 }
 
+//race:slow A fleet plays minutes of heartbeats.
 func startAdapted(tb testing.TB, size, expect int, adapt func(*fleet, *fleetNode, *Config)) *fleet {
 	tb.Helper()
 	f := &fleet{tb: tb, expect: expect, adapt: adapt, cut: map[string]bool{}}

@@ -9,6 +9,8 @@ import (
 
 // Releasing a volume deletes no data. After a failover, the site in use may have only a
 // replica, and the site that was lost the file of the operator. Each site keeps what it has.
+//
+//race:slow It repeats its work on real files many times.
 func TestReleasedVolumeStaysAtEverySite(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

@@ -43,6 +43,8 @@ func byLink(t *testing.T, target, path string) {
 
 // No call at a site follows a link that another user has placed there, in any part of a
 // path.
+//
+//race:slow It repeats its work on real files many times.
 func TestNoLinkIsFollowed(t *testing.T) {
 	t.Parallel()
 	v, sn := replicated("v1"), driverhost.Snapshot{ID: "s1", Volume: replicated("v1")}

@@ -64,6 +64,8 @@ func replicatedBackend(t *testing.T) (*backend, *file.Driver, []driverhost.Volum
 // After a power loss at any point of a failover, the active site has all volumes in
 // place. The failover can be repeated or given up. If it is given up, the next failover
 // promotes what the old site got since, and not the leftovers of the first one.
+//
+//race:slow It repeats its work on real files many times.
 func TestPowerLostWhileASiteIsOpened(t *testing.T) {
 	t.Parallel()
 	b, d, vs := replicatedBackend(t)
@@ -109,6 +111,8 @@ func TestPowerLostWhileASiteIsOpened(t *testing.T) {
 
 // Closing a site stores the token before any volume becomes read-only. A power loss
 // therefore never leaves a site that accepts calls for read-only volumes.
+//
+//race:slow It repeats its work on real files many times.
 func TestPowerLostWhileASiteIsClosed(t *testing.T) {
 	t.Parallel()
 	b, d, vs := replicatedBackend(t)
@@ -142,6 +146,8 @@ func TestTokenIsRaisedAlthoughModesCannotBeSet(t *testing.T) {
 
 // An answer of the driver still holds after a power loss. A call that a power loss has
 // interrupted can be repeated.
+//
+//race:slow It repeats its work on real files many times.
 func TestPowerLostInACall(t *testing.T) {
 	t.Parallel()
 	v1, v3 := replicated("v1"), replicated("v3")
@@ -205,6 +211,8 @@ func TestPowerLostInACall(t *testing.T) {
 
 // If the power fails while the sites of a new backend are created, they can be created
 // again. Only the primary is then active.
+//
+//race:slow It repeats its work on real files many times.
 func TestPowerLostWhileSitesAreMade(t *testing.T) {
 	t.Parallel()
 	b := newBackend(t, secondary)

@@ -27,6 +27,8 @@ func (b *backend) obstruct(site, name string) {
 
 // ErrNotBegun tells a failure before the first effect from a later one. After it, the
 // active site serves as if the call had never been made.
+//
+//race:slow It repeats its work on real files many times.
 func TestNotBegunOnlyBeforeTheFirstEffect(t *testing.T) {
 	t.Parallel()
 	promote := func(ctx context.Context, d *file.Driver) error {

@@ -274,6 +274,8 @@ func (f fading) Err() error {
 
 // A cancelled failover may end at any point. It then returns an error, and the next one
 // completes it.
+//
+//race:slow It repeats its work on real files many times.
 func TestFailoverCancelledAnywhere(t *testing.T) {
 	t.Parallel()
 	vs := []driverhost.Volume{replicated("v1"), replicated("v2"), replicated("v3")}

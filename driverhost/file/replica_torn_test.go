@@ -13,6 +13,8 @@ import (
 
 // A crash may interrupt replication at any point. A promotion then gives the state before
 // the round or the one after it, and never a mixture.
+//
+//race:slow It repeats its work on real files many times.
 func TestTornCopiesAreNeverPromoted(t *testing.T) {
 	t.Parallel()
 	const before, after, none = "before", "after", ""

@@ -319,6 +319,7 @@ func TestCapabilitiesAreThoseOfTheDriver(t *testing.T) {
 	}
 }
 
+//race:slow Its messages are large.
 func TestManyVolumes(t *testing.T) {
 	t.Parallel()
 	d, _ := opened(t, config(t.TempDir(), ""), leased(ample), nil)

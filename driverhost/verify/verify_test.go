@@ -168,6 +168,7 @@ func failOver(t *testing.T, o options) {
 	}
 }
 
+//race:slow It runs the whole kit on real driver processes.
 func TestASoundDriverPassesOnItsTarget(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -178,6 +179,7 @@ func TestASoundDriverPassesOnItsTarget(t *testing.T) {
 	}
 }
 
+//race:slow It runs the whole kit on real driver processes.
 func TestASoundDriverPasses(t *testing.T) {
 	t.Parallel()
 	rules := slices.Concat(slices.Collect(maps.Values(faults()))...)
@@ -309,6 +311,8 @@ func faults() map[string][]string {
 }
 
 // Each fault breaks a rule. A check that cannot fail would prove nothing.
+//
+//race:slow It runs the whole kit on real driver processes.
 func TestEachFaultIsFound(t *testing.T) {
 	t.Parallel()
 	sample := []string{"does not open", "has other targets", "ignores the lease", "demotes nothing"}

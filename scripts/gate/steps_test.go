@@ -129,7 +129,7 @@ func TestCheckAllRunsEveryTestFile(t *testing.T) {
 	for _, variable := range regexp.MustCompile(`\$\((TEST\w+)\)`).FindAllStringSubmatch(runs, -1) {
 		runs += regexp.MustCompile(`\n` + variable[1] + ` .*\n`).FindString(makefile)
 	}
-	runs += strings.ReplaceAll(read(t, "scripts/root-test"), "\\\n", "") + read(t, "scripts/hosted/run")
+	runs += strings.ReplaceAll(read(t, "scripts/root-test"), "\\\n", "") + read(t, "scripts/hosted/run") + read(t, "scripts/python-test")
 	for _, name := range names {
 		if strings.HasPrefix(name, "driverhost/rbd/") && strings.HasSuffix(name, "_test.go") { // these start tests in Python
 			runs += strings.Join(regexp.MustCompile(`runPython\(.*\n`).FindAllString(read(t, name), -1), "")
@@ -166,6 +166,26 @@ func TestEveryBuildTagIsLinted(t *testing.T) {
 		}
 		if tag := buildTag(read(t, name)); tag != "" && !regexp.MustCompile(`[=\[ ]`+tag+`[,\] ]`).MatchString(linted) {
 			t.Errorf("%s: add the tag %s to .golangci.yml", name, tag)
+		}
+	}
+}
+
+// Go's cache does not see the programs that most suites run.
+func TestNoStepUsesCachedResults(t *testing.T) {
+	t.Parallel()
+	uncached := regexp.MustCompile(` -count=| -bench=| -c `)
+	recipes := checked(t)
+	recipes["TESTFLAGS"] = strings.Join(regexp.MustCompile(`(?m)^TEST.*`).FindAllString(read(t, "Makefile"), -1), "\n")
+	for target, recipe := range recipes {
+		for _, command := range regexp.MustCompile(`go test .*`).FindAllString(recipe, -1) {
+			if target != "test" && !uncached.MatchString(command) {
+				t.Errorf("%s may show a cached pass: add -count=1 to %s", target, command)
+			}
+		}
+	}
+	for _, s := range steps() {
+		if slices.Contains(targets(s.ci), "test") && !strings.Contains(s.ci, " SHUFFLE=") {
+			t.Errorf("step %s may show a cached pass: set SHUFFLE", s.name)
 		}
 	}
 }

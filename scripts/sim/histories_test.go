@@ -37,6 +37,8 @@ func TestMain(m *testing.M) {
 // TestHistories injects random faults while clients request failovers and volumes. It then
 // repairs everything and checks that every guarantee held throughout. A seed identifies a
 // history; docs/testing.md says what it does not determine.
+//
+//race:run It has whole deployments, which no other test under the detector has.
 func TestHistories(t *testing.T) {
 	t.Parallel()
 	r := &runner{t: t, stats: NewCoverage(), began: time.Now(), count: *seeds, needed: needed, enough: 300}

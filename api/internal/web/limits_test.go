@@ -11,6 +11,8 @@ import (
 
 // The pacer remembers a bounded number of projects. It must not forget an active project
 // before an idle one.
+//
+//race:skip It only computes, on one goroutine.
 func TestPacesOfManyProjectsTakeBoundedMemory(t *testing.T) {
 	t.Parallel()
 	p, now := web.NewPacer(1, 1), time.Unix(1e9, 0)

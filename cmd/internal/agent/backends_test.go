@@ -201,6 +201,8 @@ const soon = 9 * time.Second
 // TestHungBackendDelaysNoOther has the drivers of one backend hang on every node. That delays
 // neither the operations and the failover of the other backend, nor Raft. It measures time,
 // so it does not run in parallel.
+//
+//race:slow It fails over real nodes.
 func TestHungBackendDelaysNoOther(t *testing.T) {
 	p := startPair(t, 3, "")
 	for _, backend := range []string{"one", "two"} {

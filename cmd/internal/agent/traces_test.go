@@ -53,6 +53,8 @@ func (r *receiver) ServeHTTP(_ http.ResponseWriter, req *http.Request) {
 
 // The spans of three nodes make one trace of a failover: its phases follow each other, and
 // have the driver's calls in them.
+//
+//race:slow It fails over real nodes.
 func TestFailoverIsTraced(t *testing.T) {
 	t.Parallel()
 	r := &receiver{T: t, spans: map[string][]*tracepb.Span{}, nodes: map[string]bool{}}

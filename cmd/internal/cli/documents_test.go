@@ -14,6 +14,8 @@ import (
 )
 
 // Readers type what the pages show. Each command there must exist, with its flags.
+//
+//race:skip It only computes, on one goroutine.
 func TestTheCommandsOfThePagesExist(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob("../../../docs/*.md")

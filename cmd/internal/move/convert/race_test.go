@@ -1,0 +1,2 @@
+//race:skip This package only converts records.
+package convert_test

@@ -1,0 +1,2 @@
+//race:skip This package only reads records.
+package dump_test

@@ -1,0 +1,2 @@
+//race:skip The state machine has no goroutines.
+package fsm_test

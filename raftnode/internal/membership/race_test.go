@@ -1,0 +1,2 @@
+//race:skip This package has no goroutines.
+package membership

@@ -1,0 +1,2 @@
+//race:skip These tests mostly wait for the compiler.
+package main
