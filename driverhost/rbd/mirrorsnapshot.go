@@ -18,16 +18,13 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 const (
-	// snapshotQuiet is how long an image's snapshots must stay unchanged to show that no other client
-	// is taking one. Each step of a mirror snapshot waits for one commit of the monitors.
-	snapshotQuiet = 4 * time.Second
-	snapshotPoll  = time.Second
-
 	// guardWithin is how long a call waits for its turn while other calls take snapshots of the image.
 	guardWithin = 2 * time.Minute
+	guardPoll   = time.Second
 )
 
 const (
@@ -57,7 +54,7 @@ func (p *pool) withSnapshotGuard(ctx context.Context, image *rbd.Image, do func(
 	guard, err := native.GuardSnapshots(p.io, image)
 	for errors.Is(err, native.ErrGuarded) && time.Since(began) < guardWithin {
 		// The pause is random, because simultaneous calls refuse each other.
-		if err := sleep.For(ctx, rand.N(snapshotPoll)); err != nil {
+		if err := sleep.For(ctx, rand.N(guardPoll)); err != nil {
 			return err
 		}
 		guard, err = native.GuardSnapshots(p.io, image)
@@ -111,36 +108,16 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 	mayTakeSnapshot := func(w rbd.ImageWatcher) bool {
 		return uint64(w.Id) != p.conn.GetInstanceID() && !daemons[uint64(w.Id)]
 	}
-
-	began := time.Now()
-	changed := began
-	added := began
-	var previous []rbd.SnapInfo
-	for time.Since(began) < operationTimeout {
+	return replica.AwaitQuiet(ctx, func() (poll replica.SnapshotPoll, err error) {
 		watchers, err := image.ListWatchers()
-		if err != nil || !slices.ContainsFunc(watchers, mayTakeSnapshot) {
-			return err
-		}
-		snapshots, err := image.GetSnapshotNames()
 		if err != nil {
-			return err
+			return poll, err
 		}
-		if slices.ContainsFunc(snapshots, func(s rbd.SnapInfo) bool { return !slices.Contains(previous, s) }) {
-			added = time.Now()
+		poll.Shared = slices.ContainsFunc(watchers, mayTakeSnapshot)
+		snapshots, err := image.GetSnapshotNames()
+		for _, s := range snapshots {
+			poll.Snapshots = append(poll.Snapshots, s.Id)
 		}
-		if !slices.Equal(snapshots, previous) {
-			previous = snapshots
-			changed = time.Now()
-		}
-		if time.Since(changed) >= snapshotQuiet {
-			return nil
-		}
-		if err := sleep.For(ctx, snapshotPoll); err != nil {
-			return err
-		}
-	}
-	if time.Since(added) > operationTimeout/2 {
-		return nil // the mirror daemon is working off a backlog, and removes what it has copied
-	}
-	return fmt.Errorf("another client has kept changing the snapshots for %v", operationTimeout)
+		return poll, err
+	})
 }
