@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 // Ceph answers no request for an object in an inactive placement group, and reports no error. A probe
@@ -98,6 +99,18 @@ func (p *pool) touch(object string) error {
 		return err
 	}
 	return nil
+}
+
+// allPlacementGroupsServe reports whether the monitors say that each placement group of the cluster
+// answers requests. That costs the OSDs nothing.
+func (s *site) allPlacementGroupsServe(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	status, err := ask(ctx, func() (status replica.ClusterStatus, err error) {
+		err = s.use(ctx, func(p *pool) error { return p.askMonitor(map[string]string{"prefix": "status"}, &status) })
+		return status, err
+	})
+	return err == nil && status.AllGroupsServe()
 }
 
 // placementGroup returns the id of an object's placement group, or "" if the monitors do not tell.

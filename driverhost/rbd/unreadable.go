@@ -259,7 +259,7 @@ func (s *site) unreadableReasons(ctx context.Context) map[string]error {
 	return p.unreadable.all(ctx)
 }
 
-// sweep probes some of a site's replicas in the background.
+// sweep probes some of a site's replicas in the background, unless the monitors vouch for all of them.
 func (s *site) sweep(ctx context.Context, seen sight) {
 	s.mu.Lock()
 	p := s.pool
@@ -267,7 +267,11 @@ func (s *site) sweep(ctx context.Context, seen sight) {
 	if p == nil || seen.err != nil {
 		return
 	}
-	for _, name := range p.unreadable.nextSweep(seen.images) {
+	due := p.unreadable.nextSweep(seen.images)
+	if len(due) == 0 || s.allPlacementGroupsServe(ctx) {
+		return
+	}
+	for _, name := range due {
 		p.unreadable.probeSoon(ctx, name)
 	}
 }

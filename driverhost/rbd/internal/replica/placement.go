@@ -1,0 +1,31 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+)
+
+// ClusterStatus is the part of the monitors' answer to "status" that describes placement groups.
+type ClusterStatus struct {
+	Manager struct {
+		Available bool `json:"available"`
+	} `json:"mgrmap"`
+	Groups struct {
+		States []struct {
+			Name string `json:"state_name"` // such as active+clean
+		} `json:"pgs_by_state"`
+	} `json:"pgmap"`
+}
+
+// AllGroupsServe reports whether each placement group is known to answer requests. The monitors get the
+// states from ceph-mgr, so those are outdated without one.
+func (s ClusterStatus) AllGroupsServe() bool {
+	blocks := func(flag string) bool { return flag == "stale" || flag == "laggy" || flag == "wait" }
+	for _, state := range s.Groups.States {
+		flags := strings.Split(state.Name, "+")
+		if !slices.Contains(flags, "active") || slices.ContainsFunc(flags, blocks) {
+			return false
+		}
+	}
+	return s.Manager.Available && len(s.Groups.States) > 0
+}
