@@ -185,6 +185,9 @@ build: ## Build bin/lockstep
 install: ## Install lockstep into Go's bin directory, or into GOBIN
 	go install $(STAMP) ./cmd/lockstep
 
+# Linking takes much of the time of these targets, and less with fewer garbage collections.
+test race searches: export GOGC := 400
+
 .PHONY: test
 test: ## The tests of all Go packages, with short searches; repeats only what a change affects
 	go test -short $(TESTFLAGS) $(PKG)
