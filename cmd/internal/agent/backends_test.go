@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) != 3 || os.Args[1] != "driver" {
 		// Most of the time is spent waiting for the timers of nodes, so more tests run at once than there are
 		// processors. The command line can still set another number.
-		if err := flag.Set("test.parallel", "8"); err != nil {
+		if err := flag.Set("test.parallel", "4"); err != nil {
 			panic(err)
 		}
 		os.Exit(m.Run())

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	syscall.Umask(0o077)
 	// Most of the time is spent waiting for agents and timeouts, so more tests run at once than there are
 	// processors. The command line can still set another number.
-	if err := flag.Set("test.parallel", "8"); err != nil {
+	if err := flag.Set("test.parallel", "4"); err != nil {
 		panic(err)
 	}
 	os.Exit(m.Run())

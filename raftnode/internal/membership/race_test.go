@@ -1,2 +1,2 @@
 //race:skip This package has no goroutines.
-package membership
+package membership_test
