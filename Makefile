@@ -222,7 +222,7 @@ demo: build ## Three nodes, real files, kill -9, failover and failback, in a min
 	go run ./scripts/demo -bin bin/lockstep
 
 .PHONY: check
-check: ## What CI runs: a fixed list of about 20 minutes
+check: ## What CI runs: a fixed list of steps
 	.ci/run
 
 .PHONY: clean
