@@ -10,6 +10,10 @@ type ClusterStatus struct {
 	Manager struct {
 		Available bool `json:"available"`
 	} `json:"mgrmap"`
+	OSDs struct {
+		All int `json:"num_osds"`
+		Up  int `json:"num_up_osds"`
+	} `json:"osdmap"`
 	Groups struct {
 		States []struct {
 			Name string `json:"state_name"` // such as active+clean
@@ -18,7 +22,8 @@ type ClusterStatus struct {
 }
 
 // AllGroupsServe reports whether each placement group is known to answer requests. The monitors get the
-// states from ceph-mgr, so those are outdated without one.
+// states from ceph-mgr, so those are outdated without one. A group that has moved to an OSD that is down
+// also keeps its last state, because no OSD reports a new one.
 func (s ClusterStatus) AllGroupsServe() bool {
 	blocks := func(flag string) bool { return flag == "stale" || flag == "laggy" || flag == "wait" }
 	for _, state := range s.Groups.States {
@@ -27,5 +32,5 @@ func (s ClusterStatus) AllGroupsServe() bool {
 			return false
 		}
 	}
-	return s.Manager.Available && len(s.Groups.States) > 0
+	return s.Manager.Available && s.OSDs.Up == s.OSDs.All && len(s.Groups.States) > 0
 }

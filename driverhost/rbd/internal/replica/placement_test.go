@@ -10,9 +10,11 @@ import (
 
 func TestOnlyActiveGroupsWithACurrentReportServe(t *testing.T) {
 	t.Parallel()
-	const answer = `{"mgrmap": {"available": %t}, "pgmap": {"pgs_by_state": [{"state_name": "active+clean"}, {"state_name": %q}]}}`
+	const answer = `{"mgrmap": {"available": %t}, "osdmap": {"num_osds": 3, "num_up_osds": %d},
+		"pgmap": {"pgs_by_state": [{"state_name": "active+clean"}, {"state_name": %q}]}}`
 	for _, tt := range []struct {
 		hasManager bool
+		osdsDown   int
 		state      string
 		want       bool
 	}{
@@ -22,10 +24,11 @@ func TestOnlyActiveGroupsWithACurrentReportServe(t *testing.T) {
 		{hasManager: true, state: "active+clean+laggy"},
 		{hasManager: true, state: "undersized+peered"},
 		{hasManager: true, state: "unknown"},
+		{hasManager: true, osdsDown: 1, state: "active+clean"},
 		{hasManager: false, state: "active+clean"},
 	} {
 		var status replica.ClusterStatus
-		if err := json.Unmarshal(fmt.Appendf(nil, answer, tt.hasManager, tt.state), &status); err != nil {
+		if err := json.Unmarshal(fmt.Appendf(nil, answer, tt.hasManager, 3-tt.osdsDown, tt.state), &status); err != nil {
 			t.Fatal(err)
 		}
 		if got := status.AllGroupsServe(); got != tt.want {
