@@ -50,7 +50,7 @@ type prober struct{ site *site }
 // an image can be promoted without them. Nor does it blame an image if the pool as a whole is silent.
 func (r prober) probeImage(ctx context.Context, name string) error {
 	return r.run(ctx, func(p *pool) error {
-		object, err := p.classes().ImageParts(name, p.io.GetPoolID(), p.touch)
+		object, err := p.classes().ImageParts(name, p.io.GetPoolID(), replica.RollbackSnapshots, p.touch)
 		if !unanswered(err) {
 			return nil
 		}

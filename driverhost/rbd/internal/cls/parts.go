@@ -6,7 +6,10 @@ const featureJournaling = 1 << 6
 
 // ImageParts reads the objects that librbd needs to open and lock an image, apart from its data. It returns
 // the first error, with the object that has caused it. An object that only may exist is passed to touch.
-func (read Reader) ImageParts(name string, poolID int64, touch func(object string) error) (object string, err error) {
+// neededMaps chooses the snapshots whose object maps count too.
+func (read Reader) ImageParts(
+	name string, poolID int64, neededMaps func([]Snapshot) []uint64, touch func(object string) error,
+) (object string, err error) {
 	var id string
 	object = "rbd_id." + name
 	if err := read.decode(object, Call{"rbd", "get_id", nil}, func(d *decoder) { id = d.string() }); err != nil {
@@ -26,7 +29,13 @@ func (read Reader) ImageParts(name string, poolID int64, touch func(object strin
 		}
 	}
 	if features&featureObjectMap != 0 {
-		others = append(others, "rbd_object_map."+id)
+		snapshots, err := read.Snapshots(id)
+		if err != nil {
+			return Header(id), err
+		}
+		for _, snapshot := range append(neededMaps(snapshots), Head) {
+			others = append(others, ObjectMapName(id, snapshot))
+		}
 	}
 	for _, object := range others {
 		if err := touch(object); err != nil {

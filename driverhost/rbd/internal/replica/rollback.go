@@ -69,6 +69,21 @@ func PlanRollback(snapshots []cls.Snapshot) (Rollback, error) {
 	return plan, nil
 }
 
+// RollbackSnapshots returns the ids of the snapshots that the rollback of an interrupted copy reads or removes.
+func RollbackSnapshots(snapshots []cls.Snapshot) []uint64 {
+	plan, err := PlanRollback(snapshots)
+	if err != nil {
+		return nil
+	}
+	var ids []uint64
+	for _, s := range snapshots {
+		if s.ID >= plan.To {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
 // holdsOwnData reports whether a complete mirror snapshot contains the state that it is named
 // after. That is so for the snapshot of a demotion at this site, and would be so for every
 // snapshot if rbd-mirror copied into the snapshot.
