@@ -300,6 +300,15 @@ class Options(unittest.TestCase):
         self.assertEqual((version, str(version), f"{version}"), (2.1, "2.10", "2.10"))
 
 
+class Token(unittest.TestCase):
+    def test_the_epoch_counts_before_the_claim(self):
+        def token(epoch, claim):
+            return lease.token(pb.FailoverRequest(call={"token": {"epoch": epoch, "claim": claim}}))
+
+        self.assertGreater(token(epoch=2, claim=1), token(epoch=1, claim=9))
+        self.assertGreater(token(epoch=2, claim=2), token(epoch=2, claim=1))
+
+
 class Example(unittest.TestCase):
     def test_a_write_in_the_tick_of_a_copy_is_replicated(self):
         with tempfile.TemporaryDirectory() as folder, mock.patch.object(example, "allowed"):
