@@ -61,6 +61,12 @@ func checkedSource(t *testing.T) (*token.FileSet, *types.Package, map[*ast.Ident
 			list = append(list, strings.Trim(imported.Path.Value, `"`))
 		}
 	}
+	// Go's test cache must see the files that go list reads.
+	for _, name := range []string{"../go.mod", "../go.sum", "internal/build/release.go"} {
+		if _, err := os.Stat(name); err != nil {
+			t.Fatal(err)
+		}
+	}
 	listed, err := exec.CommandContext(t.Context(), "go", list...).Output()
 	if err != nil {
 		t.Fatal(err)
