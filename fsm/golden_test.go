@@ -85,7 +85,7 @@ func (l *log) everything(format uint8) {
 		l.notifies()
 	}
 	if format > 4 {
-		l.fencesByGuards()
+		l.fencesByGuards(format)
 	}
 }
 

@@ -174,7 +174,7 @@ func (s *State) refuseMoving(cmd Command) error {
 	switch cmd.(type) {
 	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
 		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
-		AddGuard, SetGuardMode, ReadmitGuard, RemoveGuard, ReportGuard,
+		AddGuard, SetGuardMode, ReadmitGuard, RemoveGuard, ReportGuard, ReportGuardProblem,
 		RegisterService, DeleteService, RemoveCluster, ForgetSite, TakeOver, ofService,
 		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents, SetNotifying, StrikeNotices:
 		return nil

@@ -81,7 +81,7 @@ func bounds() map[string]int {
 		"Owners": fsm.MaxStagedResults, "LostCopy.Reference": 255, "SettleVolumes.Volumes": fsm.MaxSettled,
 		"Waits": 4096, "Remains": 16 << 10, "JobProgress.Note": 16 << 10, "BackedUpVolume.Metadata": 1000,
 		"Choices": fsm.MaxChoices, "Pools": fsm.MaxPools, "Filter": 4096, "Goodness": 4096,
-		"Exceptions": fsm.MaxRecoveryExceptions, "Exempt": 4096,
+		"Exceptions": fsm.MaxRecoveryExceptions, "Exempt": 4096, "RecordRunningServers.Servers": fsm.MaxRunningBatch,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }

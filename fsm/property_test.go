@@ -328,7 +328,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 	scheduled.schedulesBackups()
 	guarded := settled(t) // a history has no compute hosts
 	guarded.seen = moved.seen
-	guarded.fencesByGuards()
+	guarded.fencesByGuards(fsm.Format)
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}

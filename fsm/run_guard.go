@@ -37,6 +37,9 @@ type Guard struct {
 	// Enforcing says that the guard has a watchdog, and cannot have seen a release since it said so (G24).
 	Enforcing bool   `cbor:"10,keyasint,omitempty"`
 	Problem   string `cbor:"11,keyasint,omitempty"` // in the guard's own words
+
+	// Running has the servers that ran on a fenced host before its fence, sorted. See [RecordRunningServers].
+	Running []string `cbor:"12,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 type guardTable struct {
@@ -156,6 +159,7 @@ func (c ReadmitGuard) apply(s *State, m Meta) error {
 	}
 	g.Mode = GuardEnforce
 	g.Hold = false
+	g.Running = nil
 	s.putGuardOrder(&g, m)
 	return nil
 }
@@ -221,6 +225,33 @@ func (c ReportGuard) apply(s *State, m Meta) error {
 	g.FormerExempt = g.Exempt //mutant:exemption-ends-unconfirmed
 	g.Exempt = slices.Clone(c.Exempt)
 	s.putGuardOrder(&g, m)
+	return nil
+}
+
+// ReportGuardProblem records the problem of a guard that has not carried out its order, for example because
+// its disk is full. It confirms nothing, so it can end [Guard.Enforcing], but never begin it.
+type ReportGuardProblem struct {
+	Host      string `cbor:"1,keyasint,omitempty"`
+	Version   uint64 `cbor:"2,keyasint,omitempty"` // of the order that the guard has not carried out
+	Enforcing bool   `cbor:"3,keyasint,omitempty"`
+	Problem   string `cbor:"4,keyasint,omitempty"`
+}
+
+// Changes reports whether the command would change the state.
+func (c ReportGuardProblem) Changes(s *State) bool {
+	g, known := s.Guard(c.Host)
+	stopsCounting := g.Enforcing && !c.Enforcing
+	return known && g.Version == c.Version && (g.Problem != c.Problem || stopsCounting)
+}
+
+func (c ReportGuardProblem) apply(s *State, _ Meta) error {
+	g, known := s.Guard(c.Host)
+	if !known || g.Version != c.Version {
+		return overtaken()
+	}
+	g.Enforcing = g.Enforcing && c.Enforcing //mutant:guard-counts-by-an-old-order
+	g.Problem = c.Problem
+	s.putGuard(&g)
 	return nil
 }
 

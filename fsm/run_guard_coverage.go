@@ -136,3 +136,18 @@ func (s *State) ExemptVolumes() map[string][]string {
 	}
 	return exempt
 }
+
+// MayUseVolume reports whether a guard may resume a server's guest, as far as one volume is concerned.
+// That needs a connection from this host to the site that now has the volume. An unknown volume is no
+// reason to refuse, because the guest may also have disks of another storage service.
+func (s *State) MayUseVolume(host, server, volumeID string) bool {
+	if _, known := s.volumes.Get(volumeID); !known {
+		return true
+	}
+	return slices.ContainsFunc(s.Attachments(volumeID), func(a Attachment) bool {
+		onHost := a.HostName == host || a.HostName == "" //mutant:guest-resumes-beside-its-evacuation
+		ofServer := strings.EqualFold(a.Instance, server) || a.Instance == ""
+		_, stale := s.Stale(&a)
+		return onHost && ofServer && a.Status != AttachReserved && !stale //mutant:guest-resumes-on-the-former-primary
+	})
+}

@@ -43,8 +43,8 @@ func (l *log) writersAre(want string) {
 	equal(l.tb, "writers", fmt.Sprint(l.s.GuardCoverage([]string{dev}, "default").Writers), want)
 }
 
-// fencesByGuards applies every command of guards, in a cluster of its own.
-func (l *log) fencesByGuards() {
+// fencesByGuards applies every command of guards that a format has, in a cluster of its own.
+func (l *log) fencesByGuards(format uint8) {
 	const member = "node9@guarded"
 	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node9", Site: "default"}}, fsm.RegisterNode{Node: fsm.Node{ID: "node8", Site: "far"}},
 		fsm.RegisterService{Host: member, Node: "node9", Targets: []string{"far"}},
@@ -58,7 +58,12 @@ func (l *log) fencesByGuards() {
 	l.do(fsm.RequestFailover{ID: task.Run, Cluster: member, Mode: fsm.Forced},
 		fsm.AssignStep{Task: task, State: fsm.StepDue, Term: l.term, To: member})
 	task = l.s.StepsOf(member)[0].Task
-	l.do(fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task})
+	l.do(fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task})
+	if format > 5 {
+		l.do(fsm.ReportGuardProblem{Host: "c1", Version: l.index, Enforcing: true, Problem: "the disk is full"},
+			fsm.RecordRunningServers{Task: task, Servers: []fsm.RunningServer{{ID: "db", Host: "c1"}}})
+	}
+	l.do(fsm.EndStep{Task: task})
 	l.do(l.guardReport("c1"), fsm.ReadmitGuard{Host: "c1"}, fsm.RemoveGuard{Host: "c2", Force: true})
 }
 
@@ -164,6 +169,79 @@ func TestG24_NoGuardCountsAfterAQuorumRecovery(t *testing.T) {
 	if g, _ := recovered.Guard("c1"); g.Enforcing || g.Confirmed || !g.Hold {
 		t.Errorf("the guard is %+v", g)
 	}
+}
+
+func TestG24_AProblemWithAnOrderIsShownAndConfirmsNothing(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	l.do(fsm.SetGuardMode{Host: "c1"}, fsm.SetGuardMode{Host: "c1", Enforce: true})
+	report := fsm.ReportGuardProblem{Host: "c1", Version: l.index, Enforcing: true, Problem: "the disk is full"}
+	equal(t, "a new problem is written", report.Changes(l.s), true)
+	l.do(report)
+	equal(t, "a repeated problem is written", report.Changes(l.s), false)
+	if g, _ := l.s.Guard("c1"); g.Problem != report.Problem || g.Confirmed || g.Enforcing {
+		t.Errorf("got the guard %+v, want only the problem", g)
+	}
+
+	l.do(l.guardReport("c1"))
+	report.Enforcing = false
+	l.do(report)
+	l.writersAre("[{c1 not-enforcing}]")
+	l.do(fsm.SetGuardMode{Host: "c1"})
+	l.refused(report, fsm.ErrStale)
+}
+
+func TestG24_AGuestMayUseOnlyVolumesThatAreConnectedToItsHost(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	for volume, status := range map[string]fsm.AttachStatus{"attached": fsm.AttachAttached, "reserved": fsm.AttachReserved} {
+		l.volume(volume, true)
+		l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: volume, VolumeID: volume, Instance: "db", HostName: "c1", Status: status}})
+	}
+	l.volume("detached", true)
+	for _, tc := range []struct {
+		host, server, volume string
+		want                 bool
+	}{
+		{"c1", "db", "attached", true},
+		{"c1", "db", "of another storage service", true},
+		{"c2", "db", "attached", false},
+		{"c1", "web", "attached", false},
+		{"c1", "db", "reserved", false},
+		{"c1", "db", "detached", false},
+	} {
+		equal(t, fmt.Sprintf("%+v", tc), l.s.MayUseVolume(tc.host, tc.server, tc.volume), tc.want)
+	}
+
+	l.do(fsm.RequestFailover{ID: "f", Cluster: dev, Target: "site-b", Mode: fsm.Forced})
+	l.runSwitches()
+	equal(t, "after a failover", l.s.MayUseVolume("c1", "db", "attached"), false)
+}
+
+func TestG24_ARunRestoresTheServersThatRanBeforeTheFence(t *testing.T) {
+	t.Parallel()
+	l := guardedSite(t)
+	l.enforcesGuard("unfenced", "default")
+	l.do(fsm.AnnounceSteps{Host: n1, Offer: fsm.Offer{Nova: true}},
+		fsm.RequestFailover{ID: "f", Cluster: dev, Target: "site-b", Mode: fsm.Forced, Run: &fsm.RunOptions{Servers: true}})
+	fence := l.claimStep(fsm.GuardFence)
+	record := fsm.RecordRunningServers{Task: fence, Servers: []fsm.RunningServer{{ID: "db", Host: "c1"}, {ID: "web", Host: "unfenced"}}}
+	l.do(fsm.RevokeGuards{Task: fence}, record, fsm.EndStep{Task: fence})
+	l.refused(record, fsm.ErrStale)
+	l.restart()
+
+	// By now, Nova shows all three as stopped.
+	l.runsStep("list", fsm.RunServer{ID: "db", Host: "c1"}, fsm.RunServer{ID: "off", Host: "c1"}, fsm.RunServer{ID: "web", Host: "unfenced"})
+	run := l.lastRun()
+	for id, want := range map[string]bool{"db": true, "off": false, "web": false} {
+		server, _ := run.Server(id)
+		equal(t, id+" counts as running", server.Running, want)
+	}
+
+	l.runSwitches()
+	l.do(fsm.CancelRun{ID: "f"}, l.guardReport("c1"), fsm.ReadmitGuard{Host: "c1"})
+	g, _ := l.s.Guard("c1")
+	equal(t, "the servers of a readmitted host", len(g.Running), 0)
 }
 
 func TestAGuardTokenBelongsToOneHost(t *testing.T) {

@@ -144,6 +144,7 @@ func (c ReportServers) apply(s *State, m Meta) error {
 		default:
 			r.Servers = slices.Insert(r.Servers, at, RunServer{})
 		}
+		v.Running = v.Running || s.ranBeforeFence(&v) //mutant:fenced-server-recovers-stopped
 		r.Servers[at] = v.over(r.Servers[at], st.Kind, m)
 	}
 	s.putRun(r, m)

@@ -203,6 +203,8 @@ var commands = [...]declaration{
 	180: bounded(theService[ReportVerification]).since(6),
 	181: bounded(theService[ReportChangedSnapshots]).since(6),
 	182: bounded(theService[SnapshotsDeletedAgain]).since(6),
+	183: bounded(theLeader[ReportGuardProblem]).since(6),
+	184: bounded(theService[RecordRunningServers]).since(6),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

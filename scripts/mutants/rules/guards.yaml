@@ -261,3 +261,27 @@
   rule: a failed pause does not postpone the reset
   new: 'if false {'
   tests: [./cmd/internal/guard/host G24]
+
+- name: guard-counts-by-an-old-order
+  guarantee: G24
+  rule: a report about an old order never makes a guard count
+  new: 'g.Enforcing = c.Enforcing'
+  tests: [./fsm G24]
+
+- name: guest-resumes-beside-its-evacuation
+  guarantee: G24
+  rule: a guest resumes only with an attachment on its host
+  new: 'onHost := true'
+  tests: [./fsm G24]
+
+- name: guest-resumes-on-the-former-primary
+  guarantee: G24
+  rule: a guest does not resume on a connection that a failover has outdated
+  new: 'return onHost && ofServer && a.Status != AttachReserved && (!stale || true)'
+  tests: [./fsm G24]
+
+- name: fenced-server-recovers-stopped
+  guarantee: G24
+  rule: a run starts the servers that ran before the fence
+  new: '_ = v'
+  tests: [./fsm G24]
