@@ -18,7 +18,9 @@ from lockstep_driver import Failed, lease, locks, pb
 
 objects.register_all()
 
-from cinder.volume.drivers import rbd
+from cinder.db import api as database
+from cinder.volume import configuration
+from cinder.volume.drivers import rbd, remotefs
 
 import groups
 import hiding
@@ -97,6 +99,12 @@ class Surroundings(unittest.TestCase):
     def test_a_driver_that_needs_the_database_is_told_so(self):
         with self.assertRaisesRegex(Failed, "volume_get_all of Cinder's database"):
             objects.VolumeList.get_all(context.get_admin_context())
+
+    def test_the_set_up_of_nfs_drivers_needs_no_database(self) -> None:
+        database.dispose_engine()  # the set-up calls it under this name after Cinder 28
+        shared = remotefs.RemoteFSSnapDriver(configuration=configuration.Configuration([]))
+        shared.do_setup(context.get_admin_context())
+        self.assertIsNotNone(shared._nova)
 
     def test_a_driver_finds_only_the_volumes_of_its_call(self):
         volume = records.volume(pb.Volume(id="0354192b-e1ce-4a1e-8113-c5c4db11e207", size_gib=1), "node@backend#pool", "")

@@ -61,7 +61,7 @@ class Table(unittest.TestCase):
         names = {name.split(".")[-1] for name in kinds}
         self.assertLessEqual(names, set(rows))
         if importlib.metadata.version("cinder").startswith("28."):  # the table is that of this version
-            self.assertEqual(names, set(rows))
+            self.assertLessEqual({name for name, result in rows.items() if not result.startswith("added after Cinder 28")}, names)
         for name in kinds:
             with self.subTest(name):
                 said, result = load(name), rows[name.split(".")[-1]]

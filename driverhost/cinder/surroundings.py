@@ -6,6 +6,7 @@ the call.
 import contextlib
 import http.client
 import importlib.metadata
+import inspect
 import os
 import re
 import subprocess
@@ -194,11 +195,26 @@ class Lock:
         self.release()
 
 
+def refuse_queries() -> None:
+    """Make each query of the database module fail with its own name.
+
+    Cinder after 28 has its queries in that module, and no longer passes them to IMPL.
+    """
+    for name, function in inspect.getmembers(database, inspect.isfunction):
+        takes_context = list(inspect.signature(function).parameters)[:1] == ["context"]
+        only_checks_context = name.endswith("_context")
+        if takes_context and not only_checks_context:
+            setattr(database, name, getattr(Missing("database"), name))
+
+
 def replace_services():
     """Put Lockstep's side in the place of Cinder's services."""
+    if not hasattr(database, "IMPL"):
+        refuse_queries()
     database.IMPL = Database()
     engines.create_engine = Missing("database").tables  # for a Cinder without IMPL
-    db.dispose_engine = lambda: None  # some parts of Cinder drop its connections when they load
+    for module in db, database:  # Cinder after 28 calls the second
+        module.dispose_engine = lambda: None  # some parts of Cinder drop its connections when they load
     rpc.get_client = rpc.get_notifier = Missing("message bus").connection
     coordination.COORDINATOR.get_lock = Lock
     coordination.COORDINATOR.remove_lock = lambda _: None
