@@ -18,6 +18,7 @@ type Image struct {
 	Checksum        string // MD5 in hexadecimal; may be empty
 
 	Signature fsm.Signature // for the [ImageService]; drivers do not get it
+	Store     string        // likewise: the store of the service that gets an upload; empty: its default
 }
 
 // ImageCopier is a driver with the capability Images. It gets or fills a local file with the

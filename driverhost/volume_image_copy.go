@@ -49,6 +49,9 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum, Signature: i.Signature,
 		},
 	}
+	if op.Kind == fsm.OpUploadVolume {
+		c.image.Store = imageStoreOf(s, &v)
+	}
 	logger := w.logger.With("volume", op.VolumeID, "image", i.ID)
 	noProgress := func() int64 { return 0 }
 	failure := retryWhileUnavailable(ctx, logger, "image service", noProgress, func() error { return c.transfer(ctx) })
@@ -62,6 +65,17 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 	}
 	c.last.failure = failure
 	return c.last, nil
+}
+
+// imageStoreOf returns the image store that a volume's type names for uploads, or "".
+func imageStoreOf(s *fsm.State, v *fsm.Volume) string {
+	volumeType, _ := s.VolumeType(v.VolumeType)
+	for _, spec := range volumeType.ExtraSpecs {
+		if spec.Key == "image_service:store_id" {
+			return spec.Value
+		}
+	}
+	return ""
 }
 
 func (c *imageCopy) transfer(ctx context.Context) error {

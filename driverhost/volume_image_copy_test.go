@@ -48,7 +48,7 @@ func (d cloud) Download(ctx context.Context, _ driverhost.Image, _ int64, use fu
 	return use(d.file)
 }
 
-func (d cloud) Upload(ctx context.Context, _ driverhost.Image, _ int64, fill func(string) error) error {
+func (d cloud) Upload(ctx context.Context, image driverhost.Image, _ int64, fill func(string) error) error {
 	if err := errors.Join(os.WriteFile(d.file, nil, 0o600), fill(d.file)); err != nil {
 		return err
 	}
@@ -56,7 +56,11 @@ func (d cloud) Upload(ctx context.Context, _ driverhost.Image, _ int64, fill fun
 	if err != nil {
 		return err
 	}
-	return d.call(ctx, "upload", fmt.Sprint(info.Size()>>30, " GiB"))
+	uploaded := fmt.Sprint(info.Size()>>30, " GiB")
+	if image.Store != "" {
+		uploaded += " to " + image.Store
+	}
+	return d.call(ctx, "upload", uploaded)
 }
 
 func (d cloud) Abandon(ctx context.Context, _ driverhost.Image) error {
@@ -128,6 +132,18 @@ func TestImagesAreCopied(t *testing.T) {
 			n.shows(test.volume, test.status)
 		})
 	}
+}
+
+func TestAnUploadNamesTheImageStoreOfTheVolumeType(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := inCloud(t)
+		specs := []fsm.KeyValue{{Key: "image_service:store_id", Value: "cheap"}}
+		n.must(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "archive", ExtraSpecs: specs}})
+		n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: "w", Size: 1, Host: hostName, VolumeType: "t"}})
+		synctest.Wait()
+		n.causes([]string{"read", "upload 1 GiB to cheap"}, fsm.UploadVolume{ID: "w", Image: fsm.Image{ID: "i"}})
+	})
 }
 
 func TestACopyThatTakesLong(t *testing.T) {

@@ -28,7 +28,7 @@ func NewGlance(cloud Cloud, endpoint string) *Glance {
 type Image struct {
 	api.Image
 
-	Locations []string // URLs in its stores, if Glance tells them; they may hold secrets
+	Locations []string // URLs in its stores, if the record shows them; they may hold secrets
 }
 
 // fields returns where the keys of Glance's own schema go. Any other key is a property.
@@ -51,9 +51,7 @@ func (i *Image) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	var direct string
-	var stored []struct {
-		URL string `json:"url"`
-	}
+	var stored []storedLocation
 	fields := i.fields()
 	fields["direct_url"], fields["locations"] = &direct, &stored
 	i.Properties = map[string]string{}
@@ -67,17 +65,22 @@ func (i *Image) UnmarshalJSON(data []byte) error {
 			i.Properties[key] = *text
 		}
 	}
-	i.addLocation(direct)
-	for _, location := range stored {
-		i.addLocation(location.URL)
-	}
+	i.Locations = distinctURLs(append([]storedLocation{{URL: direct}}, stored...))
 	return nil
 }
 
-func (i *Image) addLocation(location string) {
-	if location != "" && !slices.Contains(i.Locations, location) {
-		i.Locations = append(i.Locations, location)
+// storedLocation is a copy of an image in one of Glance's stores.
+type storedLocation struct {
+	URL string `json:"url"`
+}
+
+func distinctURLs(locations []storedLocation) (urls []string) {
+	for _, location := range locations {
+		if location.URL != "" && !slices.Contains(urls, location.URL) {
+			urls = append(urls, location.URL)
+		}
 	}
+	return urls
 }
 
 func imagePath(id string) string { return "/images/" + url.PathEscape(id) }
@@ -149,9 +152,13 @@ func (g *Glance) Download(ctx context.Context, id string) (io.ReadCloser, error)
 	return g.service.open(ctx, request{method: http.MethodGet, path: imagePath(id) + "/file"})
 }
 
-// Upload gives a queued image its data.
-func (g *Glance) Upload(ctx context.Context, id string, data *io.SectionReader) error {
-	body, err := g.service.open(ctx, request{method: http.MethodPut, path: imagePath(id) + "/file", data: data})
+// Upload gives a queued image its data. The store is a result of [Glance.UploadStore], or empty for Glance's default.
+func (g *Glance) Upload(ctx context.Context, id, store string, data *io.SectionReader) error {
+	glance := &g.service
+	if store != "" {
+		glance = g.withHeaders(func(h http.Header) { h.Set("X-Image-Meta-Store", store) })
+	}
+	body, err := glance.open(ctx, request{method: http.MethodPut, path: imagePath(id) + "/file", data: data})
 	if err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ func TestAnUploadBeginsAgainWithANewToken(t *testing.T) {
 		got = fmt.Sprint(r.ContentLength, " ", body)
 		return http.StatusNoContent, ""
 	}))
-	err := openstack.NewGlance(cloud, somewhere).Upload(t.Context(), "i", io.NewSectionReader(strings.NewReader("data"), 0, 4))
+	err := openstack.NewGlance(cloud, somewhere).Upload(t.Context(), "i", "", io.NewSectionReader(strings.NewReader("data"), 0, 4))
 	if err != nil || got != "4 data" {
 		t.Errorf("got %q, %v", got, err)
 	}

@@ -2,6 +2,7 @@ package staging_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha512"
 	"fmt"
@@ -28,6 +29,12 @@ type glance struct {
 	data    []byte
 	refuses int  // the status of all answers, or 0
 	breaks  bool // whether transfers end with an error, after all data has moved
+
+	directURL       string // in the image's record
+	locations       string // the answer of the location API
+	locationsStatus int    // replaces that answer, unless it is 0
+	stores          string // the list of stores; empty if there is a single one
+	usedStore       string // named by the last upload
 }
 
 func (g *glance) RoundTrip(r *http.Request) (resp *http.Response, err error) {
@@ -39,6 +46,7 @@ func (g *glance) RoundTrip(r *http.Request) (resp *http.Response, err error) {
 		g.status = "deleted"
 	case r.Method == http.MethodPut:
 		g.status = "active"
+		g.usedStore = r.Header.Get("X-Image-Meta-Store")
 		if g.data, err = io.ReadAll(r.Body); g.breaks {
 			return nil, io.ErrUnexpectedEOF
 		}
@@ -46,8 +54,19 @@ func (g *glance) RoundTrip(r *http.Request) (resp *http.Response, err error) {
 		if body = bytes.NewReader(g.data); g.breaks {
 			body = io.MultiReader(body, iotest.ErrReader(io.ErrUnexpectedEOF))
 		}
+	case strings.HasSuffix(r.URL.Path, "/locations"):
+		status = cmp.Or(g.locationsStatus, status)
+		if r.Header.Get("X-Service-Token") == "" { // as in Glance 31
+			status = http.StatusForbidden
+		}
+		body = strings.NewReader(g.locations)
+	case strings.HasSuffix(r.URL.Path, "/info/stores"):
+		if g.stores == "" {
+			status = http.StatusNotFound
+		}
+		body = strings.NewReader(g.stores)
 	default:
-		body = strings.NewReader(fmt.Sprintf(`{"status": %q, "size": %d}`, g.status, len(g.data)))
+		body = strings.NewReader(fmt.Sprintf(`{"status": %q, "size": %d, "direct_url": %q}`, g.status, len(g.data), g.directURL))
 	}
 	return &http.Response{StatusCode: status, Body: io.NopCloser(body)}, err
 }
@@ -69,7 +88,9 @@ func (g *glance) config(t *testing.T) staging.Config {
 			t.Errorf("left in the folder: %v", left)
 		}
 	})
-	session := func(context.Context) (*gophercloud.ProviderClient, error) { return &gophercloud.ProviderClient{}, nil }
+	session := func(context.Context) (*gophercloud.ProviderClient, error) {
+		return &gophercloud.ProviderClient{TokenID: "own"}, nil
+	}
 	return staging.Config{
 		Glance: openstack.NewGlance(openstack.Cloud{Session: session, Transport: g}, "http://glance.invalid"),
 		Dir:    dir, Size: 1 << 30, QemuImg: dir + "/missing", Logger: hclog.NewNullLogger(),

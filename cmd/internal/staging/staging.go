@@ -45,6 +45,7 @@ type Images struct {
 	folder  *folder
 	qemu    qemuImg
 	rawOnly bool
+	logger  hclog.Logger
 }
 
 var _ driverhost.ImageService = (*Images)(nil)
@@ -52,7 +53,7 @@ var _ driverhost.ImageService = (*Images)(nil)
 // New removes what a crash has left in the folder. A folder that cannot be used fails only the
 // copies, since the node must be there for a failover.
 func New(cfg Config) *Images {
-	return &Images{glance: cfg.Glance, folder: newFolder(cfg), qemu: qemuImg(cfg.QemuImg), rawOnly: cfg.RawOnly}
+	return &Images{glance: cfg.Glance, folder: newFolder(cfg), qemu: qemuImg(cfg.QemuImg), rawOnly: cfg.RawOnly, logger: cfg.Logger}
 }
 
 // allowedFormat returns the format of an image, unless the configuration forbids its conversion.
@@ -70,7 +71,26 @@ func (s *Images) Locations(ctx context.Context, image driverhost.Image) ([]strin
 		return nil, err
 	}
 	now, err := s.usable(ctx, image)
-	return now.Locations, err
+	if err != nil {
+		return nil, err
+	}
+	locations, err := s.glance.Locations(ctx, image.ID)
+	if err == nil {
+		return locations, nil
+	}
+
+	// Glance has just accepted the node's token, so a 401 is about its use as a service token.
+	lacksRole := openstack.Status(err) == http.StatusForbidden || openstack.Status(err) == http.StatusUnauthorized
+	if !lacksRole && !openstack.Final(err) {
+		return nil, judged(err)
+	}
+
+	// Glance is too old for the location API, or refuses it. Its options may put the locations into the record.
+	if lacksRole && len(now.Locations) == 0 {
+		s.logger.Warn("image not cloned, because Glance hides its locations: give the account of auth.keystone the role service",
+			"image", image.ID, "error", err)
+	}
+	return now.Locations, nil
 }
 
 // usable returns the record of an image that is still the one that its user was allowed to read.

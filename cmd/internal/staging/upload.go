@@ -25,6 +25,10 @@ func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64,
 	if done, err := s.uploaded(ctx, image, size); done || err != nil {
 		return err
 	}
+	store, err := s.uploadStore(ctx, image)
+	if err != nil {
+		return err
+	}
 	need := size
 	if format != raw {
 		need += packedSize(size)
@@ -41,7 +45,19 @@ func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64,
 	if done, err := s.uploaded(ctx, image, size); done || err != nil {
 		return err
 	}
-	return s.send(ctx, image.ID, r.file(format))
+	return s.send(ctx, image.ID, store, r.file(format))
+}
+
+// uploadStore returns the store that gets an image. It asks Glance before the volume is read, which may take hours.
+func (s *Images) uploadStore(ctx context.Context, image driverhost.Image) (string, error) {
+	store, err := s.glance.UploadStore(ctx, image.Store)
+	if _, unusable := errors.AsType[*openstack.UnusableStoreError](err); unusable {
+		return "", fmt.Errorf("%w: correct image_service:store_id in the volume type", err)
+	}
+	if err != nil {
+		return "", judged(err)
+	}
+	return store, nil
 }
 
 // uploaded reports whether an earlier attempt has given an image the size bytes of its volume.
@@ -73,9 +89,9 @@ func (s *Images) pack(ctx context.Context, r *room, format string, size int64, f
 	return s.qemu.convert(ctx, r, raw, format, packedSize(size))
 }
 
-func (s *Images) send(ctx context.Context, id, path string) error {
+func (s *Images) send(ctx context.Context, id, store, path string) error {
 	return withFile(path, func(f *io.SectionReader) error {
-		if err := s.glance.Upload(ctx, id, f); err != nil {
+		if err := s.glance.Upload(ctx, id, store, f); err != nil {
 			return judged(err)
 		}
 		return nil
