@@ -23,6 +23,14 @@ const (
 	healthyReason = "OK"
 )
 
+// confirmDeployment repeats the deployment's name if a request for / has it. A node can thus tell
+// without a token whether a URL leads to its own deployment, and a stranger is not told the name.
+func (s *Server) confirmDeployment(x *web.Exchange) {
+	if x.Request.URL.Path == "/" && x.Request.Header.Get(client.HeaderDeployment) == s.cfg.Deployment {
+		x.Header().Set(client.HeaderDeployment, s.cfg.Deployment)
+	}
+}
+
 // livez answers 200 as long as the process runs.
 func (s *Server) livez(x *web.Exchange) error {
 	x.Bytes(http.StatusOK, web.TypeText, []byte("ok\n"))

@@ -179,3 +179,17 @@ func (u unread) Read([]byte) (int, error) {
 	u.t.Error("the body is read")
 	return 0, http.ErrBodyReadAfterClose
 }
+
+func TestTheRootConfirmsOnlyTheNameOfItsOwnDeployment(t *testing.T) {
+	t.Parallel()
+	handler := apitest.NewServer(t, apitest.NewNode(t)).Handler()
+	for asked, want := range map[string]string{apitest.Deployment: apitest.Deployment, "another": "", "": ""} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
+		r.Header.Set("X-Lockstep-Deployment", asked)
+		w := httptest.NewRecorder()
+		handler.ServeHTTP(w, r)
+		if got := w.Header().Get("X-Lockstep-Deployment"); got != want || w.Code != http.StatusMultipleChoices {
+			t.Errorf("asked for %q: got %d and %q, want %q", asked, w.Code, got, want)
+		}
+	}
+}

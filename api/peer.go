@@ -16,19 +16,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const (
-	headerDeployment = "X-Lockstep-Deployment"
-	headerNode       = "X-Lockstep-Node" // name of the calling node, used if nodes have no certificates
-	peerPath         = "/internal/v1/"
-	maxPeerBody      = 2 << 20         // limit of a request or an answer, in bytes
-	peerDial         = 5 * time.Second // for a connection, and again for its handshake; a far peer may be busy, or lose a packet
-	maxForwarding    = 64              // connections per node for forwarded user requests
-	maxAsking        = 16              // connections per node for leases and the like, which users must not delay
-	typeBinary       = "application/octet-stream"
+	headerNode    = "X-Lockstep-Node" // name of the calling node, used if nodes have no certificates
+	peerPath      = "/internal/v1/"
+	maxPeerBody   = 2 << 20         // limit of a request or an answer, in bytes
+	peerDial      = 5 * time.Second // for a connection, and again for its handshake; a far peer may be busy, or lose a packet
+	maxForwarding = 64              // connections per node for forwarded user requests
+	maxAsking     = 16              // connections per node for leases and the like, which users must not delay
+	typeBinary    = "application/octet-stream"
 )
 
 // answerPeer answers a request from another node of the deployment. It returns a refusal
@@ -43,7 +43,7 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 		return web.NewFault(http.StatusForbidden, "Only nodes of the deployment may ask this, and say who they are.")
 	}
 	x.FromNode = true
-	if theirs := x.Request.Header.Get(headerDeployment); theirs != s.cfg.Deployment {
+	if theirs := x.Request.Header.Get(client.HeaderDeployment); theirs != s.cfg.Deployment {
 		s.answerRefusal(x, http.StatusMisdirectedRequest, &fsm.Refusal{
 			Code: fsm.ErrInvalid, Field: "deployment", Value: theirs, Allowed: []string{s.cfg.Deployment},
 			Message: fmt.Sprintf("this node belongs to deployment %q, not to %q", s.cfg.Deployment, theirs),
@@ -174,7 +174,7 @@ func (c *PeerClient) client(node, method string) *http.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	use := peerUse{node: node, users: forwards(method), loans: strings.HasPrefix(method, "loan_")}
-	client, ok := c.nodes[use]
+	httpClient, ok := c.nodes[use]
 	if !ok {
 		most := maxAsking
 		if use.users {
@@ -191,10 +191,10 @@ func (c *PeerClient) client(node, method string) *http.Client {
 		if c.certificates != nil {
 			transport.TLSClientConfig = c.certificates.Dial(node)
 		}
-		client = &http.Client{Transport: transport}
-		c.nodes[use] = client
+		httpClient = &http.Client{Transport: transport}
+		c.nodes[use] = httpClient
 	}
-	return client
+	return httpClient
 }
 
 func (c *PeerClient) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -246,7 +246,7 @@ func (c *PeerClient) ask(ctx context.Context, node, address, method string, body
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", url, err)
 	}
-	req.Header.Set(headerDeployment, c.deployment)
+	req.Header.Set(client.HeaderDeployment, c.deployment)
 	req.Header.Set(headerNode, c.node)
 	req.Header.Set("Content-Type", typeBinary)
 	resp, err := c.client(node, method).Do(req)

@@ -45,6 +45,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	ui.TakeSession(x)
 	cinder.Normalise(x)
+	s.confirmDeployment(x)
 	if cinder.Owns(x.Request.URL.Path) && r.ContentLength > x.MaxBody { // even if the handler ignores the body //mutant:long-bodies-of-cinder
 		s.refuse(x, &http.MaxBytesError{Limit: x.MaxBody})
 		return

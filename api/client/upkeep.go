@@ -16,7 +16,33 @@ type Upkeep struct {
 	// DownComputeHosts are down according to Nova, and neither disabled nor forced down. The list is
 	// also empty if Nova does not answer.
 	DownComputeHosts []string `json:"down_compute_hosts,omitempty"`
+
+	// Catalog is nil without Keystone, with openstack.check_catalog off, and from nodes before 0.6.0.
+	Catalog *Catalog `json:"catalog,omitempty"`
 }
+
+// HeaderDeployment names a deployment in a request. The answer to GET / repeats it if the node belongs to that deployment.
+const HeaderDeployment = "X-Lockstep-Deployment"
+
+// Catalog is a node's last check of the volume endpoints in Keystone's catalog. It is empty before the first check.
+type Catalog struct {
+	Endpoints []VolumeEndpoint `json:"endpoints,omitempty"`
+	Error     string           `json:"error,omitempty"` // why no endpoint was checked
+}
+
+// VolumeEndpoint says who answers at a volume endpoint of the catalog.
+type VolumeEndpoint struct {
+	URL    string `json:"url"`             // without the API version and the project
+	Result string `json:"result"`          // EndpointOwn, EndpointForeign or EndpointUnknown
+	Error  string `json:"error,omitempty"` // why the result is unknown
+}
+
+// The values of [VolumeEndpoint].Result.
+const (
+	EndpointOwn     = "own"     // this deployment answers
+	EndpointForeign = "foreign" // Cinder, another deployment, or a node before 0.6.0 answers
+	EndpointUnknown = "unknown"
+)
 
 // Access is what is wrong with the access to a node that uses Keystone.
 type Access struct {

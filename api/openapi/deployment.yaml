@@ -513,6 +513,15 @@ components:
                 account_error?: {is: text, description: Why its Keystone service account has last failed. Absent if it has worked since.}
                 keystone_error?: {is: text, description: Why its last probe of Keystone has failed.}
             down_compute_hosts?: {type: array, items: {type: string}, description: "Up to 1,000 compute hosts that Nova reports down, and that are neither disabled nor forced down."}
+            catalog?:
+              description: Its last check of the volume endpoints in Keystone's catalog. Empty before the first check, and absent if the node makes none.
+              record:
+                endpoints?:
+                  - record:
+                      url: {is: text, description: Without the API version and the project.}
+                      result: {type: string, enum: [own, foreign, unknown], description: Whether this deployment answers there.}
+                      error?: {is: text, description: Why the result is unknown.}
+                error?: {is: text, description: Why no endpoint was checked.}
         last_term: {is: number, description: Term of the last entry in the node's log.}
         last_index: {is: number, description: Index of that entry. It may be uncommitted.}
         version: text

@@ -136,7 +136,7 @@ func (q Quorum) explainsMissingVoters(n need) bool {
 
 func byRank(a, b need) int { return cmp.Compare(a.rank, b.rank) }
 
-// maintenanceNeeds ranks the steps of [Upkeep], and the one for dead compute hosts.
+// maintenanceNeeds ranks the steps of [Upkeep], and those for dead compute hosts and the volume endpoints.
 func (q Quorum) maintenanceNeeds() (needs []need) {
 	mayHaveCostQuorum := !q.Holds() && hasExpiredCertificate(q.peers)
 	for _, step := range Upkeep(q.peers) {
@@ -150,6 +150,7 @@ func (q Quorum) maintenanceNeeds() (needs []need) {
 	}
 	if q.Holds() {
 		needs = append(needs, rankFault.each(computeHostSteps(q.peers)...)...)
+		needs = append(needs, q.volumeEndpointNeeds()...)
 	}
 	return needs
 }

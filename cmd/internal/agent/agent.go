@@ -116,6 +116,9 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 		}
 		parts.add("aggregates", isolator.Run)
 	}
+	if monitor := known.cloud.catalog; monitor != nil {
+		parts.add("catalog", monitor.Run)
+	}
 	parts.add("keystone", known.monitorKeystone)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error {

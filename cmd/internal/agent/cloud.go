@@ -38,6 +38,7 @@ type cloud struct {
 	nova     *openstack.Nova
 	barbican *openstack.Barbican
 	keys     *keys.Keeper // see keepKeys
+	catalog  *catalogMonitor
 }
 
 // openCloud contacts no service, so that a node starts while they are down.
@@ -56,6 +57,12 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 		Transport: transport,
 	}
 	c.barbican = openstack.NewBarbican(services, endpoint(o.Barbican))
+	if o.CheckCatalog {
+		c.catalog, err = newCatalogMonitor(cfg, keystone, services, transport)
+		if err != nil {
+			return cloud{}, err
+		}
+	}
 	if o.Glance != "" {
 		c.glance = openstack.NewGlance(services, endpoint(o.Glance))
 	}

@@ -20,6 +20,9 @@ func ownUpkeep(secure *security, kept records, known *users) func() client.Upkee
 			Access:           known.accessCondition(),
 			DownComputeHosts: kept.compute.downHosts(),
 		}
+		if monitor := known.cloud.catalog; monitor != nil {
+			u.Catalog = monitor.lastReport.Load()
+		}
 		if secure.certificates != nil {
 			for _, e := range secure.certificates.Expiries() {
 				u.Certificates = append(u.Certificates, e.Reported())

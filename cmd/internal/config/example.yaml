@@ -85,6 +85,7 @@ openstack:
   placement: ""             # a URL as in https://placement.example.org:8778; default: from the catalog
   barbican: ""              # a URL as in https://barbican.example.org:9311; default: from the catalog
   verify_signatures: true   # false: a signed image passes like any other
+  check_catalog: true       # false: do not report that the catalog's volume endpoints lead elsewhere
   region: ""                # in Keystone's catalog; set it if there are several
   interface: internal       # in Keystone's catalog: internal, public or admin
   ca: ""                    # CA of their certificates; default: as for Keystone

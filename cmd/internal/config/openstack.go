@@ -30,6 +30,8 @@ type OpenStack struct {
 
 	// VerifySignatures refuses a signed image unless its signature is right.
 	VerifySignatures bool `yaml:"verify_signatures"`
+	// CheckCatalog reports volume endpoints in Keystone's catalog that do not lead to this deployment.
+	CheckCatalog bool `yaml:"check_catalog"`
 	// ZoneFallback lets a request for an unknown zone go to the default zone.
 	ZoneFallback bool `yaml:"allow_availability_zone_fallback"`
 }

@@ -55,12 +55,16 @@ func (s *service) endpoints(session *gophercloud.ProviderClient) (urls []string)
 	}
 	for _, entry := range catalog.Entries {
 		for _, e := range entry.Endpoints {
-			if entry.Type == s.kind && e.Interface == s.Interface && slices.Contains([]string{"", e.Region, e.RegionID}, s.Region) {
+			if entry.Type == s.kind && e.Interface == s.Interface && s.inRegion(e) {
 				urls = append(urls, e.URL)
 			}
 		}
 	}
 	return slices.Compact(urls)
+}
+
+func (c Cloud) inRegion(e tokens.Endpoint) bool {
+	return slices.Contains([]string{"", e.Region, e.RegionID}, c.Region)
 }
 
 // renew replaces a token of the node. Its error lacks Keystone's answer, which may repeat the password.

@@ -13,14 +13,23 @@ const keystoneCheckTimeout = 10 * time.Second
 func (n *Nova) CheckKeystone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, keystoneCheckTimeout)
 	defer cancel()
-	session, err := n.service.Session(ctx)
+	keystone, err := n.service.keystone(ctx)
 	if err != nil {
 		return err
 	}
-	keystone := service{Cloud: n.service.Cloud, name: "Keystone", version: "/v3", url: session.IdentityBase}
+	return classify(keystone.ask(ctx, request{method: http.MethodGet, path: "/auth/projects"}, nil))
+}
+
+// keystone returns the Keystone at which the node logs in.
+func (c Cloud) keystone(ctx context.Context) (*service, error) {
+	session, err := c.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keystone := &service{Cloud: c, name: "Keystone", version: "/v3", url: session.IdentityBase}
 	keystone.Settings = "auth.keystone"
-	if own := session.HTTPClient.Transport; own != nil { // Keystone may have another CA than Nova
+	if own := session.HTTPClient.Transport; own != nil { // Keystone may have another CA than the other services
 		keystone.Transport = own
 	}
-	return classify(keystone.ask(ctx, request{method: http.MethodGet, path: "/auth/projects"}, nil))
+	return keystone, nil
 }

@@ -3,6 +3,7 @@ paths:
   /:
     get:
       summary: List the versions of Cinder's API
+      description: If the request's header X-Lockstep-Deployment names this deployment, the answer repeats that header.
       answers: {300: versions}
   /v3:
     get:

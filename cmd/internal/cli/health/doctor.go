@@ -32,8 +32,9 @@ func doctorCommand(a *term.App) *cobra.Command {
 		Use: "doctor CONFIG", Short: "Diagnose problems with a node", Args: term.Arguments("CONFIG"),
 		Long: `Diagnose a node. Run this on the node's machine, as the agent's user. The checks cover the
 configuration and its files, certificates, directories, state backups, disk, clock, ports,
-connectivity to other nodes, the deployment and its storage sites. The node's key replaces a
-token, and the agent may be stopped. The exit code is 1 if a check fails.
+connectivity to other nodes, the deployment, its storage sites and its endpoints in Keystone's
+catalog. The node's key replaces a token, and the agent may be stopped. The exit code is 1 if a
+check fails.
 
 With --bundle, also write a support archive. The archive contains no driver option values,
 keys, tokens or passwords.`,
@@ -62,6 +63,7 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 			findings = append(findings, diagnosis(cfg.Node, seen, err)...)
 		}
 		findings = append(findings, backupsAndSites(cfg, seen)...)
+		findings = append(findings, catalogFindings(cfg, seen)...)
 	}
 	if bundle != "" {
 		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
@@ -188,6 +190,30 @@ func keystoneFindings(node string, peers []client.Peer) []doctor.Finding {
 		}
 	}
 	return findings
+}
+
+// catalogFindings says whether the volume endpoints in Keystone's catalog lead to this deployment.
+// h is nil if the agent has not answered.
+func catalogFindings(cfg config.Config, h *health) (all []doctor.Finding) {
+	if cfg.Auth.Mode != config.ModeKeystone || !cfg.OpenStack.CheckCatalog {
+		return nil
+	}
+	if h != nil {
+		for _, endpoint := range advice.QuorumOf(h.Status, h.Peers).VolumeEndpoints() {
+			f := doctor.Finding{Check: "catalog", Result: doctor.Warning, Message: term.WithReason(endpoint.Text, endpoint.More)}
+			if endpoint.Level == advice.Good {
+				f.Result = doctor.Sound
+			}
+			if endpoint.Level == advice.Bad {
+				f.Result = doctor.Broken
+			}
+			all = append(all, f)
+		}
+	}
+	if len(all) == 0 {
+		return []doctor.Finding{{Check: "catalog", Result: doctor.Warning, Message: "not checked, since no agent has reported on it: start or restart the agent"}}
+	}
+	return all
 }
 
 func warnings(check string, steps []advice.Step) (all []doctor.Finding) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
 )
 
@@ -63,5 +64,32 @@ func TestDoctorFailsIfItsOwnNodeCannotUseKeystone(t *testing.T) {
 		if got := doctor.Failed(diagnosis(node, h, nil)); got != want {
 			t.Errorf("on %s, the failed checks are %q", node, got)
 		}
+	}
+}
+
+func TestDoctorPassesOnlyAConfirmedVolumeEndpoint(t *testing.T) {
+	t.Parallel()
+	reported := func(result string) *health {
+		catalog := &client.Catalog{Endpoints: []client.VolumeEndpoint{{URL: "u", Result: result}}}
+		return &health{Peers: []client.Peer{{ID: "n1", Alive: true, Upkeep: &client.Upkeep{Catalog: catalog}}}}
+	}
+	cfg := config.Config{Auth: config.Auth{Mode: config.ModeKeystone}, OpenStack: config.OpenStack{CheckCatalog: true}}
+	for name, test := range map[string]struct {
+		seen *health
+		want doctor.Result
+	}{
+		"this deployment":      {reported(client.EndpointOwn), doctor.Sound},
+		"Cinder":               {reported(client.EndpointForeign), doctor.Broken},
+		"no answer":            {reported(client.EndpointUnknown), doctor.Warning},
+		"no report":            {&health{}, doctor.Warning},
+		"the agent is stopped": {nil, doctor.Warning},
+	} {
+		if got := catalogFindings(cfg, test.seen); len(got) != 1 || got[0].Result != test.want {
+			t.Errorf("%s: got %v, want %s", name, got, test.want)
+		}
+	}
+	cfg.OpenStack.CheckCatalog = false
+	if got := catalogFindings(cfg, nil); got != nil {
+		t.Errorf("with the check off: got %v", got)
 	}
 }

@@ -127,6 +127,9 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 	if n := h.Notifications; n != nil {
 		t.Add("notifications", fmt.Sprintf("%d waiting, %d lost", n.Waiting, n.Lost))
 	}
+	for _, endpoint := range q.VolumeEndpoints() {
+		t.Add("catalog", endpoint.Text)
+	}
 	if r := h.Recovered; r.Incarnation > 0 {
 		event := "recovered"
 		if r.Backup {
