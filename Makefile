@@ -32,7 +32,8 @@ NEEDS_twin       := $(NEEDS_cinder)
 NEEDS_policy     := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_placement  := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
-NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl openssl=openssl /usr/sbin/haproxy=haproxy
+NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl openssl=openssl /usr/sbin/haproxy=haproxy \
+                    ansible=ansible-core jq=jq $(foreach name,cinder nova,$(PYTHON_LIBRARIES)/$(name)=python3-$(name))
 NEEDS_notifications := $(NEEDS_cinder) /usr/lib/rabbitmq/bin=rabbitmq-server $(PYTHON_LIBRARIES)/ceilometer=python3-ceilometer openssl=openssl
 NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
@@ -90,7 +91,7 @@ CONTRACT ?=
 POLICY ?=
 #: Flags for clients and keystone, such as CLIENTS='-short -v'
 CLIENTS ?=
-#: KEYSTONE=-short leaves out the clients and the OpenStack guide
+#: KEYSTONE=-short leaves out the clients and the guides
 KEYSTONE ?=
 #: Flags for tempest, such as TEMPEST='-short -run test_qos'
 TEMPEST ?=

@@ -1,6 +1,6 @@
 //go:build keystone
 
-// Package keystone_test follows the manual's OpenStack guide against a real Keystone and HAProxy.
+// Package keystone_test follows the manual's OpenStack and Kolla-Ansible guides against a real Keystone and HAProxy.
 // It runs within scripts/keystone/run.
 package keystone_test
 
@@ -28,21 +28,19 @@ const session = ". prod/operator.env; unset LOCKSTEP_TOKEN; . ./admin-openrc.sh\
 func TestTheOpenStackGuideWorksAsWritten(t *testing.T) {
 	r := newReader(t)
 	r.startLoadBalancer()
-	r.shell(session + "openstack project create service; openstack region create RegionOne")
 
 	r.shell(r.commands("openstack.md", "1. Create the service account and endpoints"))
 	original := map[string]string{}
 	for _, n := range r.Nodes {
 		original[n.Name] = r.read(n.Config)
-		settings := r.snippet("openstack.md", "2. Configure the nodes")
-		edited := regexp.MustCompile(`(?m)^auth:.*\n`).ReplaceAllLiteralString(original[n.Name], settings)
-		r.reconfigure(n, edited, r.commands("openstack.md", "2. Configure the nodes"))
+		r.reconfigure(n, r.withKeystone(original[n.Name]), r.commands("openstack.md", "2. Configure the nodes"))
 	}
 
 	out := r.shell(r.commands("openstack.md", "3. Log in with Keystone") + r.commands("openstack.md", "Verify"))
 	if want := r.snippet("openstack.md", "Verify"); !strings.Contains(out, want) {
 		t.Errorf("got:\n%s\nthe guide shows:\n%s", out, want)
 	}
+	r.awaitSuccess(session + "lockstep status | grep 'https://" + r.balancer + " is this deployment'")
 
 	r.checkWrongPassword()
 	r.checkOutage()
@@ -65,6 +63,8 @@ type reader struct {
 
 	// local adapts the manual's addresses, paths and system users to one machine without root.
 	local *strings.Replacer
+
+	balancer string // a free address for the load balancer
 }
 
 func newReader(t *testing.T) *reader {
@@ -73,18 +73,18 @@ func newReader(t *testing.T) *reader {
 	if keystone == "" {
 		t.Fatal("KEYSTONE_URL is not set: run make keystone")
 	}
-	pace := devcluster.Pace{Every: 200 * time.Millisecond, For: 5 * time.Minute}
+	pace := devcluster.Pace{Every: time.Second, For: 5 * time.Minute}
 	r := &reader{Deployment: &devcluster.Deployment{TB: t, Program: *binary, Dir: devcluster.TestDir(t), Pace: pace}}
 	r.Must(os.MkdirAll(r.Dir, 0o700))
 
 	const nodes, portsPerNode = 3, 3
 	port, err := freeport.Find(t.Context(), 1+nodes*portsPerNode)
 	r.Must(err)
-	balancer := fmt.Sprint("127.0.0.1:", port)
+	r.balancer = fmt.Sprint("127.0.0.1:", port)
 	replacements := []string{
 		"https://keystone.example.org:5000/v3", keystone,
-		"volumes.example.org", balancer,
-		":443", balancer,
+		"volumes.example.org", r.balancer,
+		":443", r.balancer,
 		"/etc/haproxy", r.Dir,
 		"user haproxy", "",
 		"group haproxy", "",
@@ -108,19 +108,40 @@ func newReader(t *testing.T) *reader {
 export OS_USERNAME=admin OS_PASSWORD=$KEYSTONE_PASSWORD OS_USER_DOMAIN_NAME=Default
 export OS_PROJECT_NAME=admin OS_PROJECT_DOMAIN_NAME=Default
 `)
+	r.shell(session + "openstack project create --or-show service; openstack region show RegionOne || openstack region create RegionOne")
 	return r
+}
+
+// withKeystone returns a node's configuration with the settings of the OpenStack guide.
+func (r *reader) withKeystone(config string) string {
+	r.Helper()
+	settings := r.snippet("openstack.md", "2. Configure the nodes")
+	return regexp.MustCompile(`(?m)^auth:.*\n`).ReplaceAllLiteralString(config, settings)
 }
 
 // startLoadBalancer runs HAProxy with the production guide's configuration and a node's certificate.
 func (r *reader) startLoadBalancer() {
 	r.Helper()
-	r.shell("cat prod/node1/node1.pem prod/node1/node1-key.pem >volumes.pem; cp prod/tls/ca.pem lockstep-ca.pem")
+	r.shell("cat prod/node1/node1.pem prod/node1/node1-key.pem >volumes.pem")
 	r.Write("haproxy.cfg", r.snippet("production.md", "Load balancer"))
-	r.shell("/usr/sbin/haproxy -c -f haproxy.cfg")
-	haproxy, err := devcluster.StartProcess(r.Context(), []string{"/usr/sbin/haproxy", "-f", r.Path("haproxy.cfg")}, r.Path("haproxy.log"))
-	r.Must(err)
-	r.Cleanup(haproxy.Kill)
+	r.startHAProxy()
 	r.awaitSuccess(r.commands("production.md", "Load balancer"))
+}
+
+// startHAProxy runs HAProxy with the file haproxy.cfg.
+func (r *reader) startHAProxy() *devcluster.Process {
+	r.Helper()
+	r.shell("cp prod/tls/ca.pem lockstep-ca.pem; /usr/sbin/haproxy -c -f haproxy.cfg")
+	return r.startProcess("haproxy", "/usr/sbin/haproxy", "-f", r.Path("haproxy.cfg"))
+}
+
+// startProcess runs a program until the test ends. Its output goes to NAME.log.
+func (r *reader) startProcess(name string, command ...string) *devcluster.Process {
+	r.Helper()
+	process, err := devcluster.StartProcess(r.Context(), command, r.Path(name+".log"))
+	r.Must(err)
+	r.Cleanup(process.Kill)
+	return process
 }
 
 // reconfigure replaces a node's configuration, runs commands for that node, and restarts it.
