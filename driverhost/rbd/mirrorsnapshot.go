@@ -114,6 +114,9 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 			return poll, err
 		}
 		poll.Shared = slices.ContainsFunc(watchers, mayTakeSnapshot)
+		if !poll.Shared {
+			return poll, nil
+		}
 		snapshots, err := image.GetSnapshotNames()
 		for _, s := range snapshots {
 			poll.Snapshots = append(poll.Snapshots, s.Id)

@@ -172,6 +172,9 @@ func TestAFullTargetIsNamedAndRefused(t *testing.T) {
 				return f.Code == driverhost.SetupPoolNearlyFull && f.BackendID == target
 			})
 		})
+		if own := replicaOf(stats, all[0]); own.State != driverhost.ReplicaReplicating {
+			t.Errorf("the replica at a nearly full target is %+v", own)
+		}
 		// Other tests may have left images that do not replicate.
 		if link := stats.Targets[0]; !link.Healthy && link.Unhealthy == 0 {
 			t.Errorf("a nearly full target is unhealthy: %+v", link)

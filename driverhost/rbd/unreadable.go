@@ -221,11 +221,16 @@ func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work fun
 	}
 }
 
+// connectedPool returns the site's pool without connecting, or nil.
+func (s *site) connectedPool() *pool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pool
+}
+
 // withCause adds the unreadable object to the error of a site that does not answer, once a probe has found it.
 func (s *site) withCause(ctx context.Context, err error) error {
-	s.mu.Lock()
-	p := s.pool
-	s.mu.Unlock()
+	p := s.connectedPool()
 	if p == nil || !unanswered(err) {
 		return err
 	}
@@ -250,9 +255,7 @@ func (s *site) unreadableVolumes(ctx context.Context) (ids []string) {
 
 // unreadableReasons returns the images that are known to be unreadable at a site, with the reasons.
 func (s *site) unreadableReasons(ctx context.Context) map[string]error {
-	s.mu.Lock()
-	p := s.pool
-	s.mu.Unlock()
+	p := s.connectedPool()
 	if p == nil {
 		return nil
 	}
@@ -261,9 +264,7 @@ func (s *site) unreadableReasons(ctx context.Context) map[string]error {
 
 // sweep probes some of a site's replicas in the background, unless the monitors vouch for all of them.
 func (s *site) sweep(ctx context.Context, seen sight) {
-	s.mu.Lock()
-	p := s.pool
-	s.mu.Unlock()
+	p := s.connectedPool()
 	if p == nil || seen.err != nil {
 		return
 	}
