@@ -79,6 +79,7 @@ func (l *log) everything(format uint8) {
 	if format > 5 {
 		l.verifies()
 		l.repeatsDeletions()
+		l.amendsARun()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

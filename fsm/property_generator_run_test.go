@@ -31,6 +31,7 @@ func (g *generator) run(s *fsm.State) fsm.Command {
 		fsm.AnnounceSteps{Host: g.host(), Offer: pick(g, fullOffer, fullOffer, fsm.Offer{Nova: true}, bootOffer)},
 		withServers(id, g.target(), fsm.Planned), withServers(id, g.target(), pick(g, fsm.Forced, fsm.Planned)),
 		fsm.FollowServers{ID: id, Cluster: g.clusterName()},
+		fsm.AmendRun{ID: r.ID, LostHosts: []string{id}, HostsOff: g.odds(4)},
 		fsm.RetryRun{ID: r.ID}, fsm.SkipStep{ID: r.ID}, fsm.CancelRun{ID: r.ID}, fsm.ExpireRequest{ID: r.ID, Term: g.term},
 	)
 }

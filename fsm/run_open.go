@@ -81,7 +81,7 @@ func (s *State) checkRun(c RequestFailover) error {
 	o, _ := deref(c.Run, true)
 	asks := o.Servers || o.Enable
 	switch {
-	case !o.Servers && (len(o.LostHosts)+len(o.Leave)+len(o.With) > 0 || o.HostsOff):
+	case !o.Servers && (len(o.LostHosts)+len(o.Leave)+len(o.With) > 0 || o.HostsOff || o.OldDisksRemoved):
 		return refuse(ErrInvalid, RunWithoutServers)
 	case c.Group != "" && asks:
 		return refuseField(ErrInvalid, RunOfGroup, "group", c.Group)

@@ -43,6 +43,9 @@ type RunOptions struct {
 	HostsOff bool `cbor:"5,keyasint,omitempty" json:"hosts_off,omitempty" since:"4"`
 	// With names the other clusters that leave the site at the same time, each by a request of its own.
 	With []string `cbor:"6,keyasint,omitempty" json:"with,omitempty" items:"1000" since:"4"`
+
+	// OldDisksRemoved is the operator's word that no site still has disks that Nova left there in earlier runs.
+	OldDisksRemoved bool `cbor:"7,keyasint,omitempty" json:"old_disks_removed,omitempty" since:"6"`
 }
 
 // Run records ordered steps around a failover, after one, or of a drill. Audit files hold the hash

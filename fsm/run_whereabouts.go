@@ -15,7 +15,7 @@ func (s *State) PreviousSite(cluster string) string {
 // left its primary site. It knows only what the history keeps.
 func (s *State) Homes(cluster string) map[string]string {
 	homes := map[string]string{}
-	left, ok := s.departure(cluster)
+	left, ok := s.departure(cluster, DefaultBackendID)
 	for r := range s.Runs(0) { // the oldest has the last word
 		if !ok || r.Cluster != cluster || r.Target != left.Target || r.Failover != left.ID && r.RequestedAt < left.RequestedAt {
 			continue
@@ -29,10 +29,10 @@ func (s *State) Homes(cluster string) map[string]string {
 	return homes
 }
 
-// departure returns the last failover that took a whole cluster from its primary site.
-func (s *State) departure(cluster string) (Failover, bool) {
+// departure returns the last failover that took a whole cluster from a site.
+func (s *State) departure(cluster, site string) (Failover, bool) {
 	for f := range s.Failovers(0) {
-		if f.Cluster == cluster && f.Group == "" && f.From == DefaultBackendID && f.Target != f.From && f.SwitchedAt != 0 {
+		if f.Cluster == cluster && f.Group == "" && f.From == site && f.Target != f.From && f.SwitchedAt != 0 {
 			return f, true
 		}
 	}
@@ -54,4 +54,19 @@ func (s *State) ShownZone(v *Volume) string {
 		}
 	}
 	return s.ZoneOf(v)
+}
+
+// HasRunsSinceLeaving reports whether the history still has all runs of a cluster since it last left a site.
+func (s *State) HasRunsSinceLeaving(cluster, site string) bool {
+	left, ok := s.departure(cluster, site)
+	if !ok {
+		return true
+	}
+	later := 0
+	for r := range s.Runs(0) {
+		if r.Cluster == cluster && r.Drill == nil && r.RequestedIn > left.RequestedIn {
+			later++
+		}
+	}
+	return later < maxRuns // the failover's own run needs a place too
 }

@@ -205,6 +205,7 @@ var commands = [...]declaration{
 	182: bounded(theService[SnapshotsDeletedAgain]).since(6),
 	183: bounded(theLeader[ReportGuardProblem]).since(6),
 	184: bounded(theService[RecordRunningServers]).since(6),
+	185: bounded(aUser[AmendRun]).since(6),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

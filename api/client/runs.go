@@ -135,6 +135,9 @@ type RunOptions struct {
 	Leave     []string `json:"leave,omitempty"`      // servers that are not touched
 	HostsOff  bool     `json:"hosts_off,omitempty"`  // all compute hosts of the site that is left are surely powered off
 	With      []string `json:"with,omitempty"`       // the other clusters that leave the site now, each by a request of its own
+
+	// OldDisksRemoved confirms that no site still has disks that Nova left there in earlier runs.
+	OldDisksRemoved bool `json:"old_disks_removed,omitempty"`
 }
 
 // RunRequest is a failover with the options of its run.
