@@ -12,7 +12,8 @@ import (
 // Compute is the part of Nova that instance recovery needs. Each call has a deadline of its own.
 type Compute interface {
 	// Servers lists the servers of all projects, and tells Nova's time. Unless since is zero, it
-	// lists only those that have changed since then. It may miss some.
+	// lists only those that have changed since then. It may miss some, and returns the others
+	// together with [ErrCellDown].
 	Servers(ctx context.Context, since time.Time) ([]Server, time.Time, error)
 	// Server returns one server. Its state is Deleted if Nova does not know it.
 	Server(ctx context.Context, id string) (Server, error)
@@ -57,6 +58,13 @@ var (
 // it is not waiting in a queue.
 var ErrUnavailable = errors.New("service unavailable")
 
+// CellWait is the least time that an answer takes if Nova has waited for a cell whose database is down.
+// Nova gives each cell 60 s, and then answers without it.
+const CellWait = 55 * time.Second
+
+// ErrCellDown means that a list was cut short, because each of its pages takes [CellWait].
+var ErrCellDown = errors.New("a cell of Nova does not answer")
+
 // Action is Nova's name for an operation on a server. The log stores it.
 type Action string
 
@@ -90,6 +98,9 @@ const (
 	Shelved   = "shelved"
 	Offloaded = "shelved_offloaded"
 	Resized   = "resized"
+	Paused    = "paused"
+	Suspended = "suspended"
+	Rescued   = "rescued"
 	Broken    = "error"
 	Deleted   = "deleted"
 
@@ -110,8 +121,13 @@ type Server struct {
 	RootDevice        string // as in /dev/vda
 	Flavor            room.Flavor
 	Locked, TPM       bool
+	Image             string // id; empty unless Nova shows one
+	GuestPaused       bool   // by its power state, which a guard changes behind Nova's back
+	ConfigDrive       bool
+	HasPorts          bool
 
-	hasShares, sharesChecked bool // see [planner.checkShares]
+	hasShares, sharesChecked bool          // see [planner.checkShares]
+	imageFinding             *imageFinding // see [planner.checkImages]
 }
 
 // sameProgress reports whether two readings of a server show the same state, task and host.
@@ -119,12 +135,21 @@ func (s *Server) sameProgress(other *Server) bool {
 	return s.State == other.State && s.Task == other.Task && s.Host == other.Host
 }
 
-// running reports whether the guest runs, and is not being shut down.
+// running reports whether the owner wants the guest to run. A guest that a guard has paused counts,
+// also if a reboot has then failed.
 func (s *Server) running() bool {
-	if s.State == Broken {
-		return s.PoweredOn
+	switch s.State {
+	case Broken, Resized:
+		return s.PoweredOn || s.GuestPaused
+	case Active:
+		return s.Task != "powering-off" && s.Task != "shelving"
 	}
-	return s.State == Active && s.Task != "powering-off" && s.Task != "shelving"
+	return false
+}
+
+// needsResetToEvacuate reports whether Nova evacuates the server only after its state is reset.
+func (s *Server) needsResetToEvacuate() bool {
+	return s.State == Paused || s.State == Suspended || s.State == Rescued || s.State == Resized
 }
 
 // canShelve reports whether a server keeps its data when it is shelved. A local root disk goes through Glance.

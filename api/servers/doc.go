@@ -4,7 +4,7 @@
 // Nova keeps its own copy of each volume connection, and fetches a new one only when it replaces the
 // attachment. An evacuation, a cold migration and an unshelve all do that. The package has three parts:
 //
-//	survey*.go   read hosts, servers and capacity through [Compute]
+//	survey*.go   read hosts, servers, capacity and networks through [Compute]
 //	planner*.go  choose each server's method and destination, or name its blockers; see [Look]
 //	mover*.go    carry that out as a step of a run; see [Mover]
 //

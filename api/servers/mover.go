@@ -40,11 +40,31 @@ type Mover struct {
 // Do runs a claimed attempt at a step, and is safe for concurrent use. The context must end with the
 // member's lease. A failed server is not an error: its record says why, and the log then fails the step.
 func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
-	run, ok := m.Log.Applied().Run(task.Run)
-	if !ok {
-		return fmt.Errorf("run %s: %w", task.Run, fsm.ErrStale)
+	var requests atomic.Uint64
+	for {
+		run, ok := m.Log.Applied().Run(task.Run)
+		if !ok {
+			return fmt.Errorf("run %s: %w", task.Run, fsm.ErrStale)
+		}
+		w := m.newStepWorker(&run, task, &requests)
+		err := w.work(ctx)
+
+		// If an operator has declared further hosts lost, begin again as a successor would.
+		if ctx.Err() != nil || !w.isAmended() {
+			return err
+		}
 	}
-	w := m.newStepWorker(&run, task)
+}
+
+// isAmended reports whether the run has other options than when the worker began. See [fsm.AmendRun].
+func (w *stepWorker) isAmended() bool {
+	now, _ := w.Log.Applied().Run(w.task.Run)
+	return !w.options.Declares(now.Options)
+}
+
+// work runs the step until it has ended, or the run is amended.
+func (w *stepWorker) work(ctx context.Context) error {
+	task := w.task
 
 	// Every step lists the servers again, because tenants attach volumes during a run.
 	if err := w.retryNova(ctx, w.listServers); err != nil {
@@ -61,7 +81,7 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	// An automatic retry leaves blocked servers to the operator: a host may have come back since the fence.
 	w.keepOnly(func(t *trackedServer) bool {
 		failedInPeerRun := t.State == fsm.ServerFailed && task.Attempt <= 1
-		awaitsOperator := t.State == fsm.ServerBlocked && run.Steps[task.Step].Retries > 0
+		awaitsOperator := t.State == fsm.ServerBlocked && w.run.Steps[task.Step].Retries > 0
 		return t.State != fsm.ServerFollowed && !failedInPeerRun && !awaitsOperator
 	})
 	if task.Kind == fsm.StepMove {
@@ -87,9 +107,10 @@ type stepWorker struct {
 	planner
 
 	task     fsm.StepTask
-	run      fsm.Run // as it was before the servers were listed
+	run      fsm.Run        // as it was before the servers were listed
+	options  fsm.RunOptions // from which the question was made
 	began    time.Time
-	requests atomic.Uint64 // numbers the request ids of log entries
+	requests *atomic.Uint64 // numbers the request ids of log entries
 
 	plan    Plan                      // from the last listing
 	tracked []*trackedServer          // the servers that the step works on, in order
@@ -103,12 +124,14 @@ type stepWorker struct {
 	committedFault string    // see [fsm.ReportServers.Fault]
 }
 
-func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask) *stepWorker {
+func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.Uint64) *stepWorker {
 	q := Question{
 		Cluster:   run.Cluster,
 		Forced:    run.Mode == fsm.Forced,
 		LostHosts: run.DeadHosts(),
 		Leave:     run.Options.Leave,
+
+		OldDisksRemoved: run.Options.OldDisksRemoved,
 	}
 	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop { // the volumes may not have switched yet
 		q.Target = run.Target
@@ -126,9 +149,11 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask) *stepWorker {
 			Survey:       &Survey{nova: m.Compute},
 			peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
 		},
-		task:  task,
-		run:   *run,
-		began: time.Now(),
+		task:     task,
+		run:      *run,
+		options:  run.Options,
+		began:    time.Now(),
+		requests: requests,
 	}
 }
 
@@ -141,6 +166,8 @@ func (w *stepWorker) checkSurvey() error {
 		return w.task.Kind == fsm.StepMove && err != nil && !errors.Is(err, ErrRefused) && time.Since(w.surveyedAt) < timeout
 	}
 	switch {
+	case w.cellDown: // Nova's lists of hypervisors and groups need every cell
+		return nil
 	case worthWaiting(w.capacityErr, placementTimeout):
 		return w.capacityErr
 	case worthWaiting(w.groupsErr, groupsTimeout):
@@ -168,9 +195,9 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 	w.tracked = nil
 
 	// The record of a server that was deleted during the run still needs a final state.
-	for _, id := range plan.Others {
-		if _, recorded := w.run.Server(id); recorded {
-			w.trackServer(w.servers[id])
+	for _, s := range w.deleted {
+		if _, recorded := w.run.Server(s.ID); recorded {
+			w.trackServer(s)
 		}
 	}
 

@@ -50,6 +50,9 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 		t.intent = action
 		t.State = inProgress
 		t.Problem = ""
+		if t.tries[action] > 0 { // Nova has accepted it before, and has then failed
+			t.Problem = fmt.Sprintf("%.1000s", t.withCause(string(action)+" has failed, and is retried"))
+		}
 		t.Sent = string(action)
 		t.SentAt = fsm.TimeOf(time.Now())
 		w.recordDestination(t)
@@ -95,6 +98,9 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		t.Problem = "compute host " + t.server.Host + " is named as lost, and must miss a heartbeat first"
 		return noAction, nil
 	}
+	if err := w.checkHostWorks(t); err != nil {
+		return noAction, err
+	}
 	if w.novaIsBusy(t) {
 		return w.decideReset(ctx, t)
 	}
@@ -121,6 +127,25 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		return w.decideEvacuation(ctx, t)
 	}
 	return action, nil
+}
+
+// checkHostWorks returns an error if the host that must work on a server next has stopped its heartbeats, and
+// Nova does not call it down yet. That happens when nova-compute waits for storage that is lost.
+func (w *stepWorker) checkHostWorks(t *trackedServer) error {
+	name := t.server.Host
+	if t.awaitsConfirmation() {
+		name = t.Host
+	}
+	host := w.hosts.byName[name]
+	if !host.Up || host.Silent < heartbeatGap || w.hostLost(name) || w.hosts.inOutage() || t.server.rebuilding() {
+		return nil
+	}
+	return fmt.Errorf("compute host %s has stopped sending heartbeats: if it hangs or is lost, %s", name, w.declareLost(name))
+}
+
+// declareLost returns the advice by which the run learns that a host is lost.
+func (w *stepWorker) declareLost(host string) string {
+	return "power it off, and run `lockstep servers follow " + w.Cluster + " --lost-host " + host + " --wait`"
 }
 
 func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
@@ -188,7 +213,7 @@ func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next next
 	err := w.callNova(ctx, t, action)
 	t.recordResponse(action, err)
 	switch {
-	case err == nil, t.done, action == Confirm:
+	case err == nil, t.done:
 	case errors.Is(err, ErrNotNow) && w.hasShares(ctx, t.ID):
 		t.finish(fsm.ServerBlocked, shareBlocker().Message)
 	default:

@@ -25,7 +25,7 @@ func TestAClusterThatHasStayedKeepsNoRoom(t *testing.T) {
 func TestARepeatedRequestMayLeaveAServerOfAFinishedCluster(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.add("plain", "second")
-		s.lock("plain", true)
+		s.setTPM("plain", true)
 		s.lose()
 		ask := func(id, name string, with ...string) {
 			s.log.do(fsm.RequestFailover{ID: id, Cluster: name, Target: "site-b", Mode: fsm.Forced, Run: &fsm.RunOptions{Servers: true, HostsOff: true, Leave: []string{"second"}, With: with}})
@@ -33,7 +33,7 @@ func TestARepeatedRequestMayLeaveAServerOfAFinishedCluster(t *testing.T) {
 		ask("1", cluster, second)
 		ask("2", second, cluster)
 		s.play(nil)
-		s.lock("plain", false)
+		s.setTPM("plain", false)
 		ask("3", cluster)
 		s.play(nil)
 		if r := s.log.last(); r.State != fsm.RunDone {

@@ -2,6 +2,7 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -25,12 +26,18 @@ const (
 	diskCopyTimeout = time.Hour
 )
 
+// errAmended ends the work of a [stepWorker] whose question is outdated.
+var errAmended = errors.New("the run was amended")
+
 // runRounds repeats rounds until all servers have finished. A server's record has the state inProgress
 // from its first action on.
 func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, next nextAction) error {
 	for {
 		// Decide on an action for each active server.
 		w.refreshState()
+		if w.isAmended() {
+			return errAmended
+		}
 		w.noteAdvances()
 		active := w.selectActive()
 		forEachParallel(active, func(t *trackedServer) { w.prepareAction(ctx, t, inProgress, next) })
@@ -107,8 +114,11 @@ func (w *stepWorker) pollNova(ctx context.Context) error {
 			return err
 		}
 	}
+	if w.hosts.slow { // the next round reads its servers singly, which involves only their own cell
+		return nil
+	}
 	changed, at, err := w.Compute.Servers(ctx, w.listedAt.Add(-pollOverlap))
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrCellDown) {
 		return fmt.Errorf("list servers: %w", err)
 	}
 	w.listedAt = at

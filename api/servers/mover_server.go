@@ -47,7 +47,9 @@ func (t *trackedServer) initRecord(c *candidate) {
 	t.ID = c.ID
 	t.Name = c.Name
 	t.Project = c.Project
-	t.Host = c.originHost()
+	if !t.awaitsConfirmation() { // the confirmation needs the host from which it came
+		t.Host = c.originHost()
+	}
 	t.Priority = c.Priority
 	t.State = fsm.ServerWaiting
 	t.applyVerdict(c)
@@ -90,12 +92,17 @@ func (t *trackedServer) inBackoff(action Action) bool {
 // evacuationIntended reports whether an evacuation was ever intended. Sent tells only the last intent.
 func (t *trackedServer) evacuationIntended() bool { return t.Mark != "" }
 
-// pinnedToZone reports whether Nova accepted a migration to another zone and then left the server in
-// place. That indicates a pin to its zone, which only an unshelve can change.
-func (t *trackedServer) pinnedToZone() bool {
+// migrationRefused reports whether Nova accepted a migration to another site or zone, and then left the server
+// in place. The server may be pinned to its zone, or the hosts may lack SSH. Neither prevents an unshelve.
+func (t *trackedServer) migrationRefused() bool {
 	migrationTried := t.lastAction() == Migrate && t.tries[Migrate] > 0
 	unmoved := t.server.State == Active || t.server.State == Stopped
-	return t.changesZone && migrationTried && unmoved
+	return t.destination.Host != "" && migrationTried && unmoved
+}
+
+// awaitsConfirmation reports whether a run has migrated the server, and Nova has not confirmed that.
+func (t *trackedServer) awaitsConfirmation() bool {
+	return t.server.State == Resized && t.lastAction().isMigrateStep()
 }
 
 // keepsStepOpen reports whether the step must continue for the server.

@@ -36,7 +36,7 @@ const (
 func (w *stepWorker) stopTransitions() []transition {
 	hostNotLost := func(t *trackedServer) bool { return !w.hostLost(t.server.Host) }
 	return []transition{
-		{Resized, always, perform(Confirm)},
+		{Resized, hostNotLost, perform(Confirm)},
 		{Active, hostNotLost, perform(Stop)},
 		{Broken, hostNotLost, perform(Stop)},
 		{anyState, touchedByRun, finishAs(fsm.ServerStopped)},
@@ -58,6 +58,7 @@ func restartTransitions() []transition {
 func moveTransitions() []transition {
 	return []transition{
 		{anyState, methodIs(fsm.WayDelete), perform(Delete)},
+		{anyState, evacuatesAfterReset, perform(Reset)},
 
 		// Continue a method that has begun.
 		{Offloaded, shelvedByOwner, finishAs(fsm.ServerCurrent)},
@@ -74,8 +75,17 @@ func moveTransitions() []transition {
 }
 
 // reconnectedTransitions restores the original power state of a server that has its new attachments.
-func reconnectedTransitions() []transition {
+func (w *stepWorker) reconnectedTransitions() []transition {
+	// Only the source of a migration can confirm it.
+	sourceLost := func(t *trackedServer) bool {
+		return t.awaitsConfirmation() && w.hostLost(t.Host) && !w.hosts.alive[t.Host]
+	}
+	sourceDown := func(t *trackedServer) bool {
+		return t.awaitsConfirmation() && w.hostDown(t.Host) && !w.hosts.inOutage()
+	}
 	return []transition{
+		{Resized, sourceLost, perform(Reset)},
+		{Resized, sourceDown, w.blockConfirmation},
 		{Resized, migratedByRun, perform(Confirm)},
 		{Broken, always, perform(Stop)}, // clears the error
 		{Active, bootedByMove, perform(Stop)},
@@ -109,6 +119,10 @@ func wasRunning(t *trackedServer) bool { return t.Running }
 func shelvedByOwner(t *trackedServer) bool { return !t.Running && !t.lastAction().isShelveStep() }
 
 func migratedByRun(t *trackedServer) bool { return t.lastAction().isMigrateStep() }
+
+func evacuatesAfterReset(t *trackedServer) bool {
+	return t.Way == fsm.WayEvacuate && t.server.needsResetToEvacuate()
+}
 
 func methodIs(method fsm.ServerWay) func(*trackedServer) bool {
 	return func(t *trackedServer) bool { return t.Way == method }
@@ -146,6 +160,12 @@ func finishUnchanged(t *trackedServer) Action {
 func blockAfterFailedUnshelve(t *trackedServer) Action {
 	t.finish(fsm.ServerBlocked, "an unshelve has failed after connecting the volumes: make sure that compute host "+
 		t.server.Host+" has no guest of the instance, run `openstack server unshelve "+t.ID+"`, and retry")
+	return noAction
+}
+
+func (w *stepWorker) blockConfirmation(t *trackedServer) Action {
+	t.finish(fsm.ServerBlocked, "the instance's migration cannot be confirmed, because compute host "+t.Host+
+		" is down: bring it back and retry, or "+w.declareLost(t.Host))
 	return noAction
 }
 

@@ -82,11 +82,11 @@ func (w *stepWorker) moveAll(ctx context.Context) error {
 
 func (w *stepWorker) nextMoveAction(t *trackedServer) Action {
 	if w.isReconnected(w.assessServer(&t.server, t.RunServer)) {
-		return applyTransition(reconnectedTransitions(), t)
+		return applyTransition(w.reconnectedTransitions(), t)
 	}
 
 	// Plan the server again, because hosts and volumes may have changed since the last round.
-	if t.pinnedToZone() {
+	if t.migrationRefused() {
 		t.Way = fsm.WayShelve
 	}
 	w.reassess(t)

@@ -26,7 +26,8 @@ func TestEachServerGetsTheWayThatFits(t *testing.T) {
 			{servers.Server{ID: "lost-off", Host: "a", State: servers.Stopped}, "followed stopped [evacuate]", ""},
 			{servers.Server{ID: "lost-broken", Host: "a", State: servers.Broken}, "followed stopped [evacuate os-stop]", ""},
 			{servers.Server{ID: "lost-local", Host: "a", LocalDisk: true}, "blocked active []", "erase"},
-			{servers.Server{ID: "locked", Locked: true}, "blocked active []", "unlock"},
+			{servers.Server{ID: "locked", Locked: true}, "followed active [shelve unshelve]", ""},
+			{servers.Server{ID: "lost-locked", Host: "a", Locked: true}, "followed active [evacuate]", ""},
 			{servers.Server{ID: "tpm", TPM: true}, "blocked active []", "vTPM"},
 			{servers.Server{ID: "resized", State: servers.Resized}, "blocked resized []", "VERIFY_RESIZE"},
 			{servers.Server{ID: "mixed", Volumes: []string{"scratch"}}, "blocked active []", "scratch is not replicated"},
@@ -44,10 +45,10 @@ func TestEachServerGetsTheWayThatFits(t *testing.T) {
 		if took := time.Since(began); took >= 10*time.Second {
 			t.Errorf("took %s, want no wait for a heartbeat", took)
 		}
-		c.Edit("locked", func(g *novatest.Guest) { g.Locked = false })
+		c.Edit("tpm", func(g *novatest.Guest) { g.TPM = false })
 		c.run(fsm.RunStopped, fsm.FollowServers{ID: "again", Cluster: cluster})
 		c.want("plain", "current active [shelve unshelve]")
-		c.want("locked", "followed active [shelve unshelve]")
+		c.want("tpm", "followed active [shelve unshelve]")
 	})
 }
 

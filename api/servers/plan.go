@@ -19,6 +19,8 @@ type Question struct {
 	HostsOff bool     // all compute hosts of the site that is left are lost
 	With     []string // the other clusters that leave the site; their servers need capacity too
 	SiteLost bool     // in place of With: all clusters whose site has the same hosts
+
+	OldDisksRemoved bool // see [fsm.RunOptions]
 }
 
 // Plan says what would happen to the servers that use a cluster's volumes.

@@ -51,6 +51,8 @@ type planner struct {
 	// buildPlan sets the remaining fields.
 	lostHostSet   hostSet               // the only hosts that may be evacuated
 	leaveIDs      []string              // Leave, resolved to ids
+	deleted       []*Server             // of the question's own cluster
+	segments      map[string][]string   // by id of a routed segment: its hosts
 	ledger        *room.Ledger          // remaining capacity; nil without a Placer
 	testInstances []string              // of drills; set only if a server lacks capacity
 	shelvable     map[string]*candidate // by id: the servers that could be shelved
@@ -73,18 +75,23 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	}
 	p.checkKeys(ctx, inOwnCluster)
 	p.checkShares(ctx, found)
+	p.checkImages(ctx, found)
+	p.readPorts(ctx, found)
+	p.segments = p.segmentHosts()
 	plan := p.newPlan(inOwnCluster)
 	p.leaveIDs, plan.UnknownLeave = resolveServerNames(p.Leave, found)
 
 	// Assess each server by itself.
 	var candidates []*candidate
+	p.deleted = nil
 	for _, s := range found {
 		if s.State != Deleted {
 			candidates = append(candidates, p.assessServer(s, records[s.ID]))
 		} else if inOwnCluster[s.ID] {
-			plan.Others = append(plan.Others, s.ID)
+			p.deleted = append(p.deleted, s)
 		}
 	}
+	plan.Others = p.otherConsumers()
 
 	// The servers of all clusters compete for the same capacity.
 	slices.SortStableFunc(candidates, compareMoveOrder)
@@ -133,6 +140,24 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 	return records, own
 }
 
+// otherConsumers returns the consumers of volumes that Nova does not know. A deleted server without an
+// attachment is only in the record of a run.
+func (p *planner) otherConsumers() (ids []string) {
+	if len(p.deleted) == 0 {
+		return nil
+	}
+	attached := map[string]bool{}
+	for a := range p.state.EveryAttachment(0) {
+		attached[strings.ToLower(a.Instance)] = true
+	}
+	for _, s := range p.deleted {
+		if attached[s.ID] {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
 // newPlan returns a plan with its warnings, but without servers. Listed has a key for each affected server.
 func (p *planner) newPlan(listed map[string]bool) Plan {
 	vacated := p.vacatedHosts()
@@ -153,6 +178,10 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 	}
 	if p.siteHostsUnknown {
 		plan.Warnings = append(plan.Warnings, noSitesNote())
+	}
+	if p.cellDown {
+		const problem = "each list of Nova takes a minute, so only the instances with volumes were read"
+		plan.Warnings = append(plan.Warnings, newWarning(warnCellDown, problem))
 	}
 
 	// Warn about the servers at the site that no failover would move.
@@ -193,7 +222,8 @@ func (p *planner) allocateCapacity(candidates []*candidate) {
 	// Placing the first member of an affinity group depends on whether all the others can be shelved.
 	p.shelvable = map[string]*candidate{}
 	for _, c := range candidates {
-		if c.Outlook == Follows && len(c.Obstacles) == 0 && c.method != Evacuate && c.server.canShelve() {
+		canShelve := c.method == Shelve || (c.method == Migrate && c.server.canShelve())
+		if c.Outlook == Follows && len(c.Obstacles) == 0 && canShelve {
 			p.shelvable[c.ID] = c
 		}
 	}

@@ -9,19 +9,24 @@ import (
 )
 
 // serverBlockers returns the blockers that are properties of the server itself.
-func serverBlockers(c *candidate) []Note {
+func (p *planner) serverBlockers(c *candidate) []Note {
 	s := c.server
 	var blockers []Note
-	if s.Locked { // Nova would let an administrator ignore the lock
+
+	// Nova lets an administrator ignore a lock, and keeps it. That is only right for a server that is down anyway.
+	if s.Locked && !p.Forced && c.method != Evacuate {
 		blockers = append(blockers, lockedBlocker(s))
 	}
-	if s.TPM {
-		blockers = append(blockers, tpmBlocker())
+	if p.hasTPM(c) {
+		blockers = append(blockers, tpmBlocker(s))
 	}
 	if s.hasShares {
 		blockers = append(blockers, shareBlocker())
 	}
-	if !c.inMovableState() {
+
+	// If the host is down, its blocker has the only advice that works.
+	resetCanHelp := s.needsResetToEvacuate() && (c.method == Evacuate || p.hostDown(s.Host))
+	if !c.inMovableState() && !resetCanHelp {
 		blockers = append(blockers, stateBlocker(s))
 	}
 	return blockers
@@ -48,6 +53,9 @@ func stateBlocker(s *Server) Note {
 	case Broken:
 		return Note{"state", "the instance status is ERROR, and the guest may be off: " +
 			"check that its host has its local disks, run `openstack server stop " + s.ID + "`, and retry"}
+	case Resized:
+		return Note{"state", "the instance status is " + s.Status + ": " +
+			"run `openstack server resize confirm " + s.ID + "`, or revert the resize"}
 	case unknown:
 		return Note{"unknown", "Nova does not answer for the instance: " +
 			"check its cell with `openstack server show " + s.ID + "`"}
@@ -59,9 +67,10 @@ func lockedBlocker(s *Server) Note {
 	return Note{"locked", "the instance is locked: run `openstack server unlock " + s.ID + "`"}
 }
 
-func tpmBlocker() Note {
+func tpmBlocker(s *Server) Note {
 	return Note{"vtpm", "Nova neither shelves nor evacuates an instance with a vTPM: " +
-		"have its owner resize it after the failover"}
+		"while its host works, have its owner resize it after the failover; otherwise release its volumes with " +
+		"`openstack server set --property " + localDiskKey + "=" + deleteInstance + " " + s.ID + "`, which deletes the instance"}
 }
 
 // hostBlockers returns the blockers that depend on the state of the compute hosts.
@@ -129,8 +138,11 @@ func markDisposable(s *Server) string {
 
 // placementBlocker explains why the ledger has no host for a server.
 func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
+	if blocker := p.unusableHostBlocker(c); blocker != nil && (lack == room.NoHost || lack == room.NoRoom) {
+		return *blocker
+	}
 	noHost := "no other compute host"
-	if c.route.changesHosts() {
+	if c.route.changesHosts() && !c.route.targetHosts[c.Host] {
 		noHost = "no compute host at " + c.route.to
 	}
 	switch lack {

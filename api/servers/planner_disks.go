@@ -20,6 +20,8 @@ type disks struct {
 	image        []fsm.Property // of its root volume
 	diskBlockers []Note
 	diskDoubts   []Note
+
+	volumeAsksForTPM bool
 }
 
 // connectionsCurrent reports whether the server has all the connections that it needs.
@@ -100,9 +102,8 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 	if stays { // Nova would destroy the guest, and then fail to connect the volume
 		d.diskBlockers = append(d.diskBlockers, p.volumeStaysBlocker(s, v))
 	}
-	requestsTPM := func(property fsm.Property) bool { return property.Key == "hw_tpm_version" }
-	if !s.TPM && slices.ContainsFunc(v.ImageMetadata, requestsTPM) { // serverBlockers covers s.TPM
-		d.diskBlockers = append(d.diskBlockers, tpmBlocker())
+	if slices.ContainsFunc(v.ImageMetadata, func(property fsm.Property) bool { return property.Key == tpmProperty }) {
+		d.volumeAsksForTPM = true
 	}
 }
 

@@ -43,7 +43,7 @@ func (p *planner) placementDoubts(c *candidate, host string) []Note {
 	}
 
 	// Zone restrictions that Nova's API does not show.
-	if c.changesZone && c.method != Evacuate && !c.server.canShelve() {
+	if c.changesZone && c.method == Migrate && !c.server.canShelve() {
 		add("pin", "an ephemeral disk allows only a migration, which Nova refuses if the instance was created in zone "+
 			p.zoneOf(c)+": ask its owner, or leave it behind")
 	}
@@ -52,7 +52,7 @@ func (p *planner) placementDoubts(c *candidate, host string) []Note {
 			", which Nova refuses with cross_az_attach = false: set target_zones of the backend, "+
 			"or add host "+host+" to that zone")
 	}
-	return doubts
+	return append(doubts, p.networkDoubts(c, host)...)
 }
 
 // heartbeatDoubts warns of a host at the former primary that Nova still calls up, but that may be dead.

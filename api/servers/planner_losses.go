@@ -13,12 +13,17 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	} else if c.method != Migrate {
 		all = append(all, Note{"boots", "Nova boots the instance for a moment, and then stops it"})
 	}
+	if c.method == Evacuate && c.server.needsResetToEvacuate() && !c.Running {
+		all = append(all, Note{"state", "the instance status is " + c.Status + ": it loses its memory, and ends up stopped"})
+	}
 	if p.Forced {
 		all = append(all, Note{"writes", "unreplicated writes are lost"})
 	}
 	if c.method == Evacuate && c.hasLocalDisk(c.server) {
-		all = append(all, Note{"rebuilt", "the local disks are marked as disposable, and are erased: " +
+		all = append(all, Note{"rebuilt", "the local disks are marked as disposable, and their data is lost: " +
 			"a local root disk is rebuilt from its image"})
+	} else if c.method == Shelve && !c.server.canShelve() {
+		all = append(all, Note{codeEphemeralDisk, "the ephemeral disks are marked as disposable, and their data is lost"})
 	} else if p.Forced && c.needsLocalDisk() {
 		all = append(all, Note{"local_disk", "the local disk may be newer than the volumes, " +
 			"and the instance cannot be recovered if its host is lost"})
@@ -33,7 +38,7 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 func (p *planner) zoneChangeLosses(c *candidate) []Note {
 	pinned := "if the instance is pinned to zone " + p.zoneOf(c)
 	switch {
-	case !c.changesZone, c.method != Evacuate && !c.server.canShelve():
+	case !c.changesZone, c.method == Migrate && !c.server.canShelve():
 	case c.method == Evacuate:
 		return []Note{{"scheduler", "the evacuation may bypass Nova's scheduler, " +
 			"so no filter checks networks or cells; " + pinned + ", that pin stays"}}

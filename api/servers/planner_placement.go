@@ -18,6 +18,7 @@ const (
 	rankSameZone
 	rankVolumeZone
 	rankOther
+	rankNoNetwork
 )
 
 // chooseDestination reserves a host for a server without blockers. That may change the server's method,
@@ -53,7 +54,7 @@ func (p *planner) chooseDestination(c *candidate) {
 		c.changesZone = false
 		c.Doubts = append(c.Doubts, Note{"pin", "only another zone has capacity, which Nova refuses " +
 			"if the instance is pinned to " + p.zoneOf(c) + ": free capacity there"})
-	case c.changesZone || c.route.changesHosts() || movesWithGroup:
+	case c.changesZone || c.route.changesHosts() || movesWithGroup || p.mustAvoidHosts(c):
 		c.NewHost = host.Name
 		c.NewZone = host.Zone
 	}
@@ -102,6 +103,9 @@ func (c *candidate) inTransit() bool {
 
 // placementRequest returns the server's request to the ledger, or a blocker.
 func (p *planner) placementRequest(c *candidate) (room.Wish, *Note) {
+	if blocker := p.segmentBlocker(c); blocker != nil && c.route.changesHosts() {
+		return room.Wish{}, blocker
+	}
 	w := room.Wish{
 		Server: c.ID, Project: c.Project, Flavor: c.flavor(), From: c.originHost(), Holds: c.Host, Rank: p.hostRanking(c),
 		Frees: !c.route.changesHosts(), // Nova's scheduler then reuses capacity as it becomes free
@@ -120,14 +124,17 @@ func (p *planner) hostRanking(c *candidate) func(string) int {
 	allowed := p.allowedHosts(c)
 	zone := p.zoneOf(c)
 	original := p.originalHosts[c.ID]
+	segments := p.segmentsOf(c)
 	return func(name string) int {
-		if !allowed(name) || p.isolatedHosts[name] {
+		if !allowed(name) || p.isolatedHosts[name] || p.missingSegment(segments, name) != "" {
 			return rankExcluded
 		}
 		h := p.hosts.byName[name]
 		switch {
-		case !h.Up || h.Disabled || !p.canReceive(h, c):
+		case !h.Up || h.Disabled || !p.canReceive(h, c) || p.isUnusable(c, name):
 			return rankExcluded
+		case p.lacksNetwork(c, name):
+			return rankNoNetwork
 		case name == c.record.NewHost:
 			return rankAlreadyChosen
 		case name == c.Host:

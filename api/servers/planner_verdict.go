@@ -74,7 +74,9 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		p.planDeletion(c)
 	default:
 		c.method = p.chooseMethod(c)
-		c.Obstacles = slices.Concat(c.diskBlockers, serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID])
+		c.Obstacles = slices.Concat(
+			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c),
+		)
 	}
 	return c
 }
@@ -107,7 +109,7 @@ func (p *planner) completeVerdict(c *candidate) {
 	}
 
 	// The mover tries a server despite doubts, but the plan must not predict success.
-	c.Doubts = slices.Concat(c.Doubts, c.diskDoubts, p.heartbeatDoubts(c), p.keyDoubts[c.ID])
+	c.Doubts = slices.Concat(c.Doubts, c.diskDoubts, p.heartbeatDoubts(c), p.imageDoubts(c), p.keyDoubts[c.ID])
 	if p.siteHostsUnknown && p.multiZone {
 		c.Doubts = append(c.Doubts, noSitesNote())
 	}
@@ -126,7 +128,9 @@ func (p *planner) chooseMethod(c *candidate) Action {
 		return Shelve
 	case p.hostLost(s.Host):
 		return Evacuate
-	case c.record.Sent != "" && c.record.Way == fsm.WayShelve && s.canShelve(): // see [trackedServer.pinnedToZone]
+	case c.record.Sent != "" && c.record.Way == fsm.WayShelve && s.canShelve(): // see [trackedServer.migrationRefused]
+		return Shelve
+	case p.mayChangePool(c): //mutant:migration-changes-pool
 		return Shelve
 	case c.hasLocalDisk(s) || !c.Running: // shelving drops ephemeral disks, and unshelving boots
 		return Migrate

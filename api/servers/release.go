@@ -29,7 +29,8 @@ func (v Verdict) Deletes() bool { return v.Way == string(Delete) }
 func (p *planner) shouldDelete(c *candidate) bool {
 	_, canDelete := p.nova.(Deleter)
 	consents := c.server.Metadata[localDiskKey] == deleteInstance
-	return canDelete && consents && c.hasLocalDisk(c.server) && p.hostLost(c.Host)
+	cannotEvacuate := c.hasLocalDisk(c.server) || p.hasTPM(c)
+	return canDelete && consents && cannotEvacuate && p.hostLost(c.Host)
 }
 
 // planDeletion completes the verdict of a server that [planner.shouldDelete]. It needs no host and no key.

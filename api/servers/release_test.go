@@ -65,3 +65,16 @@ func TestAMarkedServerIsDeletedOnlyIfItsLocalDiskIsLost(t *testing.T) {
 		s.begins("local-b1", "followed active az2/ [migrate")
 	})
 }
+
+func TestAServerWithAVTPMOnALostHostCanReleaseItsVolumes(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.addDeletable("marked")
+		s.add("unmarked")
+		s.setTPM("marked", true)
+		s.setTPM("unmarked", true)
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.want("marked", "left deleted / [delete]")
+		s.log.want("unmarked", "blocked active []", "lockstep:local_disk=delete-instance unmarked")
+	})
+}

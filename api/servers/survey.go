@@ -22,6 +22,8 @@ type Survey struct {
 	hosts    hostTracker
 	servers  map[string]*Server
 	listedAt time.Time // of the last list, by Nova's clock
+	cellDown bool      // servers is incomplete, see [ErrCellDown]
+	network  network
 
 	// Only with a Placer:
 	cloud                  *room.Cloud
@@ -61,6 +63,7 @@ func (v *Survey) read(ctx context.Context) error {
 		calls.Go(func() { v.cloud.Groups, v.groupsErr = placer.Groups(ctx) })
 		calls.Go(func() { aggregatesErr = v.readAggregates(ctx, placer) })
 	}
+	calls.Go(func() { v.network = readNetwork(ctx, v.nova) })
 	err := v.readServers(ctx)
 	calls.Wait()
 	err = cmp.Or(err, aggregatesErr, ctx.Err())
@@ -81,7 +84,8 @@ func (v *Survey) readAggregates(ctx context.Context, placer Placer) error {
 
 func (v *Survey) readServers(ctx context.Context) error {
 	listed, at, err := v.nova.Servers(ctx, time.Time{})
-	if err != nil {
+	v.cellDown = errors.Is(err, ErrCellDown)
+	if err != nil && !v.cellDown {
 		return fmt.Errorf("list servers: %w", err)
 	}
 	v.listedAt = at

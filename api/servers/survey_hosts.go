@@ -10,6 +10,9 @@ import (
 // heartbeatInterval is the default of Nova's report_interval.
 const heartbeatInterval = 10 * time.Second
 
+// serviceDownTime is the default of Nova's service_down_time, after which it calls a silent host down.
+const serviceDownTime = time.Minute
+
 // heartbeatRounding is the most by which a heartbeat can seem too young: Nova's times are whole seconds.
 const heartbeatRounding = 2 * time.Second
 
@@ -22,19 +25,25 @@ type hostTracker struct {
 
 	beats       map[string]heartbeats
 	allSilentAt time.Time // the last reading in which every host had missed a heartbeat
+	slow        bool      // the last reading has taken [CellWait]
 }
 
 // refresh asks Nova again.
 func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
+	began := time.Now()
 	all, err := nova.Hosts(ctx)
 	if err != nil {
 		return fmt.Errorf("list compute hosts: %w", err)
 	}
+	took := time.Since(began)
 	next := hostTracker{
 		byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}, beats: map[string]heartbeats{},
-		allSilentAt: time.Now(),
+		allSilentAt: time.Now(), slow: took >= CellWait,
 	}
 	for _, now := range all {
+		if next.slow {
+			now = now.before(took)
+		}
 		beats := h.beats[now.Name]
 		old, seen := h.byName[now.Name]
 		// Disabling a host or forcing it down updates the same timestamp as a heartbeat.
@@ -58,6 +67,14 @@ func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 	}
 	*h = next
 	return nil
+}
+
+// before returns the host as it was when Nova read its record. Nova judges a host only after it has waited
+// for a dead cell, and by then the last heartbeat of every host is too old.
+func (h Host) before(wait time.Duration) Host {
+	h.Silent = max(h.Silent-wait, 0)
+	h.Up = h.Up || (!h.ForcedDown && h.Silent < serviceDownTime)
+	return h
 }
 
 // unknownNames returns the names that no host has.

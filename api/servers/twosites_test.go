@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +27,9 @@ type twoSites struct {
 	before  func(string, servers.Action) // sees each action that names a host
 	crashes func() bool                  // whether the member dies after such an action
 	runs    int
+
+	compute         servers.Compute // what Lockstep talks to; a test may wrap it
+	oldDisksRemoved bool            // the next requests say so
 }
 
 type crashKey struct{}
@@ -42,9 +46,11 @@ func atTwoSitesOf(t *testing.T, format uint8, test func(*testing.T, *twoSites)) 
 		s := &twoSites{log: c, Sites: &novatest.Sites{
 			Nova: c.Nova, Zones: map[string]string{"a1": "az1", "a2": "az1", "b1": "az2", "b2": "az2"},
 			MemoryMB: map[string]int64{"a1": 100, "a2": 100, "b1": 100, "b2": 100},
+			Disks:    servers.DisksInFiles,
 		}}
 		c.do(fsm.RegisterService{Host: secondMember, Node: "n1", Cluster: second, Targets: []string{"site-b"}},
 			fsm.MemberSwitched{Host: secondMember, Epoch: 1, ActiveBackendID: "default"}, fsm.AnnounceSteps{Host: secondMember, Offer: fsm.Offer{Nova: true}})
+		s.compute = s
 		s.configure(fsm.Abilities{Zones: bySite("az1", "az2")})
 		test(t, s)
 	})
@@ -67,7 +73,9 @@ func (s *twoSites) add(ids ...string) {
 			if used {
 				server.Volumes = append(server.Volumes, id+host)
 				s.log.do(fsm.CreateVolume{Volume: fsm.Volume{ID: id + host, Host: host, ProjectID: id, Size: 1, Replicated: true}})
-				s.log.do(fsm.EndOperation{Operation: s.log.Applied().Owed(host, 1)[0].ID, Host: host, Epoch: 1})
+				service, _ := s.log.Applied().Service(host)
+				cl, _ := s.log.Applied().Cluster(service.Cluster)
+				s.log.do(fsm.EndOperation{Operation: s.log.Applied().Owed(host, 1)[0].ID, Host: host, Epoch: cl.Epoch})
 			}
 		}
 		slices.Sort(server.Volumes)
@@ -81,7 +89,7 @@ func (s *twoSites) add(ids ...string) {
 }
 
 func described(id string) servers.Server {
-	s := servers.Server{ID: id, Name: id, Project: id, Host: "a1", State: servers.Active, RootDevice: novatest.VolumeDevice}
+	s := servers.Server{ID: id, Name: id, Project: id, Host: "a1", State: servers.Active, RootDevice: novatest.VolumeDevice, HasPorts: true}
 	s.Flavor.MemoryMB = 1
 	for word := range strings.SplitSeq(id, "-") {
 		switch word {
@@ -93,6 +101,13 @@ func described(id string) servers.Server {
 			s.LocalDisk = true
 		case "local":
 			s.LocalDisk, s.RootDevice = true, "/dev/vda"
+			s.Image = "image-of-" + id
+		case "swap":
+			s.Flavor.SwapMB = 1
+		case "config":
+			s.ConfigDrive = true
+		case "disposable":
+			s.Metadata = map[string]string{"lockstep:local_disk": "disposable"}
 		case "ephemeral":
 			s.LocalDisk, s.Flavor.EphemeralGB = true, 1
 		case "large":
@@ -126,7 +141,8 @@ func (s *twoSites) lose() {
 func (s *twoSites) request(name, target string, mode fsm.Mode, with ...string) {
 	s.runs++
 	s.log.do(fsm.RequestFailover{
-		ID: fmt.Sprint(s.runs), Cluster: name, Target: target, Mode: mode, Run: &fsm.RunOptions{Servers: true, HostsOff: mode == fsm.Forced, With: with},
+		ID: fmt.Sprint(s.runs), Cluster: name, Target: target, Mode: mode,
+		Run: &fsm.RunOptions{Servers: true, HostsOff: mode == fsm.Forced, With: with, OldDisksRemoved: s.oldDisksRemoved},
 	})
 }
 
@@ -176,13 +192,13 @@ func (s *twoSites) lead() {
 func (s *twoSites) work(task fsm.StepTask) {
 	ctx, crash := context.WithCancel(s.log.t.Context())
 	defer crash()
-	err := (&servers.Mover{Compute: s, Log: s.log}).Do(context.WithValue(ctx, crashKey{}, crash), task)
+	err := (&servers.Mover{Compute: s.compute, Log: s.log}).Do(context.WithValue(ctx, crashKey{}, crash), task)
 	s.log.do(fsm.EndStep{Task: task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprint(err)})
 }
 
 func (s *twoSites) look(q servers.Question) servers.Plan {
 	q.Cluster, q.Target = cmp.Or(q.Cluster, cluster), cmp.Or(q.Target, "site-b")
-	p, err := servers.Look(s.log.t.Context(), s, s.log.Applied(), q)
+	p, err := servers.Look(s.log.t.Context(), s.compute, s.log.Applied(), q)
 	if err != nil {
 		s.log.t.Fatal(err)
 	}
@@ -194,10 +210,7 @@ func (s *twoSites) forecast(mode fsm.Mode) map[string]string {
 	all := map[string]string{}
 	for _, name := range []string{cluster, second} {
 		for _, v := range s.look(servers.Question{Cluster: name, Forced: mode == fsm.Forced, SiteLost: true}).Servers {
-			all[v.ID] = v.Outlook
-			for _, n := range slices.Concat(v.Obstacles, v.Doubts) {
-				all[v.ID] += " " + n.Code
-			}
+			all[v.ID] = describeOutlook(&v)
 		}
 	}
 	return all
@@ -235,4 +248,29 @@ func (s *twoSites) begins(id, want string) {
 
 func (s *twoSites) lock(id string, locked bool) {
 	s.Edit(id, func(g *novatest.Guest) { g.Locked = locked })
+}
+
+// setTPM blocks a server in every mode, or ends that.
+func (s *twoSites) setTPM(id string, hasTPM bool) {
+	s.Edit(id, func(g *novatest.Guest) { g.TPM = hasTPM })
+}
+
+// wantForecast checks the outlook of each server, followed by the codes of its blockers and doubts.
+func (s *twoSites) wantForecast(q servers.Question, want map[string]string) {
+	s.log.t.Helper()
+	got := map[string]string{}
+	for _, v := range s.look(q).Servers {
+		got[v.ID] = describeOutlook(&v)
+	}
+	if !maps.Equal(got, want) {
+		s.log.t.Errorf("the forecast is %q, want %q", got, want)
+	}
+}
+
+func describeOutlook(v *servers.Verdict) string {
+	words := []string{v.Outlook}
+	for _, n := range slices.Concat(v.Obstacles, v.Doubts) {
+		words = append(words, n.Code)
+	}
+	return strings.Join(words, " ")
 }

@@ -3,6 +3,7 @@ package servers
 // The codes of the warnings about a whole [Plan].
 const (
 	warnAlwaysIsolated = "always_isolated"
+	warnCellDown       = "cell_down"
 	warnEmptyAggregate = "compute_hosts"
 	warnShares         = "shares"
 	warnHostsOff       = "hosts_off"
@@ -24,6 +25,7 @@ func newWarning(code, problem string) Note {
 func (n Note) Remedy() string {
 	remedies := map[string]string{
 		warnAlwaysIsolated: "remove it from the aggregate of the other site",
+		warnCellDown:       "repair the database of the cell that is down",
 		warnEmptyAggregate: "take the name from `openstack aggregate list`",
 		warnShares:         "ask again, because an instance with a share cannot be recovered",
 		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",

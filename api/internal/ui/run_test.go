@@ -23,7 +23,7 @@ import (
 
 const clusterPage = "/ui/clusters/" + apitest.ClusterAA
 
-// cloud returns an operator's browser for a cluster with two servers, one of them locked.
+// cloud returns an operator's browser for a cluster with two servers, one of them blocked.
 func cloud(t *testing.T, programs ...fsm.StepOffer) (*apitest.Node, *browser) {
 	t.Helper()
 	n := apitest.NewNode(t)
@@ -32,7 +32,7 @@ func cloud(t *testing.T, programs ...fsm.StepOffer) (*apitest.Node, *browser) {
 	for _, name := range []string{"web", "db"} {
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: name, ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: true}})
 		n.Locate(t)
-		if err := nova.Add(servers.Server{ID: "id-" + name, Name: name, Host: "c1", State: servers.Active, Volumes: []string{name}, Locked: name == "db"}); err != nil {
+		if err := nova.Add(servers.Server{ID: "id-" + name, Name: name, Host: "c1", State: servers.Active, Volumes: []string{name}, TPM: name == "db"}); err != nil {
 			t.Fatal(err)
 		}
 	}

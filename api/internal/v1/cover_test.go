@@ -71,7 +71,7 @@ func TestProtectionJoinsTheVerdictsOnVolumesAndServers(t *testing.T) {
 	n.Do(t, volumeOf("new", "lab", true))
 	c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) { cfg.Compute = nova }))
 	p := must(c.WholeProtection(t.Context(), client.ProtectionQuery{All: true, Limit: 1}, time.Minute))
-	wantServers(t, p, map[string]string{"web": "protected", "cache": "unprotected unreplicated", "vault": "unprotected locked vtpm", "bare": "unprotected no_volumes"})
+	wantServers(t, p, map[string]string{"web": "protected", "cache": "unprotected unreplicated", "vault": "unprotected vtpm", "bare": "unprotected no_volumes"})
 	want := advice.Sentence{Level: advice.Bad, Text: "2 volumes and 3 instances are not protected.", More: "2 volumes and 1 instance are protected. 1 volume is without data."}
 	if got := advice.Protection(p); got != want || len(p.Volumes) != 5 {
 		t.Errorf("got %+v and %d volumes, want %+v and 5", got, len(p.Volumes), want)

@@ -55,6 +55,7 @@ type Guest struct {
 	action     servers.Action // under way
 	worker     *host          // it hangs if this host is dead
 	due        time.Time
+	source     *host // of an unconfirmed migration
 	unrecorded *host // has a guest of which Nova does not know
 }
 

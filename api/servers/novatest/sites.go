@@ -20,7 +20,11 @@ type Sites struct {
 	NoGroups       error
 	NoPlacement    error
 	NoKeystone     error
+	Disks          servers.NovaDisks // as the operator has stated it
 }
+
+// NovaDisks implements [servers.DiskLocator].
+func (s *Sites) NovaDisks() servers.NovaDisks { return s.Disks }
 
 // Hosts implements [servers.Compute].
 func (s *Sites) Hosts(ctx context.Context) ([]servers.Host, error) {

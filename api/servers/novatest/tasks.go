@@ -51,10 +51,12 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error
 		return nil
 	case !slices.Contains(from, g.State), g.Task != "" && action != servers.Evacuate:
 		return fmt.Errorf("%w: %s in state %s, task %q", servers.ErrNotNow, action, g.State, g.Task)
+	case action == servers.Confirm && g.source != nil && (g.action == action || !g.source.up()):
+		return fmt.Errorf("%w: Instance has not been resized", servers.ErrRefused)
 	case action == servers.Evacuate && home.up():
 		return fmt.Errorf("%w: host %s is in use", servers.ErrRefused, g.Host)
 	case action == servers.Evacuate:
-		if g.action == action || home.died.IsZero() || g.localDisk() {
+		if g.action == action || home.died.IsZero() || (g.localDisk() && !g.disposable()) {
 			g.Harm = append(g.Harm, fmt.Sprintf("evacuated during %q; live host: %t; local disk: %t", g.action, home.died.IsZero(), g.LocalDisk))
 		}
 		g.evacuation = servers.Evacuation{ID: n.newID()}
@@ -67,6 +69,9 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error
 // schedule returns the host that does the work. It has no name if no host is left.
 func (n *Nova) schedule(g *Guest, action servers.Action) *host {
 	home := n.host(g.Host)
+	if action == servers.Confirm && g.source != nil {
+		return g.source
+	}
 	if action != servers.Evacuate && action != servers.Unshelve && (action != servers.Migrate || !home.died.IsZero()) {
 		return home
 	}
@@ -107,7 +112,7 @@ func (n *Nova) finish(g *Guest) {
 
 // shelve leaves a local root disk on its host until it is asked again. A failure keeps the state, without a guest.
 func (n *Nova) shelve(g *Guest) {
-	if g.PoweredOn = false; g.Flavor.EphemeralGB > 0 {
+	if g.PoweredOn = false; g.Flavor.EphemeralGB > 0 && !g.disposable() {
 		g.Harm = append(g.Harm, "shelved with an ephemeral disk")
 	}
 	if g.localDisk() && g.State != servers.Shelved {
@@ -121,11 +126,14 @@ func (g *Guest) localDisk() bool {
 	return g.LocalDisk && g.RootDevice != VolumeDevice || g.Flavor.EphemeralGB > 0
 }
 
+func (g *Guest) disposable() bool { return g.Metadata["lockstep:local_disk"] == "disposable" }
+
 func (n *Nova) arrive(g *Guest, action servers.Action) {
 	if err := n.reattach(g, g.worker.name); err != nil {
 		g.State, g.Fault, g.PoweredOn, g.evacuation.Failed = servers.Broken, err.Error(), false, action == servers.Evacuate
 		return
 	}
+	g.source = n.host(g.Host)
 	g.Host, g.PoweredOn = g.worker.name, g.State != servers.Stopped
 	if action == servers.Migrate {
 		g.State = servers.Resized

@@ -54,7 +54,7 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 	}
 	services := openstack.Cloud{
 		Session: keystone.Session, Region: o.Region, Interface: o.Interface, Placement: endpoint(o.Placement),
-		Transport: transport,
+		Transport: transport, Glance: endpoint(o.Glance), Neutron: endpoint(o.Neutron), NovaDisks: servers.NovaDisks(o.NovaDisks),
 	}
 	c.barbican = openstack.NewBarbican(services, endpoint(o.Barbican))
 	if o.CheckCatalog {

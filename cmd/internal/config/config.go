@@ -342,7 +342,10 @@ func Default() Config {
 		Limits:    Limits{WritesPerSecond: 50, WriteBurst: 200},
 		Audit:     Audit{FileSize: 64, Files: 10},
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},
-		OpenStack: OpenStack{Interface: "internal", VerifySignatures: true, CheckCatalog: true, Staging: Staging{Size: 100, QemuImg: "qemu-img"}},
+		OpenStack: OpenStack{
+			Interface: "internal", NovaDisks: "unknown", VerifySignatures: true, CheckCatalog: true,
+			Staging: Staging{Size: 100, QemuImg: "qemu-img"},
+		},
 		Placement: scheduler.DefaultRules(),
 		Webhooks:  map[string]Webhook{},
 		Steps:     []Step{},

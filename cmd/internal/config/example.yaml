@@ -84,6 +84,8 @@ openstack:
   nova: ""                  # catalog, or a URL as in https://nova.example.org:8774/v2.1; default: no Nova
   placement: ""             # a URL as in https://placement.example.org:8778; default: from the catalog
   barbican: ""              # a URL as in https://barbican.example.org:9311; default: from the catalog
+  neutron: ""               # a URL as in https://neutron.example.org:9696; default: from the catalog
+  nova_disks: unknown       # where Nova keeps its own disks: files, rbd (a pool at each site), shared (by all sites) or unknown
   verify_signatures: true   # false: a signed image passes like any other
   check_catalog: true       # false: do not report that the catalog's volume endpoints lead elsewhere
   region: ""                # in Keystone's catalog; set it if there are several

@@ -22,6 +22,8 @@ type OpenStack struct {
 	Nova        string  `yaml:"nova"`                      // FromCatalog or a URL; empty: no Nova
 	Placement   string  `yaml:"placement"`                 // a URL; empty or FromCatalog: that of the catalog
 	Barbican    string  `yaml:"barbican"`                  // likewise
+	Neutron     string  `yaml:"neutron"`                   // likewise
+	NovaDisks   string  `yaml:"nova_disks"`                // where Nova keeps the disks that are not volumes
 	Region      string  `yaml:"region"`                    // in the catalog; empty: any
 	Interface   string  `yaml:"interface"`                 // in the catalog
 	CA          string  `yaml:"ca"`                        // CA of their certificates; empty: as for Keystone
@@ -77,6 +79,9 @@ func (v *validation) openStack(c Config) {
 	v.service("openstack.barbican", o.Barbican, "https://barbican.example.org:9311", c.Auth)
 	v.service("openstack.placement", o.Placement, "https://placement.example.org:8778", c.Auth)
 	v.checkSecret(o.Placement == "" || o.Nova != "", "openstack.placement", "leave it out, or also set openstack.nova")
+	v.service("openstack.neutron", o.Neutron, "https://neutron.example.org:9696", c.Auth)
+	v.checkSecret(o.Neutron == "" || o.Nova != "", "openstack.neutron", "leave it out, or also set openstack.nova")
+	v.choice("openstack.nova_disks", o.NovaDisks)
 	v.choice("openstack.interface", o.Interface)
 	if o.DefaultZone != "" {
 		v.zone("openstack.default_availability_zone", o.DefaultZone)

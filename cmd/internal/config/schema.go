@@ -12,12 +12,13 @@ import (
 // choices returns the allowed values of each key that has a fixed list of them.
 func choices() map[string][]string {
 	return map[string][]string{
-		"log_level":           LogLevels(),
-		"log_format":          {LogText, LogJSON},
-		"auth.mode":           {ModeNoAuth, ModeTokens, ModeKeystone},
-		"raft.log_store":      {"wal", "boltdb"},
-		"openstack.interface": {"internal", "public", "admin"},
-		"steps[0].when":       {"before", "fence", "after", "drill"},
+		"log_level":            LogLevels(),
+		"log_format":           {LogText, LogJSON},
+		"auth.mode":            {ModeNoAuth, ModeTokens, ModeKeystone},
+		"raft.log_store":       {"wal", "boltdb"},
+		"openstack.interface":  {"internal", "public", "admin"},
+		"openstack.nova_disks": {"unknown", "files", "rbd", "shared"},
+		"steps[0].when":        {"before", "fence", "after", "drill"},
 	}
 }
 

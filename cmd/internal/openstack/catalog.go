@@ -40,6 +40,26 @@ func (s *service) login(ctx context.Context) (session *gophercloud.ProviderClien
 	return session, versioned.ReplaceAllString(strings.TrimRight(found[0], "/"), "") + s.version, nil
 }
 
+// isKnown reports false if the cloud lacks an optional service. Unlike login, it does not renew the catalog.
+func (s *service) isKnown(ctx context.Context) bool {
+	session, err := s.Session(ctx)
+	return err != nil || len(s.endpoints(session)) > 0 // the request then reports the error
+}
+
+// ownProject returns the id of the project to which the node is logged in.
+func (s *service) ownProject(ctx context.Context) (string, error) {
+	session, _, err := s.login(ctx)
+	if err != nil {
+		return "", err
+	}
+	token, _ := session.GetAuthResult().(tokens.CreateResult)
+	project, err := token.ExtractProject()
+	if err != nil || project == nil {
+		return "", errors.New("the node's token names no project: set auth.keystone.project")
+	}
+	return project.ID, nil
+}
+
 // endpoints returns the URLs that fit the configuration.
 func (s *service) endpoints(session *gophercloud.ProviderClient) (urls []string) {
 	if s.url != "" {

@@ -2,6 +2,7 @@ package openstack
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -21,6 +22,10 @@ const (
 	serversPerPage = "50"
 	// maxPages bounds a list of servers.
 	maxPages = 4000
+	// allCellsTimeout bounds a request for which Nova asks all its cells. It outlasts [servers.CellWait].
+	allCellsTimeout = 90 * time.Second
+	// The values of Nova's power_state that matter here.
+	powerRunning, powerPaused = 1, 3
 	// novaTime is the layout of Nova's times, which are in UTC.
 	novaTime = "2006-01-02T15:04:05"
 )
@@ -36,7 +41,9 @@ type novaServer struct {
 	Power            int    `json:"OS-EXT-STS:power_state"`
 	RootDevice       string `json:"OS-EXT-SRV-ATTR:root_device_name"`
 	Locked           bool
-	Image            any // "" if it boots from a volume
+	Image            any                        // "" if it boots from a volume
+	ConfigDrive      string                     `json:"config_drive"` // "True" or ""
+	Addresses        map[string]json.RawMessage // by network
 	Metadata         map[string]string
 	Fault            struct{ Message string }
 	Volumes          []struct{ ID string } `json:"os-extended-volumes:volumes_attached"`
@@ -50,9 +57,13 @@ func (s *novaServer) server() servers.Server {
 	f := &s.Flavor
 	out := servers.Server{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Zone: s.Zone, Status: s.Status, State: s.State, Task: s.Task,
-		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.Power == 1, Locked: s.Locked,
+		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.Power == powerRunning, Locked: s.Locked,
+		GuestPaused: s.Power == powerPaused, ConfigDrive: s.ConfigDrive != "", HasPorts: len(s.Addresses) > 0,
 		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "", RootDevice: s.RootDevice,
 		Flavor: room.Flavor{CPUs: f.VCPUs, MemoryMB: f.RAM, RootGB: f.Disk, EphemeralGB: f.Ephemeral, SwapMB: f.Swap, Specs: f.Specs},
+	}
+	if image, ok := s.Image.(map[string]any); ok {
+		out.Image, _ = image["id"].(string)
 	}
 	for _, v := range s.Volumes {
 		out.Volumes = append(out.Volumes, v.ID)
@@ -62,8 +73,17 @@ func (s *novaServer) server() servers.Server {
 
 // read asks in the node's own name, and returns Nova's time.
 func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, error) {
+	return n.readWithin(ctx, askTimeout, path, into)
+}
+
+// readAllCells is read for a list that Nova gathers from all its cells.
+func (n *Nova) readAllCells(ctx context.Context, path string, into any) (time.Time, error) {
+	return n.readWithin(ctx, allCellsTimeout, path, into)
+}
+
+func (n *Nova) readWithin(ctx context.Context, timeout time.Duration, path string, into any) (time.Time, error) {
 	at := time.Now()
-	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, date: &at}, into)
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, timeout: timeout, date: &at}, into)
 	if n.service.Settings != "" {
 		return at, err // the advice of classify is for a node
 	}
@@ -97,7 +117,8 @@ func (n *Nova) Servers(ctx context.Context, since time.Time) (all []servers.Serv
 			Servers []novaServer
 			Next    []struct{} `json:"servers_links"`
 		}
-		at, err := n.read(ctx, "/servers/detail?"+query.Encode(), &page)
+		askedAt := time.Now()
+		at, err := n.readAllCells(ctx, "/servers/detail?"+query.Encode(), &page)
 		if err != nil {
 			return nil, began, err
 		}
@@ -107,6 +128,9 @@ func (n *Nova) Servers(ctx context.Context, since time.Time) (all []servers.Serv
 		for _, s := range page.Servers {
 			all = append(all, s.server())
 			query.Set("marker", s.ID)
+		}
+		if time.Since(askedAt) >= servers.CellWait {
+			return all, began, servers.ErrCellDown
 		}
 		if len(page.Next) == 0 {
 			return all, began, nil
@@ -154,7 +178,7 @@ func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
 			Updated                       string `json:"updated_at"`
 		}
 	}
-	now, err := n.read(ctx, "/os-services?binary=nova-compute", &found)
+	now, err := n.readAllCells(ctx, "/os-services?binary=nova-compute", &found)
 	var all []servers.Host
 	allCellsDown := len(found.Services) > 0
 	for _, s := range found.Services {

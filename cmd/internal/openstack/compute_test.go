@@ -23,7 +23,7 @@ func TestServersAreReadFromAllPagesWithTheirLocalDisks(t *testing.T) {
 		return http.StatusOK, pages[r.URL.Query().Get("marker")]
 	})), somewhere)
 	got, _, err := nova.Servers(t.Context(), time.Time{})
-	want := []servers.Server{{ID: "1", Volumes: []string{"v"}}, {ID: "2", LocalDisk: true}, {ID: "3", LocalDisk: true, Flavor: room.Flavor{EphemeralGB: 1}}}
+	want := []servers.Server{{ID: "1", Volumes: []string{"v"}}, {ID: "2", LocalDisk: true, Image: "i"}, {ID: "3", LocalDisk: true, Flavor: room.Flavor{EphemeralGB: 1}}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}

@@ -7,22 +7,32 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // errUnwanted means that Nova will never take an event.
 var errUnwanted = errors.New("the event is of no use to Nova")
 
-// Nova is the compute service, with its Placement.
-type Nova struct{ service, placement service }
+// Nova is the compute service, with the services on which its servers depend.
+type Nova struct {
+	service, placement, neutron, glance service
+
+	images imageCache
+}
 
 // NewNova returns a client of the Nova at endpoint, or of the catalog's if that is empty.
 func NewNova(cloud Cloud, endpoint string) *Nova {
 	return &Nova{
 		service:   service{Cloud: cloud, name: "Nova", kind: "compute", version: "/v2.1", url: endpoint},
 		placement: service{Cloud: cloud, name: "Placement", kind: "placement", url: cloud.Placement},
+		neutron:   service{Cloud: cloud, name: "Neutron", kind: "network", version: "/v2.0", url: cloud.Neutron},
+		glance:    service{Cloud: cloud, name: "Glance", kind: "image", version: "/v2", url: cloud.Glance},
 	}
 }
+
+// NovaDisks implements [servers.DiskLocator].
+func (n *Nova) NovaDisks() servers.NovaDisks { return n.service.NovaDisks }
 
 // Attachment returns the id of the attachment by which a server uses a volume, or "" if Nova itself
 // denies that it does. It asks in the name of the token's user.

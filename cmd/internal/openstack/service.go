@@ -1,4 +1,4 @@
-// Package openstack talks to the other services of a cloud: Barbican, Glance, Nova and Placement.
+// Package openstack talks to the other services of a cloud: Barbican, Glance, Neutron, Nova and Placement.
 //
 // gophercloud logs in. The requests are made here, because it cannot send a user's token beside
 // the node's, bound an answer, or state the length of an upload.
@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/gophercloud/gophercloud/v2"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
 const (
@@ -32,6 +34,10 @@ type Cloud struct {
 	Interface string                                                     // in the catalog
 	Placement string                                                     // its URL; empty: from the catalog
 	Transport http.RoundTripper                                          // see NewTransport
+
+	// These are for the client of Nova.
+	Glance, Neutron string // their URLs; empty: from the catalog
+	NovaDisks       servers.NovaDisks
 
 	// Settings names what to check if a service is not found. It is empty for a node, whose errors name its keys.
 	Settings string
@@ -56,12 +62,13 @@ type request struct {
 	json         any               // the body, or nil
 	data         *io.SectionReader // in place of json
 	limit        int64             // of the answer, in bytes; 0: maxAnswer
+	timeout      time.Duration     // 0: askTimeout
 	date         *time.Time        // gets the time of the answer, if the service tells it
 }
 
 // ask sends a request, and decodes the answer unless into is nil or takes bytes.
 func (s *service) ask(ctx context.Context, r request, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.timeout, askTimeout))
 	defer cancel()
 	body, err := s.open(ctx, r)
 	if err != nil {

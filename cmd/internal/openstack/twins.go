@@ -87,6 +87,13 @@ func (n *Nova) Boot(ctx context.Context, o drills.Order) error {
 	}
 	if o.Network != "" {
 		server["networks"] = []any{map[string]string{"uuid": o.Network}}
+		group, err := n.testSecurityGroup(ctx, o.Network)
+		if err != nil {
+			return classifyBoot(err)
+		}
+		if group != "" {
+			server["security_groups"] = []any{map[string]string{"name": group}} // Nova takes an id as the name
+		}
 	}
 	for key, value := range map[string]string{"availability_zone": o.Zone, "host": o.Host} {
 		if value != "" {
@@ -94,7 +101,12 @@ func (n *Nova) Boot(ctx context.Context, o drills.Order) error {
 		}
 	}
 	err := n.service.ask(ctx, request{method: http.MethodPost, path: "/servers", microversion: withChosenHost, json: map[string]any{"server": server}}, nil)
-	if Final(err) { // classify would blame the account's role for a full quota
+	return classifyBoot(err)
+}
+
+// classifyBoot marks a refusal. Unlike classify, it does not blame the account's role for a full quota.
+func classifyBoot(err error) error {
+	if Final(err) {
 		return fmt.Errorf("%w: %w", servers.ErrRefused, err)
 	}
 	return err

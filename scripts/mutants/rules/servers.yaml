@@ -117,3 +117,27 @@
   rule: no planned switch begins if another cluster of its servers cannot follow
   new: 'if false {'
   tests: [./api/servers ItsPartnerCannotStop]
+
+- name: migration-changes-pool
+  guarantee: G18
+  rule: no migration takes a server away from the pool that has its disks
+  new: 'case false:'
+  tests: [./api/servers NoMoveLosesADiskOfNovas]
+
+- name: ephemeral-disk-changes-pool
+  guarantee: G18
+  rule: an ephemeral disk that cannot move blocks its server, unless it is disposable
+  new: 'if stillHasDisks && false {'
+  tests: [./api/servers EphemeralDiskThatMayBeInAPool]
+
+- name: old-disk-returns
+  guarantee: G18
+  rule: no server returns to a pool that may have its old disks
+  new: 'if false {'
+  tests: [./api/servers OldDisksNeverReturn]
+
+- name: fenced-host-is-a-destination
+  guarantee: G24
+  rule: no server is stopped for a move to a fenced host
+  new: 'return beforeSwitch && p.lacksNetwork(c, host)'
+  tests: [./api/servers FencedHosts]

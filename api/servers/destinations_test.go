@@ -1,0 +1,217 @@
+package servers_test
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// withNeutron gives each server one port. The words "routed" and "sriov" in its id say of which kind.
+type withNeutron struct {
+	*twoSites
+
+	deadAgents []string
+	inactive   []string // servers whose ports stay down
+	err        error
+}
+
+func (s *twoSites) addNeutron() *withNeutron {
+	n := &withNeutron{twoSites: s}
+	s.compute = n
+	return n
+}
+
+func (n *withNeutron) Agents(context.Context) ([]servers.Agent, error) {
+	agents := []servers.Agent{{Host: "b1", Alive: true, Passthrough: true}}
+	for host := range n.Zones {
+		agents = append(agents, servers.Agent{Host: host, Alive: !slices.Contains(n.deadAgents, host)})
+	}
+	return agents, n.err
+}
+
+func (n *withNeutron) Ports(ctx context.Context, ids []string) (ports []servers.Port, err error) {
+	for _, id := range ids {
+		s, _ := n.Server(ctx, id)
+		port := servers.Port{
+			ID: "port-of-" + id, Server: id, Host: s.Host, Status: "ACTIVE", Enabled: true,
+			Subnets: []string{id}, Passthrough: strings.Contains(id, "sriov"),
+		}
+		if slices.Contains(n.inactive, id) {
+			port.Status = "DOWN"
+		}
+		ports = append(ports, port)
+	}
+	return ports, n.err
+}
+
+func (*withNeutron) Segments(_ context.Context, subnets []string) (map[string]string, error) {
+	segments := map[string]string{}
+	for _, subnet := range subnets {
+		if segment, routed := strings.CutPrefix(subnet, "routed-"); routed {
+			segments[subnet] = segment
+		}
+	}
+	return segments, nil
+}
+
+func segment(id string, hosts ...string) room.Aggregate {
+	return room.Aggregate{Name: "Neutron segment id " + id, Hosts: hosts}
+}
+
+func (s *twoSites) wantHost(id, want string) {
+	s.log.t.Helper()
+	if now, _ := s.Server(s.log.t.Context(), id); now.Host != want {
+		s.log.t.Errorf("%s is on %q, want %s", id, now.Host, want)
+	}
+}
+
+func TestAServerGoesOnlyWhereItsNetworkSegmentIs(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("routed-east", "routed-wide", "sriov", "plain")
+		s.HostAggregates = []room.Aggregate{segment("east", "a1", "a2"), segment("wide", "a1", "b2")}
+		s.wantForecast(servers.Question{}, map[string]string{ // without Neutron
+			"routed-east": "unknown segment",
+			"routed-wide": "unknown segment",
+			"sriov":       "unknown segment",
+			"plain":       "unknown segment",
+		})
+
+		s.addNeutron()
+		s.wantForecast(servers.Question{}, map[string]string{
+			"routed-east": "blocked segment",
+			"routed-wide": "follows",
+			"sriov":       "unknown devices",
+			"plain":       "follows",
+		})
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.want("routed-east", "blocked active az1/ []")
+		s.wantHost("routed-wide", "b2")
+	})
+}
+
+func TestAHostWithoutNeutronsAgentIsAvoidedAndPreventsOnlyAPlannedFailover(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		neutron := s.addNeutron()
+		neutron.deadAgents = []string{"b1"}
+		s.failOver("site-b", fsm.Planned)
+		s.wantHost("plain", "b2")
+		s.want("plain", "followed active az2/ [os-stop shelve unshelve]")
+
+		neutron.deadAgents = []string{"a1", "a2"}
+		s.wantForecast(servers.Question{Target: "default"}, map[string]string{"plain": "blocked no_network"})
+		s.failOver("default", fsm.Planned)
+		s.want("plain", "waiting active az2/ []")
+
+		s.Kill("b1")
+		s.Kill("b2")
+		s.failOver("default", fsm.Forced)
+		s.want("plain", "followed active az1/ [evacuate]")
+	})
+}
+
+func TestANeutronThatDoesNotAnswerIsADoubtAndStopsNoRecovery(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addNeutron().err = io.EOF
+		s.wantForecast(servers.Question{Forced: true}, map[string]string{"plain": "unknown network"})
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.log.want("plain", "followed active [evacuate]", "its ports were not checked")
+	})
+}
+
+func TestARecoveryNamesPortsThatStayDown(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain", "unplugged", "off")
+		s.addNeutron().inactive = []string{"unplugged", "off"}
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.log.want("unplugged", "followed active [evacuate]", "has not activated its port port-of-unplugged")
+		for _, id := range []string{"plain", "off"} {
+			if problem := s.log.record(id).Problem; problem != "" {
+				t.Errorf("%s has the problem %q", id, problem)
+			}
+		}
+	})
+}
+
+func TestAPlannedFailbackToFencedHostsStopsNothing(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain", "a2")
+		s.fenceByGuards("a1", "a2")
+		s.want("plain", "followed active az2/ [evacuate]")
+		s.Revive("a1")
+		s.Revive("a2")
+
+		s.wantForecast(servers.Question{Target: "default"}, map[string]string{"plain": "blocked host_fenced", "a2": "blocked host_fenced"})
+		s.request(cluster, "default", fsm.Planned)
+		s.play(nil)
+		s.want("plain", "waiting active az2/ []")
+
+		s.confirmOrder("a2")
+		s.log.do(fsm.ReadmitGuard{Host: "a2"}, fsm.RetryRun{ID: s.log.last().ID})
+		s.play(nil)
+		s.wantHost("plain", "a2")
+	})
+}
+
+func (s *twoSites) confirmOrder(host string) {
+	guard, _ := s.log.Applied().Guard(host)
+	s.log.do(fsm.ReportGuard{Host: host, Version: guard.Version, Enforcing: true})
+}
+
+// fenceByGuards loses the primary site, and has the built-in fence revoke the guards of its hosts.
+func (s *twoSites) fenceByGuards(hosts ...string) {
+	l := s.log
+	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "n1", Site: "default"}}, fsm.RegisterNode{Node: fsm.Node{ID: "n2", Site: "site-b"}})
+	for _, host := range hosts {
+		l.do(fsm.AddGuard{Host: host, Site: "default", TokenHash: "hash of " + host},
+			fsm.SetGuardMode{Host: host, Enforce: true})
+		s.confirmOrder(host)
+	}
+	s.lose()
+	s.request(cluster, "site-b", fsm.Forced)
+	for range 3 {
+		s.lead()
+	}
+	for _, owed := range l.Applied().StepsOf(member) {
+		if owed.Task.Kind == fsm.StepFence {
+			l.do(fsm.ClaimStep{Task: owed.Task}, fsm.RevokeGuards{Task: owed.Task}, fsm.EndStep{Task: owed.Task})
+		}
+	}
+	s.play(nil)
+}
+
+// withGlance knows the images of the servers with the word "tpm" in their id, and has lost the others.
+type withGlance struct{ *twoSites }
+
+func (withGlance) ImageProperty(_ context.Context, s *servers.Server, key string) (string, error) {
+	if strings.Contains(s.Image, "tpm") && key == "hw_tpm_version" {
+		return "2.0", nil
+	}
+	return "", io.EOF
+}
+
+func TestAVTPMOfTheImagePreventsAPlannedFailover(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("local-tpm", "local")
+		s.compute = withGlance{s}
+		s.wantForecast(servers.Question{}, map[string]string{
+			"local-tpm": "blocked vtpm",
+			"local":     "follows", // its host cannot emulate a TPM
+		})
+		s.failOver("site-b", fsm.Planned)
+		s.want("local-tpm", "waiting active az1/ []")
+
+		s.NoPlacement = io.EOF
+		s.wantForecast(servers.Question{}, map[string]string{"local-tpm": "blocked vtpm", "local": "unknown capacity vtpm"})
+	})
+}

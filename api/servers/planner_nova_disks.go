@@ -1,0 +1,119 @@
+package servers
+
+import (
+	"cmp"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Nova keeps some disks itself: a root disk from an image, ephemeral disks, swap, and the config drive.
+// No failover replicates them. What a move to another site does to them depends on Nova's images_type:
+//
+//	            in files            in a Ceph pool at each site
+//	migrate     copied              left behind; a root disk is then missing, and the others are created blank
+//	shelve      deleted             deleted; in both cases a root disk first goes to Glance
+//	evacuate    deleted on return   left behind
+//
+// Nova also reuses whatever disk it finds under an instance's id, however old it is.
+
+// NovaDisks says where Nova keeps its own disks. Nova's API does not show that.
+type NovaDisks string
+
+// The values of NovaDisks.
+const (
+	DisksUnknown    NovaDisks = "unknown" // only methods that are safe with all others are used
+	DisksInFiles    NovaDisks = "files"   // a cold migration copies them
+	DisksInSitePool NovaDisks = "rbd"     // the hosts of each site have their own Ceph pool
+	DisksShared     NovaDisks = "shared"  // the hosts of all sites use the same storage
+)
+
+// DiskLocator is a [Compute] whose operator may have said where Nova keeps its disks.
+type DiskLocator interface {
+	// NovaDisks returns that setting. The empty value means DisksUnknown.
+	NovaDisks() NovaDisks
+}
+
+// The codes of the blockers that protect Nova's disks.
+const (
+	codeEphemeralDisk = "ephemeral_disk"
+	codeOldDisks      = "old_disks"
+)
+
+func (p *planner) novaDisks() NovaDisks {
+	if locator, ok := p.nova.(DiskLocator); ok {
+		return cmp.Or(locator.NovaDisks(), DisksUnknown)
+	}
+	return DisksUnknown
+}
+
+// hasNovaDisks reports whether Nova keeps any disk of the server.
+func (c *candidate) hasNovaDisks() bool {
+	return c.hasLocalDisk(c.server) || c.server.Flavor.SwapMB > 0 || c.server.ConfigDrive
+}
+
+// mayChangePool reports whether the server's destination may lack Nova's disks of the server, and have its own.
+func (p *planner) mayChangePool(c *candidate) bool {
+	if where := p.novaDisks(); where == DisksInFiles || where == DisksShared {
+		return false
+	}
+	if !c.hasNovaDisks() || !c.route.changesHosts() {
+		return false
+	}
+	origin := c.originHost()
+	staysAtTarget := c.route.targetHosts[origin] && p.allowedHosts(c)(origin)
+	return !staysAtTarget
+}
+
+// novaDiskBlockers returns why a move would lose a disk of Nova's, or revive an old one.
+func (p *planner) novaDiskBlockers(c *candidate) []Note {
+	if !p.mayChangePool(c) {
+		return nil
+	}
+	var blockers []Note
+	stillHasDisks := c.server.State != Offloaded
+	if c.method == Shelve && stillHasDisks && !c.server.canShelve() && c.needsLocalDisk() { //mutant:ephemeral-disk-changes-pool
+		blockers = append(blockers, p.ephemeralDiskBlocker(c))
+	}
+	if !c.route.targetHosts[c.originHost()] && p.mayHaveOldDisks(c) { //mutant:old-disk-returns
+		blockers = append(blockers, p.oldDisksBlocker(c))
+	}
+	return blockers
+}
+
+// mayHaveOldDisks reports whether an earlier run may have left disks of the server at the target.
+func (p *planner) mayHaveOldDisks(c *candidate) bool {
+	if p.OldDisksRemoved {
+		return false
+	}
+	for run := range p.state.Runs(0) {
+		record, _ := run.Server(c.ID)
+		leftTarget := c.route.targetHosts[record.Host] && record.NewHost != "" && !c.route.targetHosts[record.NewHost]
+		if leftTarget {
+			evacuationIntended := record.Mark != ""
+			return record.Way != fsm.WayShelve || evacuationIntended
+		}
+		if run.Options.OldDisksRemoved { // it covers the runs before this one
+			return false
+		}
+	}
+	return !p.state.HasRunsSinceLeaving(p.Cluster, c.route.to)
+}
+
+func (p *planner) ephemeralDiskBlocker(c *candidate) Note {
+	const acceptLoss = "accept the loss with `openstack server set --property " + localDiskKey + "=" + disposable + " "
+	if p.novaDisks() == DisksUnknown {
+		return Note{codeEphemeralDisk, "Nova takes the instance's ephemeral disk to " + c.route.to + " only if it is a file: " +
+			"set openstack.nova_disks on every node, or " + acceptLoss + c.ID + "`"}
+	}
+	return Note{codeEphemeralDisk, "the instance's ephemeral disk is in the Ceph pool of its site, and cannot move to " +
+		c.route.to + ": copy its data to a replicated volume, and " + acceptLoss + c.ID + "`"}
+}
+
+func (p *planner) oldDisksBlocker(c *candidate) Note {
+	remedy := "remove them (docs/nova-disks.md), and give --old-disks-removed"
+	if p.novaDisks() == DisksUnknown {
+		remedy = "if Nova's disks are files, set openstack.nova_disks on every node; otherwise " + remedy
+	}
+	return Note{codeOldDisks, "Nova's Ceph pool at " + c.route.to + " may have old disks of the instance, " +
+		"which Nova would use again: " + remedy}
+}
