@@ -41,6 +41,7 @@ type Options struct {
 
 	Nova         Nova                // nil without a login
 	ComputeHosts map[string][]string // zones and aggregates, by site
+	NovaDisks    *NovaDisks          // nil without Nova's configuration
 
 	Progress func(step string)
 	Warn     func(text string)

@@ -21,6 +21,7 @@ type Report struct {
 	MaxLossSeconds float64   `json:"max_loss_seconds"`
 
 	ComputeHosts map[string][]string `json:"compute_hosts"` // zones and aggregates by site, as the user gave them
+	NovaDisks    *NovaDisks          `json:"nova_disks,omitempty"`
 
 	VolumeCounts client.ProtectionCount `json:"volume_counts"`
 	ServerCounts client.ProtectionCount `json:"server_counts"`
@@ -84,6 +85,7 @@ func (a *assessment) newReport(found *client.Protection) *Report {
 		Release:        a.plan.Release,
 		MaxLossSeconds: a.MaxLoss.Seconds(),
 		ComputeHosts:   a.ComputeHosts,
+		NovaDisks:      a.NovaDisks,
 		VolumeCounts:   found.VolumeCounts,
 		ServerCounts:   found.ServerCounts,
 		NovaAnswered:   found.NovaAnswered,
@@ -214,6 +216,9 @@ func (a *assessment) limits() []string {
 		"Every backend is assumed to lose its active site, while Keystone, Nova and the networks keep working.",
 		"The lag is one sample, and can be longer under load. The data in replicas and backups was not tested.",
 		"The migration check does not load your drivers, and does not know which API calls your clients make.",
+	}
+	if a.Nova != nil || a.NovaDisks != nil {
+		limits = append(limits, a.NovaDisks.limit())
 	}
 	sharing := map[string]int{}
 	for _, b := range a.sortedBackends() {

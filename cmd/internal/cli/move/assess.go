@@ -37,7 +37,7 @@ type assessFlags struct {
 	dump, html, python, cephUser       string
 	maxLoss                            time.Duration
 	computeHosts, cephKeyrings, probes []string
-	configFiles                        []string
+	configFiles, novaFiles             []string
 }
 
 func assessCommand(a *term.App) *cobra.Command {
@@ -73,6 +73,7 @@ not protected, else 11 if any is unknown.`,
 	flags.DurationVar(&f.maxLoss, "max-loss", preflight.LongLag, "the RPO target")
 	flags.StringArrayVar(&f.computeHosts, "compute-hosts", nil, "a Nova zone or aggregate at a site, as `SITE=NAME`; repeatable")
 	flags.StringArrayVar(&f.configFiles, "config-file", nil, "a `FILE` in place of the arguments, as for Cinder; repeatable")
+	flags.StringArrayVar(&f.novaFiles, "nova-conf", nil, "a compute host's nova.conf, to learn where Nova keeps its own disks; a `FILE` or directory, repeatable")
 	flags.StringVar(&f.cephUser, "ceph-user", "", "read Ceph as this user instead of Cinder's")
 	flags.StringArrayVar(&f.cephKeyrings, "ceph-keyring", nil, "the Ceph keyring for a site, as `SITE=FILE`; repeatable")
 	flags.StringArrayVar(&f.probes, "probe", nil, "a replication probe for an array, as `BACKEND=PROGRAM`; repeatable")
@@ -97,6 +98,10 @@ func (f *assessFlags) assessCloud(ctx context.Context, a *term.App, paths []stri
 		paths = []string{defaultCinderConf}
 	}
 	options.Files, err = assess.ReadConfiguration(paths)
+	if err != nil {
+		return nil, err
+	}
+	options.NovaDisks, err = assess.ReadNovaDisks(f.novaFiles)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,39 @@
+package assess_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
+)
+
+func TestNovasConfigurationGivesTheSettingForItsDisks(t *testing.T) {
+	t.Parallel()
+	inPool := assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: servers.DisksInSitePool}
+	for content, want := range map[string]assess.NovaDisks{
+		"[DEFAULT]\ncompute_driver = libvirt.LibvirtDriver\n":                         {ImagesType: "default", Setting: servers.DisksInFiles},
+		"[libvirt]\n#images_type = rbd\nimages_type = qcow2\n":                        {ImagesType: "qcow2", Setting: servers.DisksInFiles},
+		"[libvirt]\nimages_type = rbd\nimages_rbd_pool = vms\n":                       inPool,
+		"[libvirt]\r\nimages_type=raw\r\nimages_type=\"rbd\" \r\nimages_rbd_pool=vms": inPool,
+		"[libvirt]\nimages_type = lvm\n":                                              {ImagesType: "lvm"},
+	} {
+		path := filepath.Join(t.TempDir(), "nova.conf")
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := assess.ReadNovaDisks([]string{path}); err != nil || *got != want {
+			t.Errorf("%q: got %+v, %v; want %+v", content, got, err, want)
+		}
+	}
+}
+
+func TestAMissingNovaConfigurationIsNamed(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "nova.conf")
+	if _, err := assess.ReadNovaDisks([]string{path}); err == nil || !strings.Contains(err.Error(), path) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,24 @@
+package cinderconf
+
+import "cmp"
+
+// NovaStorage is where a nova-compute keeps the disks that are not volumes.
+type NovaStorage struct {
+	ImagesType string // as in rbd or qcow2
+	Pool       string // of Ceph; it only applies to rbd
+}
+
+// ReadNovaStorage returns the settings in the files of a nova-compute, with Nova's defaults.
+func ReadNovaStorage(files []File) (NovaStorage, error) {
+	all, err := parse(files)
+	if err != nil {
+		return NovaStorage{}, err
+	}
+	c := converter{files: files, all: all, warned: map[string]bool{}}
+	libvirt := all.find("libvirt")
+	storage := NovaStorage{
+		ImagesType: cmp.Or(c.setting(libvirt, "images_type"), "default"),
+		Pool:       cmp.Or(c.setting(libvirt, "images_rbd_pool"), "rbd"),
+	}
+	return storage, c.err
+}
