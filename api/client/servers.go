@@ -101,6 +101,8 @@ type FollowRequest struct {
 	Leave     []string `json:"leave,omitempty"`
 	Reason    string   `json:"reason,omitempty"`
 	HostsOff  bool     `json:"hosts_off,omitempty"`
+
+	OldDisksRemoved bool `json:"old_disks_removed,omitempty"`
 }
 
 // PlanServers returns what would happen to the servers in a failover with that target and mode,
@@ -112,6 +114,9 @@ func (c *Client) PlanServers(ctx context.Context, r FollowRequest, target, mode 
 	if r.HostsOff {
 		query.Set("hosts_off", "true")
 	}
+	if r.OldDisksRemoved {
+		query.Set("old_disks_removed", "true")
+	}
 	return ask[ServerPlan](ctx, c, request{method: http.MethodGet, path: "/v1/servers/plan", query: query, wait: ServerListTime})
 }
 
@@ -122,7 +127,8 @@ const ServerListTime = 4 * time.Minute
 const novaWait = 20 * time.Second
 
 // FollowServers starts a run that moves servers to the site that their volumes are at. The key
-// works as in [Client.RequestFailover].
+// works as in [Client.RequestFailover]. If a run is still working on servers, a request that declares
+// lost hosts adds them to that run, and returns it.
 func (c *Client) FollowServers(ctx context.Context, r FollowRequest, key string) (Run, error) {
 	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs", body: r, key: key})
 }

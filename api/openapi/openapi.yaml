@@ -97,6 +97,7 @@ components:
     servers_mode: {in: query, name: mode, description: "`forced` or `planned`.", schema: {type: string}}
     lost_hosts: {in: query, name: lost_hosts, description: Compute hosts that are powered off., schema: {type: array, items: {type: string}}}
     hosts_off: {in: query, name: hosts_off, description: All compute hosts of the site are powered off., schema: {type: string, enum: ["", "true", "false"]}}
+    old_disks_removed: {in: query, name: old_disks_removed, description: No site still has disks that Nova left there in earlier runs., schema: {type: string, enum: ["", "true", "false"]}}
     leave: {in: query, name: leave, description: IDs or names of servers to leave behind., schema: {type: array, items: {type: string}}}
     reason: {in: query, name: reason, description: "Why the user makes the change. The node that answers records it. A reason in the body takes precedence.", schema: {type: string, maxLength: 255}}
     host: {in: query, name: host, schema: {type: string}}

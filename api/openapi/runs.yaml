@@ -8,6 +8,7 @@ paths:
       answers: {200: {record: {runs: [run]}}}
     post:
       summary: Make servers follow a failover that has happened
+      description: If a run is still working on servers, a request with `lost_hosts`, `hosts_off` or `old_disks_removed` adds these to that run, and answers with it.
       body: run_request
       responses:
         "202": &changed
@@ -42,7 +43,7 @@ paths:
     get:
       summary: Show which servers would follow, and how
       description: With `backend_id` or `mode`, the plan is for such a failover of the whole site. Without them, it is for the site in use.
-      query: [servers_cluster, servers_target, servers_mode, lost_hosts, hosts_off, leave, consistency]
+      query: [servers_cluster, servers_target, servers_mode, lost_hosts, hosts_off, old_disks_removed, leave, consistency]
       answers: {200: server_plan}
 components:
   schemas:
@@ -58,7 +59,7 @@ components:
         failover: {is: text, description: "ID of its failover once that has begun, or of the one that its servers follow."}
         target: text
         mode: mode
-        asked: {record: {servers?: boolean, enable?: boolean, lost_hosts?: [text], leave?: [text], hosts_off?: boolean, with?: [text]}}
+        asked: {record: {servers?: boolean, enable?: boolean, lost_hosts?: [text], leave?: [text], hosts_off?: boolean, with?: [text], old_disks_removed?: boolean}}
         reason: text
         requested_by: text
         cancelled_by: text

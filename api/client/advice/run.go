@@ -150,6 +150,9 @@ func waitingRunSteps(r client.Run, waiting client.RunStep) []Step {
 		Action:  "fix the cause, and the run continues by itself",
 		Command: "lockstep run watch " + r.ID,
 	}}
+	if waiting.Stage == client.StageMove && !r.Asked.HostsOff {
+		steps = append(steps, lostHostStep(r))
+	}
 	if waiting.Retries > 0 && waiting.Stage != client.StageFailover {
 		steps = append(steps, skipStep(r, waiting))
 	}
@@ -210,13 +213,17 @@ func replacementSteps(r client.Run, failed client.RunStep) (steps []Step) {
 	command := recoverInstancesCommand(r)
 	hasBlockedInstances := r.Counts[client.ServerBlocked] > 0
 	if !r.Asked.HostsOff && (hasBlockedInstances || failed.Stage == client.StageList) {
-		const action = "or, if a compute host is lost and you know that it is powered off"
-		steps = append(steps, followUp(action, command+" --lost-host HOST --wait"))
+		steps = append(steps, lostHostStep(r))
 	}
 	if hasBlockedInstances && len(LostHosts(r.Asked)) > 0 {
 		steps = append(steps, followUp("or, if no host with a blocked instance is lost after all", command+" --wait"))
 	}
 	return steps
+}
+
+func lostHostStep(r client.Run) Step {
+	const action = "or, if a compute host is lost and you know that it is powered off"
+	return followUp(action, recoverInstancesCommand(r)+" --lost-host HOST --wait")
 }
 
 // isReplaceable reports whether an instance recovery may supersede a stopped run: the volumes have failed

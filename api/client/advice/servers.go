@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -44,6 +45,9 @@ func Server(s client.RunServer) Sentence {
 		more = join(" on ", "runs", s.NewHost)
 		if !s.Running {
 			more = "stays stopped"
+		}
+		if s.Problem != "" { // it runs, but may not be reachable
+			level = Warn
 		}
 	case client.ServerCurrent:
 		level = Good
@@ -101,7 +105,11 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	if n[client.ServerUnknown]+n[client.ServerLeft]+n[client.ServerBlocked]+len(p.Warnings) > 0 {
 		level = Warn
 	}
-	return Sentence{Level: level, Text: strings.Join(parts, ", ") + ".", More: describeAssumptions(p)}
+	text := strings.Join(parts, ", ") + "."
+	if p.Target != "" {
+		text = fmt.Sprintf("In a %s failover to %s, %s", p.Mode, p.Target, text)
+	}
+	return Sentence{Level: level, Text: text, More: describeAssumptions(p)}
 }
 
 // describeAssumptions says what a plan takes for granted, and which command does just that.
@@ -119,8 +127,8 @@ func describeAssumptions(p client.ServerPlan) string {
 		text = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.From))
 		command += " --hosts-off"
 	}
-	if p.Mode == client.Planned {
-		command += " --mode planned"
+	if p.Mode == client.Planned || p.Target == fsm.DefaultBackendID { // a failback is planned by default
+		command += " --mode " + p.Mode
 	}
 	return fmt.Sprintf("That assumes %s, as in: %s", text, command)
 }
@@ -203,6 +211,9 @@ func ServerStakes(o client.RunOptions) (lines []string) {
 	}
 	if len(o.LostHosts) > 0 {
 		lines = append(lines, "These hosts must be powered off, or their instances run twice: "+strings.Join(o.LostHosts, ", ")+".")
+	}
+	if o.OldDisksRemoved {
+		lines = append(lines, "Nova's old disks must have been removed, or instances start on outdated data.")
 	}
 	if len(o.Leave) > 0 {
 		lines = append(lines, "These instances keep their old connections, and may lose writes: "+strings.Join(o.Leave, ", ")+".")

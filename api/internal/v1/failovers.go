@@ -124,7 +124,7 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	if x.State.Supports(fsm.FollowServers{Options: fsm.RunOptions{With: r.With}}) != nil {
 		r.With = nil // a site must fail over during an upgrade too
 	}
-	if r.Servers || r.Enable || r.HostsOff || len(r.LostHosts)+len(r.Leave)+len(r.With) > 0 { // a plain request must fit older log formats
+	if r.Servers || r.Enable || r.HostsOff || r.OldDisksRemoved || len(r.LostHosts)+len(r.Leave)+len(r.With) > 0 { // a plain request must fit older log formats
 		cmd.Run = &r.RunOptions
 		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
 	}

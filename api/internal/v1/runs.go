@@ -3,6 +3,7 @@ package v1
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -60,12 +61,12 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 	x.MayBegin()
 	id := x.NewID("run")
 	if x.Repeated {
-		return answerRun(x, http.StatusAccepted, id)
+		return answerRun(x, http.StatusAccepted, repeatedRun(x.State, asked.Cluster, id))
 	}
 	if err := knownCluster(x, asked.Cluster); err != nil {
 		return err
 	}
-	o := fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave, HostsOff: asked.HostsOff}
+	o := fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave, HostsOff: asked.HostsOff, OldDisksRemoved: asked.OldDisksRemoved}
 	if o.HostsOff || len(o.LostHosts)+len(o.Leave) > 0 {
 		// If Nova does not answer here, the run checks the names.
 		p, _ := h.look(x, following(asked.Cluster, o), novaGlance)
@@ -73,7 +74,29 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 			return web.BadRequest("%v", err)
 		}
 	}
+	if amend, ok := amendment(x.State, asked.Cluster, o); ok {
+		return commitRun(x, amend.ID, amend)
+	}
 	return commitRun(x, id, fsm.FollowServers{ID: id, Cluster: asked.Cluster, Options: o, Reason: asked.Reason, RequestedBy: x.User})
+}
+
+// amendment returns the command that adds a request's declarations to a run that is still at work.
+// It reports false if the request needs a run of its own.
+func amendment(state *fsm.State, cluster string, o fsm.RunOptions) (fsm.AmendRun, bool) {
+	open, ok := state.RunToAmend(cluster)
+	cmd := fsm.AmendRun{ID: open.ID, LostHosts: o.LostHosts, HostsOff: o.HostsOff, OldDisksRemoved: o.OldDisksRemoved}
+	declaresNothing := fsm.RunOptions{}.Declares(o)
+	leavesMore := slices.ContainsFunc(o.Leave, func(name string) bool { return !slices.Contains(open.Options.Leave, name) })
+	return cmd, ok && !declaresNothing && !leavesMore && state.Supports(cmd) == nil
+}
+
+// repeatedRun returns the id of the run that an earlier copy of a request has opened, or else amended.
+func repeatedRun(state *fsm.State, cluster, id string) string {
+	_, opened := state.RunOnRecord(id)
+	if last, ok := state.LastRun(cluster); ok && !opened {
+		return last.ID
+	}
+	return id
 }
 
 func retryRun(x *web.Exchange) error {

@@ -168,3 +168,26 @@ func TestRunsNeedTheNewFormat(t *testing.T) {
 	}
 	apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/failovers", obj{"host": "solo", "enable": false, "leave": []string{}}), http.StatusAccepted)
 }
+
+func TestLostHostsAreAddedToARunThatIsStillAtWork(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Offer(t)
+	c := goClient(t, apitest.NewServer(t, n))
+	open := must(c.FollowServers(t.Context(), client.FollowRequest{Cluster: apitest.ClusterAA, LostHosts: []string{"c2"}}, ""))
+
+	for range 2 { // with the same key
+		got := must(c.FollowServers(t.Context(), client.FollowRequest{Cluster: apitest.ClusterAA, LostHosts: []string{"c1"}}, "key"))
+		if hosts := strings.Join(got.Asked.LostHosts, ","); got.ID != open.ID || hosts != "c1,c2" {
+			t.Errorf("got run %s with the lost hosts %s, want run %s with both", got.ID, hosts, open.ID)
+		}
+	}
+
+	// A run cannot leave a server that it may already have stopped.
+	for _, r := range []client.FollowRequest{{}, {LostHosts: []string{"c3"}, Leave: []string{"db"}}} {
+		r.Cluster = apitest.ClusterAA
+		if _, err := c.FollowServers(t.Context(), r, ""); !strings.Contains(fmt.Sprint(err), "must end first") {
+			t.Errorf("%+v: got %v, want a refusal", r, err)
+		}
+	}
+}

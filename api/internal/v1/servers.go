@@ -50,7 +50,10 @@ func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration
 
 // following returns the question for servers that follow to the site in use.
 func following(cluster string, o fsm.RunOptions) servers.Question {
-	return servers.Question{Cluster: cluster, Forced: true, LostHosts: o.LostHosts, Leave: o.Leave, HostsOff: o.HostsOff, With: o.With}
+	return servers.Question{
+		Cluster: cluster, Forced: true, LostHosts: o.LostHosts, Leave: o.Leave, HostsOff: o.HostsOff, With: o.With,
+		OldDisksRemoved: o.OldDisksRemoved,
+	}
 }
 
 // questionOf returns what a failover means for servers. Without a switch they only follow.
@@ -82,10 +85,11 @@ func (h *Handlers) planServers(x *web.Exchange) error {
 // question reads the query of planServers. The failover need not be possible now.
 func question(x *web.Exchange) (servers.Question, error) {
 	asked := failoverRequest{Cluster: x.Query.Get("cluster"), Target: x.Query.Get("backend_id"), Mode: fsm.Mode(x.Query.Get("mode"))}
-	off, err := x.Flag("hosts_off")
-	o := fsm.RunOptions{LostHosts: x.Query["lost_hosts"], Leave: x.Query["leave"], HostsOff: off}
+	off, errOff := x.Flag("hosts_off")
+	removed, errRemoved := x.Flag("old_disks_removed")
+	o := fsm.RunOptions{LostHosts: x.Query["lost_hosts"], Leave: x.Query["leave"], HostsOff: off, OldDisksRemoved: removed}
 	q := following(asked.Cluster, o)
-	if err := cmp.Or(err, knownCluster(x, q.Cluster)); err != nil || asked.Target == "" && asked.Mode == "" {
+	if err := cmp.Or(errOff, errRemoved, knownCluster(x, q.Cluster)); err != nil || asked.Target == "" && asked.Mode == "" {
 		return q, err
 	}
 	cmd, err := asked.command(x)
@@ -175,7 +179,7 @@ func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
 		all = append(all, fmt.Sprintf("%d unknown", n))
 	}
 	if len(p.AssumedLost) > 0 && !slices.ContainsFunc(steps, func(st fsm.Step) bool { return st.Kind == fsm.StepFence }) {
-		all = append(all, "if the hosts of "+p.From+" are lost, power them off and add --hosts-off")
+		all = append(all, "if the hosts of "+p.From+" or their storage are lost, power the hosts off and add --hosts-off")
 	}
 	for _, w := range p.Warnings {
 		all = append(all, w.Message)

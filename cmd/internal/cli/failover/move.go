@@ -149,6 +149,9 @@ func (m *move) runFlags() (flags string) {
 	if m.Options.HostsOff {
 		flags += " --hosts-off"
 	}
+	if m.Options.OldDisksRemoved {
+		flags += " --old-disks-removed"
+	}
 	flags += advice.LeaveFlags(m.Options)
 	if m.Options.Enable {
 		flags += " --enable"

@@ -79,6 +79,9 @@ func (f *failoverFlags) validate() error {
 	if !f.run.Servers && f.run.HostsOff {
 		return term.Usage("--hosts-off needs --servers")
 	}
+	if !f.run.Servers && f.run.OldDisksRemoved {
+		return term.Usage("--old-disks-removed needs --servers")
+	}
 	if !f.run.Servers && len(f.run.LostHosts)+len(f.run.Leave) > 0 {
 		return term.Usage("--lost-host and --leave need --servers")
 	}

@@ -42,7 +42,11 @@ failover assumes that all compute hosts of the site are lost, unless --lost-host
 				return err
 			}
 			defer cancel()
-			p, err := planServers(ctx, a, c, f.following(args[0]), strings.Join(args[1:], ""), f.mode)
+			target := strings.Join(args[1:], "")
+			if target != "" { // the API would plan a failback as a planned failover
+				f.mode = cmp.Or(f.mode, client.Forced)
+			}
+			p, err := planServers(ctx, a, c, f.following(args[0]), target, f.mode)
 			if err != nil {
 				return err
 			}
@@ -66,7 +70,8 @@ func serversFollowCommand(a *term.App) *cobra.Command {
 		Use: "follow CLUSTER", Short: "Recover the instances still connected to the former primary",
 		Long: `Reconnect instances to their volumes after a failover, by evacuating, shelving or migrating
 the instances. Running instances reboot. Repeating the command is safe: instances that are
-already recovered are skipped.`,
+already recovered are skipped. If a run is still recovering instances, --lost-host and
+--hosts-off add hosts to that run.`,
 		Example: "  lockstep servers follow prod@ceph --lost-host compute1 --wait",
 		Args:    term.Arguments("CLUSTER"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return serversFollow(a, cmd, args[0], f) },
@@ -81,11 +86,15 @@ already recovered are skipped.`,
 func (f *failoverFlags) registerServers(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.run.LostHosts, "lost-host", nil, "compute hosts that you know to be powered off, so that their instances are evacuated")
 	cmd.Flags().BoolVar(&f.run.HostsOff, "hosts-off", false, "like --lost-host, for all compute hosts of the site that is left")
+	cmd.Flags().BoolVar(&f.run.OldDisksRemoved, "old-disks-removed", false, "confirm that you have removed the disks that Nova left behind in earlier recoveries")
 	cmd.Flags().StringSliceVar(&f.run.Leave, "leave", nil, "instances not to touch, by id or name; they may lose writes")
 }
 
 func (f *failoverFlags) following(cluster string) client.FollowRequest {
-	return client.FollowRequest{Cluster: cluster, LostHosts: f.run.LostHosts, HostsOff: f.run.HostsOff, Leave: f.run.Leave, Reason: f.reason}
+	return client.FollowRequest{
+		Cluster: cluster, LostHosts: f.run.LostHosts, HostsOff: f.run.HostsOff, Leave: f.run.Leave, Reason: f.reason,
+		OldDisksRemoved: f.run.OldDisksRemoved,
+	}
 }
 
 func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
