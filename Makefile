@@ -60,6 +60,11 @@ NEEDS_decide     := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmit
 	/usr/sbin/libvirtd=libvirt-daemon virt-qemu-run=libvirt-daemon-driver-qemu virsh=libvirt-clients qemu-system-x86_64=qemu-system-x86 \
 	/usr/share/doc/busybox-static=busybox-static cpio=cpio /usr/share/doc/linux-image-amd64=linux-image-amd64
 NEEDS_follow     := $(CLOUD)
+NEEDS_stack      := $(NEEDS_nova) $(PYTHON_LIBRARIES)/neutron=python3-neutron /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients \
+	/usr/share/OVMF=ovmf genisoimage=genisoimage swtpm=swtpm swtpm_setup=swtpm-tools /usr/sbin/sshd=openssh-server ssh=openssh-client jq=jq \
+	/usr/sbin/dnsmasq=dnsmasq-base dhcp_release=dnsmasq-utils ipset=ipset conntrack=conntrack ip=iproute2 arping=iputils-arping \
+	/usr/share/doc/linux-image-cloud-amd64=linux-image-cloud-amd64 /usr/share/doc/busybox-static=busybox-static cpio=cpio \
+	mkfs.vfat=dosfstools mcopy=mtools syslinux=syslinux /usr/lib/systemd/boot/efi=systemd-boot-efi
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
 NEEDS_systemd    := $(NEEDS_cinder) sudo=sudo systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
@@ -103,6 +108,8 @@ MOVE ?=
 TWIN ?=
 #: FOLLOW=-short is a quick form; -run chooses parts; -hold keeps the cloud
 FOLLOW ?=
+#: Values of Nova's images_type with which stack runs
+IMAGES_TYPES ?= rbd qcow2
 #: A command that moves servers, with which bench-follow compares
 BASELINE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
@@ -572,10 +579,10 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 	bin/ceph-lab -default-timings scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
 	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done
 
-.PHONY: guest
-guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a failback between two Ceph clusters
-	$(INSTALL) $(NEEDS_nova) /usr/share/doc/qemu-block-extra=qemu-block-extra /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients as=binutils
-	bin/ceph-lab scripts/cloud/run guest
+.PHONY: stack
+stack: ceph-programs ## Linux guests on Nova's libvirt driver, with Neutron and Ceph, go through failovers and failbacks; needs root
+	$(INSTALL) $(NEEDS_stack)
+	for images in $(IMAGES_TYPES); do scripts/cloud/stack -images=$$images; done
 
 ##@ Screens and monitoring
 .PHONY: terminal

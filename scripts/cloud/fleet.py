@@ -21,13 +21,12 @@ HOST = "OS-EXT-SRV-ATTR:host"
 AT_ONCE = 10
 
 
-def start(lab: Lab, backends: list[nodes.Backend], pause: float, writer: str = "write_disk.py",
-          hosts: int = len(HOSTS), hypervisor: str = "hypervisor_writing") -> User:
+def start(lab: Lab, backends: list[nodes.Backend], pause: float, hosts: int = len(HOSTS), hypervisor: str = "hypervisor_writing") -> User:
     """Starts a cloud whose guests write a block to each disk, with that many seconds between."""
     keyrings = {cluster.get_fsid(): f"{b.sites[site]}/lockstep.keyring"
                 for b in backends if isinstance(b, nodes.Ceph) for site, cluster in b.clusters.items()}
     (lab.logs / "disks").mkdir()
-    (lab.dir / "writers.json").write_text(json.dumps({"logs": str(lab.logs / "disks"), "writer": writer, "pause": pause, "keyrings": keyrings}))
+    (lab.dir / "writers.json").write_text(json.dumps({"logs": str(lab.logs / "disks"), "pause": pause, "keyrings": keyrings}))
     return services.start(lab, backends, hosts, hypervisor)
 
 

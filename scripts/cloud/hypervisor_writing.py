@@ -27,17 +27,14 @@ class Driver(hypervisor.Driver):
 
     def boot(self, instance: Any) -> None:
         settings = json.loads(Path("writers.json").read_text())
-        disks, more = list(hypervisor.load(instance)["disks"].values()), {}
-        if "image_lab_boots" in instance.system_metadata:
-            more = {"root": disks.pop(0)["data"], "console": f"{Path.cwd()}/serial-{time.monotonic_ns()}"}
-        for disk in disks:
-            connection = json.dumps({**disk["data"], "volume_id": disk["data"]["name"][-ID:], **more})
+        for disk in hypervisor.load(instance)["disks"].values():
+            connection = json.dumps({**disk["data"], "volume_id": disk["data"]["name"][-ID:]})
             keyring = settings["keyrings"].get(disk["data"].get("secret_uuid"), "")
-            command = ["setpriv", "--pdeathsig=KILL", *map(str, python(settings["writer"], connection, keyring, settings["pause"]))]
+            command = ["setpriv", "--pdeathsig=KILL", *map(str, python("write_disk.py", connection, keyring, settings["pause"]))]
             with open(f"{settings['logs']}/{disk['serial']}-{time.monotonic_ns():020}.log", "a") as log:
                 print(connection, file=log, flush=True)
                 self.guests.setdefault(instance.uuid, []).append(subprocess.Popen(command, stdout=log, stderr=log))
-                self.consoles[instance.uuid] = Path(more.get("console", log.name))
+                self.consoles[instance.uuid] = Path(log.name)
 
     def get_console_output(self, context: Any, instance: Any) -> bytes:
         path = self.consoles[instance.uuid]

@@ -10,11 +10,13 @@ from user import User, answers, endpoint
 FLAVOR = "small"
 
 
-def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor", barbican: bool = False) -> User:
+def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor", barbican: bool = False, neutron: bool = False) -> User:
     """Returns the administrator when all services answer. Without backends, no node starts. The hypervisor is a module with a Driver."""
     say("starting Keystone, Glance, Placement and Nova")
     start_keystone(lab)
     lab.values.setdefault("cross_az_attach", True)
+    lab.values.setdefault("one_host_per_site", False)
+    lab.values["neutron_url"] = lab.url("neutron" if neutron else "neutron_stand_in")
     lab.values.setdefault("store", "rbd" if lab.ceph else "file")
     for name in "paste.ini", "placement.conf", "nova.conf":
         lab.render(name)
@@ -28,11 +30,13 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     lab.start("placement", *python("serve_placement.py", lab.port("placement")), OS_PLACEMENT_CONFIG_DIR=str(lab.dir))
     if barbican:
         start_barbican(lab)
+    if neutron:
+        lab.start("neutron", *python("serve_neutron.py", "--config-file", lab.render("neutron.conf")))
     for n in range(1, computes + 1):
         lab.start(f"compute{n}", *python("serve_nova.py", f"compute{n}"), HYPERVISOR=hypervisor)
 
     admin = lab.wait("Keystone", lambda: User(lab, "admin", "admin"))
-    fill_keystone(admin)
+    fill_keystone(admin, neutron)
     say("Keystone answers")
     lab.wait("Placement", lambda: answers(lab.url("placement")))
     lab.wait("RabbitMQ", lambda: "Server startup complete" in lab.log("rabbitmq"))
@@ -47,6 +51,7 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     lab.wait("the computes", lambda: len(admin.get("nova", "/os-hypervisors")["hypervisors"]) == computes)
     lab.wait("their resources", lambda: len(admin.get("placement", "/resource_providers?resources=VCPU:1")["resource_providers"]) == computes)
     lab.wait("Barbican", lambda: not barbican or answers(lab.url("barbican")))
+    lab.wait("Neutron", lambda: not neutron or answers(lab.url("neutron")))
     say("Glance and Nova answer")
     return admin
 
@@ -68,7 +73,7 @@ def start_barbican(lab: Lab) -> None:
 
 def start_database(lab: Lab) -> None:
     """Starts MariaDB without accounts: only the owner of the lab's folder reaches its socket."""
-    for database in "cinder", "placement", "glance", "nova", "nova_api", "nova_cell0":
+    for database in "cinder", "placement", "glance", "neutron", "nova", "nova_api", "nova_cell0":
         os.makedirs(lab.dir / "mariadb" / database)
     lab.start("mariadb", "mariadbd", f"--defaults-file={lab.render('mariadb.conf', user=getpass.getuser())}")
     lab.wait("MariaDB", lambda: "ready for connections" in lab.log("mariadb"))
@@ -90,7 +95,7 @@ def start_bus(lab: Lab) -> None:
               RABBITMQ_LOG_BASE=str(lab.dir), RABBITMQ_LOGS="-")
 
 
-def fill_keystone(admin: User) -> None:
+def fill_keystone(admin: User, neutron: bool = False) -> None:
     """Adds the users and the catalog, which has both forms of the volume service's endpoint."""
     def create(kind: str, **fields: str) -> str:
         return admin.must("keystone", "POST", f"/{kind}s", {kind: fields})[kind]["id"]
@@ -107,5 +112,7 @@ def fill_keystone(admin: User) -> None:
     urls = {kind: endpoint(admin.lab, name) for kind, name in names.items()}
     urls["volumev3"] = urls["block-storage"] + "/$(project_id)s"
     urls["key-manager"] = admin.lab.url("barbican")
+    if neutron:
+        urls["network"] = admin.lab.url("neutron")
     for kind, url in urls.items():
         create("endpoint", service_id=create("service", type=kind, name=kind), interface="public", url=url, region_id="test")

@@ -6,7 +6,6 @@ from itertools import pairwise
 from typing import Any
 
 import nodes
-import write_in_guest
 import writers
 from console import REFUSED, Console
 from fleet import HOST, Boot
@@ -29,10 +28,8 @@ def tell(console: Console, tenant: Tenant, hosts: Collection[str], home: str = "
 class DrillStory:
     def __init__(self, console: Console, tenant: Tenant, hosts: Collection[str], home: str) -> None:
         self.lab, self.console, self.backend, self.admin, self.tenant, self.hosts = console.lab, console, console.backend, console.admin, tenant, hosts
-        self.real = json.loads((self.lab.dir / "writers.json").read_text())["writer"] == "write_in_guest.py"
         self.data, self.spare = tenant.volume(volume_type=tenant.replicated), tenant.volume(volume_type=tenant.replicated)
-        image = tenant.admin.image(write_in_guest.assemble(self.data, 1), lab_boots="true") if self.real else tenant.image
-        self.root = tenant.volume(volume_type=tenant.replicated, imageRef=image)
+        self.root = tenant.volume(volume_type=tenant.replicated, imageRef=tenant.image)
         self.server = tenant.server(disk(self.root, 0), disk(self.data), host=home, name=NAME)
         writers.arrive(self.backend, self.data, BLOCKS, TARGET)
         until("the replica of the root", lambda: self.backend.replica(self.root, 512, TARGET) == self.backend.read(self.root, 512))
@@ -54,7 +51,7 @@ class DrillStory:
 
     def drill(self, server: str, writes: int, *more: str) -> Any:
         """The twin must find blocks of its original, and add so many."""
-        pattern = f"^f{{{BLOCKS},}}w{{{writes}}}" if self.real else rf"found [1-9]\d*\n(flushed .*\n){{{writes}}}"
+        pattern = rf"found [1-9]\d*\n(flushed .*\n){{{writes}}}"
         flags = "--sample", "1", "--boot", server, "--boot-expect", pattern, "--boot-timeout", f"{PATIENCE}s", "--yes"
         return self.console.type("drill", self.console.name, *flags, *more)[1]
 

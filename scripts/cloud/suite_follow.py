@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 import fleet
 import nodes
+import story_dead_cell
 import story_drill
 import story_follow_keys
 import story_retention
@@ -77,7 +78,7 @@ def one_zone(lab: Lab, options: argparse.Namespace) -> None:
 
 
 PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell,
-         "stretched-zone": story_stretched_zone.tell, "retention": story_retention.tell}
+         "stretched-zone": story_stretched_zone.tell, "retention": story_retention.tell, "dead-cell": story_dead_cell.tell}
 
 
 def chosen(options: argparse.Namespace) -> list[str]:

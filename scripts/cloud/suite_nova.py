@@ -16,10 +16,13 @@ import story_keys
 import story_migration
 from lab import Failed, Lab, expect, python, say
 from tenant import SIZE, Tenant, disk
-from write_in_guest import CONFINED
 
 AT_ONCE = 6
 CACHE = {"images": 20}
+
+# As another user than root, libvirt leaves the machine's accounts and control groups alone.
+# QEMU leaves the process group, but ends with the namespace, whose first process must reap it.
+CONFINED = "unshare", "--pid", "--kill-child", "--mount-proc", "--map-user=nobody", "--map-group=nogroup", "--keep-caps"
 
 # Writes "!" to the first serial port, and halts: mov dx, 0x3f8; mov al, '!'; out dx, al; cli; hlt.
 BOOT_SECTOR = bytes.fromhex("baf803 b021 ee fa f4").ljust(510, b"\0") + b"\x55\xaa"

@@ -10,9 +10,9 @@ AS_TENANT = ". ./openrc && export OS_USERNAME=alice OS_PROJECT_NAME=shop"
 ZONE = "az1"  # that the tenant declares
 
 
-def type_from_manual(lab: Lab, page: str, beginning: str, login: str = AS_ADMIN, flags: str = "") -> str:
+def type_from_manual(lab: Lab, page: str, beginning: str, login: str = AS_ADMIN, flags: str = "", cluster: str = "prod@ceph") -> str:
     """Runs the commands of a page that have this beginning, and returns their output."""
-    lines = (HERE.parents[1] / "docs" / page).read_text().replace("\\\n", "").splitlines()
+    lines = (HERE.parents[1] / "docs" / page).read_text().replace("\\\n", "").replace("prod@ceph", cluster).splitlines()
     commands = [f"{line} {flags}" for line in lines if line.startswith("    " + beginning)]
     expect(commands, f"{page} has no command that begins with {beginning}")
     printed = ""

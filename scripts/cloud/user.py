@@ -5,7 +5,7 @@ import requests
 
 from lab import PATIENCE, Lab, expect
 
-PATHS = {"keystone": "/v3", "nova": "/v2.1", "cinder": "/v3", "barbican": "/v1"}
+PATHS = {"keystone": "/v3", "nova": "/v2.1", "cinder": "/v3", "barbican": "/v1", "neutron": "/v2.0"}
 VERSIONS = {"nova": "compute 2.93", "cinder": "volume 3.70", "placement": "placement 1.26"}
 
 

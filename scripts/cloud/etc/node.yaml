@@ -6,7 +6,7 @@ bootstrap_expect: 3
 auth:
   mode: keystone
   keystone: {auth_url: "http://127.0.0.1:$keystone_port/v3", username: services, password_file: "$dir/password"$token_cache}
-openstack: {glance: catalog, nova: catalog, interface: public}
+openstack: {glance: catalog, nova: catalog, interface: public, nova_disks: $nova_disks}
 api: {listen: "127.0.0.1:$api"}
 gossip:
   listen: 127.0.0.1:$gossip

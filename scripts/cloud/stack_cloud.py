@@ -1,0 +1,84 @@
+"""Starts the real cloud in the recommended layout, with the networks, images and flavors of one project."""
+from typing import Any
+
+import nodes
+import services
+from console import Console
+from lab import HERE, Lab, expect, say
+from stack_hosts import COMPUTE_HOSTS, HOME, Ceph, Hosts
+from user import User
+
+ZONE = "az1"
+AGGREGATES = {HOME: "hosts-a", nodes.TARGET: "hosts-b"}
+NOVA_DISKS = {"rbd": "rbd", "qcow2": "files"}  # by images_type
+AGENTS = 5  # one on each host, and those for DHCP and routers
+SHELL_PORT = 23  # of a guest
+FLAVORS: dict[str, dict[str, int]] = {
+    "plain": {},
+    "swap": {"swap": 64},
+    "ephemeral": {"OS-FLV-EXT-DATA:ephemeral": 1},
+    "ephemeral-larger": {"OS-FLV-EXT-DATA:ephemeral": 1, "ram": 320},
+}
+
+
+def create(user: User, service: str, kind: str, **fields: object) -> Any:
+    """Returns the id of a new resource."""
+    path = {"aggregate": "/os-aggregates", "volume_type": "/types"}.get(kind, f"/{kind.replace('_', '-')}s")
+    return user.must(service, "POST", path, {kind: fields})[kind]["id"]
+
+
+class Cloud:
+    def __init__(self, lab: Lab, images_type: str) -> None:
+        expect(lab.ceph, "the real cloud needs Ceph and namespaces: start it with make stack")
+        self.lab = lab
+        self.images_type = images_type
+        self.ceph = Ceph(lab, availability_zone=ZONE, compute_hosts={site: [name] for site, name in AGGREGATES.items()})
+        self.admin = self.start_services()
+        self.hosts = Hosts(lab, self.ceph, images_type)
+        self.hosts.start_all()
+
+        self.console = Console(self.admin, self.ceph)
+        self.tenant = User(lab, "alice", "shop")
+        self.add_catalog_items()
+        lab.wait("Neutron's agents", lambda: len(self.admin.get("neutron", "/agents")["agents"]) == AGENTS)
+        self.add_networks()
+        self.add_aggregates()
+        say(f"the cloud is ready, with images_type = {images_type}")
+
+    def start_services(self) -> User:
+        self.lab.values.update(store="file", one_host_per_site=True, nova_disks=NOVA_DISKS[self.images_type])
+        self.lab.values.update(node1_site=HOME, node2_site=nodes.TARGET, node3_site="site-c")
+        return services.start(self.lab, [self.ceph], computes=0, barbican=True, neutron=True)
+
+    def add_catalog_items(self) -> None:
+        self.lab.output("image", HERE / "stack_image", "guest.raw")
+        data = (self.lab.dir / "guest.raw").read_bytes()
+        self.images = {"bios": self.admin.image(data), "uefi": self.admin.image(data, hw_firmware_type="uefi", hw_machine_type="q35")}
+        for name, fields in FLAVORS.items():
+            create(self.admin, "nova", "flavor", **{"id": name, "name": name, "ram": 256, "vcpus": 1, "disk": 1, **fields})
+        create(self.admin, "cinder", "volume_type", name="replicated", extra_specs={"replication_enabled": "<is> True"})
+        self.admin.must("cinder", "PUT", f"/os-quota-sets/{self.tenant.project}", {"quota_set": {"volumes": -1}})
+
+    def add_networks(self) -> None:
+        external = {"router:external": True, "provider:network_type": "flat", "provider:physical_network": "outside"}
+        self.public_network = create(self.admin, "neutron", "network", name="public", **external)
+        create(self.admin, "neutron", "subnet", network_id=self.public_network, ip_version=4, cidr="10.78.0.0/24", enable_dhcp=False)
+
+        self.network = create(self.tenant, "neutron", "network", name="shop")
+        subnet = create(self.tenant, "neutron", "subnet", network_id=self.network, ip_version=4, cidr="10.79.0.0/24")
+        router = create(self.tenant, "neutron", "router", external_gateway_info={"network_id": self.public_network})
+        self.tenant.must("neutron", "PUT", f"/routers/{router}/add_router_interface", {"subnet_id": subnet})
+        self.security_group = create(self.tenant, "neutron", "security_group", name="shell")
+        create(self.tenant, "neutron", "security_group_rule", security_group_id=self.security_group,
+               direction="ingress", protocol="tcp", port_range_min=SHELL_PORT, port_range_max=SHELL_PORT)
+
+    def add_aggregates(self) -> None:
+        def standby_is_isolated() -> bool:
+            return any("trait:COMPUTE_NODE" in a["metadata"] for a in self.admin.get("nova", "/os-aggregates")["aggregates"])
+
+        self.lab.wait("the compute hosts", lambda: len(self.admin.get("nova", "/os-hypervisors")["hypervisors"]) == len(COMPUTE_HOSTS))
+        for site, name in AGGREGATES.items():
+            path = f"/os-aggregates/{create(self.admin, 'nova', 'aggregate', name=name, availability_zone=ZONE)}/action"
+            self.admin.must("nova", "POST", path, {"set_metadata": {"metadata": {"lockstep:standby": "isolate"}}})
+            self.admin.must("nova", "POST", path, {"add_host": {"host": COMPUTE_HOSTS[site]}})
+        self.lab.wait("the isolation of the standby site", standby_is_isolated)

@@ -1,0 +1,115 @@
+"""The hosts of the real cloud: one compute host at each site, and a network node that survives both. See stack_host."""
+import re
+import shutil
+import uuid
+from pathlib import Path
+
+import nodes
+from lab import HERE, Lab, say
+
+HOME = "default"
+COMPUTE_HOSTS = {HOME: "compute1", nodes.TARGET: "compute2"}
+NETWORK_NODE = "network"
+ADDRESSES = {NETWORK_NODE: "10.77.0.10", "compute1": "10.77.0.11", "compute2": "10.77.0.12"}
+NOVA_POOL = "vms"
+
+
+class Ceph(nodes.Ceph):
+    """Each site also has a pool for Nova's disks, and a user for its compute hosts."""
+
+    def __init__(self, lab: Lab, **keys: object) -> None:
+        super().__init__(lab, **keys)
+        self.nova_keys: dict[str, str] = {}
+        for site in self.sites:
+            self.run(site, "ceph", "osd", "pool", "create", NOVA_POOL, "8", "8")
+            self.run(site, "rbd", "pool", "init", NOVA_POOL)
+            rights = f"profile rbd pool={nodes.POOL}, profile rbd pool={NOVA_POOL}"
+            key = self.run(site, "ceph", "auth", "get-or-create-key", "client.nova", "mon", "profile rbd", "osd", rights)
+            self.nova_keys[site] = key.strip()
+
+    def conf(self, site: str) -> str:
+        return f"{self.sites[site]}/ceph.conf"
+
+    def run(self, site: str, *command: str) -> str:
+        return self.lab.output("ceph", "env", f"CEPH_CONF={self.conf(site)}", *command).decode()
+
+    def config(self) -> dict[str, object]:
+        sites = {site: {"conf": self.conf(site), "keyring": f"{path}/lockstep.keyring", "user": "lockstep", "pool": nodes.POOL, "auth_username": "nova"}
+                 for site, path in self.sites.items()}
+        return {**super().config(), "options": {"sites": sites}}
+
+    def monitor(self, site: str) -> str:
+        return self.clusters[site].conf_get("mon_host")
+
+    def nova_disks(self, site: str, server: str) -> list[str]:
+        """Returns the images that Nova would take for the disks of a server."""
+        with self.clusters[site].open_ioctx(NOVA_POOL) as pool:
+            return [name for name in self.rbd.RBD().list(pool) if name.startswith(server)]
+
+
+class Hosts:
+    def __init__(self, lab: Lab, ceph: Ceph, images_type: str) -> None:
+        """Installs the hosts, without starting them."""
+        self.lab = lab
+        self.ceph = ceph
+        lab.output("ssh-keygen", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "ssh-key")
+        self.install(NETWORK_NODE, physical_network="outside")
+        for site, name in COMPUTE_HOSTS.items():
+            self.install(name, physical_network=name)
+            self.install_compute(name, site, images_type)
+
+    def disk(self, name: str) -> Path:
+        return self.lab.dir / "disks" / name
+
+    def render(self, name: str, template: str, folder: str = "etc", **values: object) -> None:
+        (self.disk(name) / folder).mkdir(parents=True, exist_ok=True)
+        self.lab.render(template, f"disks/{name}/{folder}/{template}", host=name, address=ADDRESSES[name], **values)
+
+    def install(self, name: str, physical_network: str) -> None:
+        self.render(name, "neutron-agent.conf", physical_network=physical_network)
+        (self.disk(name) / "etc").chmod(0o755)  # dnsmasq runs as another user
+        (self.disk(name) / "etc/machine-id").write_text(uuid.uuid4().hex + "\n")
+        (self.disk(name) / "root").mkdir()
+
+    def install_compute(self, name: str, site: str, images_type: str) -> None:
+        self.render(name, "nova-compute.conf", images_type=images_type, fsid=self.ceph.address(site))
+        self.render(name, "qemu.conf", "etc/libvirt")
+        self.render(name, "libvirtd.conf", "etc/libvirt")
+        self.render(name, "sshd.conf")
+
+        ssh = self.disk(name) / "root/.ssh"
+        ssh.mkdir()
+        shutil.copy(self.lab.dir / "ssh-key", ssh / "id_ed25519")
+        public_key = (self.lab.dir / "ssh-key.pub").read_text()
+        (ssh / "authorized_keys").write_text(public_key)
+        (ssh / "known_hosts").write_text("* " + public_key)
+
+        # The host knows only its own site's Ceph, but has the libvirt secrets of both.
+        folder = self.disk(name) / "etc/ceph"
+        folder.mkdir()
+        (folder / "ceph.conf").write_text(f"[global]\nfsid = {self.ceph.address(site)}\nmon_host = {self.ceph.monitor(site)}\n")
+        (folder / "ceph.client.nova.keyring").write_text(f"[client.nova]\nkey = {self.ceph.nova_keys[site]}\n")
+        for each, key in self.ceph.nova_keys.items():
+            (folder / f"{self.ceph.address(each)}.key").write_text(key)
+
+    def start_all(self) -> None:
+        self.start(NETWORK_NODE)
+        for site, name in COMPUTE_HOSTS.items():
+            other, = set(COMPUTE_HOSTS) - {site}
+            self.start(name, OTHER_MONITOR=re.findall(r":(\d+)", self.ceph.monitor(other))[-1])
+
+    def start(self, name: str, **env: str) -> None:
+        self.lab.start(name, HERE / "stack_host", name, ADDRESSES[name], LOGS=str(self.lab.logs), **env)
+
+    def power_off(self, name: str) -> None:
+        """The cable goes first, so that no connection is closed in order. Lab.revive powers the host on again."""
+        say(f"power off {name}")
+        self.lab.output("ip", "ip", "link", "set", f"m-{name}", "down")
+        self.lab.kill(name)
+
+    def run(self, name: str, script: str) -> str:
+        """Runs a shell script on a host. It must succeed."""
+        parent = self.lab.running[name].pid
+        first_process = Path(f"/proc/{parent}/task/{parent}/children").read_text().strip()
+        enter = "nsenter", "--target", first_process, "--mount", "--net", "--pid", "--uts", "--ipc"
+        return self.lab.output(f"on-{name}", *enter, "sh", "-c", script).decode()

@@ -1,0 +1,72 @@
+"""Holds each recovery to its dry run: an instance ends as predicted, with its data and its address, or Nova was not asked to touch it."""
+from typing import Any
+
+from lab import expect, say
+from stack_cloud import Cloud
+from stack_hosts import COMPUTE_HOSTS
+from stack_instance import EPHEMERAL, LOCAL_ROOT, Instance
+
+# The disks that a dry run calls lost, by the code of the loss.
+LOST_DISKS = {"rebuilt": {LOCAL_ROOT, EPHEMERAL}, "ephemeral_disk": {EPHEMERAL}}
+
+
+def codes(notes: Any) -> list[str]:
+    return [note["code"] for note in notes or []]
+
+
+class Forecast:
+    def __init__(self, cloud: Cloud, instances: list[Instance], *arguments: str) -> None:
+        """Makes a dry run with the arguments of lockstep servers list."""
+        self.cloud = cloud
+        self.instances = instances
+        _, plan = cloud.console.type("servers", "list", cloud.console.name, *arguments)
+        expect(not plan.get("others") and not plan.get("warnings"), f"the dry run is {plan}")
+        self.verdicts = {server["name"]: server for server in plan["servers"]}
+        self.actions = {instance.name: instance.actions() for instance in instances}
+
+    def problems(self) -> dict[str, list[str]]:
+        """Returns the codes of the blockers and doubts of each instance that has any."""
+        found = {name: codes(verdict.get("obstacles")) + codes(verdict.get("doubts")) for name, verdict in self.verdicts.items()}
+        return {name: problems for name, problems in found.items() if problems}
+
+    def expect_problems(self, **wanted: list[str]) -> None:
+        expect(self.problems() == wanted, f"the dry run finds {self.problems()}, not {wanted}: {self.verdicts}")
+
+    def expect_untouched(self, *instances: Instance) -> None:
+        for instance in instances:
+            expect(instance.actions() == self.actions[instance.name], f"Nova has had requests for {instance.name}: {instance.actions()}")
+
+    def expect_no_old_disks(self, site: str) -> None:
+        for instance in self.instances:
+            arrives = self.verdicts[instance.name]["outlook"] == "follows" and instance.host() != COMPUTE_HOSTS[site]
+            old = self.cloud.ceph.nova_disks(site, instance.id)
+            expect(not arrives or not old, f"{instance.name} would start on its old disks {old}")
+
+    def expect_outcome(self, run: Any, site: str) -> None:
+        records = {server["name"]: server for server in self.cloud.console.get(f"/v1/runs/{run['id']}")["servers"]}
+        for instance in self.instances:
+            verdict = self.verdicts[instance.name]
+            record = records[instance.name]
+            if verdict["outlook"] == "blocked":
+                expect(record["state"] == "blocked", f"{instance.name} is {record}")
+                continue
+            expect(verdict["outlook"] == "follows", f"the dry run for {instance.name} is {verdict}")
+            expect(record["state"] == "followed" and not record["problem"], f"{instance.name} is {record}")
+            expect(instance.host() == verdict["new_host"] == COMPUTE_HOSTS[site], f"{instance.name} is on {instance.host()}")
+            self.expect_recovered(instance, verdict, site)
+        say(f"ok   at {site}: " + ", ".join(f"{name} {record['way'] or record['state']}" for name, record in sorted(records.items())))
+
+    def expect_recovered(self, instance: Instance, verdict: Any, site: str) -> None:
+        status = instance.show()["status"]
+        expect(status == ("ACTIVE" if verdict["running"] else "SHUTOFF"), f"{instance.name} is {status}")
+        lost = set().union(*(LOST_DISKS.get(code, set()) for code in codes(verdict.get("losses"))))
+        if not verdict["running"]:
+            instance.expect_data(instance.read_in_ceph(site), lost)
+            return
+
+        found = instance.read_in_guest()
+        expect(set(found) == set(instance.disks), f"{instance.name} has the disks {found}")
+        instance.expect_data(found, lost)
+        instance.write()
+        for device, words in instance.read_in_ceph(site).items():
+            expect(words == instance.records[device], f"{instance.name} does not write its disk {device} at {site}")
