@@ -2,7 +2,6 @@ package agent_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -19,6 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testmain"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
@@ -27,12 +27,7 @@ import (
 // TestMain makes the test binary a driver program, which agents start.
 func TestMain(m *testing.M) {
 	if len(os.Args) != 3 || os.Args[1] != "driver" {
-		// Most of the time is spent waiting for the timers of nodes, so more tests run at once than there are
-		// processors. The command line can still set another number.
-		if err := flag.Set("test.parallel", "4"); err != nil {
-			panic(err)
-		}
-		os.Exit(m.Run())
+		os.Exit(testmain.RunWaitingTests(m))
 	}
 	if err := serveDriver(os.Args[2]); err != nil {
 		fmt.Fprintln(os.Stderr, err)

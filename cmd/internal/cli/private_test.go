@@ -2,7 +2,6 @@ package cli_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testmain"
 )
 
 // TestMain lets the test binary run as an agent, or as the driver that an agent starts.
@@ -28,12 +28,7 @@ func TestMain(m *testing.M) {
 	// Some commands set this umask for the whole process. Setting it first keeps the tests
 	// independent of their order.
 	syscall.Umask(0o077)
-	// Most of the time is spent waiting for agents and timeouts, so more tests run at once than there are
-	// processors. The command line can still set another number.
-	if err := flag.Set("test.parallel", "4"); err != nil {
-		panic(err)
-	}
-	os.Exit(m.Run())
+	os.Exit(testmain.RunWaitingTests(m))
 }
 
 // writeWithMode writes a file that has exactly this mode, whatever the umask is.
