@@ -108,12 +108,14 @@ func TestACrashBetweenTheUnshelvesOfAnAffinityGroupLeavesRoomForOthers(t *testin
 
 		// The mover dies after the first unshelve, before Nova receives the others.
 		var crashed atomic.Bool
+		dead := make(chan struct{})
 		s.before = func(id string, _ servers.Action) {
 			if id != early {
-				time.Sleep(time.Millisecond)
+				<-dead
 			}
 		}
 		s.crashes = func() bool { return !crashed.Swap(true) }
+		s.afterCrash = func() { close(dead) }
 		s.failOver("site-b", fsm.Planned)
 
 		if !crashed.Load() {

@@ -29,7 +29,8 @@ type twoSites struct {
 	runs    int
 
 	compute         servers.Compute // what Lockstep talks to; a test may wrap it
-	oldDisksRemoved bool            // the next requests say so
+	afterCrash      func()
+	oldDisksRemoved bool // the next requests say so
 }
 
 type crashKey struct{}
@@ -128,6 +129,9 @@ func (s *twoSites) Place(ctx context.Context, id string, action servers.Action, 
 	err := s.Sites.Place(ctx, id, action, to)
 	if crash, ok := ctx.Value(crashKey{}).(context.CancelFunc); ok && s.crashes != nil && s.crashes() {
 		crash()
+		if s.afterCrash != nil {
+			s.afterCrash()
+		}
 	}
 	return err
 }
