@@ -16,3 +16,6 @@ lockstep_nodes:
 # or default_extra_volumes, repeat those entries here.
 haproxy_extra_volumes:
   - /etc/kolla/lockstep-ca.pem:/etc/haproxy/lockstep-ca.pem:ro
+
+# While a cell is down, Nova answers after more than a minute, which is the default.
+haproxy_server_timeout: "2m"

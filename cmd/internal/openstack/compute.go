@@ -78,7 +78,13 @@ func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, erro
 
 // readAllCells is read for a list that Nova gathers from all its cells.
 func (n *Nova) readAllCells(ctx context.Context, path string, into any) (time.Time, error) {
-	return n.readWithin(ctx, allCellsTimeout, path, into)
+	askedAt := time.Now()
+	at, err := n.readWithin(ctx, allCellsTimeout, path, into)
+	if Status(err) == http.StatusGatewayTimeout && time.Since(askedAt) >= servers.CellWait {
+		return at, fmt.Errorf("%w: if a cell is down, Nova needs over 60 s: raise the timeout of its load balancer to 2 minutes, "+
+			"or put the address of a nova-api into %s", err, n.service.key())
+	}
+	return at, err
 }
 
 func (n *Nova) readWithin(ctx context.Context, timeout time.Duration, path string, into any) (time.Time, error) {

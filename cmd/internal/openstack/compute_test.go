@@ -4,7 +4,9 @@ import (
 	"errors"
 	"net/http"
 	"reflect"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
@@ -37,4 +39,53 @@ func TestOnlyARefusalProvesThatAnActionHasNoEffect(t *testing.T) {
 			t.Errorf("status %d: got %v; want refused, not now = %v", status, err, want)
 		}
 	}
+}
+
+func TestNovaKnowsThePropertiesOfADeletedImage(t *testing.T) {
+	t.Parallel()
+	for novaStatus, want := range map[int]string{http.StatusOK: "2.0", http.StatusNotAcceptable: ""} {
+		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			if strings.HasPrefix(r.URL.Path, "/v2/images/") {
+				return http.StatusNotFound, ""
+			}
+			return novaStatus, `{"server": {"image": {"properties": {"hw_tpm_version": "2.0"}}}}`
+		}))
+		cloud.Glance = somewhere
+		got, err := openstack.NewNova(cloud, somewhere).ImageProperty(t.Context(), &servers.Server{ID: "s", Image: "i"}, "hw_tpm_version")
+		if got != want || (err == nil) != (want != "") {
+			t.Errorf("Nova answers %d: got %q, %v; want %q", novaStatus, got, err, want)
+		}
+	}
+}
+
+func TestAListThatWaitsForADeadCellEndsAfterOnePage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nova := openstack.NewNova(cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			time.Sleep(time.Minute)
+			if r.Context().Err() != nil {
+				return 0, ""
+			}
+			return http.StatusOK, `{"servers": [{"id": "1"}], "servers_links": [{"rel": "next"}]}`
+		})), somewhere)
+		if got, _, err := nova.Servers(t.Context(), time.Time{}); len(got) != 1 || !errors.Is(err, servers.ErrCellDown) {
+			t.Errorf("got %d servers and %v", len(got), err)
+		}
+		if _, err := nova.Hosts(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestALoadBalancerThatGivesUpBeforeNovaIsNamed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nova := openstack.NewNova(cloudOf(answers(func(*http.Request, string) (int, string) {
+			time.Sleep(time.Minute)
+			return http.StatusGatewayTimeout, ""
+		})), somewhere)
+		if _, err := nova.Hosts(t.Context()); err == nil || !strings.Contains(err.Error(), "raise the timeout of its load balancer") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
