@@ -28,6 +28,12 @@ func ReadNovaDisks(paths []string) (*NovaDisks, error) {
 		return nil, fmt.Errorf("--nova-conf: %w", err)
 	}
 
+	// Nova's default is files, which loses data if that is not what the compute hosts use.
+	if storage.ImagesType == "" {
+		return nil, fmt.Errorf("--nova-conf: %s sets neither images_type in [libvirt], nor libvirt as the compute_driver: "+
+			"pass every configuration file of a compute host's nova-compute", paths[0])
+	}
+
 	disks := &NovaDisks{ImagesType: storage.ImagesType}
 	switch storage.ImagesType {
 	case "rbd": // one file cannot show that both sites use the same pool, and this value is safe either way

@@ -30,6 +30,19 @@ func TestNovasConfigurationGivesTheSettingForItsDisks(t *testing.T) {
 	}
 }
 
+func TestAFileOfAnotherServiceGivesNoSetting(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{"", "[DEFAULT]\nenabled_backends = ceph\n", "[DEFAULT]\nimages_type = rbd\n"} {
+		path := filepath.Join(t.TempDir(), "nova.conf")
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := assess.ReadNovaDisks([]string{path}); err == nil || !strings.Contains(err.Error(), "compute host") {
+			t.Errorf("%q: got %+v, %v; want a refusal", content, got, err)
+		}
+	}
+}
+
 func TestAMissingNovaConfigurationIsNamed(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "nova.conf")

@@ -218,7 +218,7 @@ func (a *assessment) limits() []string {
 		"The migration check does not load your drivers, and does not know which API calls your clients make.",
 	}
 	if a.Nova != nil || a.NovaDisks != nil {
-		limits = append(limits, a.NovaDisks.limit())
+		limits = slices.Insert(limits, 0, a.NovaDisks.limit())
 	}
 	sharing := map[string]int{}
 	for _, b := range a.sortedBackends() {

@@ -1,10 +1,13 @@
 package cinderconf
 
-import "cmp"
+import (
+	"cmp"
+	"strings"
+)
 
 // NovaStorage is where a nova-compute keeps the disks that are not volumes.
 type NovaStorage struct {
-	ImagesType string // as in rbd or qcow2
+	ImagesType string // as in rbd or qcow2; empty unless the files configure the libvirt driver
 	Pool       string // of Ceph; it only applies to rbd
 }
 
@@ -17,8 +20,11 @@ func ReadNovaStorage(files []File) (NovaStorage, error) {
 	c := converter{files: files, all: all, warned: map[string]bool{}}
 	libvirt := all.find("libvirt")
 	storage := NovaStorage{
-		ImagesType: cmp.Or(c.setting(libvirt, "images_type"), "default"),
+		ImagesType: c.setting(libvirt, "images_type"),
 		Pool:       cmp.Or(c.setting(libvirt, "images_rbd_pool"), "rbd"),
+	}
+	if driver := c.setting(all.find(commonSection), "compute_driver"); strings.Contains(driver, "libvirt") {
+		storage.ImagesType = cmp.Or(storage.ImagesType, "default")
 	}
 	return storage, c.err
 }
