@@ -29,6 +29,8 @@ type cloud struct {
 	crash  context.CancelFunc                                      // ends the member's attempt
 	onAct  func(action servers.Action, deliver func() error) error // stands between the member and Nova
 	reject func(fsm.Command) bool                                  // answers Nova with 503
+
+	oldSite fsm.OldSiteState // as a failover finds it
 }
 
 func inCloud(t *testing.T, test func(*testing.T, *cloud)) {
@@ -142,7 +144,7 @@ func (c *cloud) completeFailover(name, host string) {
 		c.do(fsm.MemberDrained{Failover: f.ID, Host: host}, fsm.Assign{Failover: f.ID, Executor: host, Term: 1})
 		cl, _ := c.Applied().Cluster(name)
 		claim, _ := c.Propose(c.t.Context(), "", fsm.Claim{Failover: f.ID, Attempt: 1, Host: host}) // a refusal fails the next command
-		c.do(fsm.FailoverCompleted{Failover: f.ID, Attempt: 1, ClaimIndex: claim}, fsm.MemberSwitched{Host: host, Epoch: cl.Epoch + 1, ActiveBackendID: f.Target})
+		c.do(fsm.FailoverCompleted{Failover: f.ID, Attempt: 1, ClaimIndex: claim, OldSite: c.oldSite}, fsm.MemberSwitched{Host: host, Epoch: cl.Epoch + 1, ActiveBackendID: f.Target})
 	}
 }
 

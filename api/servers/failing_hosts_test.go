@@ -2,6 +2,7 @@ package servers_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -186,6 +187,67 @@ func TestADeletedServerWithoutAnAttachmentIsNoOtherConsumer(t *testing.T) {
 		s.log.do(fsm.DeleteAttachments{VolumeID: "plain" + member})
 		if got := s.look(servers.Question{Target: "default"}).Others; len(got) != 0 {
 			t.Errorf("without its attachment, the other consumers are %q", got)
+		}
+	})
+}
+
+func TestAHostThatMayHaveLostItsPoolGetsNoWorkUntilItHasShownLife(t *testing.T) {
+	for _, hangs := range []bool{false, true} {
+		atTwoSites(t, func(_ *testing.T, s *twoSites) {
+			s.add("plain")
+			s.Disks = servers.DisksInSitePool
+			s.log.oldSite = fsm.OldSiteUnreachable
+			s.log.do(fsm.RequestFailover{ID: "f", Cluster: cluster, Mode: fsm.Forced, Run: &fsm.RunOptions{Servers: true}})
+			s.play(func(passed time.Duration) {
+				if passed != time.Minute { // nova-compute has measured its pool by now
+					return
+				}
+				s.log.want("plain", "waiting active []", "--lost-host a1")
+				if hangs {
+					s.Kill("a1")
+				}
+			})
+			if hangs {
+				s.log.want("plain", "blocked active []", "--lost-host a1")
+			} else {
+				s.want("plain", "followed active az2/ [shelve unshelve]")
+			}
+		})
+	}
+}
+
+func TestAPlannedFailoverStopsNoServerWhileAnotherHasATask(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain", "second")
+		s.Edit("second", func(g *novatest.Guest) { g.Task = "shelving" })
+		s.wantForecast(servers.Question{Cluster: second}, map[string]string{"second": "unknown task"})
+
+		s.request(cluster, "site-b", fsm.Planned, second)
+		s.request(second, "site-b", fsm.Planned, cluster)
+		s.play(func(passed time.Duration) {
+			if passed != time.Minute {
+				return
+			}
+			run := s.log.last()
+			if step, _ := run.WaitingStep(); !strings.Contains(fmt.Sprint(step.Fault), "task state shelving") {
+				t.Errorf("the run waits for %v", step.Fault)
+			}
+			s.want("plain", "waiting active az1/ []")
+			s.Edit("second", func(g *novatest.Guest) { g.Task = "" })
+		})
+		s.want("plain", "followed active az2/ [os-stop shelve unshelve]")
+	})
+}
+
+func TestAServerThatStayedOnItsLostHostComesBackThereInAnyMode(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("local")
+		s.Disks = servers.DisksInSitePool
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.Revive("a1")
+		for _, forced := range []bool{false, true} {
+			s.wantForecast(servers.Question{Target: "default", Forced: forced, SiteLost: true}, map[string]string{"local": "follows"})
 		}
 	})
 }

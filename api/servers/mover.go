@@ -116,6 +116,8 @@ type stepWorker struct {
 	tracked []*trackedServer          // the servers that the step works on, in order
 	byID    map[string]*trackedServer // every listed server
 
+	busyServers []string // of all clusters of the site; see checkServersIdle
+
 	surveyedAt     time.Time // when Nova first answered
 	placement      serviceHealth
 	keystone       serviceHealth
@@ -193,6 +195,7 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 	w.plan = plan
 	w.byID = map[string]*trackedServer{}
 	w.tracked = nil
+	w.busyServers = nil
 
 	// The record of a server that was deleted during the run still needs a final state.
 	for _, s := range w.deleted {
@@ -203,6 +206,9 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 
 	// A move includes the servers of peer runs, so that the whole site moves in one priority order.
 	for _, c := range candidates {
+		if hasNote(c.Doubts, codeTask) && Action(c.record.Sent) != Stop {
+			w.busyServers = append(w.busyServers, c.ID)
+		}
 		if c.peerOnly && w.task.Kind != fsm.StepMove {
 			continue
 		}

@@ -129,25 +129,6 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	return action, nil
 }
 
-// checkHostWorks returns an error if the host that must work on a server next has stopped its heartbeats, and
-// Nova does not call it down yet. That happens when nova-compute waits for storage that is lost.
-func (w *stepWorker) checkHostWorks(t *trackedServer) error {
-	name := t.server.Host
-	if t.awaitsConfirmation() {
-		name = t.Host
-	}
-	host := w.hosts.byName[name]
-	if !host.Up || host.Silent < heartbeatGap || w.hostLost(name) || w.hosts.inOutage() || t.server.rebuilding() {
-		return nil
-	}
-	return fmt.Errorf("compute host %s has stopped sending heartbeats: if it hangs or is lost, %s", name, w.declareLost(name))
-}
-
-// declareLost returns the advice by which the run learns that a host is lost.
-func (w *stepWorker) declareLost(host string) string {
-	return "power it off, and run `lockstep servers follow " + w.Cluster + " --lost-host " + host + " --wait`"
-}
-
 func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
 	s, err := w.Compute.Server(ctx, t.ID)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -91,7 +92,11 @@ func TestClustersThatShareAServerStopNothingInVainAndAreRetriedTogether(t *testi
 func TestNoClusterSwitchesIfItsPartnerCannotStopItsServers(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("both", "plain", "second")
-		s.Edit("second", func(g *novatest.Guest) { g.Task = "image_uploading" })
+		s.Finished = func(g *novatest.Guest) {
+			if g.ID == "second" { // its host has not carried the stop out
+				g.State = servers.Active
+			}
+		}
 		s.failOver("site-b", fsm.Planned)
 		s.want("plain", "restarted active az1/ [os-stop os-start]")
 		s.log.do(fsm.CancelRun{ID: "2"})

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,8 +15,31 @@ func (w *stepWorker) stopAll(ctx context.Context) error {
 	if err := w.awaitPeerRuns(ctx); err != nil {
 		return err
 	}
+	if err := w.retryNova(ctx, w.checkServersIdle); err != nil {
+		return err
+	}
 	slices.Reverse(w.tracked) // the servers with the highest priority stop last
 	return w.runRounds(ctx, fsm.ServerStopping, w.nextStopAction)
+}
+
+// checkServersIdle returns an error while Nova has a task for a server that must be stopped. That task may
+// never end, and the other guests would be off meanwhile.
+func (w *stepWorker) checkServersIdle(ctx context.Context) error {
+	if slices.ContainsFunc(w.tracked, func(t *trackedServer) bool { return t.lastAction() == Stop }) {
+		return nil // an earlier attempt has begun to stop them
+	}
+	for len(w.busyServers) > 0 {
+		s, err := w.Compute.Server(ctx, w.busyServers[0])
+		if err != nil {
+			return err
+		}
+		if w.hasTaskToAwait(&s) {
+			return fmt.Errorf("no instance is stopped yet, because of %s: %s",
+				describeServers(cmp.Or(s.Name, s.ID), 1), taskDoubt(&s).Message)
+		}
+		w.busyServers = w.busyServers[1:]
+	}
+	return nil
 }
 
 func (w *stepWorker) nextStopAction(t *trackedServer) Action {

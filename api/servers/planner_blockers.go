@@ -87,8 +87,8 @@ func (p *planner) hostBlockers(c *candidate) []Note {
 	if c.needsLocalDisk() && (c.method == Evacuate || p.hostDown(s.Host)) { //mutant:local-disk-evacuated
 		blockers = append(blockers, p.localDiskBlocker(s))
 	}
-	// With a ledger, chooseDestination gives a more precise reason.
-	if p.ledger == nil && !p.hosts.anySchedulable(func(h Host) bool { return p.canReceive(h, c) }) {
+	// With a Placer, chooseDestination may find another method, or a more precise reason.
+	if p.cloud == nil && !p.hosts.anySchedulable(func(h Host) bool { return p.canReceive(h, c) }) {
 		blockers = append(blockers, Note{"no_host", "no other compute host is up and enabled: start or enable one"})
 	}
 	return blockers

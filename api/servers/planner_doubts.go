@@ -2,6 +2,7 @@ package servers
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,4 +70,17 @@ func (p *planner) heartbeatDoubts(c *candidate) []Note {
 	}
 	return []Note{{"host_silent", "compute host " + c.Host + " has sent no heartbeat lately: " +
 		"if the hosts of " + c.route.from + " are powered off, give --hosts-off"}}
+}
+
+// hasTaskToAwait reports whether a planned failover must wait until Nova has finished with a server.
+func (p *planner) hasTaskToAwait(s *Server) bool {
+	return !p.Forced && s.Task != "" && !p.hostLost(s.Host) && !slices.Contains(p.leaveIDs, s.ID)
+}
+
+// codeTask is the doubt about a server for which [planner.hasTaskToAwait].
+const codeTask = "task"
+
+func taskDoubt(s *Server) Note {
+	return Note{codeTask, "the instance has the task state " + s.Task + ", and must wait for its end: if no host works on it, " +
+		"run `openstack server set --state error " + s.ID + "` and `openstack server stop " + s.ID + "`"}
 }

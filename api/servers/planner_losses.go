@@ -59,6 +59,15 @@ func (p *planner) shelvedWarning(c *candidate) []Note {
 		"name a zone or a host at " + c.route.to + " when you unshelve it"}}
 }
 
+// errorWarning warns about a server that needs no move, but is in error.
+func errorWarning(s *Server) []Note {
+	if s.State != Broken {
+		return nil
+	}
+	return []Note{{"state", "the instance has the right connections, but its status is ERROR: " +
+		"run `openstack server stop " + s.ID + "`, and start it if it should run"}}
+}
+
 // serverWarnings returns what may keep a server from being recovered as planned.
 func (p *planner) serverWarnings(c *candidate) (all []Note) {
 	s := c.server

@@ -46,6 +46,11 @@ func (p *planner) novaDisks() NovaDisks {
 	return DisksUnknown
 }
 
+// mayUseSitePools reports whether Nova may keep its disks in a Ceph pool at each site.
+func (p *planner) mayUseSitePools() bool {
+	return p.novaDisks() != DisksInFiles && p.novaDisks() != DisksShared
+}
+
 // hasNovaDisks reports whether Nova keeps any disk of the server.
 func (c *candidate) hasNovaDisks() bool {
 	return c.hasLocalDisk(c.server) || c.server.Flavor.SwapMB > 0 || c.server.ConfigDrive
@@ -53,10 +58,7 @@ func (c *candidate) hasNovaDisks() bool {
 
 // mayChangePool reports whether the server's destination may lack Nova's disks of the server, and have its own.
 func (p *planner) mayChangePool(c *candidate) bool {
-	if where := p.novaDisks(); where == DisksInFiles || where == DisksShared {
-		return false
-	}
-	if !c.hasNovaDisks() || !c.route.changesHosts() {
+	if !p.mayUseSitePools() || !c.hasNovaDisks() || !c.route.changesHosts() {
 		return false
 	}
 	origin := c.originHost()

@@ -67,6 +67,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		c.Losses = p.shelvedWarning(c)
 	case !touched && p.needsNoRecovery(c):
 		c.Outlook = Current
+		c.Losses = errorWarning(s)
 	case slices.Contains(p.leaveIDs, s.ID):
 		c.Outlook = Left
 		c.Losses = []Note{{"left", "the instance keeps its connection to the former primary, and may lose writes"}}
@@ -110,6 +111,9 @@ func (p *planner) completeVerdict(c *candidate) {
 
 	// The mover tries a server despite doubts, but the plan must not predict success.
 	c.Doubts = slices.Concat(c.Doubts, c.diskDoubts, p.heartbeatDoubts(c), p.imageDoubts(c), p.keyDoubts[c.ID])
+	if p.hasTaskToAwait(c.server) {
+		c.Doubts = append(c.Doubts, taskDoubt(c.server))
+	}
 	if p.siteHostsUnknown && p.multiZone {
 		c.Doubts = append(c.Doubts, noSitesNote())
 	}

@@ -162,7 +162,7 @@ class Story:
         forecast.expect_outcome(run, TARGET)
 
     def recover_from_a_host_that_hangs(self) -> None:
-        """nova-compute waits for its pool, and stops its heartbeats. The operator notices that during the run."""
+        """nova-compute would wait for its pool in the middle of a move. The operator powers its host off during the run."""
         def advised() -> bool:
             now = self.console.get(f"/v1/runs/{run['id']}")
             expect(now["state"] == "running", f"the run has ended without the advice: {now}")
@@ -179,3 +179,4 @@ class Story:
         _, amended = self.console.type("servers", "follow", self.console.name, "--lost-host", HOME_HOST, "--yes", "--wait", codes=(INCOMPLETE,))
         expect(amended["id"] == run["id"], "the open run has not accepted the lost host")
         forecast.expect_outcome(run, TARGET)
+        forecast.expect_untouched(self.instances["web"])
