@@ -93,6 +93,33 @@ func hasMetric(t *testing.T, c *apitest.Client, want string) {
 	}
 }
 
+func TestAFencedGuardIsFaultyOnlyWhileItReportsAProblem(t *testing.T) {
+	t.Parallel()
+	const member = "vol1@files"
+	n := apitest.NewNode(t)
+	n.Upgraded(t)
+	n.Do(t, fsm.RegisterNode{Node: fsm.Node{ID: "vol1", Site: "default"}}, fsm.RegisterNode{Node: fsm.Node{ID: "vol2", Site: "far"}},
+		fsm.RegisterService{Host: member, Node: "vol1", Targets: []string{"far"}})
+	hosts := []string{"off", "on-fence-fails", "healthy"}
+	for _, host := range hosts {
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: host, Size: 1, Host: member, Replicated: true}})
+		n.Do(t, fsm.EndOperation{Operation: n.Known().Index(), Host: member, Epoch: 1},
+			fsm.CreateAttachment{Attachment: fsm.Attachment{ID: host, VolumeID: host, HostName: host, Status: fsm.AttachAttached}},
+			fsm.AddGuard{Host: host, Site: "default", TokenHash: host}, fsm.SetGuardMode{Host: host, Enforce: true})
+		n.Do(t, fsm.ReportGuard{Host: host, Version: n.Known().Index(), Enforcing: true})
+	}
+	task := fsm.StepTask{Run: "f", Step: 1, Kind: fsm.StepFence, Name: fsm.GuardFence}
+	n.Do(t, fsm.RequestFailover{ID: "f", Cluster: member, Mode: fsm.Forced}, fsm.AssignStep{Task: task, State: fsm.StepDue, Term: 1, To: member})
+	task = n.Known().StepsOf(member)[0].Task
+	n.Do(t, fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task})
+	n.Do(t, fsm.ReportGuard{Host: "on-fence-fails", Version: n.Known().Index(), Enforcing: true, Problem: "on_fence has failed"})
+
+	s := apitest.NewServer(t, n, func(cfg *api.Config) {
+		cfg.GuardIsDown = func(host string) bool { return host == "off" }
+	})
+	hasMetric(t, apitest.NewClient(t, s), "lockstep_guards_faulty 1")
+}
+
 func TestASilentGuardIsCountedAsFaulty(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)

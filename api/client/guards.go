@@ -16,7 +16,7 @@ type Guard struct {
 	Problem   string `json:"problem,omitempty"`
 }
 
-// GuardCounts sums up the guards. A fenced guard counts only as fenced.
+// GuardCounts sums up the guards. A fenced guard is never enforcing, and faulty only if it reports a problem.
 type GuardCounts struct {
 	Enforcing int `json:"enforcing"`
 	Fenced    int `json:"fenced"`

@@ -8,6 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+const guardDown = "not responding: check 'systemctl status lockstep-guard' on that host, and its network"
+
 func (h *Handlers) guardRoutes() []web.Route {
 	const one = "/v1/guards/:host"
 	register := web.Needs("lockstep:guards:register")
@@ -55,7 +57,7 @@ func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
 	guards := []client.Guard{}
 	for g := range state.Guards() {
 		if h.GuardIsDown != nil && h.GuardIsDown(g.Host) {
-			g.Problem = "not responding: check 'systemctl status lockstep-guard' on that host, and its network"
+			g.Problem = guardDown
 		}
 		guards = append(guards, client.Guard{
 			Host: g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
@@ -70,6 +72,9 @@ func (h *Handlers) GuardCounts(state *fsm.State) client.GuardCounts {
 	for _, g := range h.describeGuards(state) {
 		if fsm.GuardMode(g.Mode) == fsm.GuardFenced {
 			counts.Fenced++
+			if g.Problem != "" && g.Problem != guardDown { // a fenced host may well be off
+				counts.Faulty++
+			}
 			continue
 		}
 		if g.Enforcing {
