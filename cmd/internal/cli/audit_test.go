@@ -88,7 +88,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 	look(cli.Commands())
 	reads := []string{
 		"agent", "all", "assess", "attachment list", "audit tail", "audit verify", "auto show", "backup inspect", "backup save", "cluster list", "cluster show", "config example", "config import", "config schema", "config validate",
-		"dev", "doctor", "drills export", "drills list", "drills show", "drills watch", "driver verify", "events", "exit-codes", "failovers export", "failovers list", "failovers show", "failovers watch", "guard admit", "guard list", "guard override", "guard run", "import reader", "init", "log-level list", "lost-writes list", "member list", "node list", "node restartable", "operator autopilot get", "policy list",
+		"dev", "doctor", "drills export", "drills list", "drills show", "drills watch", "driver verify", "events", "exit-codes", "failovers export", "failovers list", "failovers show", "failovers watch", "guard admit", "guard list", "guard override", "guard rehearse", "guard run", "import reader", "init", "log-level list", "lost-writes list", "member list", "node list", "node restartable", "operator autopilot get", "policy list",
 		"promise show", "protection", "quorum show", "quorum simulate", "quota show", "run list", "run show", "run watch", "servers list", "site list", "status", "tls ca create", "tls cert create",
 		"tls gossip-key create", "token create", "token list", "token revoke", "type list", "upgrade status", "verification show", "version", "volume backup list", "volume backup schedule list", "volume backup show", "volume backup store list", "volume cache list", "volume deleted list", "volume job list", "volume list", "volume retention show", "volume show", "volume snapshot list",
 	}

@@ -24,6 +24,9 @@ type Fence struct {
 	Log    Log
 	Hook   func(context.Context, fsm.StepTask) (steps.Result, error)
 	Logger hclog.Logger
+
+	// Running asks Nova for the servers that run. It is nil on a node without Nova.
+	Running func(context.Context) ([]fsm.RunningServer, error)
 }
 
 // Run passes every other step on to Hook. The built-in fence succeeds as soon as the leases of all
@@ -34,16 +37,22 @@ func (f Fence) Run(ctx context.Context, task fsm.StepTask) (steps.Result, error)
 	}
 	run, _ := f.Log.Applied().Run(task.Run)
 
+	// Ask Nova what runs before the guards kill it.
+	running := f.listRunning(ctx, task)
+	defer running.stop()
+
 	// Revoke before any hook can win, so that a host that is powered on again starts no guest.
 	revoked, errLeases := f.revoke(ctx, task, &run)
 	if errors.Is(errLeases, fsm.ErrStale) {
 		return steps.Result{}, errLeases
 	}
 
+	// The hooks and the wait for the leases run side by side, and the first success ends the other.
 	racing, finish := context.WithCancel(ctx)
 	defer finish()
 	var leases sync.WaitGroup
 	if errLeases == nil {
+		running.record(ctx)
 		leases.Go(func() {
 			revoked, errLeases = f.awaitLeases(racing, task, &run, revoked)
 			if errLeases == nil {

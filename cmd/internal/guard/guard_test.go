@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -127,9 +128,14 @@ func newVoter(committed *memoryLog, logged *raftnode.Logged) *guard.Voter {
 	}
 }
 
-func askAsC1(t *testing.T, v *guard.Voter, report lease.Report) (answer lease.Answer) {
+func askAsC1(t *testing.T, v *guard.Voter, report lease.Report) lease.Answer {
 	t.Helper()
-	request, errRequest := json.Marshal(lease.Request{Host: "c1", Token: "token of c1", Report: report})
+	return ask(t, v, lease.Request{Host: "c1", Token: "token of c1", Report: report})
+}
+
+func ask(t *testing.T, v *guard.Voter, question lease.Request) (answer lease.Answer) {
+	t.Helper()
+	request, errRequest := json.Marshal(question)
 	body, err := v.Answer(request)
 	if err := errors.Join(errRequest, err, json.Unmarshal(body, &answer)); err != nil {
 		t.Fatal(err)
@@ -205,4 +211,75 @@ func TestAVoterNoticesAGuardThatStopsAsking(t *testing.T) {
 			t.Error("want only c2 to be down, and only at the voter")
 		}
 	})
+}
+
+func TestG24_AVoterRefusesAVolumeAsSoonAsItsLogHasTheDetachment(t *testing.T) {
+	committed, _ := newFence(t)
+	ahead := &memoryLog{t: t, state: committed.Applied()}
+	ahead.do(fsm.DeleteAttachments{VolumeID: "c1", ID: "c1"})
+	uses := []lease.Use{{Guest: "db", Volume: "c1"}}
+	for logged, want := range map[*memoryLog][]lease.Use{committed: nil, ahead: uses} {
+		v := newVoter(committed, &raftnode.Logged{State: logged.Applied(), Counts: true})
+		if got := ask(t, v, lease.Request{Host: "c1", Token: "token of c1", Uses: uses}).Refused; !slices.Equal(got, want) {
+			t.Errorf("the voter refuses %v, want %v", got, want)
+		}
+	}
+}
+
+func TestTheLargestRequestFitsTheNodesOfEveryRelease(t *testing.T) {
+	use := lease.Use{Guest: strings.Repeat("g", 36), Volume: strings.Repeat("v", 64)}
+	body, err := json.Marshal(lease.Request{
+		Host: strings.Repeat("h", 255), Token: strings.Repeat("t", 255), Uses: slices.Repeat([]lease.Use{use}, lease.MaxUses),
+		Report: lease.Report{Problem: strings.Repeat("<", 255), Enforcing: true},
+	})
+	if err != nil || len(body) > 4<<10 {
+		t.Errorf("got %d bytes and %v, want at most 4 KiB", len(body), err)
+	}
+}
+
+func TestAProblemWithAnOrderReachesTheLogUnlikeACheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newFence(t)
+		l.do(fsm.SetGuardMode{Host: "c1"})
+		v := newVoter(l, &raftnode.Logged{State: l.Applied(), Counts: true})
+		go func() { _ = v.Run(t.Context()) }()
+		askAsC1(t, v, lease.Report{Problem: "the disk is full"})
+		ask(t, v, lease.Request{Host: "c1", Token: " token of c1 ", Check: true})
+		time.Sleep(lease.RenewInterval)
+		if g, _ := l.Applied().Guard("c1"); g.Problem != "the disk is full" || g.Confirmed {
+			t.Errorf("the guard is %+v", g)
+		}
+	})
+}
+
+func TestG24_TheFenceRecordsWhatRanBeforeIt(t *testing.T) {
+	for name, tc := range map[string]struct {
+		novaTakes     time.Duration
+		wantRevokedAt time.Duration
+		want          []string
+	}{
+		"Nova answers": {novaTakes: time.Second, wantRevokedAt: time.Second, want: []string{"db"}},
+		"Nova is slow": {novaTakes: time.Minute, wantRevokedAt: 5 * time.Second, want: []string{"db"}},
+		"Nova hangs":   {novaTakes: time.Hour, wantRevokedAt: 5 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l, task := newFence(t)
+				fence := guard.Fence{Log: l, Logger: hclog.NewNullLogger()}
+				fence.Hook = func(context.Context, fsm.StepTask) (steps.Result, error) { return steps.Result{}, errors.New("exit 1") }
+				fence.Running = func(ctx context.Context) ([]fsm.RunningServer, error) {
+					if err := ticks.Sleep(ctx, tc.novaTakes); err != nil {
+						return nil, err
+					}
+					return []fsm.RunningServer{{ID: "db", Host: "c1"}, {ID: "elsewhere", Host: "c2"}}, nil
+				}
+				began := time.Now()
+				_, err := fence.Run(t.Context(), task)
+				revokedAt := time.Since(began) - lease.FenceWait
+				if g, _ := l.Applied().Guard("c1"); err != nil || revokedAt != tc.wantRevokedAt || !slices.Equal(g.Running, tc.want) {
+					t.Errorf("got %v, a revocation after %v and %v; want %v and %v", err, revokedAt, g.Running, tc.wantRevokedAt, tc.want)
+				}
+			})
+		})
+	}
 }

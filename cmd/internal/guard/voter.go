@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,6 +28,9 @@ const (
 	// recordInterval also bounds how often one guard can cause a log entry.
 	recordInterval = 2 * time.Second
 	commitTimeout  = time.Minute
+
+	// formatWithGuardDetails has [fsm.ReportGuardProblem] and [fsm.RecordRunningServers].
+	formatWithGuardDetails = 6
 )
 
 // Log is the replicated log, as a node sees it.
@@ -62,6 +66,12 @@ type view struct {
 // TokenHash returns what the log keeps of a guard's token.
 func TokenHash(token string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(token))) }
 
+// hasToken compares exactly. Its caller also tries a token without the spaces that a copy may have added.
+// The guard cannot remove them, because a token may have been registered with them.
+func hasToken(g fsm.Guard, token string) bool {
+	return subtle.ConstantTimeCompare([]byte(g.TokenHash), []byte(TokenHash(token))) == 1 //mutant:any-token-is-a-guard
+}
+
 // Answer answers a [lease.Request] in JSON.
 func (v *Voter) Answer(body []byte) ([]byte, error) {
 	var request lease.Request
@@ -73,10 +83,12 @@ func (v *Voter) Answer(body []byte) ([]byte, error) {
 		return nil, err
 	}
 	logged, _ := now.logged.State.Guard(request.Host)
-	if subtle.ConstantTimeCompare([]byte(logged.TokenHash), []byte(TokenHash(request.Token))) != 1 { //mutant:any-token-is-a-guard
+	if !hasToken(logged, request.Token) && !hasToken(logged, strings.TrimSpace(request.Token)) {
 		return nil, api.ErrUnknownGuard
 	}
-	v.keepReport(request)
+	if !request.Check {
+		v.keepReport(request)
+	}
 
 	// A revocation counts as soon as it is in the log. An order counts only once it is committed.
 	answer := lease.Answer{
@@ -86,6 +98,11 @@ func (v *Voter) Answer(body []byte) ([]byte, error) {
 		Addresses: now.logged.Addresses,
 	}
 	answer.Granted = now.logged.Counts && logged.Mode != fsm.GuardFenced //mutant:fenced-host-gets-a-grant,forgetful-voter-grants
+	for _, use := range request.Uses {
+		if !now.logged.State.MayUseVolume(request.Host, use.Guest, use.Volume) { //mutant:voter-approves-by-its-commits
+			answer.Refused = append(answer.Refused, use)
+		}
+	}
 
 	g, known := now.committed.Guard(request.Host) //mutant:uncommitted-order-is-sent
 	version := lease.Version{Lineage: answer.State.Lineage, Index: g.Version}
@@ -173,18 +190,32 @@ func (v *Voter) recordReports(ctx context.Context, reports map[string]lease.Repo
 	state := v.Log.Applied()
 	exempt := state.ExemptVolumes()
 	for host, report := range reports {
-		cmd := fsm.ReportGuard{
-			Host:      host,
-			Version:   report.Obeyed.Index,
-			Enforcing: report.Enforcing,
-			Problem:   fmt.Sprintf("%.255s", visible.Text(report.Problem)),
-			Exempt:    exempt[host],
-		}
-		if report.Obeyed.Lineage != state.Lineage() || !cmd.Changes(state) { //mutant:report-of-another-lineage
+		cmd := commandFor(state, host, report, exempt[host])
+		if cmd == nil {
 			continue
 		}
 		if _, err := v.Log.Propose(ctx, "", cmd); err != nil {
 			v.Logger.Debug("guard's report not recorded", "host", host, "error", err)
 		}
 	}
+}
+
+// commandFor returns the command that records a report, or nil if the report changes nothing.
+func commandFor(state *fsm.State, host string, report lease.Report, exempt []string) fsm.Command {
+	g, _ := state.Guard(host)
+	problem := fmt.Sprintf("%.255s", visible.Text(report.Problem))
+	if report.Obeyed == (lease.Version{Lineage: state.Lineage(), Index: g.Version}) { //mutant:report-of-another-lineage
+		cmd := fsm.ReportGuard{Host: host, Version: g.Version, Enforcing: report.Enforcing, Problem: problem, Exempt: exempt}
+		if cmd.Changes(state) {
+			return cmd
+		}
+		return nil
+	}
+
+	// Without a problem, the guard has only just got its order, or has just started.
+	cmd := fsm.ReportGuardProblem{Host: host, Version: g.Version, Enforcing: report.Enforcing, Problem: problem}
+	if problem != "" && state.Format() >= formatWithGuardDetails && cmd.Changes(state) {
+		return cmd
+	}
+	return nil
 }

@@ -54,7 +54,7 @@
 
 - name: guard-feeds-without-a-lease
   guarantee: G24
-  rule: a failed pause resets the host
+  rule: a host is reset unless its guests have stopped
   new: 'return guestsStopped || true'
   tests: [./cmd/internal/guard/host G24]
 
@@ -67,13 +67,13 @@
 - name: guard-counts-without-a-hook
   guarantee: G24
   rule: a guard counts only while libvirt's hook is installed
-  new: 'next.hooked = true'
+  new: 'case false:'
   tests: [./cmd/internal/guard/host G24]
 
 - name: stopped-guard-disarms
   guarantee: G24
   rule: the watchdog stays armed while the host has guests
-  new: 'if err != nil || len(guests) < 0 {'
+  new: 'if err != nil {'
   tests: [./cmd/internal/guard/host G24]
 
 - name: guard-stops-exempt-guests
@@ -85,7 +85,7 @@
 - name: guard-confirms-before-destroying
   guarantee: G24
   rule: a fence is confirmed only once the guests are gone
-  new: 'if true {'
+  new: 'gone = len(remaining) >= 0'
   tests: [./cmd/internal/guard/host G24]
 
 - name: guard-forgets-its-mode
@@ -98,12 +98,6 @@
   guarantee: G24
   rule: the default mode only logs
   new: 'case true:'
-  tests: [./cmd/internal/guard/host G24]
-
-- name: guard-trusts-a-hanging-pause
-  guarantee: G24
-  rule: a pause counts once its writes have ended
-  new: 'if slices.ContainsFunc(guarded, func(v Guest) bool { return !v.Paused }) {'
   tests: [./cmd/internal/guard/host G24]
 
 - name: guard-resumes-after-a-recovery
@@ -205,7 +199,7 @@
 - name: any-token-is-a-guard
   guarantee: G24
   rule: a token is good for one guard
-  new: 'if subtle.ConstantTimeCompare(nil, nil) != 1 {'
+  new: 'return subtle.ConstantTimeCompare(nil, nil) == 1'
   tests: [./cmd/internal/guard G24]
 
 - name: fenced-host-gets-a-grant
@@ -235,7 +229,7 @@
 - name: report-of-another-lineage
   guarantee: G24
   rule: a report from before a recovery does not count
-  new: 'if !cmd.Changes(state) {'
+  new: 'if report.Obeyed.Index == g.Version {'
   tests: [./cmd/internal/guard G24]
 
 - name: guard-fence-does-not-wait
@@ -255,12 +249,6 @@
   rule: hooks end the wait only if they stop every writer
   new: 'if false {'
   tests: [./cmd/internal/guard G24]
-
-- name: failed-pause-counts
-  guarantee: G24
-  rule: a failed pause does not postpone the reset
-  new: 'if false {'
-  tests: [./cmd/internal/guard/host G24]
 
 - name: guard-counts-by-an-old-order
   guarantee: G24
@@ -285,3 +273,123 @@
   rule: a run starts the servers that ran before the fence
   new: '_ = v'
   tests: [./fsm G24]
+
+- name: guard-signals-a-reused-pid
+  guarantee: G24
+  rule: a signal reaches only the process that was scanned
+  new: 'if h == nil {'
+  tests: [./cmd/internal/guard/qemu G24]
+
+- name: guard-signals-any-program
+  guarantee: G24
+  rule: only QEMU is a guest
+  new: 'if err != nil || length < 0 {'
+  tests: [./cmd/internal/guard/qemu G24]
+
+- name: guard-trusts-the-main-thread
+  guarantee: G24
+  rule: a process is stopped only if each thread is
+  new: 'case err != nil:'
+  tests: [./cmd/internal/guard/qemu G24]
+
+- name: guard-only-asks-libvirt
+  guarantee: G24
+  rule: the guard stops the process itself
+  new: 'err := error(nil)'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-trusts-a-sent-signal
+  guarantee: G24
+  rule: only a scan shows that a process has stopped
+  new: 'return v.mustStop(before.order) && !v.process.Stopped && v.signalledAt == 0'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-trusts-an-incomplete-scan
+  guarantee: G24
+  rule: a scan that may lack guests feeds no watchdog
+  new: 'if mayWrite {'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: undescribed-guest-keeps-running
+  guarantee: G24
+  rule: a guest with unknown disks is stopped
+  new: 'return v.isGuarded(o)'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-trusts-an-old-description
+  guarantee: G24
+  rule: only a description from after the lease spares a guest
+  new: '_ = v'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: description-of-another-process
+  guarantee: G24
+  rule: a description spares only the one process of its guest
+  new: 'v.verified = true'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: stuck-guest-resets-the-host
+  guarantee: G24
+  rule: a process that does not stop is killed before the reset
+  new: 'if now < s.fedAt+2*killAfter {'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: lease-suffices-to-resume
+  guarantee: G24
+  rule: a guest resumes only with the approval of the voters
+  new: 'return nil'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-ignores-a-refused-volume
+  guarantee: G24
+  rule: a refusal is no approval
+  new: 'if slices.Contains(a.Refused, use) && false {'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: old-approval-counts
+  guarantee: G24
+  rule: an approval expires
+  new: 'func (p *Approval) Holds(now time.Duration) bool { return p.end > 0 }'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-resumes-what-an-owner-paused
+  guarantee: G24
+  rule: the guard ends only its own pauses
+  new: 'case v.state == nil:'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-counts-without-seeing-guests
+  guarantee: G24
+  rule: a guard counts only while it sees the process of each guest
+  new: 'case false:'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-counts-with-an-uncalled-hook
+  guarantee: G24
+  rule: a guard counts only once libvirt has called its hook
+  new: 'case false:'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: guard-disarms-during-a-start
+  guarantee: G24
+  rule: the watchdog stays armed for a guest that is starting
+  new: 'if false {'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: watchdog-dies-with-the-guard
+  guarantee: G24
+  rule: a watchdog counts only if it outlives the guard
+  new: 'return info != nil'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: voter-approves-by-its-commits
+  guarantee: G24
+  rule: a voter refuses a volume by its whole log
+  new: 'if !now.committed.MayUseVolume(request.Host, use.Guest, use.Volume) {'
+  tests: [./cmd/internal/guard G24]
+
+- name: guards-kill-before-the-list
+  guarantee: G24
+  rule: the fence asks Nova what runs before it revokes
+  new: 'case <-time.After(0):'
+  tests: [./cmd/internal/guard G24]

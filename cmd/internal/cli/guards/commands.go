@@ -11,6 +11,6 @@ import (
 func Commands(a *term.App) []*cobra.Command {
 	return term.Under(term.GroupLook, term.Parent("guard", "Let compute hosts fence themselves",
 		listCommand(a), addCommand(a), enforceCommand(a), releaseCommand(a), readmitCommand(a), removeCommand(a),
-		runCommand(a), overrideCommand(a), admitCommand(),
+		runCommand(a), rehearseCommand(a), overrideCommand(a), admitCommand(),
 	))
 }

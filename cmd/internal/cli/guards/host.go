@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/host"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // onHost completes a command that runs on a compute host.
@@ -30,21 +31,58 @@ func onHost(cmd *cobra.Command, run func(host.Config, host.Machine, []string) er
 
 func runCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "run", Short: "Run this host's guard until it is interrupted", Args: cobra.NoArgs}
-	check := cmd.Flags().Bool("check", false, "only check the configuration, the token file and the CA")
+	check := cmd.Flags().Bool("check", false, "only check the configuration, and that a majority of the voters accepts it")
 	return onHost(cmd, func(cfg host.Config, machine host.Machine, _ []string) error {
 		var trust host.Trust
 		if !cfg.Insecure {
 			trust = tlsfiles.Trust{CA: cfg.CA, Deployment: cfg.Deployment}
 		}
-		client := host.NewClient(cfg, trust)
-		if *check {
-			if err := checkFiles(cfg, client); err != nil {
-				return err
-			}
-			return a.Done("the configuration of guard %s is valid", cfg.Host)
-		}
 		machine.Logger = a.Err.Logger(hclog.LoggerOptions{Level: hclog.Info})
-		return host.Run(cmd.Context(), cfg, machine, client)
+		client := host.NewClient(cfg, trust, machine.Logger)
+		if !*check {
+			return host.Run(cmd.Context(), cfg, machine, client)
+		}
+
+		if err := checkFiles(cfg, client); err != nil {
+			return err
+		}
+		failures, err := client.CheckNodes(cmd.Context(), cfg.Nodes)
+		if err != nil {
+			return err
+		}
+		for _, failure := range failures {
+			a.Err.Printf("warning: %v\n", failure)
+		}
+		return a.Done("the configuration of guard %s is valid", cfg.Host)
+	})
+}
+
+func rehearseCommand(a *term.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "rehearse", Short: "Pause and resume this host's guarded guests once", Args: cobra.NoArgs,
+		Long: `Pause and resume this host's guarded guests once, as the loss of the lease would.
+
+The running guard does the work, in any mode. It first has the voters confirm that it could
+resume each guest. The guests stand still for a few seconds. No guest is killed, and the
+watchdog is not tested.`,
+	}
+	var consent term.Consent
+	consent.Register(cmd)
+	return onHost(cmd, func(cfg host.Config, machine host.Machine, _ []string) error {
+		const warning = "Every instance on this host that has a replicated volume will be paused for a few seconds."
+		if err := a.Confirm(consent, cfg.Host, "a rehearsal", warning); err != nil {
+			return err
+		}
+		requestedAt, err := machine.RequestRehearsal()
+		if err != nil {
+			return err
+		}
+		result, err := machine.AwaitRehearsal(cmd.Context(), requestedAt)
+		if err != nil {
+			return err
+		}
+		return a.Done("guard %s has stopped %s within %.1f s, and none is paused any more",
+			cfg.Host, explain.Count(result.Guests, "guest"), result.StopTook.Seconds())
 	})
 }
 
@@ -72,8 +110,9 @@ func overrideCommand(a *term.App) *cobra.Command {
 
 Voters that cannot hear this host still rely on its guard. If they fail over, an instance
 runs at both sites, and its writes here are lost. First make sure that the other sites'
-nodes are off, and stay off until they can reach this host. A host that has heard of its
-fence ignores the override.`,
+nodes are off, and stay off until they can reach this host. The override also resumes a
+guest whose instance was evacuated, so destroy such guests first. A host that has heard of
+its fence ignores the override.`,
 	}
 	accepted := cmd.Flags().Bool("accept-split-brain", false, "accept that instances may run at two sites")
 	return onHost(cmd, func(cfg host.Config, machine host.Machine, args []string) error {

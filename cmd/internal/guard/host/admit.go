@@ -6,9 +6,17 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 )
 
-// Admit returns why a guest must not start. It reads only the guard's records, so it works while the
+// ProbeID is the UUID of the guest with which a guard tests that libvirt calls its hook.
+const ProbeID = "6c6f636b-7374-4570-8067-756172640001"
+
+// Admit returns why a guest must not start. It uses only the guard's records, so it works while the
 // guard is down, and cannot deadlock libvirt.
 func (m Machine) Admit(guest Guest) error {
+	// Note the start before reading the permit, which [Guard.Stop] withdraws before it reads the note.
+	if guest.ID != ProbeID {
+		_ = m.Volatile.Save(admittedFile, m.Clock()) // a full disk must not keep guests from starting
+	}
+
 	var (
 		stored     commitment
 		allowed    permit
@@ -19,8 +27,10 @@ func (m Machine) Admit(guest Guest) error {
 		m.Volatile.Load(permitFile, &allowed),
 		m.Volatile.Load(overrideFile, &overridden),
 	)
-	guarded := guest.isGuarded(stored.Order)
+	guarded := hasGuardedVolume(guest.Volumes, stored.Order)
 	switch {
+	case guest.ID == ProbeID:
+		return m.answerProbe(stored)
 	case guarded && stored.Order.Mode == lease.Fenced:
 		return errors.New("this host is fenced: run 'lockstep guard readmit' for it once its instances are recovered")
 	case overridden:
@@ -37,6 +47,14 @@ func (m Machine) Admit(guest Guest) error {
 			"check 'systemctl status lockstep-guard', and the connection to a majority of the voters")
 	}
 	return nil
+}
+
+// answerProbe shows the guard that the hook runs, and that it sees both of the guard's directories.
+func (m Machine) answerProbe(stored commitment) error {
+	if err := m.Volatile.Save(probeFile, stored.Order.Version); err != nil {
+		return err
+	}
+	return errors.New("the guard has tested this hook with a guest that never starts: no action is needed")
 }
 
 // SetOverride turns the local override on or off. It lets guests run without a lease until the next reboot.

@@ -15,7 +15,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+	"github.com/lockstep-storage/lockstep/cmd/internal/hostnames"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
 
@@ -37,22 +40,29 @@ type Trust interface {
 type Client struct {
 	host, tokenFile string
 	trust           Trust
+	names           *hostnames.Book
 	http            *http.Client
 	token           atomic.Pointer[string] // nil until the file has been read
 }
 
-// NewClient returns a client, which uses no TLS without trust. It reads no file yet: a guard that has
+// NewClient returns a client, which uses no TLS without trust. It needs no file yet: a guard that has
 // lost its token must still start, so that it pauses its guests instead of resetting the host.
-func NewClient(cfg Config, trust Trust) *Client {
-	transport := &http.Transport{ // no proxy: a lease must not depend on one
-		DialContext:         (&net.Dialer{Timeout: lease.RenewInterval}).DialContext,
+func NewClient(cfg Config, trust Trust, logger hclog.Logger) *Client {
+	// A lease must depend neither on DNS nor on a proxy.
+	names := hostnames.Open(cfg.StateDir, net.DefaultResolver.LookupHost, logger.Named("names"))
+	transport := &http.Transport{
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, requestTimeout) // a dial outlives its request
+			defer cancel()
+			return names.DialContext(ctx, network, address)
+		},
 		TLSHandshakeTimeout: requestTimeout,
 		IdleConnTimeout:     time.Minute,
 	}
 	if trust != nil {
 		transport.TLSClientConfig = trust.DialAny()
 	}
-	return &Client{host: cfg.Host, tokenFile: cfg.TokenFile, trust: trust, http: &http.Client{
+	return &Client{host: cfg.Host, tokenFile: cfg.TokenFile, trust: trust, names: names, http: &http.Client{
 		Transport:     transport,
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -75,14 +85,16 @@ func (c *Client) Token() (string, error) {
 	return token, nil
 }
 
-// Ask requests a grant from the node at a host:port.
-func (c *Client) Ask(ctx context.Context, address string, report lease.Report) (lease.Answer, error) {
+// Ask sends a request to the node at a host:port. It adds the host and the token.
+func (c *Client) Ask(ctx context.Context, address string, question lease.Request) (lease.Answer, error) {
 	var answer lease.Answer
 	token, err := c.Token()
 	if err != nil {
 		return answer, err
 	}
-	body, err := json.Marshal(lease.Request{Report: report, Host: c.host, Token: token})
+	question.Host = c.host
+	question.Token = token
+	body, err := json.Marshal(question)
 	if err != nil {
 		return answer, err
 	}

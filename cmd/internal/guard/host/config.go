@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/yamlfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/qemu"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
 
@@ -146,6 +147,7 @@ func (c Config) Machine(logger hclog.Logger) (Machine, error) {
 	}
 	m := Machine{
 		Clock:      bootTime,
+		Processes:  qemu.NewTable("/proc"),
 		Hypervisor: libvirt{uri: c.Libvirt, hook: c.Hook, onFence: c.OnFence},
 		Watchdog:   &watchdogDevice{path: c.Watchdog},
 		Durable:    directory(c.StateDir),

@@ -10,6 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 )
 
+var errStopsAtClose = errors.New("its driver lacks WDIOF_MAGICCLOSE, so it would stop if the guard died: choose another device")
+
 // watchdogDevice is a Linux watchdog. It holds a raw descriptor, which no finalizer closes.
 type watchdogDevice struct {
 	path   string
@@ -32,7 +34,11 @@ func (w *watchdogDevice) Feed() error {
 
 // Disarm uses the ioctl, because closing does not tell whether the driver has stopped.
 func (w *watchdogDevice) Disarm() error {
-	if err := w.Feed(); err != nil {
+	err := w.Feed()
+	if errors.Is(err, errStopsAtClose) { // Feed has closed it
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	if err := unix.IoctlSetPointerInt(w.fd, unix.WDIOC_SETOPTIONS, unix.WDIOS_DISABLECARD); err != nil {
@@ -49,12 +55,22 @@ func (w *watchdogDevice) open() error {
 	if err != nil {
 		return fmt.Errorf("%w: load its driver, and let no other program use it", w.wrap("open", err))
 	}
-	if _, err := unix.IoctlGetWatchdogInfo(fd); err != nil {
+	info, err := unix.IoctlGetWatchdogInfo(fd)
+	if err != nil {
 		return errors.Join(fmt.Errorf("%s is not a watchdog device: correct the setting watchdog", w.path), unix.Close(fd))
 	}
 	w.fd = fd
 	w.isOpen = true
+	if !survivesClose(info) {
+		return errors.Join(w.wrap("cannot use", errStopsAtClose), w.close())
+	}
 	return nil
+}
+
+// survivesClose reports whether the watchdog keeps running when the guard dies. The driver ipmi_watchdog
+// does, although it announces no options.
+func survivesClose(info *unix.WatchdogInfo) bool {
+	return info.Options&unix.WDIOF_MAGICCLOSE != 0 || unix.ByteSliceToString(info.Identity[:]) == "IPMI" //mutant:watchdog-dies-with-the-guard
 }
 
 // setTimeout reads the timeout back, because a driver may round it.

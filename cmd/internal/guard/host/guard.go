@@ -4,12 +4,17 @@
 // Three loops share a [Guard], so that a hanging voter, libvirt or disk resets no host that has a lease:
 // [Guard.Receive] renews the lease, [Guard.TendWatchdog] feeds the watchdog, and [Guard.Reconcile] stores
 // orders and acts on guests.
+//
+// A round of Reconcile continues in stop.go without a lease, in fenced.go after a fence, and otherwise in
+// resume.go. The host's QEMU processes are the guests, see guests.go. libvirt only describes them.
 package host
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +26,7 @@ import (
 // Machine is the compute host, as its guard uses it.
 type Machine struct {
 	Clock      func() time.Duration // time since boot
+	Processes  Processes
 	Hypervisor Hypervisor
 	Watchdog   Watchdog
 	Durable    Store // survives a reboot
@@ -35,17 +41,22 @@ type Guard struct {
 	machine Machine
 
 	// Only Reconcile uses these.
-	paused      []string      // the guests that the guard has paused
-	loggedLease time.Duration // the end of the last lease whose loss was logged without enforcing
-	startedAt   time.Duration
-	nextCheck   time.Duration // of the hypervisor, while the guard observes
-	checkErr    error
+	guests       []*guest // of the last scan
+	ledger       *ledger
+	outage       outage
+	nextDescribe time.Duration
+	retirement   retirement
+	rehearsal    rehearsal
+	checks       selfChecks
+	loggedLease  time.Duration // the end of the last lease whose loss was logged without enforcing
+	startedAt    time.Duration
 
 	published permit // only TendWatchdog and Stop use it
 
-	mu     sync.Mutex // never held during I/O
-	grants lease.Grants
-	status status
+	mu        sync.Mutex // never held during I/O
+	grants    lease.Grants
+	approvals map[lease.Use]*lease.Approval // the keys are what the guard asks the voters about
+	status    status
 }
 
 // status is what the loops of a guard tell each other.
@@ -58,8 +69,9 @@ type status struct {
 	stored     commitment
 	obeyed     lease.Version
 	overridden bool
-	armed      bool // this process has armed the watchdog
-	hooked     bool // libvirt's hook is installed
+	armed      bool          // this process has armed the watchdog
+	fedAt      time.Duration // the last feed
+	proved     bool          // the self-checks let a fence rely on the guard
 
 	// All guarded guests count as stopped until stoppedUntil, unless the lease has outgrown stoppedLease.
 	stoppedUntil, stoppedLease time.Duration
@@ -76,14 +88,22 @@ func (s status) enforcing() bool { return s.stored.Enforcing && !s.overridden }
 // New returns a guard that continues where the last process on the machine has ended.
 func New(m Machine) (*Guard, error) {
 	g := &Guard{machine: m, grants: lease.Grants{}, startedAt: m.Clock()}
+	var errLedger error
+	g.ledger, errLedger = loadLedger(m.Volatile)
 	err := errors.Join(
+		errLedger,
 		m.Durable.Load(commitmentFile, &g.status.stored),
 		m.Volatile.Load(permitFile, &g.published),
-		m.Volatile.Load(pausedFile, &g.paused),
+		m.Volatile.Load(retiredFile, &g.retirement.done),
 	)
 	if err != nil {
 		return nil, err
 	}
+	if m.Durable.Load(proofFile, &g.checks.proof) != nil {
+		g.checks.proof = proof{} // the checks replace a damaged record
+	}
+	g.status.proved = g.checks.whyNotCounted() == nil
+	g.status.fedAt = g.startedAt - restartTime
 	g.status.order = g.status.stored.Order
 	g.status.addresses = g.status.stored.Addresses
 	g.status.leaseEnd = g.published.LeaseEnd //mutant:guard-restart-forgets-the-lease
@@ -103,7 +123,7 @@ func (g *Guard) current() status { return g.update(func(*status) {}) }
 // Report returns what the guard tells the voters with its next request.
 func (g *Guard) Report() lease.Report {
 	s := g.current()
-	report := lease.Report{Obeyed: s.obeyed, Enforcing: s.enforcing() && s.armed && s.hooked}
+	report := lease.Report{Obeyed: s.obeyed, Enforcing: s.enforcing() && s.armed && s.proved}
 	if s.overridden {
 		report.Problem = "the local override is on"
 	} else if err := cmp.Or(s.watchdogErr, s.reconcileErr, g.machine.configErr); err != nil {
@@ -112,8 +132,15 @@ func (g *Guard) Report() lease.Report {
 	return report
 }
 
-// Receive takes the answer to a request that was sent after the machine's clock showed askedAt.
-func (g *Guard) Receive(a lease.Answer, askedAt time.Duration) {
+// Uses returns what the guard must ask each voter about before it resumes guests.
+func (g *Guard) Uses() []lease.Use {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Collect(maps.Keys(g.approvals))
+}
+
+// Receive takes the answer to a request with some uses, which was sent after the machine's clock showed askedAt.
+func (g *Guard) Receive(a lease.Answer, askedAt time.Duration, uses []lease.Use) {
 	g.update(func(s *status) {
 		if a.State.Lineage < s.order.Version.Lineage { //mutant:guard-trusts-nodes-left-behind
 			return
@@ -126,5 +153,10 @@ func (g *Guard) Receive(a lease.Answer, askedAt time.Duration) {
 			s.addressesOf = a.State
 		}
 		s.leaseEnd = max(s.leaseEnd, g.grants.Add(a, askedAt)) //mutant:guard-lease-counts-from-the-answer
+		for _, use := range uses {
+			if approval := g.approvals[use]; approval != nil {
+				approval.Add(use, a, askedAt)
+			}
+		}
 	})
 }

@@ -2,6 +2,7 @@ package host_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,91 +20,24 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 )
 
-// scene is a machine with one voter, and the guests "db", "scratch" and "diskless".
-type scene struct {
-	*testing.T
-	*machine
-
-	order lease.Order
-	cut   bool
-}
-
-func newScene(t *testing.T, mode lease.Mode) *scene {
-	s := &scene{T: t, machine: newMachine(), order: lease.Order{Exempt: []string{"plain"}}}
-	s.setMode(mode)
-	err := errors.Join(s.startGuest("db", "plain", "replicated"), s.startGuest("scratch", "plain"), s.startGuest("diskless"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-func (s *scene) setMode(mode lease.Mode) {
-	s.order.Mode = mode
-	s.order.Version.Index++
-	s.run(3)
-}
-
-// run ignores errors, because the tests look at their effects.
-func (s *scene) run(seconds int) {
-	for range seconds {
-		s.advance(time.Second)
-		if s.guard == nil {
-			continue
-		}
-		if !s.cut {
-			s.guard.Receive(lease.Answer{
-				Node: "a", Voters: []string{"a"}, Granted: s.order.Mode != lease.Fenced, State: s.order.Version, Order: &s.order,
-			}, s.uptime)
-		}
-		_ = s.guard.TendWatchdog()
-		_ = s.guard.Reconcile(s.Context())
-	}
-}
-
-func (s *scene) runCutOff(seconds int) {
-	s.cut = true
-	s.run(seconds)
-	s.cut = false
-}
-
-func (s *scene) wantWriters(want ...string) {
-	s.Helper()
-	got := slices.DeleteFunc([]string{"db", "scratch", "diskless"}, func(id string) bool { return !s.writes(id) })
-	if !slices.Equal(got, want) {
-		s.Fatalf("the writers are %v, want %v", got, want)
-	}
-}
-
 func TestG24_OnlyGuestsWithReplicatedVolumesPauseAndResume(t *testing.T) {
 	s := newScene(t, lease.Enforce)
-	s.guests = append(s.guests, host.Guest{ID: "paused by its owner", Volumes: []string{"other"}, Paused: true})
+	s.addProcess("paused-by-its-owner", "other").paused = true
 	s.runCutOff(300)
 	s.wantWriters("scratch", "diskless")
+	if !s.guest("db").paused {
+		t.Error("the guard has stopped a process without a pause through libvirt")
+	}
 
-	s.guest("diskless").Volumes = []string{"attached during the cut"}
-	s.runCutOff(1)
+	s.guest("diskless").volumes = []string{"attached-during-the-cut"}
+	s.runCutOff(6)
 	s.wantWriters("scratch")
 
-	s.killGuard()
-	s.startGuard()
+	s.restartGuard()
 	s.run(2)
 	s.wantWriters("db", "scratch", "diskless")
-	if s.writes("paused by its owner") {
+	if s.writes("paused-by-its-owner") {
 		t.Error("the guard has resumed a guest that it had not paused")
-	}
-}
-
-func TestG24_OnlyASuccessfulPausePostponesTheReset(t *testing.T) {
-	for _, hangs := range []bool{false, true} {
-		s := newScene(t, lease.Enforce)
-		s.pauseHangs = hangs
-		s.runCutOff(40)
-		s.libvirtDown = true
-		s.runCutOff(25)
-		if (s.resets > 0) != hangs {
-			t.Errorf("the pause hangs: %t; %d resets", hangs, s.resets)
-		}
 	}
 }
 
@@ -116,21 +50,6 @@ func TestG24_AnObservingGuardOnlyLogs(t *testing.T) {
 	s.wantWriters("db", "scratch", "diskless")
 	if strings.Count(log.String(), `would pause guests: guests=["db"]`) != 1 || s.resetAt != 0 {
 		t.Errorf("the watchdog resets at %v, and the log is %q", s.resetAt, log.String())
-	}
-}
-
-func TestG24_AFenceIsConfirmedOnceTheGuestsAreDestroyed(t *testing.T) {
-	s := newScene(t, lease.Enforce)
-	s.libvirtDown = true
-	s.setMode(lease.Fenced)
-	if s.guard.Report().Obeyed == s.order.Version {
-		t.Fatal("the guard confirms while its guest exists")
-	}
-	s.libvirtDown = false
-	s.run(100)
-	s.wantWriters("scratch", "diskless")
-	if s.guest("db") != nil || s.guard.Report().Obeyed != s.order.Version || s.retired != 1 {
-		t.Errorf("guests %v, report %v, retired %d times", s.guests, s.guard.Report(), s.retired)
 	}
 }
 
@@ -170,17 +89,6 @@ func TestG24_AfterARebootGuestsWaitForTheGuard(t *testing.T) {
 	s.wantWriters("db", "diskless")
 }
 
-func TestG24_AGuardWithoutAWatchdogDoesNotEnforce(t *testing.T) {
-	s := newScene(t, lease.Observe)
-	s.noWatchdog = true
-	s.setMode(lease.Enforce)
-	if report := s.guard.Report(); report.Enforcing || report.Problem != errBroken.Error() {
-		t.Errorf("the report is %+v", report)
-	}
-	s.runCutOff(100)
-	s.wantWriters("db", "scratch", "diskless")
-}
-
 func TestG24_AGuardThatLosesItsHookStopsCountingButStillPauses(t *testing.T) {
 	s := newScene(t, lease.Enforce)
 	s.noHook = true
@@ -195,20 +103,6 @@ func TestG24_AGuardThatLosesItsHookStopsCountingButStillPauses(t *testing.T) {
 	s.run(2)
 	if report := s.guard.Report(); !report.Enforcing || report.Problem != "" {
 		t.Errorf("with the hook, the report is %+v", report)
-	}
-}
-
-func TestG24_AGuardWithoutAHookOrLibvirtDoesNotBeginToEnforce(t *testing.T) {
-	for _, lacksHook := range []bool{false, true} {
-		s := newScene(t, lease.Observe)
-		s.noHook = lacksHook
-		s.libvirtDown = !lacksHook
-		s.setMode(lease.Enforce)
-		if report := s.guard.Report(); report.Enforcing || report.Problem != errBroken.Error() {
-			t.Errorf("the hook is missing: %t, and the report is %+v", lacksHook, report)
-		}
-		s.runCutOff(100)
-		s.wantWriters("db", "scratch", "diskless")
 	}
 }
 
@@ -306,7 +200,8 @@ func TestAGuardRestartsDespiteATypoInItsConfiguration(t *testing.T) {
 		end()
 		m, errMachine := cfg.Machine(hclog.NewNullLogger())
 		m.Hypervisor = newMachine()
-		errRun := host.Run(ended, cfg, m, host.NewClient(cfg, nil))
+		m.Processes = newMachine()
+		errRun := host.Run(ended, cfg, m, host.NewClient(cfg, nil, m.Logger))
 		g, errNew := host.New(m)
 		if err := errors.Join(errMachine, errRun, errNew); err != nil {
 			t.Fatal(err)
@@ -336,9 +231,9 @@ func TestAGuardFindsALateTokenAndLogsWhyANodeRefusesIt(t *testing.T) {
 	}))
 	defer node.Close()
 	tokenFile := filepath.Join(t.TempDir(), "token")
-	client := host.NewClient(host.Config{TokenFile: tokenFile}, nil)
+	client := host.NewClient(host.Config{TokenFile: tokenFile, StateDir: t.TempDir()}, nil, hclog.NewNullLogger())
 	for _, want := range []string{"is missing or empty: copy", "403 Forbidden: No guard has this token."} {
-		if _, err := client.Ask(t.Context(), node.Listener.Addr().String(), lease.Report{}); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := client.Ask(t.Context(), node.Listener.Addr().String(), lease.Request{}); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 		if err := os.WriteFile(tokenFile, []byte("token"), 0o600); err != nil {
@@ -347,13 +242,33 @@ func TestAGuardFindsALateTokenAndLogsWhyANodeRefusesIt(t *testing.T) {
 	}
 }
 
-func TestAnObservingGuardReportsThatLibvirtFails(t *testing.T) {
-	s := newScene(t, lease.Observe)
-	for _, down := range []bool{true, false} {
-		s.libvirtDown = down
-		s.run(90)
-		if problem := s.guard.Report().Problem; (problem != "") != down {
-			t.Errorf("libvirt is down: %t, and the problem is %q", down, problem)
+func TestTheCheckNeedsAMajorityThatAcceptsTheToken(t *testing.T) {
+	voters := []string{"a", "b", "c"}
+	for accepting := range 4 {
+		var addresses []string
+		var servers []*httptest.Server
+		for i, name := range voters {
+			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				if i >= accepting {
+					w.WriteHeader(http.StatusForbidden)
+				}
+				_ = json.NewEncoder(w).Encode(lease.Answer{Node: name, Voters: voters, Addresses: addresses}) // the check shows a failure
+			}))
+			addresses = append(addresses, server.Listener.Addr().String())
+			servers = append(servers, server)
+		}
+		for _, server := range servers {
+			server.Start()
+			t.Cleanup(server.Close)
+		}
+		cfg := host.Config{StateDir: t.TempDir(), TokenFile: filepath.Join(t.TempDir(), "token")}
+		if err := os.WriteFile(cfg.TokenFile, []byte("token"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		failures, err := host.NewClient(cfg, nil, hclog.NewNullLogger()).CheckNodes(t.Context(), addresses[:1])
+		if (err == nil) != (accepting >= 2) || (len(failures) == 0) != (accepting == 3) {
+			t.Errorf("%d voters accept the token: got %v, and the failures %v", accepting, err, failures)
 		}
 	}
 }
@@ -362,7 +277,7 @@ func TestAnOrderThatPrecedesTheWatchdogIsNoProblem(t *testing.T) {
 	s := newScene(t, lease.Observe)
 	s.order.Mode = lease.Enforce
 	s.order.Version.Index++
-	s.guard.Receive(lease.Answer{Node: "a", Voters: []string{"a"}, Granted: true, State: s.order.Version, Order: &s.order}, s.uptime)
+	s.guard.Receive(lease.Answer{Node: "a", Voters: []string{"a"}, Granted: true, State: s.order.Version, Order: &s.order}, s.uptime, nil)
 	if err := s.guard.Reconcile(t.Context()); err != nil || s.guard.Report().Enforcing {
 		t.Errorf("before the watchdog is armed: got %v and %+v, want no error and no enforcing", err, s.guard.Report())
 	}

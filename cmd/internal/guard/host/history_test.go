@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/host"
@@ -27,8 +28,9 @@ const (
 
 // entry is the state after one entry of a simulated Raft log.
 type entry struct {
-	voters []string
-	order  lease.Order
+	voters    []string
+	order     lease.Order
+	evacuated bool // the guest "db" has its volume on another host
 }
 
 // node has a prefix of the log, and has applied a prefix of that.
@@ -43,6 +45,7 @@ type message struct {
 	to        *host.Guard
 	answer    lease.Answer
 	askedAt   time.Duration
+	uses      []lease.Use
 	arrivesAt int
 }
 
@@ -62,6 +65,7 @@ type history struct {
 	counts               bool // the log says that the guard enforces
 	revokedAt            int  // 0: not fenced
 	hangsUntil, startsAt int
+	lastAsked            int
 }
 
 func newHistory(t *testing.T, seed int) *history {
@@ -71,7 +75,7 @@ func newHistory(t *testing.T, seed int) *history {
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		h.nodes = append(h.nodes, &node{name: name})
 	}
-	h.log = []entry{{[]string{"a", "b", "c"}, lease.Order{Version: lease.Version{Index: 1}, Mode: lease.Enforce}}}
+	h.log = []entry{{voters: []string{"a", "b", "c"}, order: lease.Order{Version: lease.Version{Index: 1}, Mode: lease.Enforce}}}
 	return h
 }
 
@@ -93,7 +97,9 @@ func (h *history) commit(e entry) {
 
 func (h *history) setMode(mode lease.Mode) {
 	h.counts = h.counts && mode != lease.Observe
-	h.commit(entry{h.last().voters, lease.Order{Version: lease.Version{Index: uint64(len(h.log) + 1)}, Mode: mode}})
+	e := h.last()
+	e.order = lease.Order{Version: lease.Version{Index: uint64(len(h.log) + 1)}, Mode: mode}
+	h.commit(e)
 }
 
 // changeVoters adds or removes one voter, as Raft does.
@@ -106,7 +112,8 @@ func (h *history) changeVoters() {
 		slices.Sort(voters)
 	}
 	if len(voters) >= 3 {
-		h.commit(entry{voters, e.order})
+		e.voters = voters
+		h.commit(e)
 	}
 }
 
@@ -129,8 +136,13 @@ func (h *history) step() {
 	default:
 		h.runGuard()
 	}
-	if h.oneIn(10) {
-		_ = h.startGuest("db", "replicated") // a refusal is one of the outcomes
+
+	// A refusal is one of the outcomes.
+	if h.oneIn(10) && !h.last().evacuated {
+		_ = h.startGuest("db", "replicated")
+	}
+	if h.oneIn(30) {
+		_ = h.startGuest("web")
 	}
 }
 
@@ -141,7 +153,7 @@ func (h *history) runGuard() {
 		h.hangsUntil = h.now + h.rng.IntN(25)
 		return
 	}
-	_ = h.guard.Reconcile(h.Context())
+	h.reconcile(h.Context())
 	for i, n := range h.nodes {
 		if (h.now+i)%int(lease.RenewInterval.Seconds()) == 0 && h.now >= n.cutUntil {
 			h.ask(n)
@@ -149,7 +161,7 @@ func (h *history) runGuard() {
 	}
 	h.inFlight = slices.DeleteFunc(h.inFlight, func(m message) bool {
 		if m.arrivesAt <= h.now && m.to == h.guard {
-			h.guard.Receive(m.answer, m.askedAt)
+			h.guard.Receive(m.answer, m.askedAt, m.uses)
 		}
 		return m.arrivesAt <= h.now
 	})
@@ -160,12 +172,69 @@ func (h *history) ask(n *node) {
 		h.counts = report.Enforcing
 	}
 	logged := h.log[n.logged]
-	h.inFlight = append(h.inFlight, message{
-		to: h.guard, askedAt: h.uptime, arrivesAt: h.now + h.rng.IntN(h.maxDelay+1),
+	m := message{
+		to: h.guard, askedAt: h.uptime, uses: h.guard.Uses(), arrivesAt: h.now + h.rng.IntN(h.maxDelay+1),
 		answer: lease.Answer{
 			Node: n.name, Granted: logged.order.Mode != lease.Fenced, Voters: logged.voters, Order: &h.log[n.applied].order,
 		},
-	})
+	}
+	if logged.evacuated {
+		m.answer.Refused = []lease.Use{{Guest: "db", Volume: "replicated"}}
+	}
+	h.inFlight = append(h.inFlight, m)
+	h.lastAsked = h.now
+}
+
+// injectGuestFault does what libvirt, QEMU, the storage and tenants may do beside a working guard and kernel.
+func (h *history) injectGuestFault() {
+	if len(h.guests) == 0 {
+		return
+	}
+	v := h.guests[h.rng.IntN(len(h.guests))]
+	switch h.rng.IntN(120) {
+	case 0:
+		v.lost = true
+	case 1, 2:
+		v.sleeping = !v.sleeping
+	case 3, 4:
+		v.paused = v.paused && !v.migrating
+		v.migrating = !v.migrating
+	case 5, 6:
+		v.monitorHangs = h.oneIn(2)
+	case 7, 8: // a stopped process begins no write
+		v.writeHangs = h.oneIn(2) && !h.isStopped(v)
+	case 9, 10:
+		h.libvirtDown = h.oneIn(4)
+		h.libvirtHangs = h.oneIn(3)
+	case 11: // its owner unpauses it, or libvirt executes an old request
+		v.paused = false
+	case 12, 13, 14:
+		h.hotPlug()
+	}
+}
+
+// hotPlug gives the guest "web" its first replicated volume. The argument assumes a lease for that.
+func (h *history) hotPlug() {
+	volumes := []string{"hot-plugged"}
+	if v := h.guest("web"); v != nil && v.stopsAt == 0 && h.Admit(host.Guest{Volumes: volumes}) == nil {
+		v.volumes = volumes
+	}
+}
+
+func (h *history) cutOff(seconds int) {
+	for _, n := range h.nodes {
+		n.cutUntil = h.now + seconds
+	}
+}
+
+// evacuateIfCutOff moves the stopped guest "db" to another host, once no approval from before can count.
+func (h *history) evacuateIfCutOff() {
+	v := h.guest("db")
+	silent := time.Duration(h.now-h.lastAsked) * time.Second
+	if e := h.last(); !e.evacuated && v != nil && h.isStopped(v) && silent > lease.ApprovalAge+time.Second && h.oneIn(15) {
+		e.evacuated = true
+		h.commit(e)
+	}
 }
 
 func (h *history) injectAnyFault() {
@@ -196,14 +265,17 @@ func (h *history) injectAnyFault() {
 			h.noWatchdog = h.oneIn(4)
 		}
 	case 15:
-		h.libvirtDown = h.oneIn(3)
-		h.pauseHangs = h.oneIn(3)
+		if v := h.guest("db"); v != nil && !h.isStopped(v) {
+			v.unkillable = h.oneIn(5)
+		}
 	case 16, 17:
 		h.stallsFeed = true
 	case 18:
 		if h.revokedAt == 0 {
 			h.setMode([]lease.Mode{lease.Observe, lease.Enforce, lease.Enforce}[h.rng.IntN(3)])
 		}
+	case 19:
+		h.cutOff(h.rng.IntN(150))
 	}
 }
 
@@ -224,53 +296,117 @@ func (h *history) targetWrites() bool {
 	return h.revokedAt != 0 && float64(h.now-h.revokedAt)*h.fenceRate >= lease.FenceWait.Seconds()
 }
 
-func TestG24_NoHistoryHasTwoWriters(t *testing.T) {
-	t.Parallel()
-	var promotions, pauses, resets int
-	for seed := range historyCount() {
-		h := newHistory(t, seed)
-		h.maxDelay = []int{0, 2, 10, 120}[h.rng.IntN(4)]
-		for h.now < historySeconds {
-			h.injectAnyFault()
-			if h.counts && h.revokedAt == 0 && h.oneIn(100) {
-				h.revoke()
-			}
-			h.step()
-			if h.targetWrites() && h.writes("db") {
-				t.Fatalf("seed %d: the guest writes %d s after the revocation", seed, h.now-h.revokedAt)
-			}
-		}
-		if h.targetWrites() {
-			promotions++
-		}
-		pauses += h.pauses
-		resets += h.resets
+// stepWithFailovers also lets operators and policies act, and fails if a volume has two writers.
+func (h *history) stepWithFailovers(seed int) {
+	if h.counts && h.revokedAt == 0 && h.oneIn(150) {
+		h.revoke()
 	}
-	t.Logf("%d promotions, %d pauses, %d resets", promotions, pauses, resets)
-	if min(promotions, pauses, resets) < historyCount()/10 {
-		t.Error("the histories are too harmless")
+	h.evacuateIfCutOff()
+	h.step()
+
+	web := h.guest("web")
+	writes := h.writes("db") || (h.writes("web") && len(web.volumes) > 0)
+	if h.targetWrites() && writes {
+		h.Fatalf("seed %d: a guest writes %d s after the revocation", seed, h.now-h.revokedAt)
+	}
+	if h.last().evacuated && h.writes("db") {
+		h.Fatalf("seed %d: the evacuated guest writes at %d s", seed, h.now)
 	}
 }
 
-func TestG24_AGuardThatReachesAMajorityPausesNothing(t *testing.T) {
-	t.Parallel()
-	for seed := range historyCount() {
-		h := newHistory(t, seed)
-		h.maxDelay = h.rng.IntN(11) // voters stall
-		for h.now < historySeconds {
-			if h.now%40 == 39 {
-				h.injectTolerableFault()
-			}
-			h.step()
-		}
-		if h.pauses+h.resets > 0 || !h.writes("db") || !h.counts {
-			t.Fatalf("seed %d: %d pauses, %d resets, counts: %t", seed, h.pauses, h.resets, h.counts)
+// outcomes counts the histories in which something has happened.
+type outcomes map[string]int
+
+func (o outcomes) add(h *history) {
+	for name, happened := range map[string]bool{
+		"promotions": h.targetWrites(), "evacuations": h.last().evacuated, "stops": h.stops > 0, "kills": h.kills > 0, "resets": h.resets > 0,
+	} {
+		if happened {
+			o[name]++
 		}
 	}
+}
+
+func (o outcomes) wantOften(t *testing.T, names ...string) {
+	t.Helper()
+	t.Log(o)
+	for _, name := range names {
+		if o[name] < historyCount()/10 {
+			t.Errorf("the histories are too harmless: %d have %s", o[name], name)
+		}
+	}
+}
+
+// simulate runs in a bubble, where the timeout that a hanging libvirt spends does not depend on the real clock.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	synctest.Test(t, test)
+}
+
+func TestG24_NoHistoryHasTwoWriters(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		seen := outcomes{}
+		for seed := range historyCount() {
+			h := newHistory(t, seed)
+			h.maxDelay = []int{0, 2, 10, 120}[h.rng.IntN(4)]
+			for h.now < historySeconds {
+				h.injectAnyFault()
+				h.injectGuestFault()
+				h.stepWithFailovers(seed)
+			}
+			seen.add(h)
+		}
+		seen.wantOften(t, "promotions", "evacuations", "stops", "kills", "resets")
+	})
+}
+
+func TestG24_NoHistoryResetsAHostWhoseGuardAndKernelWork(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		seen := outcomes{}
+		for seed := range historyCount() {
+			h := newHistory(t, seed)
+			h.maxDelay = []int{0, 2, 10, 120}[h.rng.IntN(4)]
+			for h.now < historySeconds && h.resets == 0 {
+				if h.oneIn(100) {
+					h.cutOff(h.rng.IntN(150))
+				}
+				if h.now%40 == 39 && h.oneIn(3) {
+					h.killGuard()
+					h.startsAt = h.now + h.rng.IntN(5)
+				}
+				h.injectGuestFault()
+				h.stepWithFailovers(seed)
+			}
+			if h.resets > 0 {
+				t.Fatalf("seed %d: the host is reset at %d s", seed, h.now)
+			}
+			seen.add(h)
+		}
+		seen.wantOften(t, "promotions", "evacuations", "stops", "kills")
+	})
+}
+
+func TestG24_AGuardThatReachesAMajorityPausesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		for seed := range historyCount() {
+			h := newHistory(t, seed)
+			h.maxDelay = h.rng.IntN(11) // voters stall
+			for h.now < historySeconds {
+				if h.now%40 == 39 {
+					h.injectTolerableFault()
+				}
+				h.step()
+			}
+			if h.stops+h.resets > 0 || !h.writes("db") || !h.counts {
+				t.Fatalf("seed %d: %d stops, %d resets, counts: %t", seed, h.stops, h.resets, h.counts)
+			}
+		}
+	})
 }
 
 func (h *history) injectTolerableFault() {
 	h.libvirtDown = h.oneIn(4) && h.counts
+	h.libvirtHangs = h.oneIn(4) && h.counts
 	switch h.rng.IntN(5) {
 	case 0: // one voter is lost, and the last one returns
 		for _, n := range h.nodes {

@@ -21,7 +21,7 @@ func TestG24_AnUpgradedGuardContinuesFromReleasedFiles(t *testing.T) {
 	s.Durable = host.Directory(dir)
 	s.Volatile = host.Directory(dir)
 	s.uptime = time.Hour
-	s.guests = []host.Guest{{ID: "db", Volumes: []string{"replicated"}, Paused: true}}
+	s.addProcess("db", "replicated").paused = true
 
 	if err := s.startGuest("scratch", "plain"); err != nil {
 		t.Errorf("a guest with only an exempt volume: %v", err)
@@ -35,6 +35,9 @@ func TestG24_AnUpgradedGuardContinuesFromReleasedFiles(t *testing.T) {
 	s.wantWriters("scratch")
 	s.run(2)
 	s.wantWriters("db", "scratch")
+	if !s.counts() {
+		t.Errorf("the report is %+v", s.guard.Report())
+	}
 
 	var last host.Config
 	if err := s.Volatile.Load("config.json", &last); err != nil || last.Host != "compute1" || last.TokenFile != "/etc/lockstep-guard/token" {

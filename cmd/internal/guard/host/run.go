@@ -15,8 +15,9 @@ import (
 
 const (
 	checkInterval = time.Second
-	// stopTimeout leaves most of the watchdog's timeout to the next process.
-	stopTimeout = 3 * time.Second
+	// A guard that ends first waits for its guests, and then for libvirt. Both leave most of the lease to the next process.
+	guestExitTimeout = 2 * time.Second
+	stopTimeout      = 3 * time.Second
 	// maxAddresses bounds the configured nodes, and again the voters that a node names.
 	maxAddresses = 32
 )
@@ -42,11 +43,28 @@ func Run(ctx context.Context, cfg Config, m Machine, client *Client) error {
 	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("watchdog"), g.TendWatchdog) })
 	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("guests"), func() error { return g.Reconcile(ctx) }) })
 	loops.Go(func() { g.followVoters(ctx, cfg.Nodes, client) })
+	loops.Go(func() { _ = client.names.Run(ctx, func() []string { return g.addresses(cfg.Nodes) }) }) // it logs its errors
 	loops.Wait()
 
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	g.awaitGuestsExit(context.WithoutCancel(ctx))
+	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	return g.Stop(stopping)
+	return g.Stop(ending)
+}
+
+// awaitGuestsExit is for the end of a shutdown, when systemd signals the guard and the last guests together.
+func (g *Guard) awaitGuestsExit(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, guestExitTimeout)
+	defer cancel()
+	for g.current().enforcing() && g.checkNoProcesses() != nil && ctx.Err() == nil {
+		_ = ticks.Sleep(ctx, guestExitTimeout/20) // the loop checks ctx
+	}
+}
+
+// addresses returns the configured nodes, and the voters that they have named.
+func (g *Guard) addresses(configured []string) []string {
+	learned := g.current().addresses
+	return slices.Concat(configured, learned[:min(len(learned), maxAddresses)])
 }
 
 // followVoters runs one loop for each address, so that a slow node delays no other.
@@ -60,8 +78,7 @@ func (g *Guard) followVoters(ctx context.Context, configured []string, client *C
 		loops.Go(func() { g.renewAt(asking, address, client) })
 	}
 	for ctx.Err() == nil {
-		learned := g.current().addresses
-		wanted := slices.Concat(configured, learned[:min(len(learned), maxAddresses)])
+		wanted := g.addresses(configured)
 		for _, address := range wanted {
 			if running[address] == nil {
 				start(address)
@@ -77,14 +94,23 @@ func (g *Guard) followVoters(ctx context.Context, configured []string, client *C
 	}
 }
 
+// renewAt sends several requests in a row if the guard has more uses than one can carry.
 func (g *Guard) renewAt(ctx context.Context, address string, client *Client) {
 	repeat(ctx, lease.RenewInterval, g.machine.Logger.Named("lease").With("address", address), func() error {
-		askedAt := g.machine.Clock()
-		answer, err := client.Ask(ctx, address, g.Report())
-		if err == nil {
-			g.Receive(answer, askedAt)
+		unasked := g.Uses()
+		for {
+			uses := unasked[:min(len(unasked), lease.MaxUses)]
+			unasked = unasked[len(uses):]
+			askedAt := g.machine.Clock()
+			answer, err := client.Ask(ctx, address, lease.Request{Report: g.Report(), Uses: uses})
+			if err != nil {
+				return err
+			}
+			g.Receive(answer, askedAt, uses)
+			if len(unasked) == 0 {
+				return nil
+			}
 		}
-		return err
 	})
 }
 

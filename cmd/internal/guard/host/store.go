@@ -21,13 +21,24 @@ type Store interface {
 	Save(name string, record any) error
 }
 
-// Only the commitment is durable.
+// The durable records.
 const (
 	commitmentFile = "commitment.json"
-	configFile     = "config.json"
-	permitFile     = "permit.json"
-	pausedFile     = "paused.json"
-	overrideFile   = "override.json"
+	proofFile      = "proof.json"
+)
+
+// The records of one boot.
+const (
+	configFile           = "config.json"
+	permitFile           = "permit.json"
+	pausedFile           = "paused.json"
+	stoppedFile          = "stopped.json"
+	overrideFile         = "override.json"
+	probeFile            = "probe.json"    // the hook writes it
+	admittedFile         = "admitted.json" // the hook writes it
+	retiredFile          = "retired.json"
+	rehearsalRequestFile = "rehearse.json"
+	rehearsalFile        = "rehearsal.json"
 )
 
 // commitment is what the voters may rely on, whatever happens to the host.
@@ -40,6 +51,13 @@ type commitment struct {
 func (c commitment) equal(other commitment) bool {
 	return c.Order.Version == other.Order.Version && c.Enforcing == other.Enforcing &&
 		slices.Equal(c.Addresses, other.Addresses)
+}
+
+// proof is what the self-checks have established. It is durable, because a fence may still rely on a host
+// that has rebooted, and that cannot repeat the checks without a lease.
+type proof struct {
+	HookCalled bool `json:"hook_called"`
+	Blind      bool `json:"blind"` // the guard cannot see or signal some guest's process
 }
 
 // permit says which guests may start on an enforcing host.
@@ -76,7 +94,7 @@ func (d directory) Save(name string, record any) error {
 		if cause, ok := errors.AsType[*fs.PathError](err); ok {
 			err = cause.Err
 		}
-		return fmt.Errorf("write %s in %s: %w", name, d, err)
+		return fmt.Errorf("write %s in %s: %w: check that file system", name, d, err)
 	}
 	return atomicfile.SyncDir(string(d))
 }

@@ -8,6 +8,9 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 )
 
+// longestStart is how long after the hook's last call a guest may still get its process.
+const longestStart = time.Minute
+
 // Watchdog resets the host [lease.WatchdogTimeout] after the last feed, even if the process has ended.
 type Watchdog interface {
 	// Feed arms the watchdog if necessary, and restarts its timeout.
@@ -24,10 +27,10 @@ func (s status) needsWatchdog() bool {
 	return !s.overridden && (s.stored.Enforcing || s.order.Mode == lease.Enforce)
 }
 
-// mayFeed reports whether the host may keep running.
+// mayFeed reports whether the host may keep running. A fence waits out the last lease, so that still counts.
 func (s status) mayFeed(now time.Duration) bool {
 	guestsStopped := now < s.stoppedUntil && s.stoppedLease == s.leaseEnd
-	return !s.enforcing() || s.hasLease(now) || guestsStopped //mutant:guard-feeds-without-a-lease
+	return !s.enforcing() || now < s.leaseEnd || guestsStopped //mutant:guard-feeds-without-a-lease
 }
 
 // TendWatchdog feeds or disarms the watchdog, and tells libvirt's hook whether guests may start.
@@ -65,6 +68,7 @@ func (g *Guard) feed(s status) error {
 	if err != nil {
 		return err
 	}
+	g.update(func(s *status) { s.fedAt = g.machine.Clock() })
 	return g.publish(permit{Armed: true, LeaseEnd: s.leaseEnd})
 }
 
@@ -102,13 +106,39 @@ func (g *Guard) Stop(ctx context.Context) error {
 		return g.disarm()
 	}
 
-	// No guest may start between the list and the end of the watchdog.
+	if err := g.checkNoProcesses(); err != nil {
+		return err
+	}
+
+	// No guest may start between the last look and the end of the watchdog.
 	if err := g.publish(permit{LeaseEnd: before.LeaseEnd}); err != nil {
 		return errors.Join(ErrStillArmed, err)
 	}
-	guests, err := g.machine.Hypervisor.Guests(ctx)
-	if err != nil || len(guests) > 0 { //mutant:stopped-guard-disarms
-		return errors.Join(ErrStillArmed, err, g.publish(before))
+	if g.mayBeStartingGuest(ctx) { //mutant:guard-disarms-during-a-start
+		return errors.Join(ErrStillArmed, g.publish(before))
+	}
+	if err := g.checkNoProcesses(); err != nil {
+		return errors.Join(err, g.publish(before))
 	}
 	return g.machine.Watchdog.Disarm()
+}
+
+// mayBeStartingGuest reports whether a guest that the hook has admitted may still get its process. libvirt
+// lists such a guest, or hangs on it. A libvirt that refuses the connection starts nothing.
+func (g *Guard) mayBeStartingGuest(ctx context.Context) bool {
+	var admittedAt time.Duration
+	err := g.machine.Volatile.Load(admittedFile, &admittedAt)
+	if err == nil && (admittedAt == 0 || g.machine.Clock() > admittedAt+longestStart) {
+		return false
+	}
+	listed, err := g.machine.Hypervisor.List(ctx)
+	return len(listed) > 0 || errors.Is(err, context.DeadlineExceeded)
+}
+
+func (g *Guard) checkNoProcesses() error {
+	err := g.scan()
+	if err != nil || len(g.guests) > 0 || g.checks.proof.Blind { //mutant:stopped-guard-disarms
+		return errors.Join(ErrStillArmed, err)
+	}
+	return nil
 }

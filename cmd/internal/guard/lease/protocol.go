@@ -66,6 +66,8 @@ type Request struct {
 
 	Host  string `json:"host"`
 	Token string `json:"token"`
+	Uses  []Use  `json:"uses,omitempty"`  // of guests that wait to be resumed; at most [MaxUses]
+	Check bool   `json:"check,omitempty"` // it only tests a configuration, so the node ignores the report
 }
 
 // Answer is a node's answer to a [Request].
@@ -76,4 +78,7 @@ type Answer struct {
 	Voters    []string `json:"voters"`          // of its latest Raft configuration, sorted
 	Addresses []string `json:"addresses"`       // host:port of their APIs, as far as they are known
 	Order     *Order   `json:"order,omitempty"` // only if it is newer than the one that the guard has obeyed
+
+	// Refused has the uses of the request that this host may no longer make. Nodes of 0.5.0 refuse none.
+	Refused []Use `json:"refused,omitempty"`
 }
