@@ -58,7 +58,8 @@ NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
 NEEDS_nova       := $(CLOUD) $(BARBICAN) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
 NEEDS_decide     := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmitool jq=jq /usr/lib/python3/dist-packages/pyghmi=python3-pyghmi \
 	/usr/sbin/libvirtd=libvirt-daemon virt-qemu-run=libvirt-daemon-driver-qemu virsh=libvirt-clients qemu-system-x86_64=qemu-system-x86 \
-	/usr/share/doc/busybox-static=busybox-static cpio=cpio /usr/share/doc/linux-image-amd64=linux-image-amd64
+	/usr/share/doc/busybox-static=busybox-static cpio=cpio /usr/share/doc/linux-image-amd64=linux-image-amd64 \
+	systemd-nspawn=systemd-container /lib/systemd/systemd=systemd
 NEEDS_follow     := $(CLOUD)
 NEEDS_stack      := $(NEEDS_nova) $(PYTHON_LIBRARIES)/neutron=python3-neutron /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients \
 	/usr/share/OVMF=ovmf genisoimage=genisoimage swtpm=swtpm swtpm_setup=swtpm-tools /usr/sbin/sshd=openssh-server ssh=openssh-client jq=jq \
@@ -642,9 +643,10 @@ bench-idle: build ## Fail unless idle nodes take less processor time than those 
 	go test -run='^$$' -bench='Idle' -benchtime=4x ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
 
 .PHONY: bench-guards
-bench-guards: build ## Fail if 1,000 guards cost a voter a tenth of a core, or if a guard takes 30 MiB; needs root
-	$(INSTALL) virsh=libvirt-clients
-	go test -tags=decide -run='^$$' -bench=ThousandGuards -benchtime=1x ./scripts/decide -bin=$(CURDIR)/bin/lockstep
+bench-guards: build ## Fail if 1,000 guards cost a voter a tenth of a core, or if a guard takes 30 MiB, or 5 s to stop 200 guests; needs root
+	$(INSTALL) virsh=libvirt-clients /usr/sbin/libvirtd=libvirt-daemon virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
+	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
+	go test -tags=decide -run='^$$' -bench='ThousandGuards|StopGuests' -benchtime=1x -timeout=30m ./scripts/decide -bin=$(CURDIR)/bin/lockstep
 
 .PHONY: bench-files
 bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with 0.3.0, or with PREVIOUS

@@ -109,7 +109,7 @@ func (s *guardedSites) openDisk(host, volume string) *os.File {
 func (s *guardedSites) createBootVolume() {
 	id := regexp.MustCompile(`[0-9a-f-]{36}`).FindString(s.await("volume create --size 1 --type mirrored --wait", ""))
 	s.disks[id] = s.openDisk(oldHost, id)
-	_, err := s.disks[id].WriteString(bootSector + strings.Repeat("\x00", 510-len(bootSector)) + "\x55\xaa")
+	_, err := s.disks[id].WriteString(bootable(bootSector))
 	s.must(err)
 }
 
@@ -117,14 +117,25 @@ func (s *guardedSites) boot(host, volume string) error {
 	return s.hosts[host].startGuest(volume, s.diskPath(host, volume))
 }
 
+// startGuard runs the guard in the PID namespace of its host, where it sees no guest of the other one.
 func (s *guardedSites) startGuard() {
 	log, err := os.OpenFile(s.path("guard.log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	s.must(err)
 	defer log.Close()
-	s.guard = exec.CommandContext(s.Context(), filepath.Join(filepath.Dir(*binary), "guard-standin"), s.hosts[oldHost].dir+"/guard.yaml")
+	old := s.hosts[oldHost]
+	namespace := fmt.Sprintf("--pid=/proc/%d/ns/pid_for_children", old.daemon.Process.Pid)
+	s.guard = exec.CommandContext(s.Context(), "nsenter", namespace, "unshare", "--mount-proc", standin(), old.dir+"/guard.yaml")
 	s.guard.Stderr = log
 	s.must(s.Network.Start(home, s.guard))
 	s.Cleanup(func() { kill(s.guard) })
+}
+
+// killGuard ends the child of nsenter, and nsenter then ends by itself.
+func (s *guardedSites) killGuard() {
+	for _, pid := range processesNamed(s.T, "guard-standin") {
+		s.must(syscall.Kill(pid, syscall.SIGKILL))
+	}
+	_ = s.guard.Wait() // it reports the signal
 }
 
 func (s *guardedSites) guardLog() string {
@@ -145,6 +156,19 @@ func (s *guardedSites) lastWrite(disk *os.File) time.Time {
 func (s *guardedSites) awaitWrite(disk *os.File) {
 	since := time.Now()
 	until(s.T, "a guest writes to "+disk.Name(), func() bool { return s.lastWrite(disk).After(since) })
+}
+
+// awaitStoppedGuests looks at processes, because a slow libvirt may not get to pause their guests.
+func (s *guardedSites) awaitStoppedGuests() {
+	until(s.T, "the guests of the first site are stopped", func() bool {
+		stopped := 0
+		for _, pid := range processesNamed(s.T, "qemu-system-x86") {
+			if isStopped(s.T, pid) {
+				stopped++
+			}
+		}
+		return stopped == guestCount
+	})
 }
 
 // isolate cuts the first site off, and returns when that began and how to end it.
@@ -212,7 +236,7 @@ func TestG24_ASiteThatLosesPowerRecovers(t *testing.T) {
 	s.await("node transfer node1", "")
 	lostAt, mend := s.isolate()
 	s.Nodes[home-1].Kill()
-	kill(s.guard)
+	s.killGuard()
 	kill(s.hosts[oldHost].daemon)
 	failoverAt := s.awaitRecovery(lostAt)
 
@@ -233,7 +257,7 @@ func TestG24_AnIsolatedSiteStopsWritingBeforeItRecovers(t *testing.T) {
 	old := s.hosts[oldHost]
 	lostAt, mend := s.isolate()
 	failoverAt := s.awaitRecovery(lostAt)
-	old.awaitGuests("--state-paused", guestCount)
+	s.awaitStoppedGuests()
 
 	mend()
 	old.awaitGuests("--all", 0)
@@ -253,7 +277,7 @@ func TestG24_OnlyTheLossOfTheMajorityPausesGuests(t *testing.T) {
 
 	// The guard restarts while the witness is lost. Then the other two voters stall in turn.
 	s.Nodes[witness-1].Kill()
-	kill(s.guard)
+	s.killGuard()
 	s.startGuard()
 	for _, node := range []int{home, away, home, away, home} {
 		s.Nodes[node-1].Signal(syscall.SIGSTOP, lab.Agent)
@@ -279,7 +303,7 @@ func TestG24_OnlyTheLossOfTheMajorityPausesGuests(t *testing.T) {
 	}
 
 	s.Nodes[witness-1].Kill()
-	s.hosts[oldHost].awaitGuests("--state-paused", guestCount)
+	s.awaitStoppedGuests()
 	s.await("status", "guards pause instances on 1 compute host")
 	restart(home, witness)
 	for _, disk := range s.disks {

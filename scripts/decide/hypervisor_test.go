@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,15 +56,41 @@ func kill(cmd *exec.Cmd) {
 	_ = cmd.Wait()
 }
 
+// bootable pads some code to a sector that the BIOS boots.
+func bootable(code string) string { return code + strings.Repeat("\x00", 510-len(code)) + "\x55\xaa" }
+
+// writeBootDisk makes a disk with more than one cylinder, which the BIOS needs.
+func writeBootDisk(t testing.TB, path, code string) {
+	writeFile(t, path, "%s", bootable(code))
+	must(t, os.Truncate(path, 1<<20))
+}
+
+func standin() string { return filepath.Join(filepath.Dir(*binary), "guard-standin") }
+
+// processesNamed looks only at processes of this test, because the sandbox has a /proc of its own.
+func processesNamed(t testing.TB, name string) (pids []int) {
+	entries, err := os.ReadDir("/proc")
+	must(t, err)
+	for _, entry := range entries {
+		pid, errPID := strconv.Atoi(entry.Name())
+		comm, _ := os.ReadFile("/proc/" + entry.Name() + "/comm") // the process may have ended
+		if errPID == nil && string(comm) == name+"\n" {
+			pids = append(pids, pid)
+		}
+	}
+	slices.Sort(pids)
+	return pids
+}
+
 // hypervisor is a libvirt of this test. A guest has the ID of its only volume.
 type hypervisor struct {
-	t      *testing.T
+	t      testing.TB
 	dir    string
 	daemon *exec.Cmd
 }
 
 // installHook gives the packaged hook to each hypervisor that has a guard. Only this sandbox sees it.
-func installHook(t *testing.T) {
+func installHook(t testing.TB) {
 	must(t, syscall.Mount("tmpfs", "/etc/libvirt", "tmpfs", 0, ""))
 	t.Cleanup(func() { must(t, syscall.Unmount("/etc/libvirt", syscall.MNT_DETACH)) })
 	hook, err := os.ReadFile("../ansible/roles/lockstep_guard/files/libvirt-hook")
@@ -71,7 +99,7 @@ func installHook(t *testing.T) {
 		"exec /usr/bin/lockstep guard admit", "[ ! -e ~/guard.yaml ] || exec "+*binary+" guard admit --config ~/guard.yaml", 1))
 }
 
-func startHypervisor(t *testing.T) *hypervisor {
+func startHypervisor(t testing.TB) *hypervisor {
 	dir, err := os.MkdirTemp("", "virt") //nolint:usetesting // the paths of sockets must be short
 	must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })

@@ -32,6 +32,11 @@ echo booted
 while read -r line; do eval "$line"; done
 `
 
+// virshWithoutGuests only passes the guard's probe to the hook.
+const virshWithoutGuests = `#!/bin/sh
+case "$*" in *create*) exec lockstep guard admit ;; esac
+`
+
 const packMachine = `mkdir proc dev
 cp /bin/busybox "$1" bin
 find "$2" '(' -name watchdog.ko -o -name i6300esb.ko -o -name e1000.ko ')' -exec cp {} . ';'
@@ -83,7 +88,7 @@ func TestG24_TheWatchdogResetsAMachineWhoseGuardHangs(t *testing.T) {
 	dir := t.TempDir()
 	etc := dir + "/root/etc/lockstep-guard"
 	writeFile(t, dir+"/root/init", machineInit)
-	writeFile(t, dir+"/root/bin/virsh", "#!/bin/sh\n") // a host without guests
+	writeFile(t, dir+"/root/bin/virsh", virshWithoutGuests)
 	writeFile(t, etc+"/guard.yaml", "{host: vm, deployment: trial, nodes: ['10.0.2.2:9776'], watchdog: /dev/watchdog0, hook: /init}")
 	n.await(fmt.Sprintf("cp %s/tls/ca.pem %s && lockstep guard add vm --site default --guard-token %[2]s/token", n.dir, etc))
 	pack := exec.CommandContext(t.Context(), "sh", "-ec", packMachine, "pack", *binary, modules)
