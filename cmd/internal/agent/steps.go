@@ -27,6 +27,9 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied, Compute: compute}
 		offers := programs.Offers(logger.With("service", host))
 		fence := guard.Fence{Log: node, Hook: programs.Run, Logger: logger.With("service", host)}
+		if compute != nil {
+			fence.Running = func(ctx context.Context) ([]fsm.RunningServer, error) { return servers.ListRunning(ctx, compute) }
+		}
 		member := &steps.Member{
 			Host: host, Log: node, Lease: held[backend.Name], Program: fence.Run, Logger: logger.With("service", host),
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
