@@ -17,7 +17,7 @@ const (
 
 // ImageChecker is a [Compute] that can tell what the image of a server asks of Nova. Nova's lists do not show it.
 type ImageChecker interface {
-	// ImageProperty returns a property of the image from which a server was built, or "" if it has none.
+	// ImageProperty returns a property of the image from which a server was built, or "" if the image lacks it.
 	ImageProperty(ctx context.Context, s *Server, key string) (string, error)
 }
 

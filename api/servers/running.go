@@ -2,6 +2,7 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 // ListRunning returns the servers that a recovery would start again, by what Nova shows now.
 func ListRunning(ctx context.Context, nova Compute) ([]fsm.RunningServer, error) {
 	listed, _, err := nova.Servers(ctx, time.Time{})
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrCellDown) { // a part of the list is still of use
 		return nil, fmt.Errorf("list servers: %w", err)
 	}
 	var running []fsm.RunningServer

@@ -18,7 +18,7 @@ const (
 )
 
 // NetworkChecker is a [Compute] that can ask Neutron. Its methods return [errors.ErrUnsupported] if
-// the cloud has none.
+// the cloud has no Neutron.
 type NetworkChecker interface {
 	// Agents lists the agents that connect ports on compute hosts.
 	Agents(ctx context.Context) ([]Agent, error)
@@ -88,7 +88,7 @@ func readNetwork(ctx context.Context, nova Compute) network {
 	return n
 }
 
-// readPorts reads the ports that could tie servers to some hosts. Most clouds have none, and need no request.
+// readPorts reads the ports that could tie servers to some hosts. Most clouds lack such ports, and need no request.
 func (v *Survey) readPorts(ctx context.Context, all []*Server) {
 	n := &v.network
 	hasSegments := len(v.segmentHosts()) > 0
