@@ -158,13 +158,13 @@ class Story:
         self.fail_over(TARGET)
         until("a heartbeat of the old host", lambda: not self.forecast().problems())
         forecast = self.forecast()
-        _, run = self.console.type("servers", "follow", self.console.name, "--yes", "--wait")
-        forecast.expect_outcome(run, TARGET)
+        _, followed = self.console.type("servers", "follow", self.console.name, "--yes", "--wait")
+        forecast.expect_outcome(followed, TARGET)
 
     def recover_from_a_host_that_hangs(self) -> None:
         """nova-compute would wait for its pool in the middle of a move. The operator powers its host off during the run."""
         def advised() -> bool:
-            now = self.console.get(f"/v1/runs/{run['id']}")
+            now = self.console.get(f"/v1/runs/{opened['id']}")
             expect(now["state"] == "running", f"the run has ended without the advice: {now}")
             return any(f"--lost-host {HOME_HOST}" in server["problem"] for server in now.get("servers") or [])
 
@@ -172,11 +172,11 @@ class Story:
         forecast.expect_problems(web=["local_disk"])
         forecast.expect_no_old_disks(TARGET)
         self.console.lose()
-        _, run = self.console.type("failover", self.console.name, TARGET, "--servers", "--enable", "--yes")
+        _, opened = self.console.type("failover", self.console.name, TARGET, "--servers", "--enable", "--yes")
         until("the run to name the host", advised, 2 * PATIENCE)
 
         self.cloud.hosts.power_off(HOME_HOST)
         _, amended = self.console.type("servers", "follow", self.console.name, "--lost-host", HOME_HOST, "--yes", "--wait", codes=(INCOMPLETE,))
-        expect(amended["id"] == run["id"], "the open run has not accepted the lost host")
-        forecast.expect_outcome(run, TARGET)
+        expect(amended["id"] == opened["id"], "the open run has not accepted the lost host")
+        forecast.expect_outcome(opened, TARGET)
         forecast.expect_untouched(self.instances["web"])
