@@ -144,7 +144,7 @@ func TestARecoveryNamesPortsThatStayDown(t *testing.T) {
 }
 
 func TestAPlannedFailbackToFencedHostsStopsNothing(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("plain", "a2")
 		s.fenceByGuards("a1", "a2")
 		s.want("plain", "followed active az2/ [evacuate]")

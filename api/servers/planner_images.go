@@ -23,8 +23,8 @@ type ImageChecker interface {
 
 // imageFinding is what the check of a server's image has found.
 type imageFinding struct {
-	hasTPM bool
-	err    error
+	hasTPM     bool
+	unreadable string // why the image could not be read
 }
 
 // checkImages finds the servers whose image asks for a vTPM. Only its owner can start such a server again.
@@ -41,18 +41,21 @@ func (p *planner) checkImages(ctx context.Context, all []*Server) {
 			return
 		}
 		version, err := checker.ImageProperty(ctx, s, tpmProperty)
-		s.imageFinding = &imageFinding{hasTPM: version != "", err: err}
+		s.imageFinding = &imageFinding{hasTPM: version != ""}
+		if err != nil {
+			s.imageFinding.unreadable = err.Error()
+		}
 	})
 }
 
 // imageDoubts says that the image of a server is unknown. That only matters on a host that can emulate a TPM.
 func (p *planner) imageDoubts(c *candidate) []Note {
 	found := p.imageFindingOf(c)
-	if found.err == nil || !p.mayEmulateTPM(c.Host) {
+	if found.unreadable == "" || !p.mayEmulateTPM(c.Host) {
 		return nil
 	}
-	return []Note{{"vtpm", fmt.Sprintf("the instance's image may ask for a vTPM, and cannot be read (%.300v): "+
-		"look for a tpm device in `virsh dumpxml %s` on its host", found.err, c.ID)}}
+	return []Note{{"vtpm", fmt.Sprintf("the instance's image may ask for a vTPM, and cannot be read (%.300s): "+
+		"look for a tpm device in `virsh dumpxml %s` on its host", found.unreadable, c.ID)}}
 }
 
 // imageFindingOf reads the survey, because the mover's later readings of a server lack the finding.

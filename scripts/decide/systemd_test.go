@@ -207,11 +207,11 @@ func (h *systemdHost) startGuest(id string) (string, error) {
 	return h.try("virsh create /srv/guest.xml")
 }
 
-// writes reports whether a guest writes within the next seconds.
-func (h *systemdHost) writes(id string) bool {
+// writes reports whether the guest db writes within the next seconds.
+func (h *systemdHost) writes() bool {
 	since := time.Now()
 	<-time.After(3 * time.Second)
-	info, err := os.Stat(h.root + "/srv/" + id)
+	info, err := os.Stat(h.root + "/srv/" + db)
 	must(h.t, err)
 	return info.ModTime().After(since)
 }
@@ -256,10 +256,10 @@ func TestG24_AnEnforcingGuardUnderSystemdWithLibvirtInAContainer(t *testing.T) {
 	if out, err := h.startGuest(db); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	until(t, "the guest writes", func() bool { return h.writes(db) })
+	until(t, "the guest writes", func() bool { return h.writes() })
 
 	// The unit leaves the guard the permissions for a rehearsal.
-	if out := h.run("lockstep guard rehearse --yes"); !strings.Contains(out, "has stopped 1 guest") || !h.writes(db) {
+	if out := h.run("lockstep guard rehearse --yes"); !strings.Contains(out, "has stopped 1 guest") || !h.writes() {
 		t.Fatalf("want a guest that writes after the rehearsal, which says %q", out)
 	}
 
@@ -280,12 +280,12 @@ func TestG24_AnEnforcingGuardUnderSystemdWithLibvirtInAContainer(t *testing.T) {
 		systemctl start libvirtd`)
 	awaitGuard("does not describe QEMU process")
 	must(t, n.agent.Process.Signal(syscall.SIGSTOP))
-	until(t, "the lost guest has stopped", func() bool { return !h.writes(db) })
+	until(t, "the lost guest has stopped", func() bool { return !h.writes() })
 	if out, _ := h.startGuest(late); !strings.Contains(out, "has no lease") {
 		t.Errorf("a start without a lease: got %q", out)
 	}
 	must(t, n.agent.Process.Signal(syscall.SIGCONT))
-	until(t, "the lost guest writes again", func() bool { return h.writes(db) })
+	until(t, "the lost guest writes again", func() bool { return h.writes() })
 
 	// The guest runs until the end of a slow shutdown.
 	h.run("systemctl poweroff --no-block")

@@ -85,7 +85,7 @@ func (g *Guard) checkHost(ctx context.Context) error {
 		hasTime := !s.fenced() && (!s.enforcing() || s.hasLease(now+checkTimeout))
 		return hasTime && now >= next
 	}
-	nextAfter := func(interval time.Duration, passed bool) time.Duration { //nolint:revive // an outcome, not a mode
+	nextAfter := func(interval time.Duration, passed bool) time.Duration {
 		if !passed {
 			interval = checkRetry
 		}
