@@ -207,11 +207,14 @@ func (h *systemdHost) startGuest(id string) (string, error) {
 	return h.try("virsh create /srv/guest.xml")
 }
 
-// writes reports whether the guest db writes within the next seconds.
+// writingGuest is the id of the guest whose writes the test watches.
+const writingGuest = "11111111-1111-4111-8111-111111111111"
+
+// writes reports whether that guest writes within the next seconds.
 func (h *systemdHost) writes() bool {
 	since := time.Now()
 	<-time.After(3 * time.Second)
-	info, err := os.Stat(h.root + "/srv/" + db)
+	info, err := os.Stat(h.root + "/srv/" + writingGuest)
 	must(h.t, err)
 	return info.ModTime().After(since)
 }
@@ -239,7 +242,7 @@ func (h *systemdHost) lastFeed() (at time.Time, armed bool) {
 }
 
 func TestG24_AnEnforcingGuardUnderSystemdWithLibvirtInAContainer(t *testing.T) {
-	const db, late = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
+	const late = "22222222-2222-4222-8222-222222222222"
 	n := startSingleNode(t)
 	h := bootSystemdHost(t)
 	h.watchWatchdog()
@@ -253,10 +256,10 @@ func TestG24_AnEnforcingGuardUnderSystemdWithLibvirtInAContainer(t *testing.T) {
 	awaitGuard("libvirt does not call")
 	h.mountRecipe()
 	n.await("lockstep guard enforce compute1")
-	if out, err := h.startGuest(db); err != nil {
+	if out, err := h.startGuest(writingGuest); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	until(t, "the guest writes", func() bool { return h.writes() })
+	until(t, "the guest writes", h.writes)
 
 	// The unit leaves the guard the permissions for a rehearsal.
 	if out := h.run("lockstep guard rehearse --yes"); !strings.Contains(out, "has stopped 1 guest") || !h.writes() {
@@ -276,7 +279,7 @@ func TestG24_AnEnforcingGuardUnderSystemdWithLibvirtInAContainer(t *testing.T) {
 
 	// libvirt loses the guest, as after the rollback of its package. Then the host loses its lease.
 	h.run(`systemctl stop libvirtd
-		sed -i "s|<qemuCaps>|&<flag name='of-a-newer-libvirt'/>|" /run/libvirt/qemu/` + db + `.xml
+		sed -i "s|<qemuCaps>|&<flag name='of-a-newer-libvirt'/>|" /run/libvirt/qemu/` + writingGuest + `.xml
 		systemctl start libvirtd`)
 	awaitGuard("does not describe QEMU process")
 	must(t, n.agent.Process.Signal(syscall.SIGSTOP))
@@ -285,7 +288,7 @@ func TestG24_AnEnforcingGuardUnderSystemdWithLibvirtInAContainer(t *testing.T) {
 		t.Errorf("a start without a lease: got %q", out)
 	}
 	must(t, n.agent.Process.Signal(syscall.SIGCONT))
-	until(t, "the lost guest writes again", func() bool { return h.writes() })
+	until(t, "the lost guest writes again", h.writes)
 
 	// The guest runs until the end of a slow shutdown.
 	h.run("systemctl poweroff --no-block")
