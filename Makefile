@@ -583,7 +583,13 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 .PHONY: stack
 stack: ceph-programs ## Linux guests on Nova's libvirt driver, with Neutron and Ceph, go through failovers and failbacks; needs root
 	$(INSTALL) $(NEEDS_stack)
-	for images in $(IMAGES_TYPES); do scripts/cloud/stack -images=$$images; done
+	for images in $(IMAGES_TYPES); do scripts/cloud/stack stack -images=$$images; done
+
+.PHONY: stack-guards
+stack-guards: ceph-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them; needs root
+	$(INSTALL) $(NEEDS_stack)
+	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
+	scripts/cloud/stack guards
 
 ##@ Screens and monitoring
 .PHONY: terminal

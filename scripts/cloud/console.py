@@ -10,6 +10,7 @@ from lab import PATIENCE, expect, say, until
 from user import User
 
 REFUSED = 3  # exit code of a command that has changed nothing
+DETECTION_TIMEOUT = 60  # seconds; a policy's default
 Process = subprocess.Popen[bytes]
 
 
@@ -43,6 +44,21 @@ class Console:
     def ready(self, site: str) -> None:
         until(f"{site} to be shown as ready", lambda: any(
             target["backend_id"] == site and target["healthy"] for target in self.cluster()["replication"]), 2 * PATIENCE)
+
+    def await_policy(self, *states: str) -> Any:
+        """Returns the first auto-failover policy once it has one of the states."""
+        seen: set[str] = set()
+
+        def reached() -> Any:
+            found = self.get("/v1/auto")["policies"][0]
+            if found["state"] in states:
+                return found
+            if (line := f"the policy is {found['state']} {found.get('why', '')}") not in seen:
+                seen.add(line)
+                say(line)
+            return None
+
+        return until(f"the policy to be {states[0]}", reached, PATIENCE + DETECTION_TIMEOUT)
 
     def lose(self, *hosts: str) -> None:
         """Kills the primary site, and compute hosts with their guests. Nova is not told."""

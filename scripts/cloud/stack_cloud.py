@@ -28,16 +28,18 @@ def create(user: User, service: str, kind: str, **fields: object) -> Any:
 
 
 class Cloud:
-    def __init__(self, lab: Lab, images_type: str) -> None:
+    def __init__(self, lab: Lab, images_type: str, guards: bool = False) -> None:
         expect(lab.ceph, "the real cloud needs Ceph and namespaces: start it with make stack")
         self.lab = lab
         self.images_type = images_type
         self.ceph = Ceph(lab, availability_zone=ZONE, compute_hosts={site: [name] for site, name in AGGREGATES.items()})
         self.admin = self.start_services()
+        self.console = Console(self.admin, self.ceph)
         self.hosts = Hosts(lab, self.ceph, images_type)
+        if guards:
+            self.add_guards()
         self.hosts.start_all()
 
-        self.console = Console(self.admin, self.ceph)
         self.tenant = User(lab, "alice", "shop")
         self.add_catalog_items()
         lab.wait("Neutron's agents", lambda: len(self.admin.get("neutron", "/agents")["agents"]) == AGENTS)
@@ -49,6 +51,11 @@ class Cloud:
         self.lab.values.update(store="file", one_host_per_site=True, nova_disks=NOVA_DISKS[self.images_type])
         self.lab.values.update(node1_site=HOME, node2_site=nodes.TARGET, node3_site="site-c")
         return services.start(self.lab, [self.ceph], computes=0, barbican=True, neutron=True)
+
+    def add_guards(self) -> None:
+        for site, name in COMPUTE_HOSTS.items():
+            token = self.hosts.install_guard(name)
+            self.console.type("guard", "add", name, "--site", site, "--guard-token", str(token))
 
     def add_catalog_items(self) -> None:
         self.lab.output("image", HERE / "stack_image", "guest.raw")

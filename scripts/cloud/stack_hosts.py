@@ -92,6 +92,16 @@ class Hosts:
         for each, key in self.ceph.nova_keys.items():
             (folder / f"{self.ceph.address(each)}.key").write_text(key)
 
+    def install_guard(self, name: str) -> Path:
+        """Returns where the guard expects its token."""
+        self.render(name, "guard.yaml", "etc/lockstep-guard")
+        packaged = (HERE.parent / "ansible/roles/lockstep_guard/files/libvirt-hook").read_text()
+        hook = self.disk(name) / "etc/libvirt/hooks/qemu.d/lockstep-guard"
+        hook.parent.mkdir(parents=True)
+        hook.write_text(packaged.replace("/usr/bin/lockstep", str(self.lab.programs / "lockstep")))
+        hook.chmod(0o755)
+        return self.disk(name) / "etc/lockstep-guard/token"
+
     def start_all(self) -> None:
         self.start(NETWORK_NODE)
         for site, name in COMPUTE_HOSTS.items():
@@ -99,12 +109,20 @@ class Hosts:
             self.start(name, OTHER_MONITOR=re.findall(r":(\d+)", self.ceph.monitor(other))[-1])
 
     def start(self, name: str, **env: str) -> None:
-        self.lab.start(name, HERE / "stack_host", name, ADDRESSES[name], LOGS=str(self.lab.logs), **env)
+        self.lab.start(name, HERE / "stack_host", name, ADDRESSES[name], LOGS=str(self.lab.logs), PROGRAMS=str(self.lab.programs), **env)
+
+    def start_nova(self, name: str) -> None:
+        """Starts nova-compute again, after it has ended on a running host."""
+        self.run(name, "kill -USR1 1")
+
+    def set_link(self, name: str, state: str) -> None:
+        """Sets the host's port on the management network up or down."""
+        self.lab.output("ip", "ip", "link", "set", f"m-{name}", state)
 
     def power_off(self, name: str) -> None:
         """The cable goes first, so that no connection is closed in order. Lab.revive powers the host on again."""
         say(f"power off {name}")
-        self.lab.output("ip", "ip", "link", "set", f"m-{name}", "down")
+        self.set_link(name, "down")
         self.lab.kill(name)
 
     def run(self, name: str, script: str) -> str:

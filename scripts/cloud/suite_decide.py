@@ -2,15 +2,14 @@
 import argparse
 import time
 from datetime import datetime
-from typing import Any
 
+from console import DETECTION_TIMEOUT
 from fleet import Fleet, Server
 from lab import PATIENCE, Lab, expect, say, until
 from nodes import NAMES, TARGET
 from sites import HOME, HOSTS, ZONES, Sites
 from story_follow import Story, configure_steps
 
-AFTER = 60  # seconds; the default patience
 MOST_ADDED = 10
 
 
@@ -28,26 +27,11 @@ def arm(sites: Sites) -> None:
     if console.get("/v1/status")["leader"] != NAMES[0]:
         sites.admin.must("lockstep", "POST", f"/v1/peers/{NAMES[0]}/lead")
     began = time.monotonic()
-    await_state(sites, "ready")
-    while time.monotonic() < began + AFTER + MOST_ADDED:  # storage without a pulse would seem to receive nothing
-        found = await_state(sites, "ready")
+    console.await_policy("ready")
+    while time.monotonic() < began + DETECTION_TIMEOUT + MOST_ADDED:  # storage without a pulse would seem to receive nothing
+        found = console.await_policy("ready")
         expect([c["name"] for c in found["checks"] if not c["passed"]] == ["silent", "received"], f"on a good day, the policy has {found}")
         time.sleep(2)
-
-
-def await_state(sites: Sites, *states: str) -> Any:
-    seen: set[str] = set()
-
-    def reached() -> Any:
-        found = sites.consoles[0].get("/v1/auto")["policies"][0]
-        if found["state"] in states:
-            return found
-        if (line := f"the policy is {found['state']} {found.get('why', '')}") not in seen:
-            seen.add(line)
-            say(line)
-        return None
-
-    return until(f"the policy to be {states[0]}", reached, PATIENCE + AFTER)
 
 
 def run(lab: Lab, _: argparse.Namespace) -> None:
@@ -64,7 +48,7 @@ def run(lab: Lab, _: argparse.Namespace) -> None:
     lab.kill(NAMES[0])
     sites.lose()
     lost, began = time.time(), time.monotonic()
-    await_state(sites, "acting", "disarmed")
+    console.await_policy("acting", "disarmed")
     until("the runs", lambda: all(c.cluster().get("run", {}).get("state") in ("done", "stopped", "failed") for c in sites.consoles), 3 * PATIENCE)
     runs = [console.get("/v1/runs/" + c.cluster()["run"]["id"]) for c in sites.consoles]
     story.have_followed(TARGET, runs, began)
@@ -73,7 +57,7 @@ def run(lab: Lab, _: argparse.Namespace) -> None:
     sites.stayed_apart()
     fence = runs[0]["steps"][0]["attempts"][-1]
     starts = [moment(console.get("/v1/failovers/" + r["id"])["requested_at"]) for r in runs]
-    added = starts[1] - lost - AFTER - (moment(fence["ended_at"]) - moment(fence["claimed_at"]))
+    added = starts[1] - lost - DETECTION_TIMEOUT - (moment(fence["ended_at"]) - moment(fence["claimed_at"]))
     say(f"the last failover began {added:.1f} s after the patience and the fence")
     expect(moment(fence["ended_at"]) <= starts[0] <= starts[1] and added <= MOST_ADDED, "the failovers are late, or out of order")
-    await_state(sites, "disarmed")
+    console.await_policy("disarmed")

@@ -7,12 +7,13 @@ from typing import Any
 
 import outages
 from busy_pool import BusyPool
+from console import DETECTION_TIMEOUT
 from fleet import Fleet, Server
 from lab import PATIENCE, Lab, expect, say, until
 from nodes import NAMES, TARGET, Ceph
 from sites import HOME, HOSTS, ZONES, Sites
 from story_follow import Story, configure_steps
-from suite_decide import AFTER, arm
+from suite_decide import arm
 
 LOSS_AFTER = 15  # seconds for which outages can precede the loss of the site
 RESUMES_WITHIN = 60  # seconds after the last outage
@@ -120,7 +121,7 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
 
     say(f"the outages of seed {options.seed} begin")
     began = time.monotonic()
-    planned = outages.plan(options.seed, HOSTS[TARGET], LOSS_AFTER + AFTER)
+    planned = outages.plan(options.seed, HOSTS[TARGET], LOSS_AFTER + DETECTION_TIMEOUT)
     lose_site_during(sites, planned)
     ended = time.time()
     await_control_plane(sites, planned)

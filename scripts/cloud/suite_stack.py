@@ -27,7 +27,7 @@ KINDS = {
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
     story = Story(Cloud(lab, options.images))
-    story.create_instances()
+    story.create_instances(KINDS)
     if story.in_pool:
         story.refuse_to_lose_an_ephemeral_disk()
     else:  # these do not depend on Nova's disks, and the other run is the longer one
@@ -46,17 +46,17 @@ class Story:
         self.in_pool = cloud.images_type == "rbd"
         self.instances: dict[str, Instance] = {}
 
-    def create_instances(self) -> None:
+    def create_instances(self, kinds: dict[str, Kind]) -> None:
         def boot(name: str) -> Instance:
-            instance = Instance(self.cloud, name, KINDS[name])
+            instance = Instance(self.cloud, name, kinds[name])
             instance.await_status("ACTIVE")
             instance.write()
             if name in ("spare", "sleeper"):
                 instance.act("os-stop", then="SHUTOFF")
             return instance
 
-        self.instances = dict(zip(KINDS, ThreadPoolExecutor(3).map(boot, KINDS)))
-        say(f"{len(KINDS)} guests have written to their disks")
+        self.instances = dict(zip(kinds, ThreadPoolExecutor(3).map(boot, kinds)))
+        say(f"{len(kinds)} guests have written to their disks")
 
     def forecast(self, *arguments: str) -> Forecast:
         return Forecast(self.cloud, list(self.instances.values()), *arguments)

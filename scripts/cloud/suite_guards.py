@@ -1,0 +1,119 @@
+"""A site of the real cloud is cut off. Its guard stops the guests, and a policy recovers them. scripts/cloud/stack runs it."""
+import argparse
+from typing import Any
+
+from console import REFUSED
+from lab import PATIENCE, Lab, expect, say, until
+from nodes import TARGET
+from stack_cloud import Cloud
+from stack_hosts import COMPUTE_HOSTS, HOME
+from stack_instance import LOCAL_ROOT, VOLUME, Instance, Kind
+from suite_stack import HOME_HOST, Story
+
+KINDS = {
+    "db": Kind((VOLUME, VOLUME)),
+    "rebooted": Kind((VOLUME,)),
+    "spare": Kind((VOLUME,)),
+}
+STOPPED, GONE = "T", ""  # states of a process
+
+
+def run(lab: Lab, options: argparse.Namespace) -> None:
+    story = GuardedStory(Cloud(lab, options.images, guards=True))
+    story.enforce()
+    story.create_instances(KINDS)
+    story.rehearse()
+    story.arm_policy()
+    story.isolate_site()
+    story.reconnect_host()
+    story.readmit_and_fail_back()
+
+
+class GuardedStory(Story):
+    def guards(self) -> dict[str, Any]:
+        return {guard["host"]: guard for guard in self.console.get("/v1/guards")["guards"]}
+
+    def process_state(self, instance: Instance) -> str:
+        """Returns the state of an instance's QEMU process on the first host, without asking libvirt."""
+        listed = self.cloud.hosts.run(HOME_HOST, "ps -eww -o state,args").splitlines()
+        states = [line[0] for line in listed if "qemu-system" in line and f"-uuid {instance.id}" in line]
+        return "".join(states)
+
+    def guarded_processes(self) -> list[str]:
+        return [self.process_state(self.instances[name]) for name in ("db", "rebooted")]
+
+    def expect_no_reset(self) -> None:
+        for host in COMPUTE_HOSTS.values():
+            expect("would reset the host" not in self.cloud.lab.log(f"{host}-guard"), f"the watchdog of {host} has expired")
+
+    def enforce(self) -> None:
+        until("the guards to prove themselves", lambda: all(g["confirmed"] and not g.get("problem") for g in self.guards().values()))
+        self.console.type("guard", "enforce", "--all")
+        expect([g["enforcing"] for g in self.guards().values()] == [True, True], f"the guards are {self.guards()}")
+
+    def rehearse(self) -> None:
+        self.cloud.hosts.run(HOME_HOST, f"{self.cloud.lab.programs}/lockstep guard rehearse --yes")
+        for name in "db", "rebooted":
+            instance = self.instances[name]
+            before = instance.records
+            expect(instance.read_in_guest() == before, f"{name} has not continued where it was paused")
+            instance.await_status("ACTIVE")
+            instance.write()
+        say("ok   the guests continue after a rehearsal")
+
+    def arm_policy(self) -> None:
+        name = self.console.name
+        self.await_replicas(TARGET)
+        self.console.type("drill", name, TARGET, "--yes", "--wait")
+        self.console.type("promise", "set", name, "--max-loss", "10m")
+        self.console.type("auto", "set", "home", "--clusters", name, "--to", TARGET, "--site", HOME, "--mode", "on", "--servers", "--enable")
+        self.console.await_policy("ready")
+
+    def isolate_site(self) -> None:
+        """The compute host keeps its power, and no hook can reach it."""
+        def run_has_ended() -> Any:
+            run = self.console.cluster()["run"]
+            return run if run["kind"] == "failover" and run["state"] != "running" else None
+
+        forecast = self.forecast(TARGET)
+        forecast.expect_problems()
+        self.local = Instance(self.cloud, "local", Kind((LOCAL_ROOT,)))
+        self.local.await_status("ACTIVE")
+
+        self.cloud.hosts.set_link(HOME_HOST, "down")
+        self.console.lose("node1")
+        until("the guard to stop the guests", lambda: self.guarded_processes() == [STOPPED, STOPPED])
+        expect(not self.console.get("/v1/failovers")["failovers"], "a failover has begun before the guests have stopped")
+        say("ok   the guests have stopped before any failover")
+        self.cloud.tenant.must("nova", "POST", f"/servers/{self.instances['rebooted'].id}/action", {"reboot": {"type": "HARD"}})
+
+        self.console.await_policy("acting", "disarmed")
+        run: Any = until("the policy's run", run_has_ended, 5 * PATIENCE)
+        expect(run["policy"] == "home" and run["fenced_hosts"] == [HOME_HOST], f"the run is {run}")
+        forecast.expect_outcome(run, TARGET)
+        expect(self.guarded_processes() == [STOPPED, STOPPED], f"the old guests are {self.guarded_processes()}")
+        self.expect_no_reset()
+
+    def reconnect_host(self) -> None:
+        self.cloud.hosts.set_link(HOME_HOST, "up")
+        until("the guard to confirm its fence", lambda: self.guards()[HOME_HOST]["confirmed"])
+        expect(self.guarded_processes() == [GONE, GONE], f"the old guests are {self.guarded_processes()}")
+        expect(self.process_state(self.local) not in (STOPPED, GONE), "the guest without volumes does not run")
+        expect(not self.cloud.hosts.run(HOME_HOST, "pgrep -f '[n]ova.cmd.compute' || :"), "on_fence has not stopped nova-compute")
+        say("ok   the fenced host has destroyed the old guests, and kept the one without volumes")
+
+    def readmit_and_fail_back(self) -> None:
+        self.cloud.lab.revive("node1")
+        self.console.repair()
+        self.cloud.hosts.start_nova(HOME_HOST)
+        self.console.admit(HOME_HOST)
+
+        forecast = self.forecast(HOME, "--mode", "planned")
+        forecast.expect_problems(**{name: ["host_fenced"] for name in self.instances})
+        self.fail_over(HOME, "--servers", "--mode", "planned", codes=(REFUSED,))
+        forecast.expect_untouched(*self.instances.values())
+        say("ok   a failback to the fenced host has stopped nothing")
+
+        self.console.type("guard", "readmit", "--all")
+        self.fail_back()
+        self.expect_no_reset()
