@@ -240,7 +240,7 @@ func (v *replicaVerifier) compare(ctx context.Context, job *verificationJob) (Ve
 
 // notRepaired replaces the driver's advice, which would be to overwrite the replica.
 const notRepaired = "the replica differs, and is not repaired: the volume was promoted from a faulty replica, so this one may be better. " +
-	"Check the volume's data. To keep them, run: lockstep verification start CLUSTER VOLUME --trust-volume"
+	"Check the volume's data. To keep them, run: lockstep cluster verification start CLUSTER VOLUME --trust-volume"
 
 func (v *replicaVerifier) request(d describer, job *verificationJob) VerifyRequest {
 	id := job.replica.id

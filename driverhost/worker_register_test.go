@@ -32,7 +32,7 @@ func TestServiceOfAnotherClusterIsRefused(t *testing.T) {
 				said["ready"] = err.Error()
 			}
 			for where, text := range said {
-				for _, part := range []string{clusterName, configured, "lockstep member remove " + hostName} {
+				for _, part := range []string{clusterName, configured, "lockstep node member remove " + hostName} {
 					if !strings.Contains(text, part) {
 						t.Errorf("%s does not name %q: %q", where, part, text)
 					}

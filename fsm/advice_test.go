@@ -94,7 +94,7 @@ func (l *log) sayings() (said []string) {
 	return said
 }
 
-var advised = regexp.MustCompile(`lockstep (failovers? \w+|failback|reprotect|cluster \w+|site \w+|member \w+|volume \w+) ([\w@-]+)(?: ([\w-]+))?`)
+var advised = regexp.MustCompile(`lockstep (?:history |node )?(failovers? \w+|failback|reprotect|cluster (?:site )?\w+|member \w+|volume \w+) ([\w@-]+)(?: ([\w-]+))?`)
 
 // advice returns the commands that a text tells a person to run.
 func (l *log) advice(said string) (cmds []fsm.Command) {
@@ -105,7 +105,7 @@ func (l *log) advice(said string) (cmds []fsm.Command) {
 		case "member remove":
 			svc, _ := l.s.Service(on)
 			cmds = append(cmds, fsm.DeleteService{Host: on, Term: l.term, Registered: svc.Registered})
-		case "site forget":
+		case "cluster site forget":
 			cmds = append(cmds, fsm.ForgetSite{Cluster: on, BackendID: words[3]})
 		case "volume forget":
 			cmds = append(cmds, fsm.ForgetVolume{ID: on, Site: words[3]})

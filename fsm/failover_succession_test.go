@@ -186,7 +186,7 @@ func TestRefusalsWhileFailingOverAdviseWhatIsPossible(t *testing.T) {
 				if fsm.CodeOf(err) != fsm.ErrFailingOver {
 					continue
 				}
-				advised := strings.Contains(explain.Error(err), "lockstep failovers abort f1")
+				advised := strings.Contains(explain.Error(err), "lockstep history failovers abort f1")
 				if possible := l.try(fsm.AbortFailover{ID: "f1"}) == nil; advised != possible {
 					t.Errorf("the state rejects %T with %q; an abort is possible: %t", refused, err, possible)
 				}

@@ -61,7 +61,7 @@ func TestFirstReportBindsASite(t *testing.T) {
 	l.finds(n2, "A", "B")
 	l.works(n1, n2)
 	l.finds(n3, "X", "Y")
-	l.foreign(n3, "A", "X", dev, "default", "node3", "lockstep site forget dev@files default")
+	l.foreign(n3, "A", "X", dev, "default", "node3", "lockstep cluster site forget dev@files default")
 	site, _ := l.s.Site(dev, "default")
 	equal(t, "bound to", site.Identity, "A")
 	equal(t, "bound by", site.BoundBy, n1)

@@ -113,7 +113,7 @@ func (n *Node) unfit(ctx context.Context, id string) (why string, final bool) {
 	hint.ID = id
 	met := n.introducedBy(ctx, hint)
 	if met.Untrusted() {
-		return fmt.Sprintf("its certificate has expired, or is not from this deployment's CA: create one with 'lockstep tls cert create %s'", id), true
+		return fmt.Sprintf("its certificate has expired, or is not from this deployment's CA: create one with 'lockstep security tls cert create %s'", id), true
 	}
 	if !met.Answered() {
 		return fmt.Sprintf("its API does not answer the leader, %s: let that connect to %s", n.cfg.ID, hint.Meta.API), false

@@ -38,7 +38,7 @@ type parsedHash struct {
 	salt, sum    []byte
 }
 
-var errHash = errors.New("must be one of argon2id, as 'lockstep token create' makes it")
+var errHash = errors.New("must be one of argon2id, as 'lockstep security token create' makes it")
 
 func hash(token string) string {
 	h := parsedHash{memory: hashMemory, time: hashTime, threads: hashThreads, salt: make([]byte, hashSalt)}

@@ -120,7 +120,7 @@ func ParseTokens(path string, content []byte) ([]Entry, error) {
 		if _, named := errors.AsType[*yamlfile.Error](err); named || bytes.Contains(content, []byte("tokens:")) {
 			return nil, err
 		}
-		return nil, fmt.Errorf("%w: must begin with the line \"tokens:\", with the lines of 'lockstep token create' below it", err)
+		return nil, fmt.Errorf("%w: must begin with the line \"tokens:\", with the lines of 'lockstep security token create' below it", err)
 	}
 	if len(file.Tokens) > maxTokens {
 		return nil, fmt.Errorf("%s: has %d tokens, at most %d are allowed", path, len(file.Tokens), maxTokens)

@@ -107,7 +107,7 @@ paths:
     get:
       summary: Save the state of the deployment
       description: >-
-        The answer is a backup with a checksum at its end. `lockstep backup inspect` shows it, and `lockstep backup restore` restores it,
+        The answer is a backup with a checksum at its end. `lockstep state inspect` shows it, and `lockstep state restore` restores it,
         or founds a deployment with it. It holds no data of volumes.
       query: [consistency]
       responses:

@@ -73,7 +73,7 @@ func TestARunNamesAHostThatHangsAndAcceptsItAsLost(t *testing.T) {
 			if hangsFor != 40*time.Second {
 				return
 			}
-			const advice = "`lockstep servers follow east@files --lost-host a1 --wait`"
+			const advice = "`lockstep instances recover east@files --lost-host a1 --wait`"
 			if problem := s.log.record("first-off").Problem; !strings.Contains(problem, advice) {
 				t.Errorf("the problem is %q, want the advice %s", problem, advice)
 			}

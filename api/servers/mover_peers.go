@@ -89,7 +89,7 @@ func (w *stepWorker) delayByCluster(t *trackedServer, v *fsm.Volume) *delay {
 	failingOver := w.isFailingOver(cluster)
 	switch {
 	case hasPeer && peer.Outcome == "" && !peer.Reached(step):
-		const format = "run %s of the instance's other cluster %s is not ready for it: see `lockstep run show %[1]s`"
+		const format = "run %s of the instance's other cluster %s is not ready for it: see `lockstep history runs show %[1]s`"
 		return &delay{reason: fmt.Sprintf(format, peer.ID, cluster), permanent: peer.State == fsm.RunStopped}
 	case w.peerHasPrecedence(&peer, t):
 		return &delay{reason: fmt.Sprintf("run %s of cluster %s has not finished with the instance", peer.ID, cluster)}

@@ -53,5 +53,5 @@ func (w *stepWorker) mayHaveLostPool(host string) bool {
 
 // declareLost returns the advice by which the run learns that a host is lost.
 func (w *stepWorker) declareLost(host string) string {
-	return "power it off, and run `lockstep servers follow " + w.Cluster + " --lost-host " + host + " --wait`"
+	return "power it off, and run `lockstep instances recover " + w.Cluster + " --lost-host " + host + " --wait`"
 }

@@ -75,7 +75,7 @@ func (w *stepWorker) restartProblem(t *trackedServer) string {
 			"cancel this run, and repeat the failover, or fail that cluster back"
 	case reusesConnections && !d.connectionsCurrent():
 		return "the instance was not recovered after an earlier failover, and the guest may be off: " +
-			"cancel this run, and run `lockstep servers follow " + w.Cluster + "`"
+			"cancel this run, and run `lockstep instances recover " + w.Cluster + "`"
 	case w.hostLost(s.Host) || w.hostDown(s.Host):
 		return "compute host " + s.Host + " is down: bring it back, and run `openstack server start " + t.ID + "`"
 	}

@@ -113,7 +113,7 @@ func (p Plan) Mistake() error {
 		return errors.New(hostsOffWarning().Message)
 	case len(p.UnknownLeave) > 0:
 		return fmt.Errorf("--leave %q matches no instance of the cluster, or several: "+
-			"take the id from `lockstep servers list`", p.UnknownLeave[0])
+			"take the id from `lockstep instances list`", p.UnknownLeave[0])
 	}
 	return nil
 }

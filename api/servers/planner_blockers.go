@@ -189,5 +189,5 @@ func (p *planner) otherClusterBlocker(s *Server, v *fsm.Volume) Note {
 		flags = ", and --hosts-off if its hosts are powered off"
 	}
 	return Note{"other_cluster", fmt.Sprintf("the instance also uses cluster %s, which is still at %s: "+
-		"fail all clusters of that site over, with --site %[2]s --servers%s", clusterOf(v), v.Site, flags)}
+		"fail all clusters of that site over, with --site %[2]s --instances%s", clusterOf(v), v.Site, flags)}
 }

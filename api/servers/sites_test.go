@@ -139,7 +139,7 @@ func TestAServerFollowsWithTheLastOfItsClusters(t *testing.T) {
 	for _, with := range [][]string{nil, {second}} { // in the second case, the other request is lost
 		atTwoSites(t, func(t *testing.T, s *twoSites) {
 			s.add("both", "second")
-			if err := s.look(servers.Question{}).Refusal(); !strings.Contains(fmt.Sprint(err), "--site default --servers --mode planned") {
+			if err := s.look(servers.Question{}).Refusal(); !strings.Contains(fmt.Sprint(err), "--site default --instances --mode planned") {
 				t.Errorf("a planned failover of one cluster: got %v", err)
 			}
 			s.lose()

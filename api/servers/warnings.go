@@ -32,7 +32,7 @@ func (n Note) Remedy() string {
 		warnNeverIsolated:  "add it to the aggregate of its site",
 		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",
-		warnTestInstances:  "end it with `lockstep drills cancel`",
+		warnTestInstances:  "end it with `lockstep history drills cancel`",
 		warnStandbyOpen: "set " + standbyKey + "=" + standbyIsolate + " on the sites' aggregates, " +
 			"and keep all clusters at one site (docs/sites.md)",
 	}

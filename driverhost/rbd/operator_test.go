@@ -57,7 +57,7 @@ func (n *nodes) settlesASwitch(a, b *rados.IOContext, one []driverhost.Volume) {
 	n.switchByHand(a, b, one)
 	want := n.sums(b, one)
 	n.shows(time.Until(end), "lockstep cluster settle "+clusterName, "status")
-	n.shows(time.Until(end), "lockstep cluster settle", "failover", clusterName, target, "--plan")
+	n.shows(time.Until(end), "lockstep cluster settle", "failover", clusterName, target, "--dry-run")
 	if status, answer := n.send(http.MethodPost, "attachments", attachmentOf(one[0])); status < http.StatusBadRequest {
 		n.Errorf("attach a stray: got %d %s", status, answer)
 	}

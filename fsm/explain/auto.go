@@ -32,16 +32,16 @@ var (
 	autoFaults = map[preflight.Fault]string{
 		preflight.Paused:             "the policy is paused: to end that, run `lockstep auto arm {policy}`",
 		preflight.Disarmed:           "the policy has acted or tried to, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
-		preflight.ClusterFrozen:      "{cluster} is frozen: to end that, run `lockstep thaw {cluster}`",
+		preflight.ClusterFrozen:      "{cluster} is frozen: to end that, run `lockstep cluster thaw {cluster}`",
 		preflight.ClusterHeld:        "{cluster} is blocked to prevent split brain after a failed failover: see `lockstep cluster show {cluster}`",
 		preflight.ClusterMoves:       "{cluster} is failing over: see `lockstep cluster show {cluster}`",
-		preflight.RunOpen:            "{cluster} has an open run: see `lockstep run show {who}`",
+		preflight.RunOpen:            "{cluster} has an open run: see `lockstep history runs show {who}`",
 		preflight.TargetOld:          "{target} has not replicated {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
 		preflight.AtTarget:           "{target} is already the active site of {cluster}: name another target with `lockstep auto set {policy} --to SITE`, or fail back if it has failed over",
 		preflight.Scattered:          "{cluster} and {who} have different active sites: give each cluster its own policy",
 		preflight.LogRefuses:         "the failover of {cluster} would be refused: {error}",
 		preflight.Blocked:            "{cluster} cannot fail over to {target}: {error}",
-		preflight.NoQuorum:           "the leader cannot reach a quorum of voters: see `lockstep quorum show`",
+		preflight.NoQuorum:           "the leader cannot reach a quorum of voters: see `lockstep node quorum show`",
 		preflight.SiteResponds:       "the active site of {cluster} has answered {who} within {limit}",
 		preflight.ProbedTooBriefly:   "no member of {cluster} has found the active site unreachable for {limit}",
 		preflight.TargetFull:         "the pool of {cluster} at {target} is full: see `lockstep cluster show {cluster}`",
@@ -50,22 +50,22 @@ var (
 		preflight.TimeoutTooShort:    "the storage of {cluster} sends a replication heartbeat only every {span}: run `lockstep auto set {policy} --after {limit}`",
 		preflight.NoHeartbeat:        "no member of {cluster} has seen replication heartbeats at {target} while the site worked: check the replication in both directions",
 		preflight.HeartbeatRecent:    "{target} has received a replication heartbeat of {cluster} within {limit}, or no member has probed {target} for that long",
-		preflight.NoPromise:          "{cluster} has no RPO target: run `lockstep promise set {cluster} --max-loss 5m`",
+		preflight.NoPromise:          "{cluster} has no RPO target: run `lockstep rpo set {cluster} 5m`",
 		preflight.LossUnknown:        "the replication lag of {cluster} at {target} is unknown: see `lockstep cluster show {cluster}`",
 		preflight.LossTooLarge:       "{target} was {span} behind {cluster} at the last contact, which exceeds the RPO target of {limit}",
-		preflight.NoNova:             "no member of {cluster} is configured for Nova: set openstack.nova, or pass --servers=false",
-		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep servers list {cluster} {target}`",
+		preflight.NoNova:             "no member of {cluster} is configured for Nova: set openstack.nova, or pass --instances=false",
+		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep instances list {cluster} {target}`",
 		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `steps` in the configuration of its nodes",
 		preflight.FenceMissing:       "no live member of {first} at {target} can run the fence hook {who}: install it there",
 		preflight.Unguarded:          "{cluster} has no fence hook, and {error}",
-		preflight.FenceFailed:        "the fence has failed, so nothing was promoted: see `lockstep run show {who}`",
-		preflight.SiteBack:           "the site of {cluster} answers again, and nothing was promoted: run `lockstep run cancel {who}`, power on the fenced hosts, and run `lockstep auto arm {policy}`",
+		preflight.FenceFailed:        "the fence has failed, so nothing was promoted: see `lockstep history runs show {who}`",
+		preflight.SiteBack:           "the site of {cluster} answers again, and nothing was promoted: run `lockstep history runs cancel {who}`, power on the fenced hosts, and run `lockstep auto arm {policy}`",
 		preflight.NoThirdSite:        "the voters run at fewer than three sites: add a witness at a third one, and set `site` on every node",
-		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep quorum show`",
+		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep node quorum show`",
 		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target}`",
 		preflight.NoDrillSupport:     "no drill of {cluster} has passed, and its driver cannot run drills: test a failover yourself, and then pass --accept-no-drill to `lockstep auto set {policy}`",
-		preflight.DifferingReplica:   "a replica of {cluster} at {target} differs from its volume ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep verification show {cluster}` says",
-		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target} ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep drills show {who}` says, and drill again",
+		preflight.DifferingReplica:   "a replica of {cluster} at {target} differs from its volume ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep cluster verification show {cluster}` says",
+		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target} ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep history drills show {who}` says, and drill again",
 		preflight.NodeResponds:       "node {who} at the active site has responded within {limit}, and does not report the storage of {cluster} lost: check the site and its network links",
 		preflight.VoterJustReturned:  "voter {who} has just returned, and may still reach the active site: wait a few seconds",
 		preflight.LossUnproven:       "{target} may be up to {span} behind {cluster}, which exceeds the RPO target of {limit}; no running member saw the site fail, so this can include the members' downtime: if the site failed with them, fail over manually",
@@ -112,7 +112,7 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 func ByHand(t fsm.AutoTerms) string {
 	flags := ""
 	if t.Servers {
-		flags += " --servers"
+		flags += " --instances"
 	}
 	if t.Enable {
 		flags += " --enable"

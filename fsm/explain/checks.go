@@ -218,9 +218,9 @@ func attachmentsWords(a preflight.Attachments) Words {
 	case a.Follow:
 		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect, which the run does only for Nova instances", a.Reconnect))
 	case a.Nova:
-		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to recover Nova instances, add --servers", a.Reconnect))
+		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to recover Nova instances, add --instances", a.Reconnect))
 	default:
-		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to list them, type: lockstep attachment list --stale", a.Reconnect))
+		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to list them, type: lockstep volume attachment list --stale", a.Reconnect))
 	}
 	return Words{Value: strconv.Itoa(a.Reconnect + a.Cut), Threshold: "0 connected", Message: cmp.Or(strings.Join(outcomes, "; "), "no instance is connected")}
 }

@@ -25,7 +25,7 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 	}
 	if n := len(c.ChangedSnapshots); n > 0 {
 		doubts = append(doubts, fmt.Sprintf("replication has damaged %s, first %s: the failover changes those data, and tells the owners; "+
-			"to see what to do, type: lockstep verification show %s", Count(n, "snapshot"), c.ChangedSnapshots[0].SnapshotID, c.Cluster))
+			"to see what to do, type: lockstep cluster verification show %s", Count(n, "snapshot"), c.ChangedSnapshots[0].SnapshotID, c.Cluster))
 	}
 	if risk := c.DamageRisk; risk.Volumes > 0 {
 		doubts = append(doubts, DamageRisk(risk.Volumes, risk.VerifiedAt.Time()))

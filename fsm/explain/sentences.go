@@ -33,7 +33,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ServiceNotFound:           `service "{value}" could not be found`,
 	fsm.HostInvalid:               `host "{value}" must be of the form node@backend, with the node "{1}" that hosts it`,
 	fsm.TargetIsPrimary:           `"{value}" is the primary and cannot be a replication target`,
-	fsm.ServiceMisplaced:          `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log, and a cluster cannot be renamed: correct backends.cluster in the configuration of {3} and restart it, or, to move the service to the storage of another cluster, when no failover is under way, type: lockstep member remove {1}`,
+	fsm.ServiceMisplaced:          `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log, and a cluster cannot be renamed: correct backends.cluster in the configuration of {3} and restart it, or, to move the service to the storage of another cluster, when no failover is under way, type: lockstep node member remove {1}`,
 	fsm.ServiceMisplacedAndNeeded: `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log: correct backends.cluster in the configuration of {3} and restart it; the service cannot be moved yet`,
 	fsm.ServiceOwesOperations:     `service "{value}" still owes volume operations: wait for them to end`,
 	fsm.ServiceRegisteredAgain:    `service "{value}" has been registered again since its removal was requested`,
@@ -51,7 +51,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ClusterDisabled:       `"{value}" is disabled: {1}`,
 	fsm.ClusterFrozen:         "Modification operations are not allowed on frozen storage backends.",
 	fsm.ClusterHeld:           `the last failover of "{value}" failed with its outcome unknown: fail over or back first`,
-	fsm.ClusterHasService:     `cluster "{value}" still has the service "{1}": take its backend out of the configuration of node "{2}" and restart that node, or stop it; then type: lockstep member remove {1}`,
+	fsm.ClusterHasService:     `cluster "{value}" still has the service "{1}": take its backend out of the configuration of node "{2}" and restart that node, or stop it; then type: lockstep node member remove {1}`,
 	fsm.ClusterHasVolumes:     `cluster "{value}" still has {1 volume}: delete or unmanage them first`,
 	fsm.ClusterHasGroups:      `cluster "{value}" still has volume groups: delete them first`,
 	fsm.NoServiceLeft:         `"{1}" has no service left`,
@@ -63,7 +63,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.StorageReportedAnew:  `the storage of "{1}" has sent a newer report: epoch {2} claim {3}, active site "{4}"; look again`,
 	fsm.StorageOfAnotherSite: `{value} found storage {1} at site "{2}", but that is site "{3}" of cluster "{4}": correct the cluster or the sites of this backend in the configuration of {5} and restart it`,
 	fsm.StorageMisplaced:     `{value} found storage {1} at site "{2}", where cluster "{3}" has storage {4}; it is that of site "{5}" of cluster "{6}": correct the cluster or the sites of this backend in the configuration of {7} and restart it`,
-	fsm.SiteOfAnotherStorage: `{value} found storage {1} at site "{2}", but cluster "{3}" has storage {4} there: correct the sites in the configuration of {5} and restart it, or, if the storage was replaced for all members, when no failover is under way, type: lockstep site forget {3} {2}`,
+	fsm.SiteOfAnotherStorage: `{value} found storage {1} at site "{2}", but cluster "{3}" has storage {4} there: correct the sites in the configuration of {5} and restart it, or, if the storage was replaced for all members, when no failover is under way, type: lockstep cluster site forget {3} {2}`,
 	fsm.SiteNotBound:         `cluster "{1}" has no bound site "{value}": it has {allowed}`,
 	fsm.SiteInUse:            `site "{value}" of "{1}" is in use by {2}: fail over to another site first, or give every member the new storage and restart it; then forget the site`,
 	fsm.AsideDiffers:         `site "{1}" of "{2}" has set other data aside than you were shown, or none; to look again, type: lockstep cluster show {2}`,
@@ -85,7 +85,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	// Failovers.
 	fsm.FailoverNotFound:        `failover "{value}" could not be found`,
 	fsm.FailoverUnfinished:      `failover {1} of "{value}" to "{2}" is {3}: wait for it to end`,
-	fsm.FailoverAbortable:       `failover {1} of "{value}" to "{2}" is {3}: wait for it to end, or abort it (lockstep failovers abort {1})`,
+	fsm.FailoverAbortable:       `failover {1} of "{value}" to "{2}" is {3}: wait for it to end, or abort it (lockstep history failovers abort {1})`,
 	fsm.FailoverDiffers:         "failover {value} was requested with other parameters",
 	fsm.FailoverIDInvalid:       "a failover needs an id of 1 to 64 characters",
 	fsm.FailoverEnded:           "failover {value} is already {1}",
@@ -307,7 +307,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.BackupTooLarge:   "the backup has more than {1} bytes",
 	fsm.BackupUnreadable: "the backup is damaged, or has a newer log format than the deployment uses",
 	fsm.BackupOfAnother:  `the backup is of deployment "{value}", not of "{1}": two deployments must not work on the same storage`,
-	fsm.BackupAhead:      "the backup reaches to entry {1}, and the log of this deployment only to entry {2}: it is of an earlier deployment, which you can bootstrap again: stop all agents, empty their data directories, and type: lockstep backup restore FILE CONFIG",
+	fsm.BackupAhead:      "the backup reaches to entry {1}, and the log of this deployment only to entry {2}: it is of an earlier deployment, which you can bootstrap again: stop all agents, empty their data directories, and type: lockstep state restore FILE CONFIG",
 	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the backup that was restored: since then the cluster has switched sites, and site "{1}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
 
 	// Moving in and out.
@@ -337,13 +337,13 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.RecordsTooMany:      `at most {1 record} may have the {field} "{value}"`,
 
 	// Runs.
-	fsm.RunNotFound:       `run "{value}" could not be found; type: lockstep run list`,
-	fsm.RunOpen:           `run {1} of "{value}" is {2}, and must end first; type: lockstep run show {1}`,
-	fsm.RunEnded:          "run {value} has ended, and is {1}; type: lockstep run show {value}",
-	fsm.RunNotStopped:     "run {value} is {1}, and has not stopped at a failed step; type: lockstep run show {value}",
+	fsm.RunNotFound:       `run "{value}" could not be found; type: lockstep history runs list`,
+	fsm.RunOpen:           `run {1} of "{value}" is {2}, and must end first; type: lockstep history runs show {1}`,
+	fsm.RunEnded:          "run {value} has ended, and is {1}; type: lockstep history runs show {value}",
+	fsm.RunNotStopped:     "run {value} is {1}, and has not stopped at a failed step; type: lockstep history runs show {value}",
 	fsm.RunOfGroup:        `only the failover of a whole cluster can recover instances or enable it: ask for group "{value}" without that`,
-	fsm.RunWithoutPartner: "cluster {1} shares an instance with this one, and cannot switch now: fix what lockstep run show {2} names, cancel that run, and repeat the failover",
-	fsm.RunWithoutServers: "lost hosts and instances to leave apply only to instance recovery: add --servers",
+	fsm.RunWithoutPartner: "cluster {1} shares an instance with this one, and cannot switch now: fix what lockstep history runs show {2} names, cancel that run, and repeat the failover",
+	fsm.RunWithoutServers: "lost hosts and instances to leave apply only to instance recovery: add --instances",
 	fsm.RunWithoutNova:    `no member of "{value}" can recover instances: set openstack.nova in the configuration of its nodes`,
 	fsm.RunWithoutSwitch:  "the failover has ended as {1}",
 	fsm.RunTakenOver:      "the later request {1} has taken over",
@@ -351,29 +351,29 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.TooManyPolicies:   "a deployment may have {1} policies: give the clusters of a site one together",
 	fsm.ClusterHasPolicy:  "cluster {value} is in policy {1} already: name each cluster once, in one policy",
 	fsm.AutoWithoutTarget: "cluster {1} does not replicate to {value}: leave it out, or take a site from `lockstep cluster show {1}`",
-	fsm.AutoAtWork:        "policy {value} has begun to fence its site: its run must end or be cancelled first; type: lockstep run show {1}",
+	fsm.AutoAtWork:        "policy {value} has begun to fence its site: its run must end or be cancelled first; type: lockstep history runs show {1}",
 	fsm.AutoWithdrawn:     "policy {1} has withdrawn it before the fence: {2}",
 	fsm.AutoFenceLapsed:   "the fence may be more than {1} minutes old, so the hosts may be on again: check that, and fail over by hand",
-	fsm.RunRestored:       "the state was restored or recovered, or the storage adopted, during the run; to see which instances still need recovery, type: lockstep servers list {1}",
+	fsm.RunRestored:       "the state was restored or recovered, or the storage adopted, during the run; to see which instances still need recovery, type: lockstep instances list {1}",
 	fsm.StepError:         "{1}",
 	fsm.StepMovedOn:       `step "{1}" of run {2} has moved on`,
-	fsm.StepAttemptsLost:  "{1 attempt} ended without a result: see why the members lose their leases, then type: lockstep run retry {2}",
-	fsm.StepWithoutMember: `no member that is up can run step "{1}": fix what lockstep doctor says about its program, or start a node that has it, or openstack.nova for instances, then type: lockstep run retry {2}`,
-	fsm.ListNeeded:        "a planned failover cannot stop instances without their list, so they would lose writes: retry the step, or type: lockstep run cancel {value}",
-	fsm.ServersTooMany:    "a run can have at most {1 instance}: fail over without --servers, and move them with Nova",
-	fsm.FailoverNeeded:    "run {value} cannot continue without its failover; to give up, type: lockstep run cancel {value}",
+	fsm.StepAttemptsLost:  "{1 attempt} ended without a result: see why the members lose their leases, then type: lockstep history runs retry {2}",
+	fsm.StepWithoutMember: `no member that is up can run step "{1}": fix what lockstep doctor says about its program, or start a node that has it, or openstack.nova for instances, then type: lockstep history runs retry {2}`,
+	fsm.ListNeeded:        "a planned failover cannot stop instances without their list, so they would lose writes: retry the step, or type: lockstep history runs cancel {value}",
+	fsm.ServersTooMany:    "a run can have at most {1 instance}: fail over without --instances, and move them with Nova",
+	fsm.FailoverNeeded:    "run {value} cannot continue without its failover; to give up, type: lockstep history runs cancel {value}",
 	fsm.ReturnedToPolicy:  "policy {1} checks its fence again, and then retries the failover in a new run: see `lockstep auto show {1}`",
 	fsm.FenceRepeated:     "the fence may be more than {1} minutes old, so it must run again before the failover",
-	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRun + "{3}",
+	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRunHistory + "{3}",
 
 	// Copies.
 	fsm.VolumeNotSurveyed: "the record of volume {value} has yet to be compared with the storage: try again soon, or ask an operator",
 	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle CLUSTER",
 	fsm.CannotVerify:      "no member of cluster {value} has a driver that can verify replicas",
-	fsm.VerificationOff:   "verification is turned off for cluster {value}; to turn it on, type: lockstep verification set {value} --on",
+	fsm.VerificationOff:   "verification is turned off for cluster {value}; to turn it on, type: lockstep cluster verification set {value} --on",
 	fsm.NoReplicaToVerify: "volume {value} has no replica in cluster {1} that could be verified; to see why, type: lockstep protection --search {value}",
 	fsm.ReplicaDiffers: "the replica of volume {2} at {value} differs from the volume, and the driver cannot repair it in a failover: " +
-		"copy it again at the storage, then type: lockstep verification start {1} {2} --wait",
+		"copy it again at the storage, then type: lockstep cluster verification start {1} {2} --wait",
 	fsm.SnapshotChanged:   "its data changed in the failover to {value}, because replication had damaged its replica: check what is restored from it",
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
@@ -382,23 +382,23 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.OwnerNotRecorded:  "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
 
 	// Drills and promises.
-	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep drills list`,
-	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep drills show {1}`,
+	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep history drills list`,
+	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep history drills show {1}`,
 	fsm.DrillUnsupported:    `the driver of "{value}" cannot make copies for a drill: ask its vendor for the capability drill, or test with a planned failover`,
 	fsm.DrillWithoutTarget:  `"{value}" has no replication target: configure one for its backend first`,
 	fsm.DrillTargetInvalid:  `a drill of {1} needs a site that has replicas: name {any}, not "{value}"`,
 	fsm.DrillGroupUnknown:   `{1} has no group "{value}": take its id from: openstack volume group list`,
 	fsm.DrillOfAnOldSite:    "a failover has left site {value}, and the site is not replicating yet; type: lockstep reprotect {1}",
-	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep thaw {value}`,
+	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep cluster thaw {value}`,
 	fsm.DrillTooLarge:       "a drill can copy at most {2 volume}, not {1}: add --sample, --project or --group",
 	fsm.DrillVolumesFailed:  "{1 volume} did not pass, first {2}: {3}",
 	fsm.DrillWithoutMember:  `no member could run step "{1}": see lockstep status, fix the members or install the program, then drill again`,
 	fsm.DrillTakenOver:      "failover {1} has ended it",
 	fsm.DrillRestored:       "the state was restored or recovered, or the storage adopted, during the drill",
-	fsm.DrillNotCleaning:    "drill {value} is not cleaning up; type: lockstep drills show {value}",
+	fsm.DrillNotCleaning:    "drill {value} is not cleaning up; type: lockstep history drills show {value}",
 	fsm.DrillWithoutNova:    `no member of "{value}" can boot instances: set openstack.nova in the configuration of its nodes`,
 	fsm.DrillTwinsFailed:    "{1 test instance} did not pass, first that of {2}: {3}",
-	fsm.TwinCopyClosed:      "drill {1} has no copy of volume {value} to give now; type: lockstep drills show {1}",
+	fsm.TwinCopyClosed:      "drill {1} has no copy of volume {value} to give now; type: lockstep history drills show {1}",
 	fsm.TwinCopyTaken:       "volume {value} is a copy for one test instance in a drill: attach another volume",
 	fsm.SampleWithoutDrills: "a sample counts only for drills that run by themselves: add --drill-every",
 
@@ -410,5 +410,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.RefusedBefore: "the request was refused before ({code}); its reason is forgotten: use a new idempotency key to try again",
 })
 
-// SeeRun and the id of a run end a sentence whose details the run has.
+// SeeRunHistory and the id of a run end a sentence whose details the run has.
+const SeeRunHistory = "; for the reasons, type: lockstep history runs show "
+
+// SeeRun is what nodes up to 0.5.0 send in place of [SeeRunHistory].
 const SeeRun = "; for the reasons, type: lockstep run show "

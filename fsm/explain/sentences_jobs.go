@@ -68,7 +68,7 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.MigrationOfSnapshots:    "volume {value} has snapshots, which cannot migrate: delete them, or migrate a clone",
 	fsm.MigrationUnsupported:    "the driver of {value} cannot migrate volumes, since it lacks the capability blocks or name_id: move the data through an image",
 	fsm.TooManyMigrations:       "{1} migrations are under way or wait: try again when some have ended",
-	fsm.MigrationOfAStaleServer: "the instance of volume {value} was not recovered after a failover: recover it first, with lockstep servers follow {1}",
+	fsm.MigrationOfAStaleServer: "the instance of volume {value} was not recovered after a failover: recover it first, with lockstep instances recover {1}",
 	fsm.NovaCannotMigrate:       "volume {value} is attached, and Nova copies only an unencrypted volume that one instance writes to: detach it first",
 	fsm.NovaIsCopying:           "job {value} cannot be cancelled while Nova copies. If Nova has given up, type: cinder reset-state --reset-migration-status {1}",
 	fsm.MigrationNotCopied:      "volume {value} is not a finished copy of volume {1}",

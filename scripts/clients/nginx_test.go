@@ -39,7 +39,7 @@ backends: [{name: files, cluster: prod@files, driver: file, options: {sites: {de
 	page(`href="/volume/ui/nodes"`)
 	d.Run(n, "--addr", base, "freeze", "prod@files")
 	events(`"frozen":true`)
-	page("lockstep thaw")
+	page("lockstep cluster thaw")
 }
 
 // startNginx returns the URL under which it offers a node.

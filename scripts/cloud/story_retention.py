@@ -55,7 +55,7 @@ class Retention:
 
     def operator_restores(self) -> None:
         """Restores one volume at once, and the other after a failback."""
-        type_from_manual(self.lab, PAGE, "lockstep volume deleted restore")
+        type_from_manual(self.lab, PAGE, "lockstep volume undelete")
         self.expect_intact(self.terraform.data, TARGET)
         self.console.ready(HOME)
         self.console.type("failback", self.console.name, "--yes", "--wait")

@@ -142,9 +142,9 @@ class Story:
         forecast.expect_untouched(*self.instances.values())
 
         login = f". ./openrc && export CEPH_CONF={self.cloud.ceph.conf(HOME)}"
-        type_from_manual(self.cloud.lab, "nova-disks.md", "lockstep servers list", login, cluster=self.console.name)
+        type_from_manual(self.cloud.lab, "nova-disks.md", "lockstep instances list", login, cluster=self.console.name)
         type_from_manual(self.cloud.lab, "nova-disks.md", "rbd ls", login)
-        type_from_manual(self.cloud.lab, "nova-disks.md", "lockstep servers follow", login, "--yes", cluster=self.console.name)
+        type_from_manual(self.cloud.lab, "nova-disks.md", "lockstep instances recover", login, "--yes", cluster=self.console.name)
         say("ok   the failback has waited for the removal of the old disks")
 
     def lose_only_the_storage(self) -> None:

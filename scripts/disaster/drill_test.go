@@ -86,7 +86,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	at := d.Nodes[0]
 	replica := d.fill(d.replicated(at), "ledger")
 
-	d.Run(at, "promise", "set", cluster, "--max-loss", "5m", "--drill-every", "24h")
+	d.Run(at, "promise", "set", cluster, "--rpo", "5m", "--drill-every", "24h")
 	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "drills", "show", "latest")
 	d.refused(at, 0, "it begins with ledger", "drills", "show", "latest")
 	d.refused(at, 0, "drill passed on", "status")
@@ -95,8 +95,8 @@ func TestDrillsKeepAPromise(t *testing.T) {
 
 	d.overwrite(replica, "rotten")
 	d.refused(at, 1, "its replica is damaged", "drill", cluster, "--yes", "--wait")
-	d.refused(at, 0, "lockstep drills show", "status")
-	d.refused(at, 0, "of site-b has failed", "failover", cluster, "--plan")
+	d.refused(at, 0, "lockstep history drills show", "status")
+	d.refused(at, 0, "of site-b has failed", "failover", cluster, "--dry-run")
 	d.Await("the pager has heard of it", func() error {
 		if _, ok := heard.Load("lockstep.promise.broken"); !ok {
 			return io.EOF
@@ -104,7 +104,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 		return nil
 	})
 
-	d.refused(at, 2, "lockstep drills show latest", "drill", "show", "latest")
+	d.refused(at, 2, "lockstep history drills show latest", "drill", "show", "latest")
 
 	d.Must(os.Remove(replica)) // as the report advises
 	d.fill(kept, "mended")

@@ -38,7 +38,7 @@ func TestTwoOfThreeNodesAreLost(t *testing.T) {
 	one, two, three := d.Nodes[0], d.Nodes[1], d.Nodes[2]
 	before := d.volume(one, "before")
 	d.Kill(two, three)
-	d.AwaitOutput(one, exitNoLeader, "lockstep recover CONFIG", "status")
+	d.AwaitOutput(one, exitNoLeader, "lockstep state recover CONFIG", "status")
 	d.refused(one, exitData, "another process uses it", "recover", one.Config)
 	d.Stop(one)
 	d.refused(one, 2, "--yes", "recover", one.Config)

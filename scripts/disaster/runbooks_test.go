@@ -52,7 +52,7 @@ func scenarios() map[string]scenario {
 		"There is no leader": {
 			parts: []part{
 				{happens: killTwo, before: truth{next: "start at least 1 of these agents: node2, node3"}},
-				{happens: killTwo, before: truth{next: "lockstep recover CONFIG"}, after: recovered},
+				{happens: killTwo, before: truth{next: "lockstep state recover CONFIG"}, after: recovered},
 				{happens: func(*deployment) {}, before: recovered}, // the machines that seemed lost are found, with their old data
 			},
 			ends: (*deployment).worksAsBefore,
@@ -79,7 +79,7 @@ func scenarios() map[string]scenario {
 			ends:  (*deployment).worksAsBefore,
 		},
 		"All data directories are lost": {
-			parts: []part{{happens: (*deployment).loseAll, before: truth{ahead: true, next: "lockstep backup restore"}, after: away}},
+			parts: []part{{happens: (*deployment).loseAll, before: truth{ahead: true, next: "lockstep state restore"}, after: away}},
 			ends:  (*deployment).worksAsBefore,
 		},
 	}

@@ -95,7 +95,7 @@ func TestInitLeavesAllThatARestoreNeeds(t *testing.T) {
 	})
 	d.Lose(d.Nodes...)
 	d.Start(d.Nodes...)
-	d.AwaitOutput(d.Nodes[0], 0, "lockstep backup restore", "status")
+	d.AwaitOutput(d.Nodes[0], 0, "lockstep state restore", "status")
 	for _, s := range runbookOf(t, "All data directories are lost") {
 		s.command = strings.ReplaceAll(s.command, "/var/lib/lockstep-backups", "east/node1/backups")
 		d.follow(s)
@@ -114,7 +114,7 @@ func TestInitsFolderRenewsCertificatesThatHaveEnded(t *testing.T) {
 		d.endCertificate(n, time.Now().Add(20*time.Second))
 	}
 	d.Start(d.Nodes...)
-	d.AwaitOutput(one, 1, "lockstep tls renew", "status")
+	d.AwaitOutput(one, 1, "lockstep security tls renew", "status")
 	d.Run(one, "tls", "renew", d.Path("operator"))
 	d.Lose(last) // its configured certificate has ended, and the renewed one goes with its data
 	d.Start(last)

@@ -121,7 +121,7 @@ groups:
           max by (job) (lockstep_failovers{phase="failed"} offset 10m)
         labels: {severity: critical}
         annotations:
-          summary: "A failover has failed. lockstep failovers list names it."
+          summary: "A failover has failed. lockstep history failovers list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
       - alert: LockstepOldSiteOpen
         expr: 'max by (job, cluster, backend_id) (lockstep_cluster_old_site{state="open"}) == 1'
@@ -144,7 +144,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} could not fail over to {{ $labels.backend_id }} now. An operator sees why with lockstep failover --plan."
+          summary: "Cluster {{ $labels.cluster }} could not fail over to {{ $labels.backend_id }} now. An operator sees why with lockstep failover --dry-run."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
       - alert: LockstepSwitchedByHand
         expr: max by (job, cluster) (lockstep_cluster_stray_volumes) > 0
@@ -208,7 +208,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A run of cluster {{ $labels.cluster }} has stopped at a failed step, and instances may be down. lockstep run list names it."
+          summary: "A run of cluster {{ $labels.cluster }} has stopped at a failed step, and instances may be down. lockstep history runs list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
       - alert: LockstepRunWaiting
         expr: 'max by (job, cluster) (lockstep_run_waiting) == 1'
@@ -229,21 +229,21 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "A run of cluster {{ $labels.cluster }} has been in progress for 30 minutes. lockstep run list names it."
+          summary: "A run of cluster {{ $labels.cluster }} has been in progress for 30 minutes. lockstep history runs list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
       - alert: LockstepServersBlocked
         expr: 'max by (job, cluster) (lockstep_servers_blocked) > 0'
         for: 35m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has instances that a failover could not recover: {{ $value }}. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          summary: "Cluster {{ $labels.cluster }} has instances that a failover could not recover: {{ $value }}. lockstep instances list {{ $labels.cluster }} --mode forced says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
       - alert: LockstepServersUnknown
         expr: 'max by (job, cluster) (lockstep_servers_unknown / lockstep_servers_checked) > 0.5'
         for: 35m
         labels: {severity: warning}
         annotations:
-          summary: "It is unknown for most instances of cluster {{ $labels.cluster }} whether a failover could recover them. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          summary: "It is unknown for most instances of cluster {{ $labels.cluster }} whether a failover could recover them. lockstep instances list {{ $labels.cluster }} --mode forced says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
       - alert: LockstepServersUnchecked
         expr: 'max by (job, instance, cluster) (lockstep_servers_check_failed) == 1'
@@ -285,7 +285,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has failed. lockstep drills list names it."
+          summary: "A drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has failed. lockstep history drills list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
       - alert: LockstepDrillOverdue
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_overdue"}) == 1'
@@ -308,21 +308,21 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "A replica in cluster {{ $labels.cluster }} differs from its volume, and is not repaired. Run lockstep verification show."
+          summary: "A replica in cluster {{ $labels.cluster }} differs from its volume, and is not repaired. Run lockstep cluster verification show."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
       - alert: LockstepSnapshotDamaged
         expr: 'max by (job, cluster) (lockstep_verification_changed_snapshots) > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A failover of cluster {{ $labels.cluster }} would change the data of a snapshot. Run lockstep verification show."
+          summary: "A failover of cluster {{ $labels.cluster }} would change the data of a snapshot. Run lockstep cluster verification show."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
       - alert: LockstepVerificationOverdue
         expr: 'max by (job, cluster) (lockstep_verification_volumes{result="overdue"}) > 0'
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Replicas in cluster {{ $labels.cluster }} were not verified within the period. Run lockstep verification show."
+          summary: "Replicas in cluster {{ $labels.cluster }} were not verified within the period. Run lockstep cluster verification show."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
       - alert: LockstepVerificationTooSlow
         expr: 'max by (job, cluster) (lockstep_verification_enabled * lockstep_verification_pass_seconds / lockstep_verification_period_seconds) > 1'

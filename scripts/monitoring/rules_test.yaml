@@ -217,7 +217,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep}
             exp_annotations:
-              summary: "A failover has failed. lockstep failovers list names it."
+              summary: "A failover has failed. lockstep history failovers list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
   - name: LockstepOldSiteOpen
     interval: 1m
@@ -259,7 +259,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b}
             exp_annotations:
-              summary: "Cluster prod@files could not fail over to site-b now. An operator sees why with lockstep failover --plan."
+              summary: "Cluster prod@files could not fail over to site-b now. An operator sees why with lockstep failover --dry-run."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
   - name: LockstepLagHigh
     interval: 1m
@@ -473,7 +473,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A run of cluster prod@files has stopped at a failed step, and instances may be down. lockstep run list names it."
+              summary: "A run of cluster prod@files has stopped at a failed step, and instances may be down. lockstep history runs list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
   - name: LockstepRunWaiting
     interval: 1m
@@ -512,7 +512,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A run of cluster prod@files has been in progress for 30 minutes. lockstep run list names it."
+              summary: "A run of cluster prod@files has been in progress for 30 minutes. lockstep history runs list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
   - name: LockstepServersBlocked
     interval: 1m
@@ -525,7 +525,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "Cluster prod@files has instances that a failover could not recover: 2. lockstep servers list prod@files --mode forced says why."
+              summary: "Cluster prod@files has instances that a failover could not recover: 2. lockstep instances list prod@files --mode forced says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
   - name: LockstepServersUnknown
     interval: 1m
@@ -539,7 +539,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "It is unknown for most instances of cluster prod@files whether a failover could recover them. lockstep servers list prod@files --mode forced says why."
+              summary: "It is unknown for most instances of cluster prod@files whether a failover could recover them. lockstep instances list prod@files --mode forced says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#instances-cannot-be-recovered
   - name: LockstepServersUnchecked
     interval: 1m
@@ -579,7 +579,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A replica in cluster prod@files differs from its volume, and is not repaired. Run lockstep verification show."
+              summary: "A replica in cluster prod@files differs from its volume, and is not repaired. Run lockstep cluster verification show."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
   - name: LockstepSnapshotDamaged
     interval: 1m
@@ -592,7 +592,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "A failover of cluster prod@files would change the data of a snapshot. Run lockstep verification show."
+              summary: "A failover of cluster prod@files would change the data of a snapshot. Run lockstep cluster verification show."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
   - name: LockstepVerificationOverdue
     interval: 1m
@@ -606,7 +606,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "Replicas in cluster prod@files were not verified within the period. Run lockstep verification show."
+              summary: "Replicas in cluster prod@files were not verified within the period. Run lockstep cluster verification show."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
   - name: LockstepVerificationTooSlow
     interval: 1m
@@ -755,7 +755,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
-              summary: "A drill of cluster prod@files at site-b has failed. lockstep drills list names it."
+              summary: "A drill of cluster prod@files at site-b has failed. lockstep history drills list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
   - name: LockstepDrillOverdue
     interval: 1m

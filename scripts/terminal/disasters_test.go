@@ -144,7 +144,7 @@ func (d *deployment) loseTheQuorum(_, to string) {
 	d.see(moment{
 		name: "The operator looks around in a second terminal.", command: "lockstep status", when: leaderless,
 		shows: func(now truth) []string {
-			return append(missing, "leader none", "failovers 1 unfinished\n", "last seen promoting: "+promoting(now)[0], "lockstep failovers watch "+now.failover.ID+"\n")
+			return append(missing, "leader none", "failovers 1 unfinished\n", "last seen promoting: "+promoting(now)[0], "lockstep history failovers watch "+now.failover.ID+"\n")
 		},
 	})
 	d.screen = waiting

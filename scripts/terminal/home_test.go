@@ -27,7 +27,7 @@ func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 	d.lockstep("volume create --size 1 --type local --name scratch --wait")
 	d.await("db has a replica", func() error { _, err := d.output("drill " + d.Name + " --yes --wait"); return err })
 	const home = "failover, cluster enable, the site returns, lost-writes list, lost-writes rescue, reprotect, failback"
-	for round, want := range []string{home + ", drill, promise set", home} {
+	for round, want := range []string{home + ", drill, rpo set", home} {
 		o := operator{deployment: d, back: d.away("default"), write: fmt.Sprint("the last write ", round)}
 		f, err := os.OpenFile(filepath.Join(d.Sites["default"]+".away", db), os.O_WRONLY, 0)
 		if err == nil {
@@ -124,7 +124,7 @@ func (o *operator) follow() bool {
 
 // waits reports whether a step asks only to wait or to watch, or for what the operator has just done.
 func (o *operator) waits(step string) bool {
-	return regexp.MustCompile(`next: (wait |lockstep drills watch |see whether )`).MatchString(step) || o.back == nil && strings.Contains(step, "reachable again")
+	return regexp.MustCompile(`next: (wait |lockstep history drills watch |see whether )`).MatchString(step) || o.back == nil && strings.Contains(step, "reachable again")
 }
 
 // types runs a command at the terminal, and confirms it. Of lost writes, it rescues db as the list advises.

@@ -45,12 +45,12 @@ func TestTheAdviceLeadsPastFailedSteps(t *testing.T) {
 		}})
 	}
 	advised := func(verb string) string {
-		_, rest, _ := strings.Cut(d.screen.text(), "lockstep run "+verb)
+		_, rest, _ := strings.Cut(d.screen.text(), "lockstep history runs "+verb)
 		line, _, _ := strings.Cut(rest, "\n")
-		return "lockstep run " + verb + line + "; echo code $?"
+		return "lockstep history runs " + verb + line + "; echo code $?"
 	}
 	request := "lockstep failover " + d.Name + " site-b --mode planned --enable"
-	see("The plan names the steps.", request+" --plan; echo code $?", "default", "", "steps ok", "flush", "code 0\n")
+	see("The plan names the steps.", request+" --dry-run; echo code $?", "default", "", "steps ok", "flush", "code 0\n")
 	d.screen.enter(request + " --wait; echo code $?")
 	see("The first step fails.", "", "default", client.RunStopped, "the router does not answer", "code 1\n")
 	see("The status says so, too.", "lockstep status", "default", client.RunStopped, "failovers 0 unfinished", "stopped at step flush, without a switch to site-b", prompt)
@@ -63,5 +63,5 @@ func TestTheAdviceLeadsPastFailedSteps(t *testing.T) {
 	see("The operator is asked.", "", "site-b", client.RunStopped, "as if step dns had succeeded", "to continue:")
 	d.screen.answer(d.Name)
 	see("The run ends.", "", "site-b", client.RunDone, "step enable: done", "code 0\n")
-	see("Its record has each step.", "lockstep run show latest", "site-b", client.RunDone, "flush before done", "dns after skipped")
+	see("Its record has each step.", "lockstep history runs show latest", "site-b", client.RunDone, "flush before done", "dns after skipped")
 }

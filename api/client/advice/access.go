@@ -36,7 +36,7 @@ func Access(peers []client.Peer) []Step {
 			Level:   Warn,
 			Problem: "no emergency access on " + strings.Join(withoutToken, ", ") + ": a Keystone outage would lock operators out",
 			Action:  "set auth.emergency_tokens to a token file, and add a token from",
-			Command: "lockstep token create --user NAME --role operator",
+			Command: "lockstep security token create --user NAME --role operator",
 		})
 	}
 	return steps
@@ -67,10 +67,10 @@ func addKeystoneCaveats(needs []need, peers []client.Peer) {
 	if len(keystoneOutageSteps(peers)) == 0 {
 		return
 	}
-	caveat := followUp("while Keystone is unavailable, fail over without --servers, and recover the instances later",
-		"lockstep servers follow CLUSTER --wait")
+	caveat := followUp("while Keystone is unavailable, fail over without --instances, and recover the instances later",
+		"lockstep instances recover CLUSTER --wait")
 	for i, n := range needs {
-		if n.rank == rankOutage && slices.Contains(strings.Fields(n.steps[0].Command), "--servers") {
+		if n.rank == rankOutage && slices.Contains(strings.Fields(n.steps[0].Command), "--instances") {
 			needs[i].steps = append(needs[i].steps, caveat)
 		}
 	}

@@ -41,7 +41,7 @@ func TestAdviceToRecoverInstancesMentionsAKeystoneOutage(t *testing.T) {
 		report := &client.Upkeep{Access: client.Access{KeystoneError: outage}}
 		peers := []client.Peer{{ID: "n1", Suffrage: "voter", Alive: true, Leader: true, Upkeep: report}}
 		got := fmt.Sprint(advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next(lostAtHome("c")))
-		if strings.Contains(got, "without --servers") != (outage != "") {
+		if strings.Contains(got, "without --instances") != (outage != "") {
 			t.Errorf("outage %q: got %s", outage, got)
 		}
 	}

@@ -82,18 +82,18 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	switch {
 	case p.Fence == client.FenceFailed:
 		step.Action = "fix the fence, then try again"
-		step.Command = "lockstep run retry " + p.Run + " --wait"
-		return []Step{step, followUp("or power off the hosts of the site yourself, and continue", "lockstep run skip "+p.Run+" --wait")}
+		step.Command = "lockstep history runs retry " + p.Run + " --wait"
+		return []Step{step, followUp("or power off the hosts of the site yourself, and continue", "lockstep history runs skip "+p.Run+" --wait")}
 	case p.Fence == client.FenceInDoubt:
 		step.Action = "if the site works, give up the failover"
-		step.Command = "lockstep run cancel " + p.Run + " --wait"
+		step.Command = "lockstep history runs cancel " + p.Run + " --wait"
 		return []Step{step, followUp("then power on the fenced hosts, and arm the policy", "lockstep auto arm "+p.Name)}
 	case state == fsm.AutoDue:
 		step.Action = "make sure that the site is lost, then fail over"
 		step.Command = p.Command
 	case state == fsm.AutoActing:
 		step.Action = ""
-		step.Command = "lockstep run watch " + p.Run
+		step.Command = "lockstep history runs watch " + p.Run
 	case state == fsm.AutoReady, p.JudgedAt.IsZero():
 		return nil
 	}

@@ -11,8 +11,8 @@ import (
 func TestAPolicyAdvisesOnItsFenceBeforeAllElseAndOnce(t *testing.T) {
 	t.Parallel()
 	for fence, want := range map[string]string{
-		client.FenceFailed:  "run retry r --wait | run skip r --wait | failover c site-b --servers --enable --wait",
-		client.FenceInDoubt: "run cancel r --wait | auto arm p",
+		client.FenceFailed:  "history runs retry r --wait | history runs skip r --wait | failover c site-b --instances --enable --wait",
+		client.FenceInDoubt: "history runs cancel r --wait | auto arm p",
 	} {
 		cl := lostAtHome("c")
 		if fence == client.FenceInDoubt {

@@ -177,17 +177,17 @@ func drillSteps(r client.Run) []Step {
 				Problem: name + " cannot clean up: " + r.Drill.CleanUpError,
 				Action:  "fix the cause; the clean-up repeats by itself",
 			},
-			followUp("or, if a site is lost for good", "lockstep drills abandon "+r.ID),
+			followUp("or, if a site is lost for good", "lockstep history drills abandon "+r.ID),
 		}
 	case !r.Drill.KeptUntil.IsZero():
 		return []Step{{
 			Level:   Busy,
 			Problem: name + " keeps its copies until " + formatMinute(r.Drill.KeptUntil),
-			Command: "lockstep drills cancel " + r.ID,
+			Command: "lockstep history drills cancel " + r.ID,
 			Note:    "to remove them earlier",
 		}}
 	}
-	return []Step{{Level: Busy, Problem: name + " is " + currentActivity(r), Command: "lockstep drills watch " + r.ID}}
+	return []Step{{Level: Busy, Problem: name + " is " + currentActivity(r), Command: "lockstep history drills watch " + r.ID}}
 }
 
 // DrillStakes returns the side effects of a drill, for the confirmation prompt.

@@ -58,7 +58,7 @@ func breachNeeds(cl client.Cluster, site client.Standing, breach client.Breach, 
 
 func failedDrillNeed(cl client.Cluster, site client.Standing, problem string, siteCause cause) need {
 	name := site.BackendID
-	steps := []Step{{Level: Warn, Problem: problem, Action: "see why", Command: "lockstep drills show " + site.Failed}}
+	steps := []Step{{Level: Warn, Problem: problem, Action: "see why", Command: "lockstep history drills show " + site.Failed}}
 	if isStable(cl) && !isBlockedByOpenDrill(cl, name) {
 		steps = append(steps, followUp("then fix that, and drill again", "").withDrillCommand(cl, name))
 	}
@@ -107,7 +107,7 @@ func drillSuggestions(cl client.Cluster, site Site) []need {
 	if hasPassed && objectives.Terms == (client.Terms{}) {
 		return rankChoice.each(Step{
 			Problem: cl.Name + " has no RPO target or drill schedule",
-			Command: "lockstep promise set " + cl.Name + " --drill-every 24h --sample 50",
+			Command: "lockstep rpo set " + cl.Name + " --drill-every 24h --sample 50",
 			Task:    Task{Kind: TaskPromise, Cluster: cl.Name},
 		})
 	}

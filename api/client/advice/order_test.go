@@ -46,7 +46,7 @@ func failedOver(name, state, old string) client.Cluster {
 
 func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	t.Parallel()
-	const leave, returns = "failover z site-b --servers --enable --wait", "make default reachable again"
+	const leave, returns = "failover z site-b --instances --enable --wait", "make default reachable again"
 	away := failedOver("a", client.SiteAway, client.OldSiteUnreachable)
 	fresh := away
 	fresh.Disabled, fresh.DisabledReason, fresh.StaleAttachments = true, "failed-over", 2
@@ -60,17 +60,17 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	home.ActiveBackendID, home.OutOfReach, home.Outlook = "default", 0, outlook(client.SiteWorking, client.SiteFollowing)
 	home.Outlook[1].Drillable, home.Replication = true, []client.Replication{{BackendID: "site-b"}}
 	for want, clusters := range map[string][]client.Cluster{
-		"failover --site default --servers --enable --wait [site-failover]":                           {lostAtHome("y"), lostAtHome("z")},
-		"failover y site-b --servers --enable --wait | " + leave + " | drill a site-b --wait [drill]": {home, lostAtHome("y"), lostAtHome("z")},
-		leave + " | servers follow a --wait [servers] | cluster enable a [enable]":                    {fresh, lostAtHome("z")},
+		"failover --site default --instances --enable --wait [site-failover]":                           {lostAtHome("y"), lostAtHome("z")},
+		"failover y site-b --instances --enable --wait | " + leave + " | drill a site-b --wait [drill]": {home, lostAtHome("y"), lostAtHome("z")},
+		leave + " | instances recover a --wait [servers] | cluster enable a [enable]":                   {fresh, lostAtHome("z")},
 		returns: {away, failedOver("b", client.SiteAway, "")},
 		"stop the instances that write at default | " + leave:                               {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
 		"lost-writes list a default [lost-writes] | reprotect a default --wait [reprotect]": {closed},
 		"bring site-b back, because no other site can take over now | ":                     {twiceLost},
-		"wait for the copy":                                               {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
-		"failback a --servers --plan [failback]":                          {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
-		"config validate CONFIG | failback a --servers --wait [failback]": {fenceless},
-		"failback --site site-b --servers --wait [failback]":              {ready, failedOver("b", client.SiteFollowing, "")},
+		"wait for the copy":                                                 {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
+		"failback a --instances --dry-run [failback]":                       {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
+		"config validate CONFIG | failback a --instances --wait [failback]": {fenceless},
+		"failback --site site-b --instances --wait [failback]":              {ready, failedOver("b", client.SiteFollowing, "")},
 	} {
 		if got := remedies(advice.Quorum{}.Next(clusters...)); got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
@@ -80,7 +80,7 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 
 func TestANodeAtALostSiteSharesItsStep(t *testing.T) {
 	t.Parallel()
-	const leave = "failover z site-b --servers --enable --wait"
+	const leave = "failover z site-b --instances --enable --wait"
 	for site, want := range map[string]string{"default": leave + " | then start the agent of n2, as soon as you can", "site-b": leave + " | start the agent of n2"} {
 		peers := []client.Peer{voting("n1", 9), silent("n2", ""), voting("n3", 9)}
 		peers[1].Site = site
@@ -93,7 +93,7 @@ func TestANodeAtALostSiteSharesItsStep(t *testing.T) {
 
 func TestACertificateComesBeforeTheFailbackOnlyInItsLastDays(t *testing.T) {
 	t.Parallel()
-	const leave, renew, back = "failover z site-b --servers --enable --wait", " | tls renew DIR", " | failback a --servers --wait [failback]"
+	const leave, renew, back = "failover z site-b --instances --enable --wait", " | security tls renew DIR", " | failback a --instances --wait [failback]"
 	for days, want := range map[int]string{20: leave + back + renew, 1: leave + renew + back} {
 		node := voting("n1", 9)
 		node.Upkeep = &client.Upkeep{Certificates: []client.Certificate{{Use: "node", DaysLeft: days}}}
@@ -114,11 +114,11 @@ func TestNodesGetTheStepThatCanWork(t *testing.T) {
 		return c
 	}
 	for want, peers := range map[string][]client.Peer{
-		"start the agent of c | tls renew DIR": {a, b, down(1)},
-		"tls renew DIR | start the agent of c": {a, b, down(-1)},
-		"init DIR --add NAME=HOST":             {a, b},
-		"":                                     {a, b, {ID: "joining", Alive: true}},
-		"status --addr HOST:PORT | backup restore --help": nil,
+		"start the agent of c | security tls renew DIR": {a, b, down(1)},
+		"security tls renew DIR | start the agent of c": {a, b, down(-1)},
+		"init DIR --add NAME=HOST":                      {a, b},
+		"":                                              {a, b, {ID: "joining", Alive: true}},
+		"status --addr HOST:PORT | state restore --help": nil,
 	} {
 		status := client.Status{Node: "a", NotStarted: "2 of 3 expected nodes are here, start 1 more agent"}
 		if got := remedies(advice.QuorumOf(status, peers).Next()); got != want {
@@ -130,8 +130,8 @@ func TestNodesGetTheStepThatCanWork(t *testing.T) {
 func TestTheCountOfAwaitedNodesDecidesAndNotTheMessage(t *testing.T) {
 	t.Parallel()
 	for want, status := range map[string]client.Status{
-		"status --addr HOST:PORT | backup restore --help": {NotStarted: "in other words", AwaitedNodes: new(1)},
-		"status --addr HOST:PORT":                         {NotStarted: "all expected nodes are here", AwaitedNodes: new(0)},
+		"status --addr HOST:PORT | state restore --help": {NotStarted: "in other words", AwaitedNodes: new(1)},
+		"status --addr HOST:PORT":                        {NotStarted: "all expected nodes are here", AwaitedNodes: new(0)},
 	} {
 		if got := remedies(advice.QuorumOf(status, nil).Next()); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -32,7 +32,7 @@ func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string)
 		command := completionCommand(cl.Name, p.Site, p.Group)
 		recoversInstances := cl.Nova && p.Group == ""
 		if recoversInstances {
-			command += " --servers" + LeaveFlags(lastRun)
+			command += " --instances" + LeaveFlags(lastRun)
 		}
 		steps = append(steps, Step{
 			Level: Bad,

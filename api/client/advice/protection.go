@@ -126,7 +126,7 @@ func volumeRemedy(c client.Cause) Step {
 			Command: "lockstep volume forget VOLUME " + c.Site,
 		},
 		preflight.FailoverPending: {
-			Action:  "repair the storage at " + c.Site + ", and complete the failover; add --servers to recover the instances",
+			Action:  "repair the storage at " + c.Site + ", and complete the failover; add --instances to recover the instances",
 			Command: completionCommand(c.Cluster, c.Site, c.Group) + " --wait",
 		},
 		preflight.Switched:       {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
@@ -134,7 +134,7 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.TargetLost:     {Action: "make " + c.Site + " reachable again"},
 		preflight.NoFailover:     status,
 		preflight.ReplicaFaulty:  {Action: "have the storage resync it, and test it again", Command: drill},
-		preflight.ReplicaDiffers: {Action: "do what the detail says, and verify it again", Command: "lockstep verification start " + c.Cluster + " VOLUME --wait"},
+		preflight.ReplicaDiffers: {Action: "do what the detail says, and verify it again", Command: "lockstep cluster verification start " + c.Cluster + " VOLUME --wait"},
 		preflight.ReplicaError:   fixDriverError,
 		preflight.Misconfigured:  {Action: "fix the storage's configuration as the warning says, and check", Command: show},
 		preflight.Syncing:        {Action: "wait for the copy, and check again"},
@@ -168,7 +168,7 @@ func serverRemedy(c client.Cause) Step {
 		client.CauseNoVolumes: {Action: "recreate those that matter, with all their disks on replicated volumes"},
 		client.CauseOldConnection: {
 			Action:  "recover the instances",
-			Command: "lockstep servers follow " + c.Cluster + " --wait",
+			Command: "lockstep instances recover " + c.Cluster + " --wait",
 		},
 		client.CauseComputeHostDown: computeHostRemedy(),
 		client.CauseNoForecast:      {Action: "bring the group and its cluster to the same site"},

@@ -237,7 +237,7 @@ func (q Quorum) bootstrapSteps() []Step {
 	}
 	steps[0].Problem = "only nodes with bootstrap_expect count as expected, and those from 'lockstep init --add' lack that key"
 	const restore = "or, if all data directories are lost, restore the newest backup of any node"
-	return append(steps, followUp(restore, "lockstep backup restore --help"))
+	return append(steps, followUp(restore, "lockstep state restore --help"))
 }
 
 // awaitsExpectedNodes reports whether the answering node has found fewer nodes than bootstrap_expect.
@@ -268,7 +268,7 @@ func (q Quorum) isRemoteLeader(p client.Peer) bool {
 }
 
 func quorumRecoveryStep(node string, unreachable []string) Step {
-	s := Step{Level: Warn, Command: "lockstep recover CONFIG"}
+	s := Step{Level: Warn, Command: "lockstep state recover CONFIG"}
 	among := ""
 	if len(unreachable) > 0 {
 		among = " of the nodes that answer"

@@ -31,7 +31,7 @@ func TestWhatIsMissingForALeader(t *testing.T) {
 	const one, emptied = "There is no leader: 1 of 3 voters can vote, and a leader needs 2.", " answers, but its data directory was emptied, so it has lost its vote"
 	recovery := func(node, others string) string {
 		return "\na recovery loses the changes that only " + others + " has, so start the others first if you can\n" +
-			"if too many data directories are lost for good, stop the agent of " + node + ", which has the newest data of the nodes that answer, and type there: lockstep recover CONFIG"
+			"if too many data directories are lost for good, stop the agent of " + node + ", which has the newest data of the nodes that answer, and type there: lockstep state recover CONFIG"
 	}
 	leader, laterTerm := voting("b", 9), voting("b", 7)
 	leader.Leader, laterTerm.LastTerm = true, 3
@@ -50,7 +50,7 @@ func TestWhatIsMissingForALeader(t *testing.T) {
 		"only a recovery helps": {
 			[]client.Peer{voting("a", 9), voting("b", 0), voting("c", 0)},
 			one, "b" + emptied + "; c" + emptied,
-			"if too many data directories are lost for good, stop the agent of a, which has the newest data, and type there: lockstep recover CONFIG",
+			"if too many data directories are lost for good, stop the agent of a, which has the newest data, and type there: lockstep state recover CONFIG",
 		},
 		"another voter has newer data": {
 			[]client.Peer{voting("a", 8), laterTerm, silent("c", "1s"), voting("d", 0), {ID: "f", Alive: true, LastTerm: 3, LastIndex: 10}},

@@ -76,7 +76,7 @@ func readinessSteps(cl client.Cluster) []Step {
 			Level:   Warn,
 			Problem: fmt.Sprintf("%s: site %s is not ready: %s", cl.Name, o.BackendID, o.Readiness.Message),
 			Action:  "fix that, and check",
-			Command: fmt.Sprintf("lockstep failover %s %s --plan", cl.Name, o.BackendID),
+			Command: fmt.Sprintf("lockstep failover %s %s --dry-run", cl.Name, o.BackendID),
 		})
 	}
 	return steps

@@ -181,14 +181,14 @@ func failbackStep(cl client.Cluster) Step {
 		step.Level = Warn
 	}
 	if cl.Nova {
-		step.Command += " --servers"
+		step.Command += " --instances"
 	}
 
 	if !primary.isReadyForSwitchover() {
 		unknown := "no member can tell whether " + primary.Name + " is replicating"
 		step.Problem += ": " + cmp.Or(primary.outlook(cl).Planned.WhyNot, unknown)
 		step.Action = "see whether it can fail back"
-		step.Command += " --plan"
+		step.Command += " --dry-run"
 		return step
 	}
 
@@ -206,11 +206,11 @@ func leftBehindStep(cl client.Cluster) Step {
 	step := Step{
 		Level:   Warn,
 		Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),
-		Command: "lockstep failovers show " + cl.LastFailover,
+		Command: "lockstep history failovers show " + cl.LastFailover,
 		Note:    "to see what the last failover left behind",
 	}
 	if cl.LastFailover == "" || cl.Failover != "" {
-		step.Command = "lockstep failovers list --cluster " + cl.Name
+		step.Command = "lockstep history failovers list --cluster " + cl.Name
 		step.Note = "to find the failover whose record says why"
 	}
 	return step

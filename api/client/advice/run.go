@@ -115,7 +115,7 @@ func RunSteps(r client.Run) []Step {
 		return []Step{{
 			Level:   Busy,
 			Problem: "a run of " + r.Cluster + " is " + currentActivity(r),
-			Command: "lockstep run watch " + r.ID,
+			Command: "lockstep history runs watch " + r.ID,
 		}}
 	case r.State == client.RunStopped:
 		return stoppedRunSteps(r)
@@ -148,7 +148,7 @@ func waitingRunSteps(r client.Run, waiting client.RunStep) []Step {
 		Level:   Bad,
 		Problem: "a run of " + r.Cluster + " is retrying step " + waiting.Name + ": " + waiting.WaitsFor,
 		Action:  "fix the cause, and the run continues by itself",
-		Command: "lockstep run watch " + r.ID,
+		Command: "lockstep history runs watch " + r.ID,
 	}}
 	if waiting.Stage == client.StageMove && !r.Asked.HostsOff {
 		steps = append(steps, lostHostStep(r))
@@ -156,7 +156,7 @@ func waitingRunSteps(r client.Run, waiting client.RunStep) []Step {
 	if waiting.Retries > 0 && waiting.Stage != client.StageFailover {
 		steps = append(steps, skipStep(r, waiting))
 	}
-	return append(steps, followUp("or give up the run", "lockstep run cancel "+r.ID+" --wait"))
+	return append(steps, followUp("or give up the run", "lockstep history runs cancel "+r.ID+" --wait"))
 }
 
 func skipStep(r client.Run, failed client.RunStep) Step {
@@ -164,7 +164,7 @@ func skipStep(r client.Run, failed client.RunStep) Step {
 	if failed.Stage == client.StageFence {
 		action = "or power off its hosts yourself, and continue without step " + failed.Name
 	}
-	return followUp(action, "lockstep run skip "+r.ID+" --wait")
+	return followUp(action, "lockstep history runs skip "+r.ID+" --wait")
 }
 
 // stoppedRunSteps lists the options for a stopped run, the safest first: retry, replace, skip, cancel.
@@ -179,7 +179,7 @@ func stoppedRunSteps(r client.Run) []Step {
 
 	// A run that is restarting its instances has given up the failover already.
 	if !Switched(r) && failed.Stage != client.StageStart {
-		steps = append(steps, followUp("or give up the failover", "lockstep run cancel "+r.ID+" --wait"))
+		steps = append(steps, followUp("or give up the failover", "lockstep history runs cancel "+r.ID+" --wait"))
 	}
 	return steps
 }
@@ -189,7 +189,7 @@ func retrySteps(r client.Run, failed client.RunStep) []Step {
 		Level:   Bad,
 		Problem: join(": ", "a run of "+r.Cluster+" has stopped"+stoppedAt(r), r.Error),
 		Action:  "fix the cause, then try again",
-		Command: "lockstep run retry " + r.ID + " --wait",
+		Command: "lockstep history runs retry " + r.ID + " --wait",
 	}
 	if r.Policy == "" || failed.Stage != client.StageFence {
 		return []Step{retry}
@@ -243,7 +243,7 @@ func Following(cl client.Cluster) []Step {
 	}
 	return slices.Insert(steps, 1, followUp(
 		"or, if you know that all compute hosts of "+cl.PreviousSite+" are powered off",
-		"lockstep failover --site "+cl.PreviousSite+" --servers --hosts-off"+LeaveFlags(r.Asked)+" --enable --wait",
+		"lockstep failover --site "+cl.PreviousSite+" --instances --hosts-off"+LeaveFlags(r.Asked)+" --enable --wait",
 	))
 }
 
@@ -256,7 +256,7 @@ func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 		Level: Warn,
 		Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that",
 			cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
-		Command: "lockstep servers follow " + cl.Name + " --wait",
+		Command: "lockstep instances recover " + cl.Name + " --wait",
 		Note:    "to connect Nova instances to " + cl.ActiveBackendID,
 		Task:    Task{Kind: TaskServers, Cluster: cl.Name},
 	}}
@@ -274,7 +274,7 @@ func ServersWait(cl client.Cluster) bool {
 // recoverInstancesCommand returns the command for a new run that leaves the same instances alone. It names no
 // lost host, because that host may be running again.
 func recoverInstancesCommand(r client.Run) string {
-	return "lockstep servers follow " + r.Cluster + LeaveFlags(r.Asked)
+	return "lockstep instances recover " + r.Cluster + LeaveFlags(r.Asked)
 }
 
 // LeaveFlags returns a run's --leave flags, each with a leading space. Tenants choose the names, so they are

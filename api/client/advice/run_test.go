@@ -16,14 +16,14 @@ func TestWhatARunAndItsServersNeedNext(t *testing.T) {
 		want                 string
 	}{
 		{"done", "failover:done move:done", "followed", 0, ""},
-		{"done", "failover:done", "", 2, "servers follow c;"},
-		{"done", "failover:done move:skipped", "failed", 0, "servers follow c;"},
-		{"running", "failover:done move:running", "moving", 2, "run watch r;"},
-		{"stopped", "failover:done move:failed", "failed", 2, "run retry r;run skip r;"},
-		{"stopped", "failover:done move:failed", "blocked", 2, "run retry r;servers follow c --lost-host HOST;run skip r;"},
-		{"stopped", "failover:done after:failed move:waiting", "blocked", 2, "run retry r;run skip r;"},
-		{"stopped", "list:failed failover:waiting", "blocked", 0, "run retry r;run cancel r;"},
-		{"stopped", "failover:failed start:failed", "stopped", 0, "run retry r;run skip r;"},
+		{"done", "failover:done", "", 2, "instances recover c;"},
+		{"done", "failover:done move:skipped", "failed", 0, "instances recover c;"},
+		{"running", "failover:done move:running", "moving", 2, "history runs watch r;"},
+		{"stopped", "failover:done move:failed", "failed", 2, "history runs retry r;history runs skip r;"},
+		{"stopped", "failover:done move:failed", "blocked", 2, "history runs retry r;instances recover c --lost-host HOST;history runs skip r;"},
+		{"stopped", "failover:done after:failed move:waiting", "blocked", 2, "history runs retry r;history runs skip r;"},
+		{"stopped", "list:failed failover:waiting", "blocked", 0, "history runs retry r;history runs cancel r;"},
+		{"stopped", "failover:failed start:failed", "stopped", 0, "history runs retry r;history runs skip r;"},
 		{"cancelled", "list:failed failover:cancelled", "blocked", 0, ""},
 	} {
 		r := client.Run{ID: "r", Cluster: "c", State: try.state, Counts: map[string]int{try.server: 1}}
@@ -44,7 +44,7 @@ func TestWhatARunAndItsServersNeedNext(t *testing.T) {
 func TestWithNovaTheAdvisedFailoverMovesServers(t *testing.T) {
 	t.Parallel()
 	cl := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Nova: true, Members: members(client.StateError)}
-	if got := advice.Steps(cl, nil)[0].Command; got != "lockstep failover c site-b --servers --enable --wait" {
+	if got := advice.Steps(cl, nil)[0].Command; got != "lockstep failover c site-b --instances --enable --wait" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -66,7 +66,7 @@ func TestARunWithAWronglyNamedHostIsReplacedWithoutIt(t *testing.T) {
 		ID: "r", Cluster: "c", State: client.RunStopped, Asked: client.RunOptions{LostHosts: []string{"alive"}},
 		Steps: []client.RunStep{{Stage: client.StageMove, State: client.StepFailed}}, Counts: map[string]int{client.ServerBlocked: 1},
 	})
-	if len(steps) != 4 || steps[2].Command != "lockstep servers follow c --wait" {
+	if len(steps) != 4 || steps[2].Command != "lockstep instances recover c --wait" {
 		t.Errorf("got %+v, want a new run without the host among the steps", steps)
 	}
 }
@@ -77,7 +77,7 @@ func TestASiteWithHostsIsAdvisedAsAWhole(t *testing.T) {
 	left := down
 	left.ActiveBackendID, left.StaleAttachments, left.PreviousSite = "site-b", 1, "default"
 	for _, steps := range [][]advice.Step{advice.Steps(down, nil), advice.Following(left)} {
-		if len(steps) < 2 || steps[1].Command != "lockstep failover --site default --servers --hosts-off --enable --wait" {
+		if len(steps) < 2 || steps[1].Command != "lockstep failover --site default --instances --hosts-off --enable --wait" {
 			t.Errorf("got %+v", steps)
 		}
 	}
@@ -94,7 +94,7 @@ func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
 			t.Errorf("the steps are not one paragraph: %+v", s)
 		}
 	}
-	if got.String() != "lockstep auto show p;lockstep run retry r --wait;lockstep run skip r --wait;lockstep run cancel r --wait;" {
+	if got.String() != "lockstep auto show p;lockstep history runs retry r --wait;lockstep history runs skip r --wait;lockstep history runs cancel r --wait;" {
 		t.Errorf("got %q", &got)
 	}
 	if warning := advice.Skipping(r); !strings.Contains(warning, "All clusters of policy p") {

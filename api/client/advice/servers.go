@@ -118,10 +118,10 @@ func describeAssumptions(p client.ServerPlan) string {
 		return ""
 	}
 	text := ""
-	command := "lockstep failover " + p.Cluster + " " + p.Target + " --servers"
+	command := "lockstep failover " + p.Cluster + " " + p.Target + " --instances"
 	if len(p.With) > 0 {
 		text = "a failover together with " + strings.Join(p.With, ", ")
-		command = "lockstep failover --site " + p.From + " --servers"
+		command = "lockstep failover --site " + p.From + " --instances"
 	}
 	if n := len(p.AssumedLost); n > 0 {
 		text = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.From))
@@ -173,7 +173,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 		steps = append(steps, Step{
 			Level:   Bad,
 			Problem: "a blocked instance prevents a planned failover",
-			Action:  "remove its blockers, or add --leave SERVER, which may then lose writes",
+			Action:  "remove its blockers, or add --leave INSTANCE, which may then lose writes",
 		})
 	}
 
@@ -185,7 +185,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 		steps = append(steps, Step{
 			Level:   Warn,
 			Problem: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
-			Command: "lockstep attachment list --stale -o json",
+			Command: "lockstep volume attachment list --stale -o json",
 			Note:    "to get the new connections after a failover",
 		})
 	}

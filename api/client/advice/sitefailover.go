@@ -29,6 +29,15 @@ func DisabledOnPurpose(cl client.Cluster) bool {
 	return cl.Disabled && cl.DisabledReason != disabledByFailover && cl.DisabledReason != disabledByFailoverError
 }
 
+// WorkingCloud returns the options with which a failover of clusters leaves a working cloud. It does not
+// enable them if an operator has disabled one.
+func WorkingCloud(clusters ...client.Cluster) client.RunOptions {
+	return client.RunOptions{
+		Servers: slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.Nova }),
+		Enable:  !slices.ContainsFunc(clusters, DisabledOnPurpose),
+	}
+}
+
 // CommonTarget returns the site that is the [Target] of all those clusters that have one. It is empty if they differ.
 func CommonTarget(clusters []client.Cluster) (site string) {
 	for _, cl := range clusters {
@@ -123,7 +132,7 @@ func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
 	command := siteFailoverCommand(site, target, clusters...)
 	flags := " --enable --wait"
 	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.Nova }) {
-		flags = " --servers" + flags
+		flags = " --instances" + flags
 	}
 
 	steps := []Step{{
@@ -165,7 +174,7 @@ func combineFailbacks(needs []need, site string, clusters []client.Cluster) []ne
 			continue
 		}
 		if n.rank == rankFailback {
-			n.steps[0].Command = "lockstep failback --site " + site + " --servers --wait"
+			n.steps[0].Command = "lockstep failback --site " + site + " --instances --wait"
 			n.steps[0].Task = Task{Kind: TaskFailback, Site: site}
 		}
 		needs[i] = n.rank.effectOf(siteFailbackCause(site), n.steps...)

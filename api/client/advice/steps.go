@@ -114,7 +114,7 @@ func outageSteps(cl client.Cluster) []Step {
 		return []Step{{
 			Level:   Bad,
 			Problem: cl.Error,
-		}, {Level: Bad, Problem: Unrecorded, Command: "lockstep backup restore --help"}}
+		}, {Level: Bad, Problem: Unrecorded, Command: "lockstep state restore --help"}}
 	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
 		return []Step{{Level: Bad, Problem: cl.Error, Command: "lockstep cluster adopt " + cl.Name}}
 	case cl.Failover != "":
@@ -186,7 +186,7 @@ func failoverStep(cl client.Cluster) Step {
 	}
 	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name)
 	if cl.Nova {
-		s.Command += " --servers --enable --wait"
+		s.Command += " --instances --enable --wait"
 	}
 	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
 	switch {
@@ -214,7 +214,7 @@ func hostsOffStep(command, site string) Step {
 	return Step{
 		Level:        Bad,
 		Action:       "or, if the whole site is lost and you know that its compute hosts are powered off",
-		Command:      command + " --servers --hosts-off --enable --wait",
+		Command:      command + " --instances --hosts-off --enable --wait",
 		Task:         Task{Kind: TaskSiteFailover, Site: site},
 		Continuation: true,
 	}
@@ -258,7 +258,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 	if cl.Frozen {
 		needs = rankChoice.each(Step{
 			Level:   Warn,
-			Command: "lockstep thaw " + cl.Name,
+			Command: "lockstep cluster thaw " + cl.Name,
 			Note:    "to end the freeze when the work is over",
 		})
 	}

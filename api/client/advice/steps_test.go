@@ -77,7 +77,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		"disabled by a failed failover": {
 			client.Cluster{Members: working, Disabled: true, DisabledReason: "failover-error"}, "lockstep cluster enable c, to let it take new volumes at default", "",
 		},
-		"frozen": {client.Cluster{Members: working, Frozen: true, Disabled: true, DisabledReason: "frozen"}, "lockstep thaw c, to end the freeze when the work is over", ""},
+		"frozen": {client.Cluster{Members: working, Frozen: true, Disabled: true, DisabledReason: "frozen"}, "lockstep cluster thaw c, to end the freeze when the work is over", ""},
 		"held by a forced failover": {
 			client.Cluster{Members: working, Held: true, HeldTarget: "site-c", Outlook: outlook(client.SiteWorking, client.SiteUnknown, client.SiteUnknown)}, held + "site-c", "site-c forced",
 		},
@@ -99,11 +99,11 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		},
 		"volumes elsewhere": {
 			client.Cluster{Members: working, OutOfReach: 1, LastFailover: "f7"},
-			"1 volume of c stayed at another site, out of reach\nlockstep failovers show f7, to see what the last failover left behind", "",
+			"1 volume of c stayed at another site, out of reach\nlockstep history failovers show f7, to see what the last failover left behind", "",
 		},
 		"volumes elsewhere, at an earlier release": {
 			client.Cluster{Members: working, OutOfReach: 2},
-			"2 volumes of c stayed at another site, out of reach\nlockstep failovers list --cluster c, to find the failover whose record says why", "",
+			"2 volumes of c stayed at another site, out of reach\nlockstep history failovers list --cluster c, to find the failover whose record says why", "",
 		},
 	} {
 		tc.is.Name, tc.is.ActiveBackendID = "c", "default"

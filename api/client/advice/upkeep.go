@@ -30,7 +30,7 @@ func Upkeep(peers []client.Peer) []Step {
 
 // Certificates returns a step for each kind of certificate that expires soon at some nodes.
 func Certificates(peers []client.Peer) (steps []Step) {
-	const renew = "lockstep tls renew DIR"
+	const renew = "lockstep security tls renew DIR"
 	const folder = "where DIR is the folder that 'lockstep init' wrote"
 	kinds := []struct {
 		use, name string

@@ -58,7 +58,7 @@ func LongSpan(duration string) string {
 // VerificationWarnings returns what an operator should know besides the replicas that differ. The warnings
 // have no final period.
 func VerificationWarnings(v client.Verification) (warnings []string) {
-	show := "lockstep verification show " + v.Cluster
+	show := "lockstep cluster verification show " + v.Cluster
 	if v.Overdue > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s: verification is overdue for %s; to see why, type: %s",
 			v.Cluster, explain.Count(v.Overdue, "volume"), show))
@@ -105,14 +105,14 @@ func changedSnapshotSteps(cl client.Cluster) []Step {
 		Level:   Warn,
 		Problem: fmt.Sprintf("%s: replication has damaged %s", cl.Name, explain.Count(cl.ChangedSnapshotCount, "snapshot")),
 		Action:  "see which, and what to do",
-		Command: "lockstep verification show " + cl.Name,
+		Command: "lockstep cluster verification show " + cl.Name,
 	}}
 }
 
 // TooLargeToVerify explains [client.Verification].TooLarge.
 func TooLargeToVerify(v client.Verification) string {
 	return fmt.Sprintf("%s: verifying all replicas takes %s, which is longer than the period of %s; "+
-		"to raise the rate, type: lockstep verification set %s --rate %d",
+		"to raise the rate, type: lockstep cluster verification set %s --rate %d",
 		v.Cluster, LongSpan(v.PassTime), LongSpan(v.Period), v.Cluster, sufficientRate(v))
 }
 

@@ -54,9 +54,9 @@ func finding(level advice.Level, format string, args ...any) advice.Sentence {
 func (m *Move) unplanned() advice.Sentence {
 	switch begun, r := m.Begun.ID != "", m.Before.Run; {
 	case begun && r != nil && r.State == client.RunStopped:
-		return finding(advice.Bad, "its run has stopped, and this command only shows why; to try again: lockstep run retry %s", r.ID)
+		return finding(advice.Bad, "its run has stopped, and this command only shows why; to try again: lockstep history runs retry %s", r.ID)
 	case begun && m.asksMore():
-		return finding(advice.Warn, "its run is open, and keeps its own flags: repeat this command when that has stopped, or after: lockstep run cancel %s", r.ID)
+		return finding(advice.Warn, "its run is open, and keeps its own flags: repeat this command when that has stopped, or after: lockstep history runs cancel %s", r.ID)
 	case begun:
 		return finding(advice.Busy, "failover %s is %s already", m.Begun.ID, m.Begun.Phase)
 	case m.Err != nil:

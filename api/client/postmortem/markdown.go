@@ -60,7 +60,7 @@ func block(mark string, record []byte) string {
 
 func writeRecords(page *strings.Builder, blocks string) {
 	if blocks != "" {
-		page.WriteString("\n## Record\n\n`lockstep audit verify DIR --export FILE` compares these facts with the audit files of a node.\n" + blocks)
+		page.WriteString("\n## Record\n\n`lockstep security audit verify DIR --export FILE` compares these facts with the audit files of a node.\n" + blocks)
 	}
 }
 

@@ -24,11 +24,11 @@ func showAttachments(_ *web.Exchange, l *look) (sheet, error) {
 		for _, cl := range l.clusters {
 			if cl.StaleAttachments > 0 {
 				s.Next = append(s.Next, step{Link: root + "/clusters/" + url.PathEscape(cl.Name) + "/servers", Step: advice.Step{
-					Level: advice.Warn, Problem: "Nova instances on " + cl.Name + " may need recovery", Command: "lockstep servers follow " + cl.Name + " --wait",
+					Level: advice.Warn, Problem: "Nova instances on " + cl.Name + " may need recovery", Command: "lockstep instances recover " + cl.Name + " --wait",
 				}})
 			}
 		}
-		s.Next = append(s.Next, step{Step: advice.Step{Level: advice.Warn, Action: "list the new connections for consumers other than Nova", Command: "lockstep attachment list --stale -o json"}})
+		s.Next = append(s.Next, step{Step: advice.Step{Level: advice.Warn, Action: "list the new connections for consumers other than Nova", Command: "lockstep volume attachment list --stale -o json"}})
 	}
 	return s, nil
 }

@@ -127,7 +127,7 @@ func (r *backupRescue) findFallback() (preflight.Fallback, error) {
 
 func (r *backupRescue) noFallback() error {
 	return notFound("volume_id", r.VolumeID, fmt.Sprintf(
-		"volume %q was not left behind, or has no backup within reach; type: lockstep volume backup rescue %s --plan",
+		"volume %q was not left behind, or has no backup within reach; type: lockstep volume backup rescue %s --dry-run",
 		web.Cut(r.VolumeID), r.cluster))
 }
 

@@ -128,7 +128,7 @@ func (c twinChoice) find(ctx context.Context, name string) (string, error) {
 	}
 	named := slices.DeleteFunc(slices.Clone(all), func(s servers.Server) bool { return s.Name != name })
 	if len(named) != 1 {
-		return "", web.BadRequest("--boot %q matches %d instances: take the id from: lockstep servers list %s", web.Cut(name), len(named), c.cmd.Cluster)
+		return "", web.BadRequest("--boot %q matches %d instances: take the id from: lockstep instances list %s", web.Cut(name), len(named), c.cmd.Cluster)
 	}
 	return named[0].ID, nil
 }

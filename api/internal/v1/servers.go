@@ -36,7 +36,7 @@ func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration
 	defer cancel()
 	p, err := servers.Look(ctx, h.Compute, x.State, q)
 	if errors.Is(err, servers.ErrSlow) && limit < client.ServerListTime {
-		return servers.Plan{}, fmt.Errorf("the run will check the instances; Nova did not answer in %s, because %w: to see them first, run `lockstep servers list %s %s`",
+		return servers.Plan{}, fmt.Errorf("the run will check the instances; Nova did not answer in %s, because %w: to see them first, run `lockstep instances list %s %s`",
 			limit, servers.ErrSlow, q.Cluster, q.Target)
 	}
 	if err != nil {

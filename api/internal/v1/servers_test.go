@@ -155,7 +155,7 @@ func TestALongListOfServersIsLeftToTheRun(t *testing.T) {
 			t.Errorf("the list has ended after %s with %v", time.Since(began), err)
 		}
 		checks := must(c.PlanRun(t.Context(), r)).Checks
-		if got := checks[len(checks)-1]; got.Result != "warning" || got.Value != "unknown" || !strings.Contains(got.Message, "servers list") {
+		if got := checks[len(checks)-1]; got.Result != "warning" || got.Value != "unknown" || !strings.Contains(got.Message, "instances list") {
 			t.Errorf("got the check %+v", got)
 		}
 		if f, err := c.RequestRun(t.Context(), r, ""); f.Phase != client.PhasePreparing {

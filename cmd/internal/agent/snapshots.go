@@ -24,7 +24,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// snapshots regularly saves the state that this node has, for lockstep backup restore.
+// snapshots regularly saves the state that this node has, for lockstep state restore.
 type snapshots struct {
 	config.Snapshots
 

@@ -37,7 +37,7 @@ var wordings = map[string]wording{
 	string(preflight.Syncing):      {"the lag of the replica at SITE is unknown", "see the detail, and assess again"},
 	string(preflight.NotFollowing): {"", "repair the replication on the storage"},
 	string(preflight.NeverCopied):  {"", "repair the replication on the storage"},
-	string(preflight.Lagging):      {"", "check the link to SITE and the replication schedule, or pass your RPO target with --max-loss"},
+	string(preflight.Lagging):      {"", "check the link to SITE and the replication schedule, or pass your RPO target with --rpo"},
 	string(preflight.Unsynced):     {"", "assess again after the next sync"},
 	string(preflight.NotMeasured):  {"the replication to SITE could not be measured", ""},
 

@@ -175,7 +175,7 @@ func newReplicaReport(at time.Time, replicas []cephReplica, maxLoss time.Duratio
 		case r.LagSeconds == nil:
 			syncing = append(syncing, preflight.Replica{VolumeID: r.ID, Problem: fsm.RecoverySyncing, Error: r.Detail})
 		case r.FromJournal && roundLag(*r.LagSeconds) > maxLoss:
-			detail := fmt.Sprintf("the lag is at most %s, and a Ceph journal cannot show whether it is within %s: raise --max-loss",
+			detail := fmt.Sprintf("the lag is at most %s, and a Ceph journal cannot show whether it is within %s: raise --rpo",
 				explain.Span(roundLag(*r.LagSeconds)), explain.Span(maxLoss))
 			syncing = append(syncing, preflight.Replica{VolumeID: r.ID, Problem: fsm.RecoverySyncing, Error: detail})
 		default:

@@ -21,7 +21,7 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 	}{
 		{fsm.AutoDue, "", func(w *world) { w.set(func(t *fsm.AutoTerms) { t.Mode = fsm.AutoAdvise }); w.loseSite() }},
 		{fsm.AutoPaused, "is paused", lose(fsm.ArmAuto{Name: policy, Pause: time.Hour})},
-		{fsm.AutoRefused, "lockstep thaw c@second", lose(fsm.SetFrozen{Cluster: second, Frozen: true})},
+		{fsm.AutoRefused, "lockstep cluster thaw c@second", lose(fsm.SetFrozen{Cluster: second, Frozen: true})},
 		{fsm.AutoRefused, "no RPO target", lose(fsm.SetPromise{Cluster: first})},
 		{fsm.AutoRefused, "cannot stop its driver", lose(fsm.ReportStuck{Host: "a@second", Stuck: true})},
 		{fsm.AutoRefused, "has no fence", lose(fsm.AnnounceSteps{Host: "a@second"}, fsm.AnnounceSteps{Host: "b@second"})},
@@ -179,7 +179,7 @@ func TestAPolicySaysThatItsSiteIsBackAfterAFailedFence(t *testing.T) {
 	}
 	w.do(fsm.RetryRun{ID: w.policy().Run, By: "operator"})
 	w.pass(timeout)
-	w.is(fsm.AutoRefused, "lockstep run cancel "+w.policy().Run)
+	w.is(fsm.AutoRefused, "lockstep history runs cancel "+w.policy().Run)
 }
 
 func TestTheFailoverOfAPolicyKnowsTheLastContactBeforeItsFence(t *testing.T) {
@@ -250,8 +250,8 @@ func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
 	planned := byHand
 	planned.Mode, planned.Run = fsm.Planned, &fsm.RunOptions{Servers: true}
 	for says, story := range map[string]func(*world){
-		"c@first is failing over":   func(w *world) { w.do(byHand) },
-		"lockstep run show by-hand": func(w *world) { w.do(planned) },
+		"c@first is failing over":            func(w *world) { w.do(byHand) },
+		"lockstep history runs show by-hand": func(w *world) { w.do(planned) },
 		"c@first is blocked": func(w *world) {
 			w.do(byHand, fsm.Assign{Failover: byHand.ID, Executor: "b@first", Term: w.term}, fsm.Claim{Failover: byHand.ID, Attempt: 1, Host: "b@first"})
 			w.do(fsm.GiveUp{Failover: byHand.ID, Attempt: 1, ClaimIndex: w.state.Index(), Term: w.term})

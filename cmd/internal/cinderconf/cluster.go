@@ -27,7 +27,7 @@ func (c *converter) cluster(section string, options map[string]*option) string {
 		host := strip(c.setting(common, "host"))
 		owner = cmp.Or(host, c.moveIn.Hostname)
 		if host == "" {
-			c.warn("clusters are named after this machine, %s: if cinder-volume runs on another, use the names that 'lockstep import FILE --plan' lists", owner)
+			c.warn("clusters are named after this machine, %s: if cinder-volume runs on another, use the names that 'lockstep import FILE --dry-run' lists", owner)
 		}
 	}
 	if owner == "" {

@@ -27,7 +27,7 @@ func TestLogWithoutVolumesIsToldToRestore(t *testing.T) {
 	t.Parallel()
 	b := mixed().only("ahead")
 	b.clusters[0].Shown, b.clusters[0].Sites = "site-b 2 9", []client.StorageSite{{BackendID: "site-b", Volumes: 3}}
-	if _, stdout, stderr := run(t, b.serve(t), "cluster", "show", "ahead"); !strings.Contains(stdout, "next: lockstep backup restore") {
+	if _, stdout, stderr := run(t, b.serve(t), "cluster", "show", "ahead"); !strings.Contains(stdout, "next: lockstep state restore") {
 		t.Errorf("got\n%s%s", stdout, stderr)
 	}
 }
@@ -54,7 +54,7 @@ func TestRestoreIsRefusedBeforeItAsks(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	code, _, stderr := run(t, serving(now), "snapshot", "restore", file)
-	if code != term.ExitRefused || !strings.Contains(stderr, "lockstep backup restore FILE CONFIG") || strings.Contains(stderr, "come back") {
+	if code != term.ExitRefused || !strings.Contains(stderr, "lockstep state restore FILE CONFIG") || strings.Contains(stderr, "come back") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 }

@@ -49,7 +49,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{[]string{"failover", "--site", "default", "--site", "site-b", "--yes"}, "the flag takes one value"},
 		{[]string{"audit", "tail", dir, "-n", "1", "-n", "2"}, "the flag takes one value"},
 		{[]string{"backup", "save", cfg}, "lockstep.yaml exists: choose another name, or add --replace"},
-		{[]string{"cluster", "show"}, "CLUSTER is missing: lockstep cluster show CLUSTER"},
+		{[]string{"cluster", "remove"}, "CLUSTER is missing: lockstep cluster remove CLUSTER"},
 		{[]string{"cluster", "show", ""}, `CLUSTER "": must not be empty`},
 		{[]string{"volume", "extend", "db"}, "GIB is missing"},
 		{[]string{"volume", "create", "--size", "abc"}, `lockstep: --size "abc": must be a whole number`},
@@ -110,10 +110,10 @@ func TestUnknownNameGetsAHint(t *testing.T) {
 	t.Parallel()
 	addr := node(t)
 	for line, says := range map[string]string{
-		"volume create --size 1 --type nope": "lockstep type list",
+		"volume create --size 1 --type nope": "lockstep volume type list",
 		"volume show nope":                   "lockstep volume list",
 		"site forget nope x -y":              "lockstep cluster list",
-		"site forget dev@files nope -y":      "lockstep site list",
+		"site forget dev@files nope -y":      "lockstep cluster site list",
 		"node remove nope --yes":             "lockstep node list",
 		"freeze nope@x":                      "lockstep cluster list",
 		"failovers list --cluster nope":      "lockstep cluster list",

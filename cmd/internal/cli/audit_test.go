@@ -87,10 +87,28 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 	}
 	look(cli.Commands())
 	reads := []string{
-		"agent", "all", "assess", "attachment list", "audit tail", "audit verify", "auto show", "backup inspect", "backup save", "cluster list", "cluster show", "config example", "config import", "config schema", "config validate",
-		"dev", "doctor", "drills export", "drills list", "drills show", "drills watch", "driver verify", "events", "exit-codes", "failovers export", "failovers list", "failovers show", "failovers watch", "guard admit", "guard list", "guard override", "guard rehearse", "guard run", "import reader", "init", "log-level list", "lost-writes list", "member list", "node list", "node restartable", "operator autopilot get", "policy list",
-		"promise show", "protection", "quorum show", "quorum simulate", "quota show", "run list", "run show", "run watch", "servers list", "site list", "status", "tls ca create", "tls cert create",
-		"tls gossip-key create", "token create", "token list", "token revoke", "type list", "upgrade status", "verification show", "version", "volume backup list", "volume backup schedule list", "volume backup show", "volume backup store list", "volume cache list", "volume deleted list", "volume job list", "volume list", "volume retention show", "volume show", "volume snapshot list",
+		"agent", "all", "assess", "auto show",
+		"cluster list", "cluster show", "cluster site list", "cluster verification show",
+		"config example", "config import", "config schema", "config validate",
+		"dev", "doctor", "driver verify", "exit-codes",
+		"guard admit", "guard list", "guard override", "guard rehearse",
+		"guard run",
+		"history drills export", "history drills list", "history drills show", "history drills watch",
+		"history events", "history failovers export", "history failovers list", "history failovers show",
+		"history failovers watch", "history runs list", "history runs show", "history runs watch",
+		"import reader", "init", "instances list", "lost-writes list",
+		"node autopilot get", "node list", "node log-level list", "node member list",
+		"node quorum show", "node quorum simulate", "node restartable",
+		"protection", "rpo show",
+		"security audit tail", "security audit verify", "security policy list", "security tls ca create",
+		"security tls cert create", "security tls gossip-key create", "security token create", "security token list",
+		"security token revoke",
+		"state inspect", "state save", "status", "upgrade status",
+		"version",
+		"volume attachment list", "volume backup list", "volume backup schedule list", "volume backup show",
+		"volume backup store list", "volume cache list", "volume deleted list", "volume job list",
+		"volume list", "volume quota show", "volume retention show", "volume show",
+		"volume snapshot list", "volume type list",
 	}
 	slices.Sort(without)
 	if !slices.Equal(without, reads) {

@@ -57,30 +57,33 @@ func rootCommand(a *term.App) *cobra.Command {
 		Long: `Lockstep switches a storage cluster to another site as one event: every live member
 moves, or none does. If a site is lost:
 
-  lockstep status                          what is wrong, and what to type next
-  lockstep failover CLUSTER SITE --plan    what a failover to SITE would lose
-  lockstep failover CLUSTER SITE --wait    fail over; --servers also recovers instances
+  lockstep status                      what is wrong, and what to type next
+  lockstep failover --dry-run          what a failover would lose
+  lockstep failover --enable --wait    fail over; --instances also recovers instances
 
-Commands try the nodes in --addr or ` + term.AddressVariable + ` until one answers. You may shorten an
-id to its first 8 characters, or to 4 if the command only reads.`,
+Commands try the nodes in --addr or ` + term.AddressVariable + ` until one answers. You may omit
+[CLUSTER] if there is only one. You may shorten an id to its first 8 characters, or to 4
+if the command only reads.`,
 		Version:       a.Release,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.AddGroup(
-		&cobra.Group{ID: term.GroupDisaster, Title: "In a disaster:"},
-		&cobra.Group{ID: term.GroupRepair, Title: "Recover and return:"},
-		&cobra.Group{ID: term.GroupLook, Title: "Inspect and manage:"},
-		&cobra.Group{ID: term.GroupVolumes, Title: "Volumes:"},
-		&cobra.Group{ID: term.GroupRun, Title: "Run nodes:"},
+		&cobra.Group{ID: term.GroupEveryday, Title: "Every day:"},
+		&cobra.Group{ID: term.GroupManage, Title: "Manage and repair:"},
+		&cobra.Group{ID: term.GroupSetUp, Title: "Set up:"},
 		&cobra.Group{ID: term.GroupMove, Title: "Migrate from Cinder:"},
 	)
-	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), guards.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a))...)
+	term.Assemble(root, slices.Concat(
+		health.Commands(a), failover.Commands(a), guards.Commands(a), storage.Commands(a),
+		nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a),
+	))
 	root.AddCommand(term.ExitCodesTopic())
-	root.AddCommand(formerCommands(a)...)
 	shortenHelp(a, root)
 	a.Bind(root)
+	addFormerNames(root)
 	answerGuesses(root)
+	answerFlagGuesses(root)
 	return root
 }
 

@@ -47,7 +47,7 @@ func complete(a *term.App, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 		return completeArgument(a, cmd, args, begun)
 	}
-	if cmd.GroupID != term.GroupRun { // the names in its flags are new
+	if cmd.GroupID != term.GroupSetUp { // the names in its flags are new
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { completeFlag(a, cmd, f.Name) })
 	}
 }
@@ -72,7 +72,7 @@ func completeArgument(a *term.App, cmd *cobra.Command, args []string, begun stri
 
 func completeFlag(a *term.App, cmd *cobra.Command, flag string) {
 	find, ok := flagNames()[flag]
-	if !ok {
+	if _, registered := cmd.GetFlagCompletionFunc(flag); !ok || registered { // former commands share their flags
 		return
 	}
 	err := cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {

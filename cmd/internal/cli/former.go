@@ -1,35 +1,127 @@
 package cli
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/storage"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// formerCommands returns the commands that releases had under other names. Scripts still
-// use them. They are hidden copies, because the help would show an alias.
-func formerCommands(a *term.App) (former []*cobra.Command) {
-	names := map[string]string{"node": "peers", "member": "service", "backup": "snapshot"}
-	for _, cmd := range slices.Concat(nodes.Commands(a), backup.Commands(a)) {
-		name, renamed := names[cmd.Name()]
-		if !renamed {
-			continue
-		}
-		cmd.Long = "This command is now called 'lockstep " + cmd.Name() + "'."
-		cmd.Use, cmd.Hidden = name, true
-		if name == "snapshot" { // the release df4a9ef has the snapshots of volumes here
-			cmd.Long += " For snapshots of volumes, see 'lockstep volume snapshot'."
-			for _, child := range storage.SnapshotCommands(a) {
-				child.Hidden = true
-				cmd.AddCommand(child)
-			}
-		}
-		former = append(former, cmd)
+// formerNames maps the commands of earlier releases to the present ones. Scripts still use them,
+// so no entry may be removed. An entry includes the subcommands.
+func formerNames() map[string]string {
+	return map[string]string{
+		"attachment":             "volume attachment",
+		"audit":                  "security audit",
+		"backup inspect":         "state inspect",
+		"backup restore":         "state restore",
+		"backup save":            "state save",
+		"drills":                 "history drills",
+		"events":                 "history events",
+		"failovers":              "history failovers",
+		"freeze":                 "cluster freeze",
+		"log-level":              "node log-level",
+		"member":                 "node member",
+		"operator autopilot":     "node autopilot",
+		"peers add":              "node add",
+		"peers demote":           "node demote",
+		"peers list":             "node list",
+		"peers promote":          "node promote",
+		"peers remove":           "node remove",
+		"peers restartable":      "node restartable",
+		"peers transfer":         "node transfer",
+		"policy":                 "security policy",
+		"promise":                "rpo",
+		"quorum":                 "node quorum",
+		"quota":                  "volume quota",
+		"recover":                "state recover",
+		"run":                    "history runs",
+		"servers follow":         "instances recover",
+		"servers list":           "instances list",
+		"service":                "node member",
+		"site":                   "cluster site",
+		"snapshot create":        "volume snapshot create",
+		"snapshot delete":        "volume snapshot delete",
+		"snapshot inspect":       "state inspect",
+		"snapshot list":          "volume snapshot list",
+		"snapshot restore":       "state restore",
+		"snapshot save":          "state save",
+		"thaw":                   "cluster thaw",
+		"tls":                    "security tls",
+		"token":                  "security token",
+		"type":                   "volume type",
+		"verification":           "cluster verification",
+		"volume deleted restore": "volume undelete",
 	}
-	return former
+}
+
+// addFormerNames adds a hidden alias for each of [formerNames]. Cobra's own aliases would appear in the
+// help, and cannot have another parent.
+func addFormerNames(root *cobra.Command) {
+	names := formerNames()
+	for _, former := range slices.Sorted(maps.Keys(names)) {
+		current := root
+		for name := range strings.FieldsSeq(names[former]) {
+			current = childNamed(current, name)
+		}
+
+		path := strings.Fields(former)
+		parent := formerParent(root, path[:len(path)-1])
+		alias := aliasOf(current, path[len(path)-1])
+		alias.Hidden = true
+		parent.AddCommand(alias)
+		if parent.Hidden {
+			parent.Long += "\n  lockstep " + names[former]
+		}
+	}
+}
+
+// formerParent returns the command at a path. It adds one that no longer exists.
+func formerParent(root *cobra.Command, path []string) *cobra.Command {
+	parent := root
+	for _, name := range path {
+		child := childNamed(parent, name)
+		if child == nil {
+			child = term.Parent(name, "")
+			child.Long = "These commands are now called:"
+			child.Hidden = true
+			parent.AddCommand(child)
+		}
+		parent = child
+	}
+	return parent
+}
+
+// childNamed returns nil for an unknown name.
+func childNamed(parent *cobra.Command, name string) *cobra.Command {
+	for _, child := range parent.Commands() {
+		if child.Name() == name {
+			return child
+		}
+	}
+	return nil
+}
+
+// aliasOf returns a command with another name that shares the flags and the implementation of current.
+func aliasOf(current *cobra.Command, name string) *cobra.Command {
+	alias := &cobra.Command{
+		Use:         name + strings.TrimPrefix(current.Use, current.Name()),
+		Short:       current.Short,
+		Long:        strings.TrimSpace("This command is now called '" + current.CommandPath() + "'.\n\n" + current.Long),
+		Example:     current.Example,
+		Args:        current.Args,
+		Annotations: current.Annotations,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			current.SetContext(cmd.Context()) // the implementation may refer to its own command
+			return current.RunE(cmd, args)
+		},
+	}
+	alias.Flags().AddFlagSet(current.Flags())
+	for _, child := range current.Commands() {
+		alias.AddCommand(aliasOf(child, child.Name()))
+	}
+	return alias
 }

@@ -26,13 +26,39 @@ func TestSuggestedCommandsExist(t *testing.T) {
 	t.Parallel()
 	for guess, meant := range guesses() {
 		for _, command := range meant {
-			cmd, rest, err := Commands().Find(strings.Fields(command))
+			cmd, rest, err := Commands().Find(strings.Fields(strings.TrimPrefix(command, "help ")))
 			if err == nil {
 				err = cmd.ParseFlags(rest)
 			}
-			if err != nil || cmd.Flags().NArg() > 0 {
+			if err != nil || cmd.Flags().NArg() > 0 || isFormer(cmd) {
 				t.Errorf("%s suggests %q, which is not a command: %v", guess, command, err)
 			}
+			onlyLooks := strings.HasPrefix(command, "help ") || strings.HasSuffix(command, " --dry-run")
+			if term.IsDestructive(cmd.Name()) && !onlyLooks && !strings.HasSuffix(guess, cmd.Name()) {
+				t.Errorf("%s suggests %q, which is destructive", guess, command)
+			}
+		}
+	}
+}
+
+func TestATypoNeverLeadsToADestructiveCommand(t *testing.T) {
+	t.Parallel()
+	for typo, want := range map[string]string{
+		"volume undelet db":     "did you mean undelete?",
+		"volume delte db":       "did you mean deleted?",
+		"volume forgt db":       "see 'lockstep help volume forget'",
+		"volume deleted pure x": "see 'lockstep help volume deleted purge'",
+		"cluster remov x":       "see 'lockstep help cluster remove'",
+		"reprotec":              "see 'lockstep help reprotect'",
+		"failove":               "see 'lockstep help failover'",
+		"statsu":                "did you mean state or status?",
+	} {
+		var out strings.Builder
+		code := Main(t.Context(), Process{Args: strings.Fields(typo), Out: &out, Err: &out})
+		message, _, _ := strings.Cut(out.String(), "\n")
+		_, suggestion, _ := strings.Cut(message, `": `)
+		if code != term.ExitUsage || suggestion != want {
+			t.Errorf("%s: exit code %d, suggestion %q, want %q", typo, code, suggestion, want)
 		}
 	}
 }

@@ -9,29 +9,29 @@ import (
 )
 
 // firstScreen is the help of the program itself. With the prompt, it fits 24 lines of 80 columns.
-const firstScreen = `Lockstep is OpenStack's volume service with disaster recovery: a cluster
-switches to another site as one event. Every live member moves, or none does.
+const firstScreen = `Lockstep is OpenStack's volume service with disaster recovery.
 
-If a site is lost:
-  lockstep status                        what is wrong, and what to type next
-  lockstep failover --site LOST --plan   dry run: checks and expected data loss
-  lockstep failover --site LOST --wait   fail over; add --servers for instances
+Stay protected:
+  lockstep status               am I protected, and what to type next
+  lockstep protection           which volumes and instances are not, and why
+  lockstep rpo set 5m           set the most data that a failover may lose
+  lockstep drill --wait         test recovery on copies, without a failover
+  lockstep auto show            automatic failover
+  lockstep history              past failovers and drills
+  lockstep volume list          volumes; also create, undelete, backup and more
 
-When the site is back:
-  lockstep lost-writes list CLUSTER      list its unreplicated writes
-  lockstep reprotect CLUSTER --wait      resume replication to the site
-  lockstep failback CLUSTER --wait       switch back without data loss
+Change sites (add --dry-run to see first what would happen):
+  lockstep switchover           both sites work: move without losing data
+  lockstep failover --enable    the active site is lost; --instances with Nova
+  lockstep failback             the lost site is back: a guided return to it
 
-Routine tasks:
-  lockstep protection                    what is not protected, and why
-  lockstep drill CLUSTER --wait          test recovery without a failover
-  lockstep doctor CONFIG                 diagnose this node
-  lockstep assess                        report on a cloud that runs Cinder
-  lockstep init DIR NAME=HOST...         write the files of a new deployment
+Parts of these, on their own:
+  lockstep instances recover    reconnect Nova instances after a failover
+  lockstep reprotect --wait     resume replication to a site that is back
 
-More:
-  lockstep help all                      every command, and the common flags
-  lockstep help COMMAND                  one command
+With several clusters, name one. To learn more:
+  lockstep help COMMAND         one command
+  lockstep help all             all: cluster, node, state, init, assess and more
 `
 
 // shortenHelp moves the list of all commands and the common flags to the topic "all".

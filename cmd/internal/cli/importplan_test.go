@@ -39,7 +39,7 @@ func dumpWithBackups(t *testing.T, cut int) string {
 
 func TestImportPlanShowsUsersTextAsText(t *testing.T) {
 	for _, format := range []string{"table", "json", "markdown"} {
-		code, out, stderr := run(t, node(t), "import", dumpWithBackups(t, 0), "--plan", "-o", format)
+		code, out, stderr := run(t, node(t), "import", dumpWithBackups(t, 0), "--dry-run", "-o", format)
 		if code != term.ExitRefused || strings.ContainsAny(out, "\x1b\u202e") {
 			t.Errorf("%s: exit code %d, output %q, %s", format, code, out, stderr)
 		}
@@ -62,10 +62,10 @@ func TestExitCodeSaysWhichStepAnObstacleStops(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{whole, "--plan", "--drop", "backups"}, term.ExitDone, "LEFT BEHIND"},
-		{[]string{whole, "--plan", "--all"}, term.ExitRefused, `backup b "f"`},
-		{[]string{whole, "--plan", "--drop", "backup"}, term.ExitUsage, "use attached-volumes, backups, "},
-		{[]string{dumpWithBackups(t, 9), "--plan"}, term.ExitError, "cut short"},
+		{[]string{whole, "--dry-run", "--drop", "backups"}, term.ExitDone, "LEFT BEHIND"},
+		{[]string{whole, "--dry-run", "--all"}, term.ExitRefused, `backup b "f"`},
+		{[]string{whole, "--dry-run", "--drop", "backup"}, term.ExitUsage, "use attached-volumes, backups, "},
+		{[]string{dumpWithBackups(t, 9), "--dry-run"}, term.ExitError, "cut short"},
 		{[]string{whole}, term.ExitRefused, "(backups)"},
 		{[]string{"finish", whole, "--yes", "--drop", "backups"}, term.ExitRefused, "(services-up)"},
 	} {

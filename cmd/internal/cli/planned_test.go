@@ -42,7 +42,7 @@ func TestPlannedFailoverNeedsItsTarget(t *testing.T) {
 	if _, all, _ := runs(t, "failovers", "list", "-o", "json", "--addr", addr); strings.Contains(all, "prod@files") {
 		t.Errorf("the rejected failover began: %s", all)
 	}
-	if code, shown, _ := runs(t, append(planned, "--plan")...); code != 3 || !strings.Contains(shown, "no member reaches site") {
+	if code, shown, _ := runs(t, append(planned, "--dry-run")...); code != 3 || !strings.Contains(shown, "no member reaches site") {
 		t.Errorf("the plan: exit code %d\n%s", code, shown)
 	}
 	untilReady(t, addr)

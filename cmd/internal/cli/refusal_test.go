@@ -46,9 +46,9 @@ func TestARefusalNamesTheCommandThatHelps(t *testing.T) {
 	}
 	for message, want := range map[string]string{
 		refused(fsm.SetClusterDisabled{Cluster: "dev@files", Disabled: true, Reason: "failed-over"}): "'lockstep cluster enable dev@files'",
-		refused(fsm.SetFrozen{Cluster: "dev@files", Frozen: true}):                                   "'lockstep thaw NAME'",
+		refused(fsm.SetFrozen{Cluster: "dev@files", Frozen: true}):                                   "'lockstep cluster thaw NAME'",
 		"No valid backend was found: dev@files is disabled: failed-over.":                            "'lockstep cluster enable dev@files'",
-		"No valid backend was found: dev@files is frozen.":                                           "'lockstep thaw dev@files'",
+		"No valid backend was found: dev@files is frozen.":                                           "'lockstep cluster thaw dev@files'",
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusBadRequest)
@@ -78,7 +78,7 @@ func TestTheHintNamesTheFailoverThatIsInTheWay(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"code": fsm.ErrFailingOver, "detail": explain.Error(err)})
 	}))
 	defer s.Close()
-	if _, _, stderr := run(t, s.URL, "failover", "dev@files", "site-b", "--yes"); !strings.Contains(stderr, "'lockstep failovers watch 5b24-486e'") {
+	if _, _, stderr := run(t, s.URL, "failover", "dev@files", "site-b", "--yes"); !strings.Contains(stderr, "'lockstep history failovers watch 5b24-486e'") {
 		t.Errorf("got %s", stderr)
 	}
 }

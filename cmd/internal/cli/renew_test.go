@@ -65,7 +65,7 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	untilPrints(t, term.ExitDone, `expires in 19 days.*next: lockstep tls renew DIR`, append(admin, "status")...)
+	untilPrints(t, term.ExitDone, `expires in 19 days.*next: lockstep security tls renew DIR`, append(admin, "status")...)
 	untilPrints(t, term.ExitError, `as an administrator`, "tls", "renew", kept)
 	untilPrints(t, term.ExitDone, `a +no +\S+ +yes`, append(admin, "tls", "renew", kept, "--within", "720h", "--reason", "yearly")...)
 	if out := untilPrints(t, term.ExitDone, "", append(admin, "status")...); strings.Contains(out, "certificate") {

@@ -84,7 +84,7 @@ func TestTheExitCodeCoversTheWholeRun(t *testing.T) {
 		{runOf("superseded", "failover:done move:cancelled"), term.ExitError},
 	} {
 		addr, _ := nodeWithRun(t, try.run)
-		for _, line := range []string{"failover dev@files -y --wait", "failback dev@files --servers --wait", "failover --site default --servers -y --wait", "run watch latest"} {
+		for _, line := range []string{"failover dev@files -y --wait", "failback dev@files --instances --wait", "failover --site default --instances -y --wait", "run watch latest"} {
 			if code, stdout, stderr := run(t, addr, strings.Fields(line)...); code != try.code {
 				t.Errorf("%s: exit code %d, want %d\n%s%s", line, code, try.code, stdout, stderr)
 			}
@@ -100,13 +100,13 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		line, asks, says string // asks is empty if nothing may change
 		code             int
 	}{
-		{ended, "failover dev@files -y --servers --enable --lost-host a,b --lost-host c --leave s -o json", `"servers":true,"enable":true,"lost_hosts":["a","b","c"],"leave":["s"]`, `"steps"`, 0},
+		{ended, "failover dev@files -y --instances --enable --lost-host a,b --lost-host c --leave s -o json", `"servers":true,"enable":true,"lost_hosts":["a","b","c"],"leave":["s"]`, `"steps"`, 0},
 		{ended, "failover dev@files -y --wait -o json", "/v1/failovers", `"phase": "done"`, 0},
-		{ended, "failover dev@files -y --lost-host a", "", "need --servers", term.ExitUsage},
+		{ended, "failover dev@files -y --lost-host a", "", "need --instances", term.ExitUsage},
 		{ended, "servers follow dev@files", "", "needs --yes", term.ExitUsage},
 		{ended, "servers follow dev@files -y --lost-host a --leave s", `"lost_hosts":["a"],"leave":["s"]`, "is done", 0},
-		{stopped, "status", "", "next: fix the cause, then try again: lockstep run retry f1 --wait", 0},
-		{runOf("running", "failover:done move:running"), "status", "", "is at step move\nnext: lockstep run watch f1", 0},
+		{stopped, "status", "", "next: fix the cause, then try again: lockstep history runs retry f1 --wait", 0},
+		{runOf("running", "failover:done move:running"), "status", "", "is at step move\nnext: lockstep history runs watch f1", 0},
 		{stopped, "run retry f1", "/f1/retry", "", 0},
 		{stopped, "run skip f1", "", "needs --yes", term.ExitUsage},
 		{stopped, "run skip f1 -y", "/f1/skip", "", 0},
@@ -115,12 +115,12 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{runOf("cancelled", "stop:failed failover:cancelled", "restarted"), "run cancel f1 -y --wait", "/f1/cancel", "was cancelled", 0},
 		{runOf("cancelled", "stop:failed failover:cancelled", "stopped"), "run cancel f1 -y --wait", "/f1/cancel", "1 instance may not work", term.ExitError},
 		{unswitched, "failovers watch f1", "", "without a switch to site-b", term.ExitError},
-		{stopped, "failover --site default -y --servers --wait", "", "lockstep run show f1", term.ExitPartly},
-		{runOf("running", "failover:done move:running"), "failover --site default -y --servers --hosts-off", "", "keeps its own flags", 0},
-		{stopped, "failover --site default -y", "", "only shows why; to try again: lockstep run retry f1", 0},
+		{stopped, "failover --site default -y --instances --wait", "", "lockstep history runs show f1", term.ExitPartly},
+		{runOf("running", "failover:done move:running"), "failover --site default -y --instances --hosts-off", "", "keeps its own flags", 0},
+		{stopped, "failover --site default -y", "", "only shows why; to try again: lockstep history runs retry f1", 0},
 		{ended, "failback --site default", "", "must be the site to leave", term.ExitUsage},
 		{ended, "failover --site site-b -y --enable", "", "--enable has had no effect", 0},
-		{unswitched, "failover --site default -y --servers --lost-host a", `"servers":true,"lost_hosts":["a"]`, "lockstep run watch f1", 0},
+		{unswitched, "failover --site default -y --instances --lost-host a", `"servers":true,"lost_hosts":["a"]`, "lockstep history runs watch f1", 0},
 	} {
 		addr, changes := nodeWithRun(t, try.run)
 		code, stdout, stderr := run(t, addr, strings.Fields(try.line)...)

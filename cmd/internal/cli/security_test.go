@@ -40,16 +40,16 @@ func TestDocumentedCommandsSecureADeployment(t *testing.T) {
 	var token, made string
 	commands := 0
 	for line := range strings.Lines(section) {
-		command, ok := strings.CutPrefix(line, "    lockstep t") // tls and token
+		command, ok := strings.CutPrefix(line, "    lockstep security ")
 		if !ok {
 			continue
 		}
 		commands++
-		code, stdout, stderr := runs(t, strings.Fields("t"+command)...)
+		code, stdout, stderr := runs(t, strings.Fields("security "+command)...)
 		if code != term.ExitDone {
 			t.Fatalf("%s: exit code %d, %s", strings.TrimSpace(line), code, stderr)
 		}
-		if strings.HasPrefix(command, "oken") {
+		if strings.HasPrefix(command, "token") {
 			parts := strings.Split(stdout, "\n\n")
 			token, made = cmp.Or(token, parts[1]), made+strings.TrimRight(parts[3], "\n")+"\n"
 		} else if strings.Contains(stdout, "PRIVATE") {

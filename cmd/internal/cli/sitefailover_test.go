@@ -158,17 +158,17 @@ func TestFailoverOfASite(t *testing.T) {
 		says            []string
 	}{
 		"all done":        {"away good", "-y --wait", term.ExitDone, "good", []string{"done", "lockstep cluster enable good"}},
-		"accepted":        {"good slow", "-y", term.ExitDone, "good slow", []string{"running", "lockstep failovers watch slow"}},
-		"partly":          {"good half", "-y --wait", term.ExitPartly, "good half", []string{"site default works, by the last report of 1 member", "node2@half (no answer)", "lockstep failovers show half", "1 of 2 clusters not done: 1 partly"}},
-		"too slow":        {"half slow", "-y --wait --timeout 1s", term.ExitRunning, "half slow", []string{"promoting: ", "lockstep failovers watch slow"}},
-		"refused":         {"ahead good half", "-y --wait", term.ExitRefused, "ahead good half", []string{"the storage is ahead", "lockstep failover ahead site-b --plan"}},
+		"accepted":        {"good slow", "-y", term.ExitDone, "good slow", []string{"running", "lockstep history failovers watch slow"}},
+		"partly":          {"good half", "-y --wait", term.ExitPartly, "good half", []string{"site default works, by the last report of 1 member", "node2@half (no answer)", "lockstep history failovers show half", "1 of 2 clusters not done: 1 partly"}},
+		"too slow":        {"half slow", "-y --wait --timeout 1s", term.ExitRunning, "half slow", []string{"promoting: ", "lockstep history failovers watch slow"}},
+		"refused":         {"ahead good half", "-y --wait", term.ExitRefused, "ahead good half", []string{"the storage is ahead", "lockstep failover ahead site-b --dry-run"}},
 		"failed":          {"ahead broken good", "-y --wait", term.ExitError, "ahead broken good", []string{"the array is on fire", "lockstep failover broken site-b --wait", "1 failed, 1 refused"}},
 		"no other site":   {"good lonely", "-y --wait", term.ExitRefused, "good", []string{"it has no other site", "lockstep cluster show lonely"}},
 		"several targets": {"good wide", "-y --wait", term.ExitRefused, "good", []string{"name one with --to: site-b, site-c", "lockstep failover --site default --to SITE"}},
 		"chosen target":   {"good wide", "-y --wait --to site-c", term.ExitRefused, "wide", []string{"it has no site site-c, only site-b"}},
 		"left out":        {"good half", "-y --wait --except half", term.ExitDone, "good", []string{"done"}},
-		"plan":            {"ahead good", "--plan", term.ExitRefused, "", []string{"it would be refused: the storage is ahead"}},
-		"possible plan":   {"good", "--plan", term.ExitDone, "", []string{"good", "the writes of the last 200ms may be lost"}},
+		"plan":            {"ahead good", "--dry-run", term.ExitRefused, "", []string{"it would be refused: the storage is ahead"}},
+		"possible plan":   {"good", "--dry-run", term.ExitDone, "", []string{"good", "the writes of the last 200ms may be lost"}},
 		"unconfirmed":     {"good", "--wait", term.ExitUsage, "", []string{"without node1@good", "--yes"}},
 		"planned":         {"good", "--mode planned --wait", term.ExitDone, "good", []string{"done"}},
 		"nothing there":   {"away", "-y", term.ExitDone, "", []string{"no cluster works at default"}},
@@ -203,7 +203,7 @@ func TestFailoverOfASite(t *testing.T) {
 
 func TestARefusedSiteNamesItsCauseOnce(t *testing.T) {
 	t.Parallel()
-	for _, flag := range []string{"--plan", "--yes"} {
+	for _, flag := range []string{"--dry-run", "--yes"} {
 		code, stdout, _ := run(t, mixed().only("broken good half").serve(t), "failover", "--site", "default", "--to", "north", flag)
 		if code != term.ExitRefused || strings.Count(stdout, "it has no site north") != 1 || !strings.Contains(stdout, "broken, good, half: ") {
 			t.Errorf("%s: exit code %d:\n%s", flag, code, stdout)
@@ -214,7 +214,7 @@ func TestARefusedSiteNamesItsCauseOnce(t *testing.T) {
 // The golden files hold the table that an operator decides by, and the last report.
 func TestGoldenFailoverOfASite(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"--plan", "--plan -o json", "--yes --wait", "--yes --wait -o json"} {
+	for _, line := range []string{"--dry-run", "--dry-run -o json", "--yes --wait", "--yes --wait -o json"} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
 			_, stdout, _ := run(t, mixed().only("ahead broken good half lonely").serve(t), strings.Fields("failover --site default "+line)...)

@@ -26,9 +26,9 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 		{func(*burning) {}, "--hosts-off -y", both, "1 of 1 instance would be recovered", 0},
 		{func(*burning) {}, "--hosts-off --mode planned", "map[]", "needs --yes", term.ExitUsage},
 		{func(b *burning) { delete(b.ends, "b") }, "--mode planned", "map[]", `nothing was stopped: instance "db" uses a, and also b`, term.ExitRefused},
-		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--site default --to site-b --servers --hosts-off --plan", term.ExitRefused},
+		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--site default --to site-b --instances --hosts-off --dry-run", term.ExitRefused},
 		{left("default", stopped), "--hosts-off -y", both, "only its instances are recovered", 0},
-		{func(b *burning) { b.servers.Target, b.servers.AssumedLost = "site-b", []string{"c1"} }, "--plan", "map[]", "assumes the loss of 1 compute host", 0},
+		{func(b *burning) { b.servers.Target, b.servers.AssumedLost = "site-b", []string{"c1"} }, "--dry-run", "map[]", "assumes the loss of 1 compute host", 0},
 		{func(b *burning) { b.clusters[0].Targets = []string{"x", "y"} }, "--except b --mode planned", "map[]", "--site default --except b --to SITE --mode planned", term.ExitRefused},
 		{left("site-c", stopped), "--hosts-off -y", alone, "", 0},
 		{left("default", runOf("done", "failover:done move:done", "followed")), "--hosts-off -y", alone, "", 0},
@@ -42,7 +42,7 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 			b.ends[name] = client.Failover{ID: name, Cluster: name, From: "default", Target: "site-b", Phase: client.PhaseDone}
 		}
 		tt.change(b)
-		code, stdout, stderr := run(t, b.serve(t), strings.Fields("failover --site default --servers "+tt.flags)...)
+		code, stdout, stderr := run(t, b.serve(t), strings.Fields("failover --site default --instances "+tt.flags)...)
 		b.take() // the requests have ended
 		asked := map[string]string{}
 		for name, o := range b.runs {

@@ -182,7 +182,7 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 		for _, child := range cmd.Commands() {
 			look(child)
 		}
-		offline := strings.HasPrefix(cmd.CommandPath(), "lockstep policy ") || strings.HasPrefix(cmd.CommandPath(), "lockstep token ")
+		offline := strings.Contains(cmd.CommandPath(), " policy ") || strings.Contains(cmd.CommandPath(), " token ")
 		if offline || !slices.Contains([]string{"list", "show", "status"}, cmd.Name()) {
 			return
 		}

@@ -98,7 +98,7 @@ func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) {
 	n.expect("volume delete logs --wait", term.ExitDone)
 
 	n.deleteType(gold.ID)
-	n.expect(restore+" --plan", term.ExitRefused, `had the type "gold"`)
+	n.expect(restore+" --dry-run", term.ExitRefused, `had the type "gold"`)
 	n.expect("type create gold", term.ExitDone)
 
 	// A missing chunk is found before any volume is created.
@@ -108,7 +108,7 @@ func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) {
 	n.must(err, os.Remove(chunks[0]))
 	skipped := "skipped 1 backup, up to " + newest
 	for range 2 {
-		n.expect(restore+" --plan", term.ExitDone, older, skipped)
+		n.expect(restore+" --dry-run", term.ExitDone, older, skipped)
 		n.expect(restore, term.ExitPartly, older, skipped)
 	}
 	n.expect(restore+" --backup "+newest, term.ExitPartly, "none restorable")
@@ -131,7 +131,7 @@ func TestRestoringADeletedVolumeWarnsOfADuplicateName(t *testing.T) {
 	n.create("volume create --size 1 --name db")
 	n.expect("volume retention set --scope all --period 720h", term.ExitDone)
 	n.expect("volume delete db --wait", term.ExitDone, "is retained until")
-	n.expect("volume show db", term.ExitRefused, "lockstep volume deleted restore")
+	n.expect("volume show db", term.ExitRefused, "lockstep volume undelete")
 	if strings.Contains(n.expect("volume deleted restore db", term.ExitDone), "warning") {
 		t.Error("want no warning about a unique name")
 	}

@@ -112,7 +112,7 @@ func TestWatchOutlastsASlowKeystone(t *testing.T) {
 
 func TestATimeoutOfARunBlamesNoNode(t *testing.T) {
 	t.Parallel()
-	for command, kind := range map[string]string{"run watch r1": "run", "drills watch r1": "drill"} {
+	for command, kind := range map[string]string{"history runs watch r1": "run", "history drills watch r1": "drill"} {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
 			r := client.Run{ID: "r1", Cluster: "dev@files", State: client.RunRunning}

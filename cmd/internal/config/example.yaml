@@ -5,7 +5,7 @@
 node: node1                 # name of this node, unique in the deployment; never change it
 deployment: example         # the same on all nodes; nodes of two deployments never connect
 data_dir: /var/lib/lockstep # log, snapshots and identity of this node; never share it
-log_level: info             # trace, debug, info, warning or error; 'lockstep log-level set' changes it
+log_level: info             # trace, debug, info, warning or error; 'lockstep node log-level set' changes it
 log_format: text            # text or json; both have one line for each event
 
 # Number of nodes that start the deployment together, 1 to 7 and at most voters. Set
@@ -32,7 +32,7 @@ site: ""
 # Without tls, a node listens only on loopback addresses. true lifts that restriction.
 insecure: false
 
-# Certificates by which nodes authenticate each other; 'lockstep tls' creates them.
+# Certificates by which nodes authenticate each other; 'lockstep security tls' creates them.
 # Without them, nothing is encrypted. Nodes reload changed files.
 tls:
   ca: ""                    # certificates of the deployment's CA, as in /etc/lockstep/ca.pem
@@ -40,7 +40,7 @@ tls:
   key: ""                   # private key of cert, as in /etc/lockstep/node1-key.pem; chmod 600
 
 # How users of the API authenticate. noauth accepts every user, and is meant for
-# loopback. tokens reads a file that 'lockstep token create' helps to write. keystone
+# loopback. tokens reads a file that 'lockstep security token create' helps to write. keystone
 # validates tokens at Keystone (v3). Nodes reload changed files.
 auth:
   mode: noauth              # noauth, tokens or keystone
@@ -49,7 +49,7 @@ auth:
   admins: []
   tokens: ""                # token file, as in /etc/lockstep/tokens.yaml
   emergency_tokens: ""      # with keystone: token file that also works while Keystone is down
-  policies: ""              # file of policies that replace some of 'lockstep policy list'
+  policies: ""              # file of policies that replace some of 'lockstep security policy list'
   # That may be Cinder's policy.yaml or policy.json. The files of these directories follow it.
   policy_dirs: []           # as in [/etc/lockstep/policy.d]
   enforce_new_defaults: true  # false: as in older clouds, any role in a project may change its volumes
@@ -165,13 +165,13 @@ limits:
   write_burst: 200          # maximum burst; 1 to 1000000
 
 # Files that record each change that a user asks this node for, and each refused user. Read
-# and check them with 'lockstep audit'.
+# and check them with 'lockstep security audit'.
 audit:
   directory: ""             # default: audit in data_dir; elsewhere, it survives when you empty data_dir
   file_size: 64             # MiB after which a new file begins; 1 to 10000
   files: 10                 # number of files to keep; 0 to 1000; 0: only the node's log has the records
 
-# Backups of what the nodes agree on, for 'lockstep backup restore'. Each node saves
+# Backups of what the nodes agree on, for 'lockstep state restore'. Each node saves
 # its own. Choose a disk or a share that survives the nodes.
 snapshots:
   directory: ""             # default: the node saves none

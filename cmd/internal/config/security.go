@@ -27,7 +27,7 @@ func (v *validation) security(c Config) {
 		setting{"api.cert", c.API.Cert}, setting{"api.key", c.API.Key})
 	v.check(c.API.Cert == "" || c.TLS.On(), "tls.ca", "", "a PEM file, since api.cert is set")
 	v.check(c.Gossip.KeyFile == "" || c.TLS.On(), "tls.ca", "", "a PEM file, since gossip.key_file is set: half of the ports would be unprotected")
-	v.check(c.Gossip.KeyFile != "" || !c.TLS.On(), "gossip.key_file", "", "a file of 'lockstep tls gossip-key create', since tls is set: half of the ports would be unprotected")
+	v.check(c.Gossip.KeyFile != "" || !c.TLS.On(), "gossip.key_file", "", "a file of 'lockstep security tls gossip-key create', since tls is set: half of the ports would be unprotected")
 	v.auth(c.Auth)
 	if c.Insecure {
 		return

@@ -48,7 +48,7 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	}
 	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
 		if len(o.unknown) > 0 {
-			o.warnings = append(o.warnings, "the readiness of "+explain.Count(len(o.unknown), "instance")+" is unknown: see lockstep servers list")
+			o.warnings = append(o.warnings, "the readiness of "+explain.Count(len(o.unknown), "instance")+" is unknown: see lockstep instances list")
 		}
 		message, o.warnings, o.unknown = strings.Join(o.warnings, "; "), nil, nil
 	}

@@ -61,7 +61,7 @@ func (o *Order) direct(plan servers.Plan, t fsm.Twin) error {
 	}
 	i := slices.IndexFunc(plan.Servers, func(v servers.Verdict) bool { return v.ID == t.Server && v.NewHost != "" })
 	if i < 0 {
-		return fmt.Errorf("a failover would give server %.64q no host at the target, so its test instance gets no host either: see lockstep servers list", t.Name)
+		return fmt.Errorf("a failover would give server %.64q no host at the target, so its test instance gets no host either: see lockstep instances list", t.Name)
 	}
 	o.Host, o.Zone = plan.Servers[i].NewHost, plan.Servers[i].NewZone
 	return nil

@@ -33,7 +33,7 @@ func PlanAddition(o Options) (*Addition, error) {
 		return nil, err
 	}
 	if !f.authority.Lasts(tlsfiles.NodeDays) {
-		return nil, fmt.Errorf("the CA certificate expires on %s: first type 'lockstep tls renew %s'", f.authority.Until().Format(time.DateOnly), Quote(o.Dir))
+		return nil, fmt.Errorf("the CA certificate expires on %s: first type 'lockstep security tls renew %s'", f.authority.Until().Format(time.DateOnly), Quote(o.Dir))
 	}
 	d.Name = f.authority.Deployment
 	a := &Addition{Deployment: d, folder: f}

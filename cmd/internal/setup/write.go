@@ -83,7 +83,7 @@ func (w *writer) all() error {
 	if err != nil {
 		return err
 	}
-	admin, err := json.Marshal(w.admin) // one line, as 'lockstep token revoke' needs it
+	admin, err := json.Marshal(w.admin) // one line, as 'lockstep security token revoke' needs it
 	if err != nil {
 		return err
 	}

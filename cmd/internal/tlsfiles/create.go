@@ -84,7 +84,7 @@ func CreateCertificate(dir, node string, hosts []string, days int) (Created, err
 	}
 	authority, err := OpenAuthority(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Created{}, fmt.Errorf("--dir %q: %w: 'lockstep tls ca create' creates a CA", dir, err)
+		return Created{}, fmt.Errorf("--dir %q: %w: 'lockstep security tls ca create' creates a CA", dir, err)
 	}
 	if err != nil {
 		return Created{}, fmt.Errorf("--dir: %w", err)

@@ -256,7 +256,7 @@ var errLifetime = errors.New("the certificate is valid only")
 // checkTime rejects a certificate that has ended, or is not valid yet.
 func checkTime(section, path string, cert *x509.Certificate) error {
 	if now := time.Now(); now.After(cert.NotAfter) || now.Before(cert.NotBefore) {
-		return fmt.Errorf("%scert: %s: %w from %s to %s: check the clock, or see 'lockstep tls renew --help'",
+		return fmt.Errorf("%scert: %s: %w from %s to %s: check the clock, or see 'lockstep security tls renew --help'",
 			section, path, errLifetime, cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return nil

@@ -42,12 +42,12 @@ func parseGossipKeys(content []byte) (keys [][]byte, err error) {
 		}
 		key, err := base64.StdEncoding.Strict().DecodeString(string(text))
 		if err != nil || len(key) != gossipKeySize {
-			return nil, fmt.Errorf("%d: must be %d bytes in base64, as 'lockstep tls gossip-key create' creates them", line, gossipKeySize)
+			return nil, fmt.Errorf("%d: must be %d bytes in base64, as 'lockstep security tls gossip-key create' creates them", line, gossipKeySize)
 		}
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("1: has no key: 'lockstep tls gossip-key create' creates one")
+		return nil, fmt.Errorf("1: has no key: 'lockstep security tls gossip-key create' creates one")
 	}
 	return keys, nil
 }

@@ -38,7 +38,7 @@ The command shows the contents of the directory and the last contact with each o
 and queries those nodes. Recovery is refused if there is a leader, if enough voters respond,
 or if another node has newer data. Changes stored only on the lost nodes are lost. All other
 nodes must rejoin with empty data directories. The user, time and reason are recorded.`,
-		Example: "  lockstep recover /etc/lockstep/lockstep.yaml --reason 'fire at site A'",
+		Example: "  lockstep state recover /etc/lockstep/lockstep.yaml --reason 'fire at site A'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return recoverFrom(cmd.Context(), a, args[0], f)
 		},

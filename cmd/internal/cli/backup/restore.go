@@ -37,8 +37,8 @@ If a cluster has failed over since the backup, the cluster stays out of service 
 confirm its active site: see 'lockstep cluster adopt'.
 
 Use - as FILE to read standard input, together with --yes or --confirm.`,
-		Example: `  lockstep backup restore east.backup --reason 'a script deleted all volumes'
-  lockstep backup restore /var/lib/lockstep-backups /etc/lockstep/lockstep.yaml`,
+		Example: `  lockstep state restore east.backup --reason 'a script deleted all volumes'
+  lockstep state restore /var/lib/lockstep-backups /etc/lockstep/lockstep.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return restoreRunning(a, cmd, args[0], f)
@@ -98,7 +98,7 @@ func restorable(others []raftnode.Survivor) error {
 	}
 	for _, o := range others {
 		if o.End.Index > 0 {
-			return fmt.Errorf("node %s has data of the deployment, up to entry %d: continue with them, see 'lockstep recover --help', "+
+			return fmt.Errorf("node %s has data of the deployment, up to entry %d: continue with them, see 'lockstep state recover --help', "+
 				"or stop its agent to give them up", o.Node, o.End.Index)
 		}
 	}
@@ -139,7 +139,7 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	if err := warnOfKeysAt(ctx, a.Err, c, then); err != nil {
 		return err
 	}
-	warning := "This replaces the present state on all nodes. Save it first, if you may need it: lockstep backup save FILE."
+	warning := "This replaces the present state on all nodes. Save it first, if you may need it: lockstep state save FILE."
 	if err := a.Confirm(f.consent, about.Deployment, "restoring a backup", "", warning); err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 		}
 		return
 	}
-	w.Printf("%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --plan\n", f.Subject(), site, f.Target, cl.Name, only)
+	w.Printf("%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --dry-run\n", f.Subject(), site, f.Target, cl.Name, only)
 }
 
 // describeLeftBehind counts the volumes that did not fail over, as the heading of their list.
@@ -117,7 +117,7 @@ func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Fai
 		a.Err.Say(fmt.Sprintf("  volume %s: %s", cmp.Or(v.Name, v.ID), cmp.Or(v.Reason, "no reason was given")))
 	}
 	if f.Results.NotFollowed() > most {
-		a.Err.Printf("to see more of them, type: lockstep failovers show %s\n", f.ID)
+		a.Err.Printf("to see more of them, type: lockstep history failovers show %s\n", f.ID)
 	}
 }
 
@@ -145,7 +145,7 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 		}
 	}
 	if n > 0 {
-		a.Err.Printf("still connected to a former primary: %s%s; to list them, type: lockstep attachment list --stale\n", explain.Count(n, "attachment"), more)
+		a.Err.Printf("still connected to a former primary: %s%s; to list them, type: lockstep volume attachment list --stale\n", explain.Count(n, "attachment"), more)
 	}
 }
 

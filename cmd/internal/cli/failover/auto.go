@@ -41,7 +41,7 @@ func autoSetCommand(a *term.App) *cobra.Command {
 
 With --mode advise, the policy only reports what it would do. With --mode on, the policy
 fences an unreachable site with your hook or guards, forces one failover, and disarms
-itself. The RPO target ('lockstep promise set --max-loss') limits the data loss it accepts,
+itself. The RPO target ('lockstep rpo set') limits the data loss it accepts,
 except for the few volumes of --tolerate.
 
 If the fence would stop clusters or instances that the policy does not recover, --mode on
@@ -49,7 +49,7 @@ is refused with their names. Repeat the command with --accept-downtime to consen
 
 --mode on also needs a passed drill. If a driver cannot run drills, --accept-no-drill
 consents to a failover to untested replicas.`,
-		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --servers --enable",
+		Example: "  lockstep auto set berlin --clusters db@ceph,prod@ceph --to site-b --mode advise --instances --enable",
 	}
 	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 		if !slices.Contains([]string{"", "off", "advise", "on"}, asked.Mode) {
@@ -77,7 +77,8 @@ consents to a failover to untested replicas.`,
 	cmd.Flags().StringVar(&asked.Target, "to", "", "the site to fail over to")
 	cmd.Flags().StringVar(&asked.Mode, "mode", "", "off, advise or on; a new policy is off")
 	cmd.Flags().StringVar(&asked.After, "after", "", "detection timeout: how long the site must be unreachable (1m for a new policy)")
-	cmd.Flags().BoolVar(&asked.Servers, "servers", false, "also recover Nova instances")
+	cmd.Flags().BoolVar(&asked.Servers, "instances", false, "also recover Nova instances")
+	term.FormerFlag(cmd, "servers", "instances")
 	cmd.Flags().BoolVar(&asked.Enable, "enable", false, "let the clusters take new volumes at the target")
 	cmd.Flags().StringVar(&asked.Site, "site", "", "the physical site to fence, as its nodes name it (default: inferred)")
 	cmd.Flags().StringVar(&asked.Tolerate, "tolerate", "", "late or faulty replicas to accept per cluster, such as 3 (5% for a new policy)")
@@ -92,7 +93,7 @@ func keepingTerms(cmd *cobra.Command, t, was client.AutoTerms) client.AutoTerms 
 		t.Clusters = was.Clusters
 	}
 	t.Target, t.Mode, t.After = cmp.Or(t.Target, was.Target), cmp.Or(t.Mode, was.Mode), cmp.Or(t.After, was.After)
-	t.Servers = t.Servers || was.Servers && !cmd.Flags().Changed("servers")
+	t.Servers = t.Servers || was.Servers && !cmd.Flags().Changed("instances")
 	t.Enable = t.Enable || was.Enable && !cmd.Flags().Changed("enable")
 	return t
 }
@@ -146,7 +147,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	if hasFailedOver {
 		fences = ""
 	}
-	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "SERVERS", "ENABLE", "CLUSTERS", "FENCES", "TOLERATE"}}
+	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "INSTANCES", "ENABLE", "CLUSTERS", "FENCES", "TOLERATE"}}
 	terms.Add(p.State, p.Mode, p.Target, p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "),
 		fences, cmp.Or(p.Tolerate, "0"))
 	w.Table(terms)
@@ -164,7 +165,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 		w.Table(past)
 	}
 	if p.Run != "" {
-		w.Printf("\nIts last run: lockstep run show %s\n", p.Run)
+		w.Printf("\nIts last run: lockstep history runs show %s\n", p.Run)
 	}
 	if p.Fence != "" {
 		steps := advice.AutoSteps(p)

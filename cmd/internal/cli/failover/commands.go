@@ -12,8 +12,10 @@ import (
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
-		term.Under(term.GroupDisaster, failoverCommand(a), failoversCommand(a), serversCommand(a), runCommand(a)),
-		term.Under(term.GroupRepair, failbackCommand(a), reprotectCommand(a)),
-		term.Under(term.GroupLook, drillCommand(a), drillsCommand(a), promiseCommand(a), autoCommand(a), freezeCommand(a), thawCommand(a)),
+		term.Under(term.GroupEveryday,
+			rpoCommand(a), drillCommand(a), switchoverCommand(a), failoverCommand(a), reprotectCommand(a),
+			failbackCommand(a), instancesCommand(a), autoCommand(a), historyCommand(a),
+		),
+		term.Below("cluster", freezeCommand(a), thawCommand(a)),
 	)
 }

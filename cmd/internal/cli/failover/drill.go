@@ -28,7 +28,7 @@ func drillCommand(a *term.App) *cobra.Command {
 	var boot client.DrillBoot
 	var backups int
 	cmd := &cobra.Command{
-		Use: "drill CLUSTER [SITE]", Short: "Test disaster recovery on copies, without a failover", Args: term.Arguments("CLUSTER", "[SITE]"),
+		Use: "drill [CLUSTER] [SITE]", Short: "Test disaster recovery on copies, without a failover", Args: term.Arguments("[CLUSTER]", "[SITE]"),
 		Long: `Create writable copies of the replicas at SITE, compare each copy with its volume, run your
 drill hooks, and delete the copies. Production instances keep running, and their data is
 not modified. A failover cancels the drill.
@@ -43,7 +43,7 @@ is 0 only if the drill passes.`,
 			"  lockstep drill prod@ceph --boot db,web --boot-expect login: --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Contains([]string{"list", "show", "export", "watch", "cancel", "abandon"}, args[0]) {
-				return term.Usage("%q is no cluster: type lockstep drills %s", args[0], strings.Join(args, " "))
+				return term.Usage("%q is no cluster: type lockstep history drills %s", args[0], strings.Join(args, " "))
 			}
 			if cmd.Flags().Changed("sample") && o.Sample < 1 {
 				return term.Usage("--sample %d: must be at least 1; leave it out for all volumes", o.Sample)
@@ -56,7 +56,7 @@ is 0 only if the drill passes.`,
 			if len(boot.Servers) > 0 {
 				asked.Boot = &boot
 			} else if slices.ContainsFunc([]string{"boot", "boot-network", "boot-expect", "boot-timeout"}, cmd.Flags().Changed) {
-				return term.Usage("no instance to boot: name one with --boot SERVER")
+				return term.Usage("no instance to boot: name one with --boot INSTANCE")
 			}
 			return requestDrill(a, cmd, asked, f)
 		},
@@ -75,7 +75,7 @@ is 0 only if the drill passes.`,
 	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one drill")
 	flags.BoolVar(&f.wait, "wait", false, "wait until the drill has ended or keeps its copies, and show its report")
 	f.consent.Register(cmd)
-	return cmd
+	return a.DefaultToOnlyCluster(cmd)
 }
 
 func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f failoverFlags) error {
@@ -111,7 +111,7 @@ func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) e
 	var err error
 	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.awaitDrill(ctx, c, id) })
 	if err != nil {
-		return outOfSight(ctx, "drill", "drills watch", id, err)
+		return outOfSight(ctx, "drill", "history drills watch", id, err)
 	}
 	r := j.run
 	if err := a.Show(r, func(w *term.Screen) { w.Blank(); printDrill(w, r, fewVolumes) }); err != nil {
@@ -123,7 +123,7 @@ func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) e
 	case !r.Drill.Passed:
 		return fmt.Errorf("drill %s %w, because it was cancelled: drill again", r.ID, errNotPassed)
 	case r.Drill.CleanUpError != "":
-		return term.Exit(term.ExitRunning, fmt.Errorf("drill %[1]s has passed, but not cleaned up yet: see lockstep drills show %[1]s", r.ID))
+		return term.Exit(term.ExitRunning, fmt.Errorf("drill %[1]s has passed, but not cleaned up yet: see lockstep history drills show %[1]s", r.ID))
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func drillExportCommand(a *term.App) *cobra.Command {
 	var f periodFlags
 	cmd := &cobra.Command{
 		Use: "export [DRILL]", Short: "Export drill reports as Markdown, for an audit", Args: term.Arguments("[DRILL]"),
-		Example: "  lockstep drills export latest > drill.md\n  lockstep drills export --since 2026-01-01 --until 2026-12-31 > 2026.md",
+		Example: "  lockstep history drills export latest > drill.md\n  lockstep history drills export --since 2026-01-01 --until 2026-12-31 > 2026.md",
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 			switch period := f != (periodFlags{}); {
 			case period == (len(args) > 0):

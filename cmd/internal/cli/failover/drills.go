@@ -16,7 +16,7 @@ import (
 // fewVolumes is how many rows of a table a command shows that has waited for a drill.
 const fewVolumes = 20
 
-func drills() runKind { return runKind{"drill", "drills", (*client.Client).Drills, watchDrill} }
+func drills() runKind { return runKind{"drill", "history drills", (*client.Client).Drills, watchDrill} }
 
 func drillsCommand(a *term.App) *cobra.Command {
 	kind := drills()
@@ -31,7 +31,7 @@ func drillsCommand(a *term.App) *cobra.Command {
 		&steering{verb: "cancel", short: "End a drill now, and remove its copies", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errNotPassed},
 		&steering{verb: "abandon", short: "End a drill whose clean-up fails, and leave its copies", call: (*client.Client).AbandonDrill, stakes: advice.Abandoning, wanted: errNotPassed},
 	)...)
-	all.Long = `'lockstep drill' starts a drill, and 'lockstep promise set --drill-every' schedules drills.
+	all.Long = `'lockstep drill' starts a drill, and 'lockstep rpo set --drill-every' schedules drills.
 
 DRILL is an id. For show, export and watch, it may be "` + Latest + `".`
 	return all
@@ -48,8 +48,8 @@ func printDrill(w *term.Screen, r client.Run, rows int) {
 	printDrilled(w, r, rows)
 	printTwins(w, r)
 	printStragglers(w, "VOLUME THAT WOULD STAY BEHIND", r.Drill.StayingVolumes, rows)
-	printStragglers(w, "SERVER THAT WOULD STAY BEHIND", r.Drill.StayingServers, rows)
-	printStragglers(w, "SERVER WHOSE OUTLOOK IS UNKNOWN", r.Drill.UnknownServers, rows)
+	printStragglers(w, "INSTANCE THAT WOULD STAY BEHIND", r.Drill.StayingServers, rows)
+	printStragglers(w, "INSTANCE WHOSE READINESS IS UNKNOWN", r.Drill.UnknownServers, rows)
 	w.Blank()
 	w.Line("A drill does not prove:")
 	for _, line := range report.NotProved {
@@ -78,7 +78,7 @@ func printDrilled(w *term.Screen, r client.Run, rows int) {
 	w.Blank()
 	term.PrintWithErrors(w, t, shown, func(v client.DrilledVolume) (string, string) { return term.WithReason(v.ID, v.Name), v.Problem })
 	if more := len(all) - len(shown); more > 0 {
-		w.Printf("and %d more: lockstep drills show %s\n", more, r.ID)
+		w.Printf("and %d more: lockstep history drills show %s\n", more, r.ID)
 	}
 	if r.Drill.KeptUntil.IsZero() {
 		return

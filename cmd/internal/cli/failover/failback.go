@@ -12,13 +12,13 @@ func failbackCommand(a *term.App) *cobra.Command {
 	var s siteFlags
 	var forced bool
 	cmd := &cobra.Command{
-		Use:   "failback CLUSTER|MEMBER",
+		Use:   "failback [CLUSTER|MEMBER]",
 		Short: "Switch a cluster back to the primary site",
 		Long: `Switch a cluster, or a standalone member, back to its primary site. Unless forced, the
 failback first replicates all data back, and is rejected if data would be lost. With
---servers, each instance returns to its original availability zone.`,
-		Example: "  lockstep failback prod@files --wait\n  lockstep failback --site site-b --servers --wait",
-		Args:    siteOr("CLUSTER|MEMBER"),
+--instances, each instance returns to its original availability zone.`,
+		Example: "  lockstep failback prod@files --wait\n  lockstep failback --site site-b --instances --wait",
+		Args:    siteOr("[CLUSTER|MEMBER]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if forced && cmd.Flags().Changed("mode") && f.mode != client.Forced {
 				return term.Usage("--forced and --mode %s: must not be both", f.mode)
@@ -32,10 +32,16 @@ failback first replicates all data back, and is rejected if data would be lost. 
 			if cmd.Flags().Changed("site") {
 				return failoverSite(a, cmd, s, f)
 			}
+			f.alwaysAsk = len(args) == 0
+			args, err := a.WithCluster(cmd, args)
+			if err != nil {
+				return err
+			}
 			return requestFailover(a, cmd, args[0], f)
 		},
 	}
-	f.register(cmd, client.Planned)
+	f.registerMode(cmd, client.Planned)
+	f.register(cmd)
 	s.register(cmd)
 	cmd.Flags().BoolVar(&forced, "forced", false, "the same as --mode forced")
 	return cmd

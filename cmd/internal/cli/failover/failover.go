@@ -14,17 +14,16 @@ func failoverCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	var s siteFlags
 	cmd := &cobra.Command{
-		Use:   "failover CLUSTER|MEMBER [SITE]",
-		Short: "Switch a cluster to another site",
+		Use:   "failover [CLUSTER|MEMBER] [SITE]",
+		Short: "Switch to another site after the active site is lost",
 		Long: `Switch a cluster, or a standalone member, to another site. SITE is a
 replication target, or "default" for the primary site. You can omit SITE if there is
 only one target.
 
 A forced failover assumes that the active site is lost, and loses writes that were not
-yet replicated. A planned failover (switchover) first drains, syncs and demotes the
-active site, and loses no data.
+yet replicated. If both sites work, use 'lockstep switchover', which loses no data.
 
-Nova instances keep their old storage connections, even after a reboot. Add --servers
+Nova instances keep their old storage connections, even after a reboot. Add --instances
 to recover the instances too. Only compute hosts named by --lost-host, --hosts-off or
 a fence hook are evacuated.
 
@@ -38,28 +37,46 @@ cluster is refused, the others continue, unless a planned failover would split a
 instance's volumes between sites. Repeating the command is safe: it watches failovers
 in progress, starts none twice, and recovers the remaining instances. The exit code
 reflects the worst result.`,
-		Example: `  lockstep failover prod@files site-b --wait
-  lockstep failover prod@files site-b --servers --lost-host compute1 --enable --wait
-  lockstep failover prod@files site-b --mode planned --reason 'power maintenance'
-  lockstep failover prod@files site-b --plan
-  lockstep failover --site default --servers --hosts-off --enable --wait`,
-		Args: siteOr("CLUSTER|MEMBER", "[SITE]"),
+		Example: `  lockstep failover prod@files site-b --enable --wait
+  lockstep failover prod@files site-b --instances --lost-host compute1 --enable --wait
+  lockstep failover prod@files site-b --dry-run
+  lockstep failover --site default --instances --hosts-off --enable --wait`,
+		Args: siteOr("[CLUSTER|MEMBER]", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case cmd.Flags().Changed("site"):
+			if cmd.Flags().Changed("site") {
 				return failoverSite(a, cmd, s, f)
-			case slices.Contains([]string{"list", "show", "export", "watch", "abort"}, args[0]):
-				return term.Usage("%q is not a cluster: did you mean 'lockstep failovers %s'?", args[0], strings.Join(args, " "))
-			case len(args) == 2 && f.target != "" && f.target != args[1]:
-				return term.Usage("two targets: %q and --to %q", args[1], f.target)
-			case len(args) == 2:
-				f.target = args[1]
 			}
-			return requestFailover(a, cmd, args[0], f)
+			if len(args) > 0 && slices.Contains([]string{"list", "show", "export", "watch", "abort"}, args[0]) {
+				return term.Usage("%q is not a cluster: did you mean 'lockstep history failovers %s'?", args[0], strings.Join(args, " "))
+			}
+			name, err := f.readArguments(a, cmd, args)
+			if err != nil {
+				return err
+			}
+			return requestFailover(a, cmd, name, f)
 		},
 	}
-	f.register(cmd, client.Forced)
+	f.registerMode(cmd, client.Forced)
+	f.registerTarget(cmd)
+	f.register(cmd)
 	s.register(cmd)
-	cmd.Flags().StringVar(&f.target, "to", "", "site to switch to, instead of the argument SITE")
 	return cmd
+}
+
+func (f *failoverFlags) registerTarget(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.target, "to", "", "site to switch to, instead of the argument SITE")
+}
+
+// readArguments returns the cluster or member in the arguments, and takes the target from them.
+func (f *failoverFlags) readArguments(a *term.App, cmd *cobra.Command, args []string) (string, error) {
+	args, err := a.WithCluster(cmd, args)
+	switch {
+	case err != nil:
+		return "", err
+	case len(args) == 2 && f.target != "" && f.target != args[1]:
+		return "", term.Usage("two targets: %q and --to %q", args[1], f.target)
+	case len(args) == 2:
+		f.target = args[1]
+	}
+	return args[0], nil
 }

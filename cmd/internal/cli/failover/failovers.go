@@ -203,8 +203,8 @@ func failoverExportCommand(a *term.App) *cobra.Command {
 		Use: "export ID", Short: "Export a failover's post-mortem as Markdown", Args: term.Arguments("ID"),
 		Long: `Export a failover's post-mortem as Markdown: a summary, the timeline, the members, the
 volumes that did not fail over, and the data loss. The failover may still be in progress.`,
-		Example: `  lockstep failovers export latest > postmortem.md
-  lockstep failovers export 5b242380 --backup east.backup`,
+		Example: `  lockstep history failovers export latest > postmortem.md
+  lockstep history failovers export 5b242380 --backup east.backup`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := recorded(a, cmd, args[0], file)
 			if err != nil {
@@ -214,7 +214,7 @@ volumes that did not fail over, and the data loss. The failover may still be in 
 			return showPage(a, report, report.WriteMarkdown)
 		},
 	}
-	cmd.Flags().StringVar(&file, "backup", "", "read the failover from this file of 'lockstep backup save', without a node")
+	cmd.Flags().StringVar(&file, "backup", "", "read the failover from this file of 'lockstep state save', without a node")
 	term.FormerFlag(cmd, "snapshot", "backup")
 	return cmd
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -13,21 +12,21 @@ import (
 )
 
 func freezeCommand(a *term.App) *cobra.Command {
-	return a.TakesReason(&cobra.Command{
-		Use: "freeze CLUSTER|MEMBER", Short: "Reject changes to the volumes of a cluster", Args: term.Arguments("CLUSTER|MEMBER"),
+	return a.DefaultToOnlyCluster(a.TakesReason(&cobra.Command{
+		Use: "freeze [CLUSTER|MEMBER]", Short: "Reject changes to the volumes of a cluster", Args: term.Arguments("[CLUSTER|MEMBER]"),
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			return setFrozen(ctx, a, c, args[0], "frozen", true, (*client.Client).Freeze)
 		}),
-	})
+	}))
 }
 
 func thawCommand(a *term.App) *cobra.Command {
-	return a.TakesReason(&cobra.Command{
-		Use: "thaw CLUSTER|MEMBER", Short: "Accept changes to the volumes of a cluster again", Args: term.Arguments("CLUSTER|MEMBER"),
+	return a.DefaultToOnlyCluster(a.TakesReason(&cobra.Command{
+		Use: "thaw [CLUSTER|MEMBER]", Short: "Accept changes to the volumes of a cluster again", Args: term.Arguments("[CLUSTER|MEMBER]"),
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			return setFrozen(ctx, a, c, args[0], "thawed", false, (*client.Client).Thaw)
 		}),
-	})
+	}))
 }
 
 // setFrozen freezes or thaws a cluster. As in Cinder, a node refuses to repeat either. For
@@ -63,7 +62,7 @@ func clusterOf(ctx context.Context, c *client.Client, name string) (client.Clust
 		return client.Cluster{}, false
 	}
 	for _, cl := range clusters {
-		if cl.Name == name || slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Host == name || m.Node == name }) {
+		if term.Names(name, cl) {
 			return cl, true
 		}
 	}

@@ -33,7 +33,7 @@ type move struct {
 	Why      string `json:"why"`      // what went wrong; may be empty
 	Next     string `json:"next"`     // the next command to type; may be empty
 
-	Plan *client.Plan `json:"plan,omitempty"` // only with --plan, and if a node has made one in time
+	Plan *client.Plan `json:"plan,omitempty"` // only with --dry-run, and if a node has made one in time
 	Run  *client.Run  `json:"run,omitempty"`  // only with --wait, and if the failover has one
 
 	except []string
@@ -75,7 +75,7 @@ func (m *move) settle() {
 	}
 	switch {
 	case m.Run != nil && runVerdict(*m.Run) != nil:
-		m.Result, m.Why, m.Next, m.code = client.PhaseFailed, cmp.Or(m.Run.Error, advice.Run(*m.Run).Text), "lockstep run show "+f.Run, term.ExitCode(runVerdict(*m.Run))
+		m.Result, m.Why, m.Next, m.code = client.PhaseFailed, cmp.Or(m.Run.Error, advice.Run(*m.Run).Text), "lockstep history runs show "+f.Run, term.ExitCode(runVerdict(*m.Run))
 		if f.Phase == client.PhaseDone {
 			m.Result = resultPartly
 		}
@@ -84,7 +84,7 @@ func (m *move) settle() {
 	case !f.Finished():
 		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), watchCommand(f), term.ExitRunning
 	case f.Partial():
-		m.Result, m.Why, m.Next = resultPartly, laggards(f, firstFailed(f)), "lockstep failovers show "+f.ID
+		m.Result, m.Why, m.Next = resultPartly, laggards(f, firstFailed(f)), "lockstep history failovers show "+f.ID
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
 	case m.Run != nil && m.Run.Asked.Enable:
@@ -92,7 +92,7 @@ func (m *move) settle() {
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
-		m.Why = fmt.Sprintf("%s without replication stayed: lockstep failovers show %s", explain.Count(n, "volume"), f.ID)
+		m.Why = fmt.Sprintf("%s without replication stayed: lockstep history failovers show %s", explain.Count(n, "volume"), f.ID)
 	}
 }
 
@@ -108,7 +108,7 @@ func (m *move) settleWithout() {
 	case m.To == "":
 		m.Next = "lockstep cluster show " + m.Cluster
 	case m.code == term.ExitRefused:
-		m.Next = m.alone() + " --plan"
+		m.Next = m.alone() + " --dry-run"
 	default:
 		m.Result, m.Next = resultUnknown, m.siteCommand()+m.runFlags()
 	}
@@ -141,7 +141,7 @@ func (m *move) runFlags() (flags string) {
 		flags += " --mode " + m.Mode
 	}
 	if m.Options.Servers {
-		flags += " --servers"
+		flags += " --instances"
 	}
 	if len(m.Options.LostHosts) > 0 {
 		flags += " --lost-host " + strings.Join(m.Options.LostHosts, ",")

@@ -67,6 +67,9 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
 		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
 	}
+	if f.alwaysAsk {
+		warning = append(warning, fmt.Sprintf("This switches %s to %s, and loses no data.", cmp.Or(f.group, name), cmp.Or(p.Target, f.target, "its replication target")))
+	}
 	refused := p.Version != "" && !p.Possible // the request will say why
 	if f.consent == (term.Consent{}) && (!a.CanAsk() && !f.run.HostsOff || refused || len(warning) == 0) {
 		return nil

@@ -136,9 +136,9 @@ func TestAFailedGroupIsToldToMoveAlone(t *testing.T) {
 	t.Parallel()
 	f := client.Failover{Cluster: "c", Group: "g", From: "site-b", Target: "site-c"}
 	for want, cl := range map[string]client.Cluster{
-		"lockstep failover c site-b --group g\n":        {Held: true, HeldGroup: client.GroupSite{ID: "g"}},
-		"lockstep failover c default\n":                 {Held: true},
-		"lockstep failover c site-c --group g --plan\n": {},
+		"lockstep failover c site-b --group g\n":           {Held: true, HeldGroup: client.GroupSite{ID: "g"}},
+		"lockstep failover c default\n":                    {Held: true},
+		"lockstep failover c site-c --group g --dry-run\n": {},
 	} {
 		cl.Name, cl.ActiveBackendID = "c", "default"
 		var out bytes.Buffer

@@ -18,7 +18,7 @@ func reprotectCommand(a *term.App) *cobra.Command {
 	var wait bool
 	var ok term.Consent
 	cmd := &cobra.Command{
-		Use:   "reprotect CLUSTER [SITE]",
+		Use:   "reprotect [CLUSTER] [SITE]",
 		Short: "Resume replication to the former primary after a failover",
 		Long: `Resume replication to the former primary after a failover. You can omit SITE if only one
 site needs reprotection.
@@ -30,7 +30,7 @@ over are kept.
 The file driver resumes replication automatically, and quarantines unreplicated writes.
 This command deletes the quarantined copies.`,
 		Example: "  lockstep reprotect prod@files default --wait",
-		Args:    term.Arguments("CLUSTER", "[SITE]"),
+		Args:    term.Arguments("[CLUSTER]", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if wait {
 				if follows, err := awaitReturn(a, cmd, args[0], strings.Join(args[1:], "")); follows || err != nil {
@@ -58,7 +58,7 @@ This command deletes the quarantined copies.`,
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site is reachable, demoted and fully synced, and show the progress")
 	ok.Register(cmd)
-	return a.TakesReason(cmd)
+	return a.DefaultToOnlyCluster(a.TakesReason(cmd))
 }
 
 // rescuesAt says how to save the copies of a site, and how many are saved if it tells that soon.
@@ -98,7 +98,7 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	case len(args) == 2:
 		return cl, args[1], nil
 	case len(sites) == 0:
-		const next = "--wait waits for one that is unreachable, and 'lockstep site list' shows whether each one is replicating"
+		const next = "--wait waits for one that is unreachable, and 'lockstep cluster site list' shows whether each one is replicating"
 		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no site of %s is known to have data of its own: %s", args[0], next))
 	case len(sites) == 1:
 		return cl, sites[0], nil

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// failoverFlags are the flags that failover and failback share.
+// failoverFlags are the flags that failover, switchover and failback share.
 type failoverFlags struct {
 	target, mode, reason, key string
 	group                     string
@@ -23,6 +23,9 @@ type failoverFlags struct {
 
 	plan        bool
 	planVersion string
+
+	// alwaysAsk makes a person confirm even a planned failover that stops nothing.
+	alwaysAsk bool
 }
 
 // request returns the request for a failover of what name identifies: a cluster, or a
@@ -53,17 +56,22 @@ func (f *failoverFlags) callLimit() time.Duration {
 // asks reports whether a person will confirm the request.
 func (f *failoverFlags) asks(a *term.App) bool { return a.CanAsk() && f.consent == (term.Consent{}) }
 
-func (f *failoverFlags) register(cmd *cobra.Command, mode string) {
+func (f *failoverFlags) registerMode(cmd *cobra.Command, mode string) {
+	cmd.Flags().StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
+}
+
+// register adds the flags. The present value of wait is its default.
+func (f *failoverFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
 	flags.StringVar(&f.group, "group", "", "fail over only the replication group with this id")
 	flags.BoolVar(&f.attached, "allow-attached", false, "with --group: fail over even if volumes of the group are attached")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
 	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one failover")
-	flags.BoolVar(&f.wait, "wait", false, "wait until the failover and its run end, and show their progress")
-	flags.BoolVar(&f.plan, "plan", false, "check what the failover would do, and start none")
+	flags.BoolVar(&f.wait, "wait", f.wait, "wait until the failover and its run end, and show their progress")
+	term.DryRunFlag(cmd, &f.plan, "check what the failover would do, and start none")
 	flags.StringVar(&f.planVersion, "plan-version", "", "refuse if the plan has another version by now")
-	flags.BoolVar(&f.run.Servers, "servers", false, "also recover Nova instances; running instances reboot")
+	flags.BoolVar(&f.run.Servers, "instances", false, "also recover Nova instances; running instances reboot")
+	term.FormerFlag(cmd, "servers", "instances")
 	flags.BoolVar(&f.run.Enable, "enable", false, "enable the cluster at the end, so that it takes new volumes")
 	f.registerServers(cmd)
 	f.consent.Register(cmd)
@@ -77,13 +85,13 @@ func (f *failoverFlags) validate() error {
 		return term.Usage("--allow-attached needs --group")
 	}
 	if !f.run.Servers && f.run.HostsOff {
-		return term.Usage("--hosts-off needs --servers")
+		return term.Usage("--hosts-off needs --instances")
 	}
 	if !f.run.Servers && f.run.OldDisksRemoved {
-		return term.Usage("--old-disks-removed needs --servers")
+		return term.Usage("--old-disks-removed needs --instances")
 	}
 	if !f.run.Servers && len(f.run.LostHosts)+len(f.run.Leave) > 0 {
-		return term.Usage("--lost-host and --leave need --servers")
+		return term.Usage("--lost-host and --leave need --instances")
 	}
 	return nil
 }
@@ -149,7 +157,7 @@ func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Clien
 	case asked:
 		r, err := c.Run(ctx, record.Run)
 		if err != nil {
-			return outOfSight(ctx, "run", "run watch", record.Run, err)
+			return outOfSight(ctx, "run", "history runs watch", record.Run, err)
 		}
 		return showAccepted(a, r)
 	}
@@ -164,9 +172,9 @@ func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Clien
 
 func watchCommand(f client.Failover) string {
 	if f.Run != "" {
-		return "lockstep run watch " + f.Run
+		return "lockstep history runs watch " + f.Run
 	}
-	return "lockstep failovers watch " + f.ID
+	return "lockstep history failovers watch " + f.ID
 }
 
 // clusterOrHost calls with name as a cluster. If no cluster has that name, it calls again

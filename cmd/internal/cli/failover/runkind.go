@@ -79,7 +79,7 @@ func (k runKind) named(ctx context.Context, c *client.Client, id string, least i
 	}
 	r, err := c.Run(ctx, id)
 	if k.noun == client.KindDrill && (term.Missing(err) || err == nil && r.Drill == nil) {
-		return r, term.Exit(term.ExitRefused, fmt.Errorf("there is no drill %q: see lockstep drills list", id))
+		return r, term.Exit(term.ExitRefused, fmt.Errorf("there is no drill %q: see lockstep history drills list", id))
 	}
 	return r, err
 }

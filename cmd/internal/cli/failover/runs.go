@@ -17,14 +17,14 @@ import (
 )
 
 func runs() runKind {
-	return runKind{"run", "run", (*client.Client).Runs, func(ctx context.Context, a *term.App, c *client.Client, id string) error {
+	return runKind{"run", "history runs", (*client.Client).Runs, func(ctx context.Context, a *term.App, c *client.Client, id string) error {
 		return watchRun(ctx, a, c, id, asRun)
 	}}
 }
 
 func runCommand(a *term.App) *cobra.Command {
 	kind := runs()
-	all := term.Parent("run", "Show, retry, skip and cancel the steps around a failover", runListCommand(a),
+	all := term.Parent("runs", "Show, retry, skip and cancel the steps around a failover", runListCommand(a),
 		a.MayBeStale(kind.readCommand(a, "show", "Show each step and each instance of a run", func(r client.Run) error {
 			return a.Show(r, func(w *term.Screen) { printRun(w, r) })
 		})),
@@ -59,7 +59,7 @@ func runListCommand(a *term.App) *cobra.Command {
 }
 
 func printRuns(w *term.Screen, list []client.Run) {
-	t := term.Table{Header: []string{"ID", "CLUSTER", "KIND", "TO", "STATE", "REQUESTED", "TOOK", "SERVERS"}}
+	t := term.Table{Header: []string{"ID", "CLUSTER", "KIND", "TO", "STATE", "REQUESTED", "TOOK", "INSTANCES"}}
 	for _, r := range list {
 		t.Add(r.ID, r.Cluster, r.Kind, r.Target, r.State, term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt), advice.Servers(r))
 	}
@@ -72,7 +72,7 @@ func printRun(w *term.Screen, r client.Run) {
 		kind = r.Mode + " " + kind
 	}
 	// The reasons follow below.
-	here := strings.NewReplacer(explain.SeeRun+r.ID, "").Replace
+	here := strings.NewReplacer(explain.SeeRunHistory+r.ID, "", explain.SeeRun+r.ID, "").Replace
 	r.Error = here(r.Error)
 	var t term.Table
 	for _, row := range [][]string{
@@ -118,7 +118,7 @@ func printRunServers(w *term.Screen, r client.Run) {
 	all := slices.SortedStableFunc(slices.Values(r.Servers), func(x, y client.RunServer) int {
 		return cmp.Or(cmp.Compare(y.Priority, x.Priority), cmp.Compare(x.Name, y.Name))
 	})
-	t := term.Table{Header: []string{"SERVER", "NAME", "FROM", "TO", "WAY", "STATE", "AFTER"}}
+	t := term.Table{Header: []string{"INSTANCE", "NAME", "FROM", "TO", "METHOD", "STATE", "AFTER"}}
 	for _, s := range all {
 		t.Add(s.ID, s.Name, s.Host, s.NewHost, s.Way, s.State, lasted(r.RequestedAt, s.EndedAt))
 	}

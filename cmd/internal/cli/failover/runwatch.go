@@ -82,7 +82,7 @@ func (j *journal) note(r client.Run) {
 			j.say(r, s.Stage+" "+s.Name, "step "+s.Name, advice.RunStep(s))
 		}
 		if s.WaitsFor != "" {
-			j.say(r, "retry hint", "to stop retrying", advice.Sentence{Text: "lockstep run cancel " + r.ID})
+			j.say(r, "retry hint", "to stop retrying", advice.Sentence{Text: "lockstep history runs cancel " + r.ID})
 		}
 	}
 	j.run = r
@@ -126,7 +126,7 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 	var err error
 	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.await(ctx, c, id) })
 	if err != nil {
-		return outOfSight(ctx, "run", "run watch", id, err)
+		return outOfSight(ctx, "run", "history runs watch", id, err)
 	}
 	if err := a.Show(record(j), j.printEnd); err != nil {
 		return err
@@ -138,8 +138,12 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 
 // outOfSight is the error for a run or a drill that was accepted, and that this command no longer follows.
 func outOfSight(ctx context.Context, kind, watch, id string, cause error) error {
-	if errors.Is(context.Cause(ctx), term.ErrDeadline) { // the cause would blame the node that was asked last
+	// If the command itself has ended, the cause would blame the node that was asked last.
+	switch {
+	case errors.Is(context.Cause(ctx), term.ErrDeadline):
 		cause = errors.New("--timeout has passed")
+	case ctx.Err() != nil:
+		cause = errors.New("interrupted")
 	}
 	return term.Exit(term.ExitRunning, fmt.Errorf("%s %s continues without this command (%s): watch it with lockstep %s %[2]s", kind, id, cause.Error(), watch))
 }
@@ -171,13 +175,13 @@ func runVerdict(r client.Run) error {
 	case r.State == client.RunFailed:
 		return fmt.Errorf("run %s failed: %s", r.ID, cmp.Or(r.Error, "no reason was given"))
 	case n > 0:
-		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep run show %s", explain.Count(n, "instance"), r.ID))
+		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep history runs show %s", explain.Count(n, "instance"), r.ID))
 	case r.State == client.RunStopped:
-		return term.Exit(code, fmt.Errorf("a step has failed: see lockstep run show %s", r.ID))
+		return term.Exit(code, fmt.Errorf("a step has failed: see lockstep history runs show %s", r.ID))
 	case r.State == client.RunCancelled:
 		return fmt.Errorf("run %s %w", r.ID, errCancelled)
 	case advice.Run(r).Level != advice.Good:
-		return term.Exit(code, fmt.Errorf("instances may not work: see lockstep servers list %s", r.Cluster))
+		return term.Exit(code, fmt.Errorf("instances may not work: see lockstep instances list %s", r.Cluster))
 	}
 	return nil
 }

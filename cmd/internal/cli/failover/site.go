@@ -29,6 +29,11 @@ func (s *siteFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&s.except, "except", nil, "with --site: clusters to leave where they are, comma-separated")
 }
 
+// selects reports whether a cluster is active at the site, and is no exception.
+func (s *siteFlags) selects(cl client.Cluster) bool {
+	return cl.ActiveBackendID == s.site && !slices.Contains(s.except, cl.Name)
+}
+
 // siteOr checks the arguments of a failover. Without --site they name the cluster.
 func siteOr(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
@@ -93,7 +98,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 		}
 		return verdictOf(moves)
 	}
-	if err := confirmMoves(a, order, plan, f.consent); err != nil {
+	if err := confirmMoves(a, order, plan, f); err != nil {
 		return err
 	}
 	if err := carryOut(a, cmd, plan, moves, f); err != nil {
@@ -128,17 +133,17 @@ func planSite(a *term.App, cmd *cobra.Command, order departure.Order, limit time
 }
 
 // confirmMoves shows the plan. It asks once for all failovers that are not under way yet, if they are forced or stop servers.
-func confirmMoves(a *term.App, o departure.Order, moves departure.Moves, consent term.Consent) error {
+func confirmMoves(a *term.App, o departure.Order, moves departure.Moves, f failoverFlags) error {
 	printMoves(a.Err, moves)
 	a.Err.Blank()
 	if err := moves.Veto(); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
-	needed := o.Servers && a.CanAsk() || o.HostsOff || o.Mode == client.Forced
-	if consent == (term.Consent{}) && (!needed || !slices.ContainsFunc(moves, (*departure.Move).Due)) {
+	needed := ((o.Servers || f.alwaysAsk) && a.CanAsk()) || o.HostsOff || o.Mode == client.Forced
+	if f.consent == (term.Consent{}) && (!needed || !slices.ContainsFunc(moves, (*departure.Move).Due)) {
 		return nil
 	}
-	return a.Confirm(consent, o.Site, "a "+o.Mode+" failover", o.Stakes(moves)...)
+	return a.Confirm(f.consent, o.Site, "a "+o.Mode+" failover", o.Stakes(moves)...)
 }
 
 // carryOut requests the failovers and, with --wait, follows them to their end. All are

@@ -44,7 +44,7 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 		case !errors.Is(err, term.ErrDeadline) && !errors.Is(ctx.Err(), context.Canceled):
 			known = fmt.Sprintf("was %s when it was last seen (%s); it continues", last.Phase, err)
 		}
-		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep failovers watch %s", last.ID, known, last.ID))
+		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep history failovers watch %s", last.ID, known, last.ID))
 	}
 	showSites(ctx, a, c, last)
 	if last.Run != "" {
@@ -112,7 +112,7 @@ func verdict(f client.Failover) error {
 	case f.Partial():
 		which := laggards(f, "") // showStayed has given the reasons
 		return term.Exit(term.ExitPartly,
-			fmt.Errorf("failover %[1]s is done, but not everything failed over: %[2]s; see: lockstep failovers show %[1]s", f.ID, which))
+			fmt.Errorf("failover %[1]s is done, but not everything failed over: %[2]s; see: lockstep history failovers show %[1]s", f.ID, which))
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func firstFailed(f client.Failover) string {
 		return ""
 	}
 	v := f.Results.Volumes[0]
-	return fmt.Sprintf(" (%s: %s; all: lockstep failovers show %s)", v.ID, cmp.Or(v.Reason, "no reason was given"), f.ID)
+	return fmt.Sprintf(" (%s: %s; all: lockstep history failovers show %s)", v.ID, cmp.Or(v.Reason, "no reason was given"), f.ID)
 }
 
 // watchingLeader calls do. Meanwhile it calls warn with the reason when the deployment loses

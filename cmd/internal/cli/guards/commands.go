@@ -9,7 +9,7 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupLook, term.Parent("guard", "Let compute hosts fence themselves",
+	return term.Under(term.GroupManage, term.Parent("guard", "Let compute hosts fence themselves",
 		listCommand(a), addCommand(a), enforceCommand(a), releaseCommand(a), readmitCommand(a), removeCommand(a),
 		runCommand(a), rehearseCommand(a), overrideCommand(a), admitCommand(),
 	))

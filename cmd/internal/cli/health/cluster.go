@@ -15,22 +15,22 @@ import (
 )
 
 func clusterCommand(a *term.App) *cobra.Command {
-	return term.Parent("cluster", "List, show, enable, disable, adopt, settle and remove clusters",
+	return term.Parent("cluster", "Show, enable, freeze, verify and repair clusters",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the clusters", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return clusterList(ctx, a, c) }),
 		}),
-		a.MayBeStale(&cobra.Command{
-			Use: "show CLUSTER", Short: "Show a cluster's committed state and its members' reports", Args: term.Arguments("CLUSTER"),
+		a.DefaultToOnlyCluster(a.MayBeStale(&cobra.Command{
+			Use: "show [CLUSTER]", Short: "Show a cluster's committed state and its members' reports", Args: term.Arguments("[CLUSTER]"),
 			RunE: clusterShow(a),
-		}),
-		a.TakesReason(&cobra.Command{
-			Use: "enable CLUSTER", Short: "Allow new volumes, snapshots and extensions on a cluster", Args: term.Arguments("CLUSTER"),
+		})),
+		a.DefaultToOnlyCluster(a.TakesReason(&cobra.Command{
+			Use: "enable [CLUSTER]", Short: "Allow new volumes, snapshots and extensions on a cluster", Args: term.Arguments("[CLUSTER]"),
 			RunE: a.Changing("enabled %s", (*client.Client).EnableCluster),
-		}),
-		clusterDisableCommand(a),
+		})),
+		a.DefaultToOnlyCluster(clusterDisableCommand(a)),
 		clusterAdoptCommand(a),
-		clusterSettleCommand(a),
+		a.DefaultToOnlyCluster(clusterSettleCommand(a)),
 		clusterRemoveCommand(a),
 	)
 }
@@ -38,7 +38,7 @@ func clusterCommand(a *term.App) *cobra.Command {
 func clusterDisableCommand(a *term.App) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
-		Use: "disable CLUSTER", Short: "Reject new volumes, snapshots and extensions on a cluster", Args: term.Arguments("CLUSTER"),
+		Use: "disable [CLUSTER]", Short: "Reject new volumes, snapshots and extensions on a cluster", Args: term.Arguments("[CLUSTER]"),
 		RunE: a.Changing("disabled %s", func(c *client.Client, ctx context.Context, name string) error {
 			return c.DisableCluster(ctx, name, reason)
 		}),

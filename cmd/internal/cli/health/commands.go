@@ -13,8 +13,10 @@ import (
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
-		term.Under(term.GroupDisaster, statusCommand(a), doctorCommand(a)),
-		term.Under(term.GroupRepair, clusterCommand(a)),
-		term.Under(term.GroupLook, protectionCommand(a), siteCommand(a), quorumCommand(a), eventsCommand(a)),
+		term.Under(term.GroupEveryday, statusCommand(a), protectionCommand(a)),
+		term.Under(term.GroupManage, clusterCommand(a), doctorCommand(a)),
+		term.Below("cluster", siteCommand(a)),
+		term.Below("node", quorumCommand(a)),
+		term.Below("history", eventsCommand(a)),
 	)
 }

@@ -39,8 +39,8 @@ With --exec, a shell command runs for each change instead, in the order of the c
 with that object as its standard input. If it fails, it runs again until it succeeds.
 With --position, the number of the last change is kept in a file, and the next start
 continues there. It then gets the last state of each record that has changed meanwhile.`,
-		Example: `  lockstep events
-  lockstep events --position /var/lib/notify/position \
+		Example: `  lockstep history events
+  lockstep history events --position /var/lib/notify/position \
     --exec 'curl --fail --silent --data-binary @- https://alerts.example.org/lockstep'`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return followEvents(a, cmd, f) },
 	}

@@ -104,7 +104,7 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	if p.OwnOnly {
 		w.Say(advice.OwnOnly)
 	}
-	printCovered(w, []string{"SERVER", "ID", "PROJECT", "CAUSE"}, p.Servers, p.NextServers, func(s client.ServerProtection) []string {
+	printCovered(w, []string{"INSTANCE", "ID", "PROJECT", "CAUSE"}, p.Servers, p.NextServers, func(s client.ServerProtection) []string {
 		var codes []string
 		for _, c := range s.Causes {
 			codes = append(codes, c.Code)

@@ -16,13 +16,13 @@ import (
 func clusterSettleCommand(a *term.App) *cobra.Command {
 	s := settling{App: a}
 	cmd := &cobra.Command{
-		Use: "settle CLUSTER", Short: "Reconcile volumes that were promoted or demoted manually", Args: term.Arguments("CLUSTER"),
+		Use: "settle [CLUSTER]", Short: "Reconcile volumes that were promoted or demoted manually", Args: term.Arguments("[CLUSTER]"),
 		Long: `Reconcile volumes that were promoted or demoted directly on the storage. Each volume becomes
 writable only at the site that Lockstep expects, and keeps the writes made at the other site.
 If both sites were written to (split brain), the other site's writes are quarantined: see
 'lockstep lost-writes list'.
 
-To move to the other site, run a planned failover afterwards.`,
+To move to the other site, run 'lockstep switchover' afterwards.`,
 		Example: "  lockstep cluster settle prod@ceph --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.Asking(s.confirm)(cmd, args); err != nil {

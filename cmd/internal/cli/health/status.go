@@ -186,7 +186,7 @@ func printUnfinished(w *term.Screen, h health) {
 		for _, m := range f.Now.WaitsFor {
 			w.Printf("waits for %s, which is given up in %s\n", m.Host, advice.Duration(m.Left()))
 		}
-		w.Printf("watch it with: lockstep failovers watch %s\n", f.ID)
+		w.Printf("watch it with: lockstep history failovers watch %s\n", f.ID)
 	}
 }
 

@@ -21,7 +21,7 @@ func auditCommand(a *term.App) *cobra.Command {
 		Long: `Show the last records of a node's audit files: who asked for what, and the answer. DIR
 is audit.directory of the node, or the directory audit in its data_dir. It works without
 a node.`,
-		Example: "  lockstep audit tail /var/lib/lockstep/audit -n 100",
+		Example: "  lockstep security audit tail /var/lib/lockstep/audit -n 100",
 		RunE:    func(_ *cobra.Command, args []string) error { return auditTail(a, args[0], lines) },
 	}
 	tail.Flags().IntVarP(&lines, "lines", "n", 20, "number of records to show")
@@ -34,10 +34,10 @@ The files alone cannot reveal that the last records are missing, or that all rec
 some point were replaced. To detect that, compare the last hash with the one that the node
 logs at each start, stop and file rotation.
 
-With --export, also verify the record in a file from 'lockstep failovers export' or 'lockstep
-drills export' against the node's hash. The command prints the summary again from that
-record, because the hash does not cover the file's prose.`,
-		Example: "  lockstep audit verify /var/lib/lockstep/audit --export postmortem.md",
+With --export, also verify the record in a file from 'lockstep history failovers export'
+or 'lockstep history drills export' against the node's hash. The command prints the summary
+again from that record, because the hash does not cover the file's prose.`,
+		Example: "  lockstep security audit verify /var/lib/lockstep/audit --export postmortem.md",
 		RunE:    func(_ *cobra.Command, args []string) error { return auditVerify(a, args[0], export) },
 	}
 	verify.Flags().StringVar(&export, "export", "", "exported failover or drill to check, as Markdown or JSON")

@@ -11,8 +11,11 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
+	security := term.Parent("security", "Manage tokens, certificates, access policies and the audit log",
+		tokenCommand(a), tlsCommand(a), policyCommand(a), auditCommand(a),
+	)
 	return slices.Concat(
-		term.Under(term.GroupLook, auditCommand(a)),
-		term.Under(term.GroupRun, initCommand(a), agentCommand(a), configCommand(a), tlsCommand(a), tokenCommand(a), policyCommand(a), driverCommand(a), devCommand(a), versionCommand(a)),
+		term.Under(term.GroupManage, security),
+		term.Under(term.GroupSetUp, initCommand(a), agentCommand(a), configCommand(a), driverCommand(a), devCommand(a), versionCommand(a)),
 	)
 }

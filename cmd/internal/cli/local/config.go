@@ -89,7 +89,7 @@ func validate(ctx context.Context, a *term.App, path string) error {
 	return a.Show(v, func(w *term.Screen) {
 		w.Printf("%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, explain.Count(v.Backends, "backend"))
 		if v.Policies != "" {
-			w.Printf("its policies have the digest %s; list them with: lockstep policy list --config %s\n", v.Policies, v.File)
+			w.Printf("its policies have the digest %s; list them with: lockstep security policy list --config %s\n", v.Policies, v.File)
 		}
 	})
 }

@@ -125,11 +125,11 @@ func emergencyTokenFile(secrets string, files map[string]string) (path, note str
 	}
 	for _, candidate := range candidates {
 		if _, err := os.Stat(candidate); err == nil {
-			return candidate, "the tokens in " + candidate + " work beside Keystone: review them with 'lockstep token list'"
+			return candidate, "the tokens in " + candidate + " work beside Keystone: review them with 'lockstep security token list'"
 		}
 	}
 	files[own] = "tokens:\n"
-	return own, "operators need an emergency token while Keystone is down: add one from 'lockstep token create' to " + own
+	return own, "operators need an emergency token while Keystone is down: add one from 'lockstep security token create' to " + own
 }
 
 // writeSecrets creates the files of secrets. It replaces none, and accepts an equal one. It returns those that it has

@@ -25,7 +25,7 @@ configuration or of files. A file maps policies to lists of roles, or to rules o
   "volume:delete": "rule:admin_api or user_id:%(user_id)s"
 
 For a rule, the list has those of Lockstep's roles that may act on their own records.`,
-		Example: "  lockstep policy list --config /etc/lockstep/lockstep.yaml --rules",
+		Example: "  lockstep security policy list --config /etc/lockstep/lockstep.yaml --rules",
 		RunE: func(*cobra.Command, []string) error {
 			policies, err := loadPolicies(a, node, files)
 			if err != nil {

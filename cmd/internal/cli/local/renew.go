@@ -35,8 +35,8 @@ with an expired certificate: install DIR/NODE/NODE.pem on that node afterwards.
 
 The CA certificate is renewed too if it would expire before the new certificates. In that
 case, install DIR/tls/ca.pem on all nodes and clients.`,
-		Example: `  lockstep tls renew prod
-  lockstep tls renew prod --within 1440h    # daily, from a timer: 60 days ahead`,
+		Example: `  lockstep security tls renew prod
+  lockstep security tls renew prod --within 1440h    # daily, from a timer: 60 days ahead`,
 		RunE: func(cmd *cobra.Command, args []string) error { return renew(cmd.Context(), a, args[0], f) },
 	}
 	cmd.Flags().IntVar(&f.days, "days", tlsfiles.NodeDays, "lifetime in days")

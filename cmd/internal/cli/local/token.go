@@ -99,7 +99,7 @@ func tokenRevokeCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke FILE ID", Short: "Remove a token from a token file", Args: term.Arguments("FILE", "ID"),
 		Long: `Remove a token from a token file. Do so on every node: each reads its file again within
-five seconds, and then rejects the token. 'lockstep token list FILE' shows the IDs.`,
+five seconds, and then rejects the token. 'lockstep security token list FILE' shows the IDs.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := revoke(args[0], args[1]); err != nil {
 				return err
@@ -135,7 +135,7 @@ func revoke(path, id string) error {
 	}
 	has := func(e auth.Entry) bool { return e.ID == id }
 	if !slices.ContainsFunc(entries, has) {
-		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no token with the id %q: 'lockstep token list %s' shows them", path, id, path))
+		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no token with the id %q: 'lockstep security token list %s' shows them", path, id, path))
 	}
 	var kept strings.Builder
 	for line := range strings.Lines(string(content)) {
@@ -145,7 +145,7 @@ func revoke(path, id string) error {
 	}
 	left, err := auth.ParseTokens(path, []byte(kept.String()))
 	if err != nil || slices.ContainsFunc(left, has) || len(left) != len(entries)-1 {
-		return fmt.Errorf("%s: token %s is not on a line of its own, as 'lockstep token create' prints it: remove it with an editor", path, id)
+		return fmt.Errorf("%s: token %s is not on a line of its own, as 'lockstep security token create' prints it: remove it with an editor", path, id)
 	}
 	return rewrite(path, kept.String())
 }

@@ -70,7 +70,8 @@ not protected, else 11 if any is unknown.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.html, "html", "", "also write the report as a self-contained page to this `FILE`")
-	flags.DurationVar(&f.maxLoss, "max-loss", preflight.LongLag, "the RPO target")
+	flags.DurationVar(&f.maxLoss, "rpo", preflight.LongLag, "the RPO target")
+	term.FormerFlag(cmd, "max-loss", "rpo")
 	flags.StringArrayVar(&f.computeHosts, "compute-hosts", nil, "a Nova zone or aggregate at a site, as `SITE=NAME`; repeatable")
 	flags.StringArrayVar(&f.configFiles, "config-file", nil, "a `FILE` in place of the arguments, as for Cinder; repeatable")
 	flags.StringArrayVar(&f.novaFiles, "nova-conf", nil, "a compute host's nova.conf, to learn where Nova keeps its own disks; a `FILE` or directory, repeatable")
@@ -142,7 +143,7 @@ func (f *assessFlags) options() (assess.Options, error) {
 		Probes:       map[string]driverhost.ReplicationProbe{},
 	}
 	if f.maxLoss < time.Second || f.maxLoss > longestRPOTarget {
-		return o, term.Usage("--max-loss %s must be between 1s and %s", f.maxLoss, longestRPOTarget)
+		return o, term.Usage("--rpo %s must be between 1s and %s", f.maxLoss, longestRPOTarget)
 	}
 	addHosts := func(site, name string) { o.ComputeHosts[site] = append(o.ComputeHosts[site], name) }
 	addKeyring := func(site, path string) { o.CephKeyrings[site] = path }

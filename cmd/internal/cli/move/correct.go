@@ -41,7 +41,7 @@ replicate other volumes too, and a failover leaves those in error.
 --dump gives each imported volume the replication status that it had in Cinder, unless it
 has been retyped or migrated since. Name other volumes by id, after checking them on the
 array. The command changes only records, and can be repeated.`,
-		Example: "  lockstep import correct --dump cinder.dump --plan",
+		Example: "  lockstep import correct --dump cinder.dump --dry-run",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if flags.dump == "" && len(flags.replicated)+len(flags.unreplicated) == 0 {
 				return term.Usage("no volumes are named: add --dump, --replicated or --unreplicated")
@@ -52,7 +52,7 @@ array. The command changes only records, and can be repeated.`,
 	cmd.Flags().StringVar(&flags.dump, "dump", "", "a dump of the database of the stopped Cinder")
 	cmd.Flags().StringSliceVar(&flags.replicated, "replicated", nil, "ids of volumes that the storage replicates")
 	cmd.Flags().StringSliceVar(&flags.unreplicated, "unreplicated", nil, "ids of volumes without a replica")
-	cmd.Flags().BoolVar(&flags.onlyPlan, "plan", false, "only list the corrections")
+	term.DryRunFlag(cmd, &flags.onlyPlan, "only list the corrections")
 	flags.consent.Register(cmd)
 	return a.TakesReason(cmd)
 }
@@ -65,7 +65,7 @@ func (d *deployment) correct(ctx context.Context, flags correctFlags) error {
 	if !flags.onlyPlan && len(corrections) > 0 {
 		err = d.app.Confirm(flags.consent, d.status.Deployment, "correcting the replication of volumes",
 			fmt.Sprintf("This changes whether a failover promotes %s.", explain.Count(len(corrections), "volume")),
-			"The storage is not checked. --plan lists the volumes.")
+			"The storage is not checked. --dry-run lists the volumes.")
 		if err != nil {
 			return err
 		}

@@ -50,7 +50,7 @@ until 'lockstep export cancel'. Repeat an export that was interrupted.`,
 		},
 	}
 	cmd.Flags().StringVar(&flags.sql, "sql", "", "file to write; only an earlier export is replaced")
-	cmd.Flags().BoolVar(&flags.onlyPlan, "plan", false, "only say what differs and what Cinder cannot take; pauses nothing")
+	term.DryRunFlag(cmd, &flags.onlyPlan, "only say what differs and what Cinder cannot take; pauses nothing")
 	takesDrop(cmd, &flags.drop, back.Droppable())
 	flags.consent.Register(cmd)
 	cmd.AddCommand(cancelCommand(a))
@@ -60,7 +60,7 @@ until 'lockstep export cancel'. Repeat an export that was interrupted.`,
 // checkOutput refuses a wrong --sql before the deployment pauses for it.
 func checkOutput(path string) error {
 	if path == "" {
-		return term.Usage("name the file to write with --sql, or add --plan")
+		return term.Usage("name the file to write with --sql, or add --dry-run")
 	}
 	if old, err := os.Lstat(path); err == nil && (!old.Mode().IsRegular() || old.Size() > 0 && !isExport(path)) { //mutant:export-overwrites
 		return term.Usage("--sql %q exists, and is no earlier export: choose another name", path)

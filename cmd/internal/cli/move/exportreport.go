@@ -60,7 +60,7 @@ func (r exportReport) print(w *term.Screen) {
 	case r.SQL != "":
 		w.Say(fmt.Sprintf("The deployment is paused. Stop its nodes, apply %s to Cinder's database, and start Cinder. To stay instead, type 'lockstep export cancel'.", r.SQL))
 	case r.CanMove:
-		w.Say("This deployment can go back. With --sql in place of --plan, it pauses and the SQL is written.")
+		w.Say("This deployment can go back. With --sql in place of --dry-run, it pauses and the SQL is written.")
 	}
 }
 

@@ -36,7 +36,7 @@ repeat one that was interrupted.
 
   lockstep import reader > read-cinder.py
   python3 read-cinder.py --config-file /etc/cinder/cinder.conf --output cinder.dump
-  lockstep import cinder.dump --plan
+  lockstep import cinder.dump --dry-run
   lockstep import cinder.dump
 
 Then stop Cinder, and give a new dump to 'lockstep import finish'.`,
@@ -45,15 +45,15 @@ Then stop Cinder, and give a new dump to 'lockstep import finish'.`,
 				return showPlan(a, args[0], flags)
 			}
 			if flags.all {
-				return term.Usage("--all lists the records of a plan: add --plan")
+				return term.Usage("--all lists the records of a plan: add --dry-run")
 			}
 			return withDeployment(a, cmd, func(ctx context.Context, d *deployment) error { return d.importDump(ctx, args[0], flags) })
 		},
 	}
 	flags.register(cmd)
-	cmd.Flags().BoolVar(&onlyPlan, "plan", false, "only say whether this cloud can be migrated; needs no node, and also takes -o markdown")
-	cmd.Flags().BoolVar(&flags.all, "all", false, "with --plan, list every affected record")
-	term.MayPrintMarkdown(cmd, "plan")
+	term.DryRunFlag(cmd, &onlyPlan, "only say whether this cloud can be migrated; needs no node, and also takes -o markdown")
+	cmd.Flags().BoolVar(&flags.all, "all", false, "with --dry-run, list every affected record")
+	term.MayPrintMarkdown(cmd, "dry-run")
 	cmd.AddCommand(readerCommand(a), finishCommand(a), correctCommand(a))
 	return a.TakesReason(cmd)
 }

@@ -58,7 +58,7 @@ func printFindings(w *term.Screen, findings []plan.Finding) {
 	for _, c := range chaptersOf(findings) {
 		w.Line(strings.ToUpper(c.title))
 		for _, f := range c.findings {
-			printFinding(w, &f, "--plan --all")
+			printFinding(w, &f, "--dry-run --all")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
-		term.Under(term.GroupLook, memberCommand(a), nodeCommand(a), operatorCommand(a), logLevelCommand(a)),
-		term.Under(term.GroupRun, upgradeCommand(a)),
+		term.Under(term.GroupManage, nodeCommand(a), upgradeCommand(a)),
+		term.Below("node", memberCommand(a), autopilotCommand(a), logLevelCommand(a)),
 	)
 }

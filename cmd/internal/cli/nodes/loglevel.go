@@ -47,7 +47,7 @@ func logLevelList(ctx context.Context, a *term.App, c *client.Client, server str
 		return err
 	}
 	if server != "" && len(levels) == 0 {
-		return term.Exit(term.ExitRefused, fmt.Errorf("no reachable node has the member, cluster or name %q: 'lockstep member list' shows them", server))
+		return term.Exit(term.ExitRefused, fmt.Errorf("no reachable node has the member, cluster or name %q: 'lockstep node member list' shows them", server))
 	}
 	return a.Show(term.NotNil(levels), func(w *term.Screen) {
 		t := term.Table{Header: []string{"NAME", "BINARY", "LEVEL"}}

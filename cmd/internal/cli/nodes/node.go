@@ -16,7 +16,7 @@ import (
 )
 
 func nodeCommand(a *term.App) *cobra.Command {
-	return term.Parent("node", "List, add and remove nodes, move votes and leadership",
+	return term.Parent("node", "Manage nodes, their members, votes and the quorum",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return nodeList(ctx, a, c) }),

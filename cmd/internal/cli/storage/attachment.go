@@ -16,7 +16,7 @@ func attachmentCommand(a *term.App) *cobra.Command {
 		Long: "List which instances use which volumes, and at which site.\n" +
 			"After a failover, instances keep their old connections. --stale lists these,\n" +
 			"and -o json adds the new connection of each, or the reason why it is unknown.\n" +
-			"Nova instances get a new connection from 'lockstep servers follow', and not from a reboot.",
+			"Nova instances get a new connection from 'lockstep instances recover', and not from a reboot.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return attachmentList(a, cmd, stale) },
 	}
 	list.Flags().BoolVar(&stale, "stale", false, "only instances whose volume has moved since they connected")
@@ -44,7 +44,7 @@ func attachmentList(a *term.App, cmd *cobra.Command, stale bool) error {
 		}
 	}
 	return a.Show(list, func(w *term.Screen) {
-		t := term.Table{Header: []string{"ATTACHMENT", "VOLUME", "SERVER", "HOST", "CONNECTED TO", "VOLUME IS AT"}}
+		t := term.Table{Header: []string{"ATTACHMENT", "VOLUME", "INSTANCE", "HOST", "CONNECTED TO", "VOLUME IS AT"}}
 		for _, at := range list {
 			connected := at.Site
 			if at.Stale && at.Site == at.VolumeSite {

@@ -27,7 +27,7 @@ func storeImportCommand(a *term.App) *cobra.Command {
 		Long: `Import every backup in the store's catalog that this deployment does not know, and wait for
 the result. Each backup keeps its ID and its project. The store is only read. Repeating the
 command retries the backups that have failed.`,
-		Example: "  lockstep volume backup store import vault --plan\n  lockstep volume backup store import vault",
+		Example: "  lockstep volume backup store import vault --dry-run\n  lockstep volume backup store import vault",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
 		catalog, err := w.Catalog(ctx, args[0])
 		if err != nil {
@@ -40,7 +40,7 @@ command retries the backups that have failed.`,
 		shown := a.Show(entries, func(s *term.Screen) { printCatalog(s, entries) })
 		return errors.Join(shown, unreadableEntries(catalog), err)
 	})
-	cmd.Flags().BoolVar(&plan, "plan", false, "only list the backups in the store")
+	term.DryRunFlag(cmd, &plan, "only list the backups in the store")
 	return cmd
 }
 

@@ -2,6 +2,8 @@
 package storage
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
@@ -9,8 +11,10 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return append(
-		term.Under(term.GroupVolumes, volumeTypeCommand(a), volumeCommand(a), attachmentCommand(a), quotaCommand(a)),
-		term.Under(term.GroupRepair, lostWritesCommand(a), verificationCommand(a))...,
+	return slices.Concat(
+		term.Under(term.GroupEveryday, volumeCommand(a)),
+		term.Under(term.GroupManage, lostWritesCommand(a)),
+		term.Below("volume", undeleteCommand(a), volumeTypeCommand(a), attachmentCommand(a), quotaCommand(a)),
+		term.Below("cluster", verificationCommand(a)),
 	)
 }

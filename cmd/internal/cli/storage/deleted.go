@@ -16,8 +16,7 @@ import (
 )
 
 func deletedCommand(a *term.App) *cobra.Command {
-	return term.Parent("deleted", "List, restore and purge deleted volumes",
-		deletedListCommand(a), deletedRestoreCommand(a), deletedPurgeCommand(a))
+	return term.Parent("deleted", "List and purge deleted volumes", deletedListCommand(a), deletedPurgeCommand(a))
 }
 
 func deletedListCommand(a *term.App) *cobra.Command {
@@ -108,12 +107,12 @@ func noteRetained(ctx context.Context, a *term.App, c *client.Client, project, t
 		until = term.Clock(v.ExpiresAt)
 	}
 	a.Err.Say("note: the data of the deleted volume is retained until " + until)
-	a.Err.Say("hint: to restore it, type: lockstep volume deleted restore " + v.ID)
+	a.Err.Say("hint: to restore it, type: lockstep volume undelete " + v.ID)
 }
 
-func deletedRestoreCommand(a *term.App) *cobra.Command {
+func undeleteCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
-		Use: "restore DELETED", Short: "Give a deleted volume back to its owner, by id or name", Args: term.Arguments("DELETED"),
+		Use: "undelete DELETED", Short: "Give a deleted volume back to its owner, by id or name", Args: term.Arguments("DELETED"),
 		Long: "Give a deleted volume back to its owner, with the same id, data and snapshots, even beyond the quota.\n" +
 			"A volume that was deleted with its group brings back the whole group.",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {

@@ -41,7 +41,7 @@ may have torn in a restore. Each becomes a new volume of the same project and ty
 active site. No volume is overwritten, and repeating the command restores no backup twice.
 
 The exit code is 4 if a volume has no restorable backup, or if a newer backup was skipped.`,
-		Example: "  lockstep volume backup rescue prod@ceph --plan\n  lockstep volume backup rescue prod@ceph --wait\n" +
+		Example: "  lockstep volume backup rescue prod@ceph --dry-run\n  lockstep volume backup rescue prod@ceph --wait\n" +
 			"  lockstep volume backup rescue lost@lvm --all --into prod@ceph --wait",
 		PreRunE: func(*cobra.Command, []string) error {
 			a.Timeout = a.TimeoutOr(jobTimeout) // the checks take long even without --wait
@@ -53,7 +53,7 @@ The exit code is 4 if a volume has no restorable backup, or if a newer backup wa
 		return r.run(ctx)
 	})
 	flags := cmd.Flags()
-	flags.BoolVar(&r.plan, "plan", false, "only check and list the volumes and their backups")
+	term.DryRunFlag(cmd, &r.plan, "only check and list the volumes and their backups")
 	flags.BoolVar(&r.all, "all", false, "take every volume of the cluster, as when it is lost and cannot fail over")
 	flags.StringVar(&r.request.Into, "into", "", "create the volumes in this cluster")
 	flags.StringVar(&r.request.Type, "type", "", "type of the new volumes (default: that of each original)")

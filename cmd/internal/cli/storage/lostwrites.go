@@ -18,8 +18,8 @@ import (
 
 func lostWritesCommand(a *term.App) *cobra.Command {
 	return term.Parent("lost-writes", "Recover unreplicated writes from the former primary",
-		&cobra.Command{
-			Use: "list CLUSTER [SITE]", Short: "List the copies that may contain unreplicated writes", Args: term.Arguments("CLUSTER", "[SITE]"),
+		a.DefaultToOnlyCluster(&cobra.Command{
+			Use: "list [CLUSTER] [SITE]", Short: "List the copies that may contain unreplicated writes", Args: term.Arguments("[CLUSTER]", "[SITE]"),
 			RunE: a.ReadingLong(func(ctx context.Context, c *client.Client, args []string) error {
 				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
 				if err != nil && len(all) == 0 {
@@ -31,7 +31,7 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 				}
 				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, cl, all) }), err)
 			}),
-		},
+		}),
 		rescueCommand(a),
 	)
 }
@@ -93,12 +93,19 @@ func rescueCommand(a *term.App) *cobra.Command {
 	var site string
 	var wait bool
 	cmd := &cobra.Command{
-		Use: "rescue CLUSTER VOLUME", Short: "Recover unreplicated writes into a new volume", Args: term.Arguments("CLUSTER", "VOLUME"),
+		Use: "rescue [CLUSTER] VOLUME", Short: "Recover unreplicated writes into a new volume", Args: term.Arguments("[CLUSTER]", "VOLUME"),
 		Long: `Copy the former primary's version of a volume into a new volume of the same project and type.
 VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The original volume
 is not modified. The new volume counts toward the project's quota, and may exceed it.`,
 		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				cluster, err := a.OnlyCluster(cmd)
+				if err != nil {
+					return err
+				}
+				args = []string{cluster, args[0]}
+			}
 			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout) // finding the copy may take minutes
 			if err != nil {
 				return err

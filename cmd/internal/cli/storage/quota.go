@@ -33,7 +33,7 @@ func quotaCommand(a *term.App) *cobra.Command {
 			Long: `Set limits of a project. Other resources keep their limits. LIMIT is a whole number, or
 "` + unlimited + `". A resource with the name of a volume type, such as volumes_gold, limits what
 the project has of that type. With Keystone, PROJECT is the project's ID, not its name.`,
-			Example: "  lockstep quota set shop volumes=50 gigabytes=" + unlimited,
+			Example: "  lockstep volume quota set shop volumes=50 gigabytes=" + unlimited,
 			Args: func(cmd *cobra.Command, args []string) error {
 				return term.Arguments("PROJECT", "RESOURCE=LIMIT")(cmd, args[:min(len(args), 2)])
 			},

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// SnapshotCommands returns the commands for snapshots of volumes.
-func SnapshotCommands(a *term.App) []*cobra.Command {
+// snapshotCommands returns the commands for snapshots of volumes.
+func snapshotCommands(a *term.App) []*cobra.Command {
 	return []*cobra.Command{
 		snapshotCreateCommand(a),
 		a.MayBeStale(&cobra.Command{

@@ -47,7 +47,7 @@ CLUSTER, with its original name, project and type. Import the store and create t
 types first. Repeating the command restores no backup twice.
 
 A damaged backup is skipped in favour of an older one, and the exit code is then 4.`,
-		Example: "  lockstep volume backup store restore vault prod@ceph --plan\n" +
+		Example: "  lockstep volume backup store restore vault prod@ceph --dry-run\n" +
 			"  lockstep volume backup store restore vault prod@ceph",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
 		r.jobWatch = w
@@ -55,7 +55,7 @@ A damaged backup is skipped in favour of an older one, and the exit code is then
 		r.cluster = args[1]
 		return r.run(ctx)
 	})
-	cmd.Flags().BoolVar(&r.plan, "plan", false, "only check and list the volumes and their backups")
+	term.DryRunFlag(cmd, &r.plan, "only check and list the volumes and their backups")
 	cmd.Flags().StringSliceVar(&r.backups, "backup", nil, "restore only these backups, by `ID`")
 	return cmd
 }

@@ -28,7 +28,7 @@ func typeCreateCommand(a *term.App) *cobra.Command {
 	var replicated bool
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a volume type", Args: term.Arguments("NAME"),
-		Example: "  lockstep type create replicated --replicated",
+		Example: "  lockstep volume type create replicated --replicated",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			r.Name = args[0]
 			if replicated {

@@ -23,7 +23,7 @@ const (
 
 func verificationCommand(a *term.App) *cobra.Command {
 	show := a.MayBeStale(&cobra.Command{
-		Use: "show CLUSTER", Short: "Show which replicas are verified, and which differ", Args: term.Arguments("CLUSTER"),
+		Use: "show [CLUSTER]", Short: "Show which replicas are verified, and which differ", Args: term.Arguments("[CLUSTER]"),
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 			v, err := c.Verification(ctx, args[0], "")
 			if err != nil {
@@ -33,7 +33,7 @@ func verificationCommand(a *term.App) *cobra.Command {
 		}),
 	})
 	return term.Parent("verification", "Show, set and start the comparison of replicas with their volumes",
-		show, verificationSetCommand(a), verificationStartCommand(a))
+		a.DefaultToOnlyCluster(show), a.DefaultToOnlyCluster(verificationSetCommand(a)), a.DefaultToOnlyCluster(verificationStartCommand(a)))
 }
 
 func verificationSetCommand(a *term.App) *cobra.Command {
@@ -41,8 +41,8 @@ func verificationSetCommand(a *term.App) *cobra.Command {
 	var on, off bool
 	var rate int64
 	cmd := &cobra.Command{
-		Use: "set CLUSTER", Short: "Change the period or the rate of replica verification, or turn it off", Args: term.Arguments("CLUSTER"),
-		Example: "  lockstep verification set prod@ceph --period 14d --rate 64",
+		Use: "set [CLUSTER]", Short: "Change the period or the rate of replica verification, or turn it off", Args: term.Arguments("[CLUSTER]"),
+		Example: "  lockstep cluster verification set prod@ceph --period 14d --rate 64",
 	}
 	cmd.RunE = a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 		if cmd.Flags().Changed("rate") && (rate < 1 || rate > maxMebibyteRate) {
@@ -82,11 +82,11 @@ func isZeroPeriod(period string) bool {
 func verificationStartCommand(a *term.App) *cobra.Command {
 	s := &verificationStart{App: a}
 	cmd := &cobra.Command{
-		Use: "start CLUSTER [VOLUME]", Short: "Verify the replicas of a volume or of a cluster now", Args: term.Arguments("CLUSTER", "[VOLUME]"),
+		Use: "start [CLUSTER] [VOLUME]", Short: "Verify the replicas of a volume or of a cluster now", Args: term.Arguments("[CLUSTER]", "[VOLUME]"),
 		Long: `Compare every allocated byte of the replicas with their volumes, at the cluster's rate, and
 repair what differs. With --wait, the exit code is 10 if the replica of a volume or of a
 snapshot still differs, else 11 if one could not be compared completely.`,
-		Example: "  lockstep verification start prod@ceph db --wait",
+		Example: "  lockstep cluster verification start prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if s.trust && len(args) < 2 {
 				return term.Usage("--trust-volume needs a VOLUME")
@@ -127,7 +127,7 @@ func (s *verificationStart) run(ctx context.Context, c *client.Client, args []st
 		return err
 	}
 	if !s.wait {
-		return s.Done("verification requested; to see its progress, type: lockstep verification show %s", cluster)
+		return s.Done("verification requested; to see its progress, type: lockstep cluster verification show %s", cluster)
 	}
 
 	result, err := s.await(ctx, c, cluster, volume)

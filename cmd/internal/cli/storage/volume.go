@@ -19,7 +19,7 @@ import (
 )
 
 func volumeCommand(a *term.App) *cobra.Command {
-	return term.Parent("volume", "Create, list, extend, snapshot, back up, move and delete volumes",
+	return term.Parent("volume", "Create, list, snapshot, back up, move, delete and undelete volumes",
 		volumeCreateCommand(a),
 		volumeListCommand(a),
 		a.MayBeStale(&cobra.Command{
@@ -36,7 +36,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeSetKeyCommand(a),
 		volumeRetypeCommand(a), volumeMigrateCommand(a),
 		backupCommand(a), jobsCommand(a), cacheCommand(a),
-		term.Parent("snapshot", "Create, list and delete volume snapshots", SnapshotCommands(a)...),
+		term.Parent("snapshot", "Create, list and delete volume snapshots", snapshotCommands(a)...),
 	)
 }
 

@@ -16,7 +16,11 @@ import (
 // and ignoring it could fail over more than the caller meant.
 func Arguments(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		for i, name := range names {
+		expected := names
+		if omitsFirst(names, args) {
+			expected = names[1:]
+		}
+		for i, name := range expected {
 			bare := strings.Trim(name, "[]")
 			switch {
 			case i < len(args) && args[i] == "": //mutant:empty-argument-left-out
@@ -32,16 +36,33 @@ func Arguments(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// omitsFirst reports whether too few arguments leave out an optional first one that a required one follows.
+func omitsFirst(names, args []string) bool {
+	isOptional := func(name string) bool { return strings.HasPrefix(name, "[") }
+	return len(names) > 1 && len(args) < len(names) && isOptional(names[0]) && !isOptional(names[1])
+}
+
+// IsDestructive reports whether a command with this name can destroy data, or give up work in progress.
+func IsDestructive(name string) bool {
+	return slices.Contains([]string{
+		"abandon", "abort", "adopt", "cancel", "clear", "delete", "failover", "finalize", "forget", "override",
+		"purge", "recover", "remove", "reprotect", "reset", "restore", "revoke", "skip",
+	}, name)
+}
+
 // subcommand rejects the name of a subcommand that does not exist, and names those that are
-// spelled like it.
+// spelled like it. A destructive one may be the opposite of what was meant, so it names only its help.
 func subcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
 	cmd.SuggestionsMinimumDistance = 2 // letters that differ
 	alike := ""
-	if names := cmd.SuggestionsFor(args[0]); len(names) > 0 {
-		alike = ": did you mean " + strings.Join(names, " or ") + "?"
+	names := cmd.SuggestionsFor(args[0])
+	if harmless := slices.DeleteFunc(slices.Clone(names), IsDestructive); len(harmless) > 0 {
+		alike = ": did you mean " + strings.Join(harmless, " or ") + "?"
+	} else if len(names) > 0 {
+		alike = ": see '" + strings.Replace(cmd.CommandPath(), "lockstep", "lockstep help", 1) + " " + names[0] + "'"
 	}
 	return fmt.Errorf("unknown command %q for %q%s", args[0], cmd.CommandPath(), alike)
 }
@@ -127,6 +148,28 @@ func MustHave(cmd *cobra.Command, flags ...string) {
 
 // FormerFlag lets a flag keep the name that it had in a release, out of sight.
 func FormerFlag(cmd *cobra.Command, former, now string) {
-	cmd.Flags().AddFlag(&pflag.Flag{Name: former, Value: cmd.Flag(now).Value, Hidden: true})
-	cmd.MarkFlagsMutuallyExclusive(former, now)
+	current := cmd.Flags().Lookup(now)
+	cmd.Flags().AddFlag(&pflag.Flag{Name: former, Value: flagAlias{current}, NoOptDefVal: current.NoOptDefVal, Hidden: true})
+}
+
+// flagAlias is the value of a former flag. Commands need to ask only whether the current one was given.
+type flagAlias struct{ current *pflag.Flag }
+
+// String implements [pflag.Value].
+func (f flagAlias) String() string { return f.current.Value.String() }
+
+// Type implements [pflag.Value].
+func (f flagAlias) Type() string { return f.current.Value.Type() }
+
+// Set implements [pflag.Value].
+func (f flagAlias) Set(text string) error {
+	err := f.current.Value.Set(text)
+	f.current.Changed = true
+	return err
+}
+
+// DryRunFlag adds --dry-run to a command, which releases up to 0.5.0 call --plan.
+func DryRunFlag(cmd *cobra.Command, value *bool, usage string) {
+	cmd.Flags().BoolVar(value, "dry-run", false, usage)
+	FormerFlag(cmd, "plan", "dry-run")
 }

@@ -12,11 +12,9 @@ import (
 
 // The groups of commands in the help.
 const (
-	GroupDisaster = "disaster"
-	GroupRepair   = "repair"
-	GroupVolumes  = "volumes"
-	GroupLook     = "look"
-	GroupRun      = "run"
+	GroupEveryday = "everyday"
+	GroupManage   = "manage"
+	GroupSetUp    = "set-up"
 	GroupMove     = "move"
 )
 
@@ -26,6 +24,30 @@ func Under(group string, cmds ...*cobra.Command) []*cobra.Command {
 		cmd.GroupID = group
 	}
 	return cmds
+}
+
+// parentAnnotation names the parent that [Below] has chosen for a command.
+const parentAnnotation = "parent"
+
+// Below makes commands the subcommands of a top-level command of another package.
+func Below(parent string, cmds ...*cobra.Command) []*cobra.Command {
+	for _, cmd := range cmds {
+		cmd.Annotations = map[string]string{parentAnnotation: parent}
+	}
+	return cmds
+}
+
+// Assemble adds the results of [Under] and [Below] to the root command.
+func Assemble(root *cobra.Command, cmds []*cobra.Command) {
+	parents := map[string]*cobra.Command{"": root}
+	for _, cmd := range cmds {
+		if cmd.GroupID != "" {
+			parents[cmd.Name()] = cmd
+		}
+	}
+	for _, cmd := range cmds {
+		parents[cmd.Annotations[parentAnnotation]].AddCommand(cmd)
+	}
 }
 
 func help(cmd *cobra.Command, _ []string) error { return cmd.Help() }

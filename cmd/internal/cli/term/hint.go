@@ -105,13 +105,13 @@ func adviceOnReaching(err *client.UnreachableError) string {
 	case unresolved:
 		return "check the names in --addr or " + AddressVariable + "; if DNS is lost, add them to /etc/hosts, from hostnames.json in a node's data directory"
 	case invalid.Reason == x509.Expired:
-		return "if this machine's clock is right, type 'lockstep tls renew DIR', where DIR is the folder that 'lockstep init' wrote"
+		return "if this machine's clock is right, type 'lockstep security tls renew DIR', where DIR is the folder that 'lockstep init' wrote"
 	case errors.Is(err, client.ErrWantsTLS):
 		return "the nodes use TLS: name their CA certificate, ca.pem, with " + trust
 	case unknown:
 		return "name the CA certificate of the nodes, ca.pem, with " + trust
 	case misnamed:
-		return "use a name or address that the certificate lists, or create one that lists this: 'lockstep tls cert create NODE --host NAMES'"
+		return "use a name or address that the certificate lists, or create one that lists this: 'lockstep security tls cert create NODE --host NAMES'"
 	case plain || errors.Is(err, http.ErrSchemeMismatch):
 		return "the nodes do not use TLS: write http:// before the addresses, and omit " + trust
 	}
@@ -126,23 +126,23 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 			return "the token is unknown, revoked or expired; to log in to Keystone instead, unset " + tokenVariable
 		}
 		if a.Token != "" {
-			return "the token is unknown, revoked or expired; 'lockstep token create' creates a new one"
+			return "the token is unknown, revoked or expired; 'lockstep security token create' creates a new one"
 		}
-		return "pass a token with --token-file or " + tokenVariable + "; 'lockstep token create' creates one"
+		return "pass a token with --token-file or " + tokenVariable + "; 'lockstep security token create' creates one"
 	case client.CodeForbidden:
 		if command == "lockstep protection" {
 			return "this command is for operators; to check your own volumes, see docs/tenants.md"
 		}
-		return "'lockstep policy list' shows which roles may do that"
+		return "'lockstep security policy list' shows which roles may do that"
 	case client.CodeFailingOver:
 		if refused.Subject != "" {
-			return fmt.Sprintf("'lockstep failovers watch %s' waits for its end", refused.Subject)
+			return fmt.Sprintf("'lockstep history failovers watch %s' waits for its end", refused.Subject)
 		}
 		return "'lockstep status' shows the failover, and how to wait for its end"
 	case client.CodeMoving:
 		return "'lockstep status' shows the migration from or to Cinder, and how to end it"
 	case client.CodeFrozen:
-		return fmt.Sprintf("'lockstep thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
+		return fmt.Sprintf("'lockstep cluster thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
 	case client.CodeHeld:
 		return "'lockstep failover' or 'lockstep failback' to the site that has the data lets the cluster serve again"
 	case client.CodeDisabled:
@@ -160,14 +160,14 @@ func adviceOnMissing(kind string) string {
 	listCommands := map[string]string{
 		client.SubjectAutoPolicy: "lockstep auto show",
 		client.SubjectBackup:     "lockstep volume backup list",
-		client.SubjectFailover:   "lockstep failovers list",
+		client.SubjectFailover:   "lockstep history failovers list",
 		client.SubjectGroup:      "openstack volume group list",
 		client.SubjectJob:        "lockstep volume job list",
 		client.SubjectNode:       "lockstep node list",
-		client.SubjectRun:        "lockstep run list",
+		client.SubjectRun:        "lockstep history runs list",
 		client.SubjectSnapshot:   "lockstep volume snapshot list",
 		client.SubjectVolume:     "lockstep volume list",
-		client.SubjectVolumeType: "lockstep type list",
+		client.SubjectVolumeType: "lockstep volume type list",
 	}
 	if list, ok := listCommands[kind]; ok {
 		return fmt.Sprintf("'%s' shows the valid ids", list)
@@ -176,9 +176,9 @@ func adviceOnMissing(kind string) string {
 		return "" // the message has the next step
 	}
 	if kind == client.SubjectSite {
-		return "'lockstep site list' shows the valid names"
+		return "'lockstep cluster site list' shows the valid names"
 	}
-	return "'lockstep cluster list' and 'lockstep member list' show the valid names"
+	return "'lockstep cluster list' and 'lockstep node member list' show the valid names"
 }
 
 // linesOf breaks the text of an error only where [errors.Join] has. Any other line break may

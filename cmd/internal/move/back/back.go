@@ -56,7 +56,7 @@ func (c *Changes) Blocked() bool {
 // WriteSQL writes one transaction, which may hold secrets. It fails if the changes are blocked.
 func (c *Changes) WriteSQL(w io.Writer) error {
 	if c.Blocked() {
-		return errors.New("the deployment has something that Cinder cannot hold: see `lockstep export --plan`")
+		return errors.New("the deployment has something that Cinder cannot hold: see `lockstep export --dry-run`")
 	}
 	return c.transaction.write(w)
 }

@@ -16,11 +16,11 @@ import (
 // ByDefault is the value of a flag that returns a rule to the configuration.
 const ByDefault = "default"
 
-func operatorCommand(a *term.App) *cobra.Command {
+func autopilotCommand(a *term.App) *cobra.Command {
 	get := &cobra.Command{
 		Use: "get", Short: "Show the rules for replacing voters and removing nodes", Args: cobra.NoArgs,
 		Long: `Show the rules by which the leader replaces voters and removes nodes. Each rule comes either
-from 'lockstep operator autopilot set' or from the leader's configuration file.`,
+from 'lockstep node autopilot set' or from the leader's configuration file.`,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			rules, err := c.Autopilot(ctx)
 			if err != nil {
@@ -29,8 +29,7 @@ from 'lockstep operator autopilot set' or from the leader's configuration file.`
 			return showAutopilot(a, rules)
 		}),
 	}
-	return term.Parent("operator", "Manage Raft membership rules",
-		term.Parent("autopilot", "Show and set the rules for votes and nodes", get, autopilotSetCommand(a)))
+	return term.Parent("autopilot", "Show and set the rules for votes and nodes", get, autopilotSetCommand(a))
 }
 
 func autopilotSetCommand(a *term.App) *cobra.Command {
@@ -42,8 +41,8 @@ value "` + ByDefault + `" returns a rule to the configuration of the leading nod
 
 --remove-node-after also removes nodes that have been unreachable for that long already. A
 removed node joins again only with an emptied data directory.`,
-		Example: `  lockstep operator autopilot set --voters 5 --reason "two more sites"
-  lockstep operator autopilot set --voters ` + ByDefault + ` --remove-node-after 48h`,
+		Example: `  lockstep node autopilot set --voters 5 --reason "two more sites"
+  lockstep node autopilot set --voters ` + ByDefault + ` --remove-node-after 48h`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			change, err := autopilotChange(voters, replace, remove)
 			if err != nil {

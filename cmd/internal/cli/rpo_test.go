@@ -20,10 +20,10 @@ func TestAnRPOTargetThatTheStorageMayMissGetsAWarning(t *testing.T) {
 			}
 			_ = json.NewEncoder(w).Encode(cl)
 		}))
-		_, stdout, stderr := run(t, s.URL, "promise", "set", "prod@ceph", "--max-loss", target)
+		_, stdout, stderr := run(t, s.URL, "promise", "set", "prod@ceph", "--rpo", target)
 		s.Close()
 		if strings.Contains(stderr, "cannot meet") != wantsNote || !strings.Contains(stdout, "snapshots are too rare") {
-			t.Errorf("--max-loss %s: got %s%s", target, stdout, stderr)
+			t.Errorf("--rpo %s: got %s%s", target, stdout, stderr)
 		}
 	}
 }

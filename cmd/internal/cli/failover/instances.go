@@ -22,40 +22,45 @@ const novaTimeout = 45 * time.Second
 // listTimeout takes its place if the command cannot do without the list of all servers.
 const listTimeout = client.ServerListTime + novaTimeout
 
-func serversCommand(a *term.App) *cobra.Command {
-	return term.Parent("servers", "Recover Nova instances at the site of their volumes", serversListCommand(a), serversFollowCommand(a))
+func instancesCommand(a *term.App) *cobra.Command {
+	return term.Parent("instances", "Recover Nova instances at the site of their volumes",
+		a.DefaultToOnlyCluster(instancesListCommand(a)), a.DefaultToOnlyCluster(instancesRecoverCommand(a)))
 }
 
-func serversListCommand(a *term.App) *cobra.Command {
+func instancesListCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	cmd := &cobra.Command{
-		Use: "list CLUSTER [SITE]", Short: "Show which instances can be recovered, how, and with what loss",
-		Long: `Query Nova for the instances that use a cluster, and show a dry run of "lockstep servers
-follow". With SITE or --mode, show a dry run for a failover of the whole site instead. A forced
+		Use: "list [CLUSTER] [SITE]", Short: "Show which instances can be recovered, how, and with what loss",
+		Long: `Query Nova for the instances that use a cluster, and show a dry run of "lockstep instances
+recover". With SITE or --mode, show a dry run for a failover of the whole site instead. A forced
 failover assumes that all compute hosts of the site are lost, unless --lost-host names some.`,
-		Example: "  lockstep servers list prod@ceph\n  lockstep servers list prod@ceph site-b --mode planned",
-		Args:    term.Arguments("CLUSTER", "[SITE]"),
+		Example: "  lockstep instances list prod@ceph\n  lockstep instances list prod@ceph site-b --mode planned",
+		Args:    term.Arguments("[CLUSTER]", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.Timeout = a.TimeoutOr(listTimeout)
-			c, ctx, cancel, err := a.Reader(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
-			target := strings.Join(args[1:], "")
-			if target != "" { // the API would plan a failback as a planned failover
-				f.mode = cmp.Or(f.mode, client.Forced)
-			}
-			p, err := planServers(ctx, a, c, f.following(args[0]), target, f.mode)
-			if err != nil {
-				return err
-			}
-			return a.Show(p, func(w *term.Screen) { printServerPlan(w, p) })
+			return listInstances(a, cmd, args[0], strings.Join(args[1:], ""), f)
 		},
 	}
 	cmd.Flags().StringVar(&f.mode, "mode", "", "mode of that failover: forced (the default) or planned")
 	f.registerServers(cmd)
 	return cmd
+}
+
+// listInstances shows a dry run of the instance recovery, after a failover to target unless that is empty.
+func listInstances(a *term.App, cmd *cobra.Command, cluster, target string, f failoverFlags) error {
+	a.Timeout = a.TimeoutOr(listTimeout)
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if target != "" { // the API would plan a failback as a planned failover
+		f.mode = cmp.Or(f.mode, client.Forced)
+	}
+	p, err := planServers(ctx, a, c, f.following(cluster), target, f.mode)
+	if err != nil {
+		return err
+	}
+	return a.Show(p, func(w *term.Screen) { printServerPlan(w, p) })
 }
 
 // planServers says what it waits for, if that takes long.
@@ -64,20 +69,21 @@ func planServers(ctx context.Context, a *term.App, c *client.Client, r client.Fo
 	return c.PlanServers(ctx, r, target, mode)
 }
 
-func serversFollowCommand(a *term.App) *cobra.Command {
+func instancesRecoverCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	cmd := &cobra.Command{
-		Use: "follow CLUSTER", Short: "Recover the instances still connected to the former primary",
+		Use: "recover [CLUSTER]", Short: "Recover the instances still connected to the former primary",
 		Long: `Reconnect instances to their volumes after a failover, by evacuating, shelving or migrating
 the instances. Running instances reboot. Repeating the command is safe: instances that are
 already recovered are skipped. If a run is still recovering instances, --lost-host and
 --hosts-off add hosts to that run.`,
-		Example: "  lockstep servers follow prod@ceph --lost-host compute1 --wait",
-		Args:    term.Arguments("CLUSTER"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return serversFollow(a, cmd, args[0], f) },
+		Example: "  lockstep instances recover prod@ceph --lost-host compute1 --wait",
+		Args:    term.Arguments("[CLUSTER]"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return recoverInstances(a, cmd, args[0], f) },
 	}
 	f.registerServers(cmd)
 	f.consent.Register(cmd)
+	cmd.Flags().BoolVar(&f.plan, "dry-run", false, "show what would be recovered, and change nothing")
 	cmd.Flags().StringVar(&f.reason, "reason", "", "reason to record")
 	cmd.Flags().BoolVar(&f.wait, "wait", false, waitsForRun)
 	return cmd
@@ -97,7 +103,10 @@ func (f *failoverFlags) following(cluster string) client.FollowRequest {
 	}
 }
 
-func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
+func recoverInstances(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
+	if f.plan {
+		return listInstances(a, cmd, cluster, "", f)
+	}
 	f.run.Servers = true
 	if f.asks(a) {
 		c, ctx, cancel, err := a.ClientFor(cmd, listTimeout)
@@ -137,7 +146,7 @@ func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFl
 
 // printServerPlan ends with the obstacles and their remedies, because a long table scrolls away.
 func printServerPlan(w *term.Screen, p client.ServerPlan) {
-	t := term.Table{Header: []string{"SERVER", "NAME", "HOST", "STATUS", "PRIORITY", "OUTLOOK"}}
+	t := term.Table{Header: []string{"INSTANCE", "NAME", "HOST", "STATUS", "PRIORITY", "RESULT"}}
 	var losses, doubts, obstacles notes
 	for _, s := range p.Servers {
 		if s.NewHost != "" {

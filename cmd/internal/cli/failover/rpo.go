@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,31 +17,41 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-func promiseCommand(a *term.App) *cobra.Command {
-	return term.Parent("promise", "Manage the RPO target and drill schedule of a cluster", promiseSetCommand(a),
-		a.MayBeStale(&cobra.Command{
-			Use: "show CLUSTER", Short: "Show the RPO target and drill schedule, and whether they are met", Args: term.Arguments("CLUSTER"),
+func rpoCommand(a *term.App) *cobra.Command {
+	return term.Parent("rpo", "Set and check the RPO target and the drill schedule", rpoSetCommand(a),
+		a.DefaultToOnlyCluster(a.MayBeStale(&cobra.Command{
+			Use: "show [CLUSTER]", Short: "Show the RPO target and drill schedule, and whether they are met", Args: term.Arguments("[CLUSTER]"),
 			RunE: health.ReadCluster(a, func(_ context.Context, _ *client.Client, cl client.Cluster) error { return showPromise(a, cl) }),
-		}),
-		a.TakesReason(&cobra.Command{
-			Use: "remove CLUSTER", Short: "Remove the RPO target and drill schedule", Args: term.Arguments("CLUSTER"),
+		})),
+		a.DefaultToOnlyCluster(a.TakesReason(&cobra.Command{
+			Use: "remove [CLUSTER]", Short: "Remove the RPO target and drill schedule", Args: term.Arguments("[CLUSTER]"),
 			RunE: changePromise(a, func(client.Terms) client.Terms { return client.Terms{} }),
-		}),
+		})),
 	)
 }
 
-func promiseSetCommand(a *term.App) *cobra.Command {
+func rpoSetCommand(a *term.App) *cobra.Command {
 	var asked client.Terms
 	cmd := &cobra.Command{
-		Use: "set CLUSTER", Short: "Set the RPO target and drill schedule of a cluster", Args: term.Arguments("CLUSTER"),
-		Long: `Set the RPO target (--max-loss) and the drill schedule (--drill-every) of a cluster. Settings
-without a flag keep their values, and 0 removes a setting. The first scheduled drill starts
-within seconds. Violations appear in status, failover plans, metrics and webhooks.`,
-		Example: "  lockstep promise set prod@ceph --max-loss 5m --drill-every 24h",
+		Use: "set [CLUSTER] [RPO]", Short: "Set the RPO target and drill schedule of a cluster", Args: term.Arguments("[CLUSTER]", "[RPO]"),
+		Long: `Set the RPO target and the drill schedule of a cluster. RPO is the longest span of writes
+that a forced failover may lose, such as 5m. Settings that you omit keep their values, and 0
+removes a setting. The first scheduled drill starts within seconds. Violations appear in
+status, dry runs, metrics and webhooks.`,
+		Example: "  lockstep rpo set 5m\n  lockstep rpo set prod@ceph 5m --drill-every 24h",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args, rpo := cutRPO(args)
+			if rpo != "" && asked.MaxLoss != "" {
+				return term.Usage("two RPO targets: %q and --rpo %q", rpo, asked.MaxLoss)
+			}
+			asked.MaxLoss = cmp.Or(rpo, asked.MaxLoss)
 			sampled := cmd.Flags().Changed("sample")
 			if asked == (client.Terms{}) && !sampled {
-				return term.Usage("give --max-loss, --drill-every or --sample")
+				return term.Usage("give an RPO target such as 5m, --drill-every or --sample")
+			}
+			args, err := a.WithCluster(cmd, args)
+			if err != nil {
+				return err
 			}
 			return changePromise(a, func(was client.Terms) client.Terms {
 				if sampled || asked.DrillEvery == "0" {
@@ -50,10 +61,22 @@ within seconds. Violations appear in status, failover plans, metrics and webhook
 			})(cmd, args)
 		},
 	}
-	cmd.Flags().StringVar(&asked.MaxLoss, "max-loss", "", "RPO target: the longest span of writes that a forced failover may lose, such as 5m")
+	cmd.Flags().StringVar(&asked.MaxLoss, "rpo", "", "the RPO target, instead of the argument RPO")
+	term.FormerFlag(cmd, "max-loss", "rpo")
 	cmd.Flags().StringVar(&asked.DrillEvery, "drill-every", "", "how often a drill of each standby site must pass, such as 24h")
 	cmd.Flags().IntVar(&asked.Sample, "sample", 0, "maximum number of volumes in a scheduled drill")
 	return a.TakesReason(cmd)
+}
+
+// cutRPO separates the arguments of rpo set. A single one is the RPO target if it is a duration.
+func cutRPO(args []string) (cluster []string, rpo string) {
+	if len(args) == 2 {
+		return args[:1], args[1]
+	}
+	if _, err := time.ParseDuration(strings.Join(args, "")); err == nil {
+		return nil, args[0]
+	}
+	return args, ""
 }
 
 func changePromise(a *term.App, change func(client.Terms) client.Terms) func(*cobra.Command, []string) error {
@@ -83,7 +106,7 @@ func noteShortRPOTarget(w *term.Screen, cl client.Cluster) {
 	if err != nil || target >= shortestSnapshotRPO {
 		return
 	}
-	w.Say(fmt.Sprintf("note: Ceph snapshot mirroring cannot meet an RPO target below %s; if %s uses it, raise --max-loss",
+	w.Say(fmt.Sprintf("note: Ceph snapshot mirroring cannot meet an RPO target below %s; if %s uses it, raise the target",
 		explain.Span(shortestSnapshotRPO), cl.Name))
 }
 
