@@ -80,6 +80,7 @@ func (l *log) everything(format uint8) {
 		l.verifies()
 		l.repeatsDeletions()
 		l.amendsARun()
+		l.locksRetention()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

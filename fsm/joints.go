@@ -42,6 +42,9 @@ func (s *State) firstRegistration(c RegisterService, m Meta) {
 	}
 }
 
+// setFoundingDefaults gives a new deployment its settings.
+func (s *State) setFoundingDefaults() { s.putRetentionPolicy(new(foundingRetention())) }
+
 // siteFound says that a member has reached a site, which may be an old one.
 func (s *State) siteFound(site *Site, svc *Service, m Meta) {
 	s.rediscoverOldSite(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows

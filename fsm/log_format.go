@@ -54,11 +54,22 @@ func (s *State) Supports(cmd Command) error {
 // every node reads that format. A release that does not read it stops at this entry.
 type FinalizeFormat struct {
 	Format uint8 `cbor:"1,keyasint"`
+
+	// Founding says that the deployment is new, so it gets defaults that an upgrade must not impose.
+	Founding bool `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"`
+}
+
+// FirstCommand returns the command with which a new deployment chooses its log format.
+func FirstCommand(format uint8) FinalizeFormat {
+	return FinalizeFormat{Format: format, Founding: format >= uint8(measuresRetention)}
 }
 
 func (c FinalizeFormat) apply(s *State, m Meta) error {
 	if c.Format <= s.format {
 		return refuseField(ErrStale, FormatFinalized, "format", c.Format, s.format)
+	}
+	if c.Founding {
+		s.setFoundingDefaults()
 	}
 	if c.Format < 3 || s.has(recordsSites) {
 		s.format = c.Format

@@ -465,6 +465,9 @@ const (
 	VolumeNotRetained      Reason = "volume_not_retained"
 	VolumeBeingPurged      Reason = "volume_being_purged"
 	RetentionPeriodInvalid Reason = "retention_period_invalid"
+	RetentionLockInvalid   Reason = "retention_lock_invalid"
+	BackupNotRetained      Reason = "backup_not_retained"
+	BackupUnchecked        Reason = "backup_unchecked"
 
 	// Guards of compute hosts.
 	GuardNotFound         Reason = "guard_not_found"

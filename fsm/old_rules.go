@@ -68,6 +68,10 @@ const (
 
 	verifiesReplicas   rule = 6 // a finding has its log index, and new replicas restart their verification
 	remembersDeletions rule = 6 // see [DeletedSnapshot]
+	measuresRetention  rule = 6 // see volume_retention_clock.go
+	freesRetainedTypes rule = 6 // see volume_retention_types.go
+	ordersBackupsByLog rule = 6 // backups and transfers record their place in the log; see volume_backup_order.go
+	protectsBackups    rule = 6 // scheduled backups outlast their users and on-site backups; see old_format5.go
 )
 
 // has reports whether a rule applies.

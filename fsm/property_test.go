@@ -326,6 +326,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 	scheduled := backedUp(t) // a history is too short for a backup to expire, and has no encrypted volumes
 	scheduled.seen = moved.seen
 	scheduled.schedulesBackups()
+	scheduled.locksRetention()
 	guarded := settled(t) // a history has no compute hosts
 	guarded.seen = moved.seen
 	guarded.fencesByGuards(fsm.Format)

@@ -13,6 +13,8 @@ func (r *restoration) keepVolumeBackups(from *State) {
 		if _, taken := r.backupOrder.Get(b.Index); taken {
 			b.Index = r.nextIn(r.backupOrder, r.m)
 		}
+		b.CreatedOnClock = r.RetentionClock() // the restored state may have had another clock
+		b.OrphanedOnClock = r.RetentionClock()
 		r.addBackup(&b)
 		if b.Usable() {
 			checks++
@@ -23,6 +25,9 @@ func (r *restoration) keepVolumeBackups(from *State) {
 		if b.Status.busy() && len(r.JobsOf(b.ID)) == 0 {
 			b.Status, b.Problem = StatusError, refuse(ErrConflict, OperationAbandoned)
 			r.putBackup(&b, r.m)
+		}
+		if b.Orphaned && r.ownerHasVolume(&b) {
+			r.setOrphaned(b, false)
 		}
 	}
 	for _, last := range slices.Collect(values(r.restores)) {
@@ -44,9 +49,12 @@ func (r *restoration) checkBackup(b VolumeBackup, nth int) {
 
 // keepSchedulesAndKeys adds the backup schedules and retired keys that only the restored state knows. A present
 // schedule stays as it is, and a deleted one stays deleted, because an older retention could delete backups.
+// While retention is locked, no restored schedule takes over backups that are on record.
 func (r *restoration) keepSchedulesAndKeys(from *State) {
 	for schedule := range from.BackupSchedules() {
-		if _, exists := r.BackupSchedule(schedule.Name); !exists && !r.sameLog {
+		_, exists := r.BackupSchedule(schedule.Name)
+		bypassesLock := r.isRetentionLocked() && r.now.hasBackupsOfSchedule(schedule.Name)
+		if !exists && !r.sameLog && !bypassesLock {
 			r.backupSchedules.Set(schedule.Name, &schedule)
 		}
 	}

@@ -206,6 +206,10 @@ var commands = [...]declaration{
 	183: bounded(theLeader[ReportGuardProblem]).since(6),
 	184: bounded(theService[RecordRunningServers]).since(6),
 	185: bounded(aUser[AmendRun]).since(6),
+	186: bounded(theLeader[AdvanceRetentionClock]).since(6),
+	187: bounded(aUser[CancelDelayedChanges]).since(6),
+	188: bounded(aUser[UndeleteBackup]).since(6),
+	189: bounded(aUser[PurgeBackup]).since(6),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

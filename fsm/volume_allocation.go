@@ -11,10 +11,12 @@ type Allocation struct {
 	Volumes int64
 	GiB     int64 // with the extensions that are under way
 	Pending int64 // those of the GiB that a member has yet to create
+
+	Retained int64 // those of the GiB that deleted volumes take
 }
 
 func (a Allocation) plus(times int64, b Allocation) Allocation {
-	return Allocation{a.Volumes + times*b.Volumes, a.GiB + times*b.GiB, a.Pending + times*b.Pending}
+	return Allocation{a.Volumes + times*b.Volumes, a.GiB + times*b.GiB, a.Pending + times*b.Pending, a.Retained + times*b.Retained}
 }
 
 // Allocation returns that of a pool, or of the whole cluster if pool is empty.
@@ -64,6 +66,9 @@ func (s *State) portionOf(r *record) portion {
 	p := portion{Allocation: Allocation{Volumes: 1, GiB: r.size + growth, Pending: growth}, cluster: r.clusterName()}
 	if r.status == StatusCreating && !more.nominal {
 		p.Pending = p.GiB
+	}
+	if more.role == RoleRetained {
+		p.Retained = p.GiB
 	}
 	if r.cold != nil && r.cold.coldest != nil {
 		p.pool = poolOf(more.pool, more.origin.Value().Host, more.providerData)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"time"
 )
 
 // VolumeBackup is a copy of a volume in a [BackupStore], with the meanings of Cinder's fields. It
@@ -51,6 +52,20 @@ type VolumeBackup struct {
 
 	// SuccessorID is the volume that replaces the lost VolumeID of an imported, scheduled backup.
 	SuccessorID string `cbor:"42,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	// Position orders the data of a volume's backups, see [State.BackupPosition]. OwnerID is the project that
+	// owned these data. It is empty for a scheduled backup, and if it is unknown.
+	Position LogPosition `cbor:"43,keyasint,omitzero" json:",omitzero" since:"6"`
+	OwnerID  string      `cbor:"44,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	DeletedAt Time `cbor:"45,keyasint,omitempty" json:",omitempty" since:"6"` // see [VolumeBackup.Retained]
+	CheckedAt Time `cbor:"46,keyasint,omitempty" json:",omitempty" since:"6"` // when its store was last seen to have the chain
+	WasWhole  bool `cbor:"47,keyasint,omitempty" json:",omitempty" since:"6"` // before its deletion began, which the store may refuse
+
+	// The readings of the retention clock when the record was made, and when it last became Orphaned.
+	CreatedOnClock  time.Duration `cbor:"48,keyasint,omitempty" json:",omitempty" since:"6"`
+	OrphanedOnClock time.Duration `cbor:"49,keyasint,omitempty" json:",omitempty" since:"6"`
+	Orphaned        bool          `cbor:"50,keyasint,omitempty" json:",omitempty" since:"6"` // its expiry by age has begun
 }
 
 // BackupUsage is what the backups of a project count for its quota.
@@ -64,6 +79,8 @@ type backupTable struct {
 	increments  tree[string, uint64] // backup id -> number of its children
 	backupUsage tree[string, BackupUsage]
 	restores    tree[string, *VolumeRestore] // by volume
+
+	retainedIncrements tree[string, uint64] // backup id -> number of its retained children
 }
 
 func (t *backupTable) copyFrom(s *State) {
@@ -72,6 +89,7 @@ func (t *backupTable) copyFrom(s *State) {
 	t.backupsOf = copyOf(s.backupsOf)
 	t.inheritedBy = copyOf(s.inheritedBy)
 	t.increments = copyOf(s.increments)
+	t.retainedIncrements = copyOf(s.retainedIncrements)
 	t.backupUsage = copyOf(s.backupUsage)
 	t.restores = copyOf(s.restores)
 }
@@ -105,10 +123,14 @@ func (s *State) BackupsOf(volume string) (all []VolumeBackup) {
 		all = append(all, b)
 		return true
 	})
-	slices.SortFunc(all, func(x, y VolumeBackup) int {
-		return cmp.Or(cmp.Compare(y.DataAt, x.DataAt), cmp.Compare(y.Index, x.Index))
-	})
+	slices.SortFunc(all, func(x, y VolumeBackup) int { return cmp.Compare(y.Index, x.Index) })
+	SortNewestFirst(all, func(b *VolumeBackup) (LogPosition, Time) { return s.BackupPosition(b), b.DataAt })
 	return all
+}
+
+// BackupAge returns the age of a backup's data. The retention clock corrects a timestamp from the future.
+func (s *State) BackupAge(b *VolumeBackup, now Time) time.Duration {
+	return max(now.Sub(b.DataAt), s.RetentionClock()-b.CreatedOnClock-maxClockStep, 0)
 }
 
 // maxChain bounds the backups that one restore reads.
@@ -172,6 +194,9 @@ func (s *State) countBackup(b *VolumeBackup, by int) {
 	if b.ParentID != "" {
 		add(s.increments, b.ParentID, by)
 	}
+	if b.ParentID != "" && b.Retained() {
+		add(s.retainedIncrements, b.ParentID, by)
+	}
 	if b.Schedule != "" {
 		return
 	}
@@ -187,6 +212,10 @@ func (s *State) countBackup(b *VolumeBackup, by int) {
 
 func noBackup(id string) error {
 	return refuseField(ErrNotFound, VolumeBackupNotFound, "backup_id", id)
+}
+
+func hasIncrements(id string) error {
+	return refuseField(ErrConflict, VolumeBackupHasIncrements, "backup_id", id)
 }
 
 func backupStatusRefusal(b *VolumeBackup, allowed ...string) error {

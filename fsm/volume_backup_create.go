@@ -68,18 +68,23 @@ func (b *VolumeBackup) newRecord(s *State, m Meta) *VolumeBackup {
 		CreatedAt:   m.At,
 		DataAt:      m.At,
 		Index:       s.nextIn(s.backupOrder, m),
+
+		CreatedOnClock: s.RetentionClock(),
 	}
 }
 
-// setSource gives a backup the size and the time of its source, if that can be read.
+// setSource gives a backup the size, the time and the owner of its source, if that can be read.
 func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) error {
 	b.Size = v.Size
 	b.Zone = cmp.Or(b.Zone, s.ZoneOf(v))
 	if b.SnapshotID == "" {
-		readable := v.Status == StatusAvailable || (v.Status == StatusInUse && c.Force)
+		// The volume of a shelved instance stays reserved for months.
+		isScheduledWhileReserved := v.Status == StatusReserved && b.Schedule != "" && s.has(protectsBackups)
+		readable := v.Status == StatusAvailable || (v.Status == StatusInUse && c.Force) || isScheduledWhileReserved
 		if !readable {
 			return statusRefusal(v.Status, StatusAvailable)
 		}
+		s.recordOrigin(b, b.Index, v.ProjectID)
 		return cmp.Or(v.refuseUnadopted(), s.refuseConcurrentBackup(v.ID))
 	}
 	sn, ok := s.Snapshot(b.SnapshotID)
@@ -88,7 +93,19 @@ func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) erro
 	}
 	b.Size = sn.Size
 	b.DataAt = sn.CreatedAt
+	s.recordOrigin(b, min(sn.Index, b.Index), sn.ProjectID)
 	return sn.CheckSource()
+}
+
+// recordOrigin notes at which place in the log the source had a backup's data, and which project owned them.
+func (s *State) recordOrigin(b *VolumeBackup, place uint64, owner string) {
+	if !s.has(ordersBackupsByLog) {
+		return
+	}
+	b.Position = s.positionOf(place)
+	if b.Schedule == "" {
+		b.OwnerID = owner
+	}
 }
 
 // refuseConcurrentBackup allows one backup of a volume itself at a time, because its driver keeps one mark.
@@ -136,8 +153,12 @@ func (s *State) canExtendChain(parent, b *VolumeBackup) bool {
 // with older data. No two backups of a chain are written at once.
 func (s *State) parentFor(b *VolumeBackup) (parent VolumeBackup, err error) {
 	var scheduled VolumeBackup // only if there is no other, so that the request gets a full backup and no error
-	for _, earlier := range s.BackupsOf(b.VolumeID) {
-		newerThanSnapshot := b.SnapshotID != "" && parent.DataAt > b.DataAt
+	backups := s.BackupsOf(b.VolumeID)
+	if !s.has(ordersBackupsByLog) {
+		sortByTimestamp(backups)
+	}
+	for _, earlier := range backups {
+		newerThanSnapshot := b.SnapshotID != "" && s.hasOlderData(b, &parent)
 		switch {
 		case earlier.ProjectID != b.ProjectID: //mutant:parent-of-another-project
 		case earlier.Schedule != "":
@@ -189,6 +210,9 @@ func (s *State) endBackup(op *Operation, why *Refusal, m Meta) {
 		b.Status = StatusAvailable
 		b.Stored = true
 		b.Whole = true
+		if op.BacksUp() && s.has(protectsBackups) {
+			b.CheckedAt = m.At
+		}
 	} else {
 		b.Status = StatusError
 		b.Problem = why

@@ -28,6 +28,10 @@ func (c ReportBackup) apply(s *State, m Meta) error { //nolint:unparam // as eve
 			s.putBackup(&b, m)
 		}
 	}
+	if b, exists := deref(s.backups.Get(c.ID)); exists && c.Error == "" && s.isProtected(&b) {
+		b.CheckedAt = m.At
+		s.backups.Set(b.ID, &b)
+	}
 	return nil
 }
 
@@ -80,16 +84,20 @@ func (s *State) BackupInDoubt(id string) bool { return s.BackupFault(id) != nil 
 // Restorable reports whether a backup is finished, and no check has found a fault in its chain or key.
 func (s *State) Restorable(b *VolumeBackup) bool { return b.Usable() && !s.BackupInDoubt(b.ID) }
 
-// HoldsOwnersData reports whether a backup may be restored for the present owner of a volume. That includes
-// an operator's backup of the volume, unless the volume may have been transferred since.
-func (s *State) HoldsOwnersData(b *VolumeBackup, v *Volume) bool {
-	if b.ProjectID == v.ProjectID {
+// UncheckedBackups returns the ids of the backups that await a check, because their store may have lost them.
+// An increment waits until its parent has passed. It looks at all backups.
+func (s *State) UncheckedBackups() (ids []string) {
+	s.backups.Scan(func(id string, b *VolumeBackup) bool {
+		if b.Usable() && b.hasProblem(BackupUnchecked) && (b.ParentID == "" || !s.BackupInDoubt(b.ParentID)) {
+			ids = append(ids, id)
+		}
 		return true
-	}
-	transfer, _ := s.Owner(v.ID)
-	if b.ID == v.CatalogBackupID() { // the catalog has named the volume's first owner
-		return transfer.Since < v.CreatedAt
-	}
-	imported, _ := s.Owner(allImported)                                         // transfers in Cinder are unknown
-	return b.VolumeID == v.ID && b.DataAt > max(transfer.Since, imported.Since) //mutant:fallback-of-an-earlier-owner
+	})
+	return ids
+}
+
+// NeedsPassedChecks reports whether the state has a use for a [ReportBackup] without an error.
+func (s *State) NeedsPassedChecks(id string) bool {
+	b, _ := s.VolumeBackup(id)
+	return s.BackupInDoubt(id) || s.isProtected(&b)
 }

@@ -19,7 +19,8 @@ func (c EditVolumeBackup) apply(s *State, m Meta) error {
 }
 
 // ResetVolumeBackup sets the status of a backup to available or error. As in Cinder, that cancels its
-// restores. The state rejects it while the backup is being made or deleted.
+// restores. The state rejects it while the backup is being made or deleted. After a failed deletion, the
+// backup is in doubt until a check has found it in its store.
 type ResetVolumeBackup struct {
 	ID     string       `cbor:"1,keyasint"`
 	Status VolumeStatus `cbor:"2,keyasint"`
@@ -36,6 +37,10 @@ func (c ResetVolumeBackup) apply(s *State, m Meta) error {
 		b.Problem = refuse(ErrConflict, StatusSet)
 	case c.Status != StatusAvailable:
 		return statusRefusal(c.Status, StatusAvailable, StatusError)
+	case b.WasWhole:
+		b.Whole = true
+		b.WasWhole = false
+		b.Problem = refuse(ErrConflict, BackupUnchecked)
 	case !b.Whole: //mutant:half-made-backup-available
 		return refuseField(ErrConflict, VolumeBackupPartial, "status", c.Status, b.ID)
 	default:
@@ -50,14 +55,34 @@ func (c ResetVolumeBackup) apply(s *State, m Meta) error {
 	return nil
 }
 
-// DeleteVolumeBackup requests the deletion of a backup that no other backup and no restore needs.
+// DeleteVolumeBackup requests the deletion of a backup that no other backup and no restore needs. A finished
+// scheduled backup is only retained if Retain or the retention lock says so, or if a retained one builds on it.
 type DeleteVolumeBackup struct {
 	ID     string `cbor:"1,keyasint"`
 	Force  bool   `cbor:"2,keyasint,omitempty"` // cancel its creation, and delete it then
 	Forget bool   `cbor:"3,keyasint,omitempty"` // drop only the record, as for a store that is lost for good
+
+	Retain bool `cbor:"4,keyasint,omitempty" json:",omitempty" since:"6"` // the request is not an operator's
 }
 
 func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
+	b, _ := s.VolumeBackup(c.ID)
+	isLocked := s.isRetentionLocked()
+	switch {
+	case b.Retained() && !c.Forget:
+		return noBackup(c.ID)
+	case !s.isProtected(&b):
+	case c.Forget && isLocked: // or the backup could be imported as a user's, and deleted //mutant:locked-backup-forgotten
+		return s.delayBackupRemoval(ChangeForgetBackup, &b, m)
+	case c.Forget:
+	case c.Retain || isLocked || s.Increments(b.ID) > 0: //mutant:scheduled-backup-destroyed
+		return s.retainBackup(&b, m)
+	}
+	return c.destroy(s, 0, m)
+}
+
+// destroy ignores what protects a scheduled backup. It may owe the nth operation of this entry.
+func (c DeleteVolumeBackup) destroy(s *State, n int, m Meta) error {
 	b, ok := s.VolumeBackup(c.ID)
 	if !ok {
 		return noBackup(c.ID)
@@ -68,7 +93,7 @@ func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 	case len(jobs) > 0 && !cancelsCreation: //mutant:backup-deleted-during-a-restore
 		return backupStatusRefusal(&b, "available", "error")
 	case s.Increments(b.ID) > 0: //mutant:parent-backup-deleted
-		return refuseField(ErrConflict, VolumeBackupHasIncrements, "backup_id", b.ID)
+		return hasIncrements(b.ID)
 	}
 
 	// The end of the cancelled job repeats this command, see endJob.
@@ -98,10 +123,11 @@ func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 		return err
 	}
 	b.Status = StatusDeleting
+	b.WasWhole = s.has(protectsBackups) && (b.Whole || b.WasWhole)
 	b.Whole = false
 	b.Problem = nil
 	s.putBackup(&b, m)
-	s.owe(op, m)
+	s.oweNth(op, n, m)
 	return nil
 }
 
@@ -122,5 +148,6 @@ func (s *State) endBackupDeletion(op *Operation, failure *Refusal, m Meta) {
 
 func (s *State) dropBackup(b *VolumeBackup) {
 	s.tellGone(ofBackup, b.ID)
+	s.cancelChange(ChangePurgeBackup, b.ID)
 	s.removeBackup(b)
 }

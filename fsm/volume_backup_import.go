@@ -58,6 +58,8 @@ func (c ImportVolumeBackup) apply(s *State, m Meta) error {
 	b.DataAt = min(cmp.Or(given.DataAt, given.CreatedAt, m.At), m.At) // never in the future
 	if c.FromCatalog {                                                // a user's record must not escape the quota by naming a schedule
 		b.Schedule = given.Schedule
+		b.Position = given.Position
+		b.OwnerID = given.OwnerID
 	}
 	err := cmp.Or(checkName("volume_id", b.VolumeID), c.admitRecord(s, b), c.checkParent(s, b), c.checkOwner(s, b))
 	if err != nil {

@@ -22,6 +22,22 @@ type BackupSchedule struct {
 	Keep      int           `cbor:"7,keyasint,omitempty"` // restorable backups of each volume
 	FullEvery int           `cbor:"8,keyasint,omitempty"` // the length of a chain; with 1, every backup is full
 	CreatedAt Time          `cbor:"9,keyasint,omitempty"`
+
+	ExpireOrphaned bool `cbor:"10,keyasint,omitempty" json:",omitempty" since:"6"` // see volume_backup_orphan.go
+}
+
+// History returns how far back the kept backups of a volume reach, at most 100 years.
+func (sc *BackupSchedule) History() time.Duration {
+	const longest = 100 * 365 * 24 * time.Hour
+	if sc.Keep > 0 && sc.Every > longest/time.Duration(sc.Keep) {
+		return longest
+	}
+	return time.Duration(sc.Keep) * sc.Every
+}
+
+// Shortens reports whether the schedule would delete backups that its old settings keep.
+func (sc *BackupSchedule) Shortens(old *BackupSchedule) bool {
+	return sc.Keep < old.Keep || sc.History() < old.History() || (sc.ExpireOrphaned && !old.ExpireOrphaned)
 }
 
 // The bounds of backup schedules.
@@ -84,6 +100,16 @@ func (s *State) matchVolumes(byProject map[string][]*BackupSchedule, yield func(
 	}
 }
 
+// IsScheduled reports whether any schedule selects a volume.
+func (s *State) IsScheduled(v *Volume) bool {
+	for schedule := range s.BackupSchedules() {
+		if schedule.selects(s, v) {
+			return true
+		}
+	}
+	return false
+}
+
 func (sc *BackupSchedule) selects(s *State, v *Volume) bool {
 	switch {
 	case v.ID == "", v.Role != "", v.unmade():
@@ -102,9 +128,14 @@ func (sc *BackupSchedule) periodOf(at Time) int64 {
 	return int64(at.add(-sc.Offset)) / max(sc.Every.Microseconds(), 1)
 }
 
-// SetBackupSchedule creates a schedule, or replaces the one with the same name.
+// SetBackupSchedule creates a schedule, or replaces the one with the same name. The retention lock delays
+// a change that would delete backups.
 type SetBackupSchedule struct {
-	Schedule BackupSchedule `cbor:"1,keyasint"`
+	Schedule BackupSchedule `cbor:"1,keyasint"` // its ExpireOrphaned is ignored
+
+	// ExpireOrphaned is nil to keep the setting. A new schedule then has it, unless it takes over the
+	// backups of an earlier schedule with its name.
+	ExpireOrphaned *bool `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 func (c SetBackupSchedule) apply(s *State, m Meta) error {
@@ -116,9 +147,42 @@ func (c SetBackupSchedule) apply(s *State, m Meta) error {
 	if !exists && s.backupSchedules.Len() >= maxBackupSchedules {
 		return refuse(ErrTooLarge, TooManySchedules, maxBackupSchedules)
 	}
+
+	takesOverBackups := !exists && s.hasBackupsOfSchedule(schedule.Name)
+	switch {
+	case c.ExpireOrphaned != nil:
+		schedule.ExpireOrphaned = *c.ExpireOrphaned
+	case exists:
+		schedule.ExpireOrphaned = old.ExpireOrphaned
+	default:
+		schedule.ExpireOrphaned = s.has(protectsBackups) && !takesOverBackups
+	}
+
+	deletesBackups := takesOverBackups || (exists && schedule.Shortens(&old))
+	if s.isRetentionLocked() && deletesBackups { //mutant:locked-schedule-shortened
+		s.delayChange(DelayedChange{Kind: ChangeSetSchedule, Subject: schedule.Name, Schedule: schedule}, m)
+		return nil
+	}
+	s.cancelChange(ChangeSetSchedule, schedule.Name)
+	s.putBackupSchedule(schedule, m)
+	return nil
+}
+
+func (s *State) putBackupSchedule(schedule BackupSchedule, m Meta) {
+	old, _ := s.BackupSchedule(schedule.Name)
 	schedule.CreatedAt = cmp.Or(old.CreatedAt, m.At)
 	s.backupSchedules.Set(schedule.Name, &schedule)
-	return nil
+	if schedule.ExpireOrphaned && !old.ExpireOrphaned {
+		s.markOrphansOfSchedule(schedule.Name)
+	}
+}
+
+func (s *State) hasBackupsOfSchedule(name string) (found bool) {
+	s.backups.Scan(func(_ string, b *VolumeBackup) bool {
+		found = b.Schedule == name
+		return !found
+	})
+	return found
 }
 
 func (sc *BackupSchedule) checkRanges() error {
@@ -149,15 +213,20 @@ func (sc *BackupSchedule) checkSelection(s *State) error {
 	return err
 }
 
-// DeleteBackupSchedule removes a schedule. Its backups stay, and no longer expire.
+// DeleteBackupSchedule removes a schedule. Its backups stay, and no longer expire. The retention lock delays that.
 type DeleteBackupSchedule struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-func (c DeleteBackupSchedule) apply(s *State, _ Meta) error {
+func (c DeleteBackupSchedule) apply(s *State, m Meta) error {
 	if _, exists := s.BackupSchedule(c.Name); !exists {
 		return refuseField(ErrNotFound, ScheduleNotFound, "name", c.Name)
 	}
+	if s.isRetentionLocked() {
+		s.delayChange(DelayedChange{Kind: ChangeDeleteSchedule, Subject: c.Name}, m)
+		return nil
+	}
+	s.cancelChange(ChangeDeleteSchedule, c.Name)
 	s.backupSchedules.Delete(c.Name)
 	return nil
 }

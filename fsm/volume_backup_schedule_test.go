@@ -79,6 +79,9 @@ func (g *generator) scheduledBackups(s *fsm.State) fsm.Command {
 	if _, exists := s.BackupSchedule("nightly"); !exists {
 		return nightly(1, 2)
 	}
+	if s.Format() > 5 && g.odds(2) {
+		return g.retentionLock(s)
+	}
 	id := fmt.Sprint("b", g.rng.IntN(9))
 	start := startNightly(id, g.volumeOf(s))
 	return pick[fsm.Command](g, start, start, fsm.ExpireBackup{ID: id}, fsm.DeleteBackupSchedule{Name: "nightly"})
@@ -225,19 +228,21 @@ func TestAnInvalidScheduleIsRefused(t *testing.T) {
 	}
 }
 
-// simulateBackupYear makes daily backups, of which 2 % fail. It returns the most backups that existed after
-// any night, and the most bytes of the state.
+// simulateBackupYear makes daily backups, of which 2 % fail. Each day, a pipeline also creates a volume and
+// deletes it after its first backup. It returns the most backups that the lasting volumes had after any night,
+// and the most bytes of the state.
 func simulateBackupYear(tb testing.TB, volumes int) (mostBackups int, mostBytes int64) {
 	tb.Helper()
 	const keep, fullEvery = 14, 7
-	l := newDeployment(tb)
+	l := founded(tb)
 	l.do(offersStores(n1), nightly(keep, fullEvery))
 	for i := range volumes {
 		l.volume(fmt.Sprint("v", i), true)
 	}
 	var firstQuarter int64
 	for night := range 365 {
-		l.now += backupDay
+		l.wait(24 * time.Hour)
+		l.runPipeline(fmt.Sprintf("scratch-%03d", night))
 		total := 0
 		for i := range volumes {
 			volume := fmt.Sprint("v", i)
@@ -254,6 +259,12 @@ func simulateBackupYear(tb testing.TB, volumes int) (mostBackups int, mostBytes 
 			}
 			total += count
 		}
+
+		// A scratch volume is retained for a day, and its backup for keep days more.
+		orphans := len(slices.Collect(l.s.VolumeBackups(0))) - total
+		if retained := len(slices.Collect(l.s.RetainedVolumes())); retained != 1 || orphans != min(night+1, keep+1) {
+			tb.Fatalf("after night %d, %d scratch volumes are retained, and %d of their backups", night, retained, orphans)
+		}
 		size, err := l.s.WriteTo(io.Discard)
 		if err != nil {
 			tb.Fatal(err)
@@ -268,6 +279,16 @@ func simulateBackupYear(tb testing.TB, volumes int) (mostBackups int, mostBytes 
 		tb.Errorf("the state has grown from %d bytes in the first quarter to %d", firstQuarter, mostBytes)
 	}
 	return mostBackups, mostBytes
+}
+
+// runPipeline does what the leader owes, and then lets a volume live until its first backup, which its user deletes.
+func (l *log) runPipeline(volume string) {
+	l.tb.Helper()
+	l.done(l.purgesAfter(0)...)
+	l.expireOrphans()
+	l.createInP(volume, 1)
+	l.runScheduledBackup("of-"+volume, volume, "")
+	l.do(deleteAsUser("of-"+volume), fsm.DeleteVolume{ID: volume})
 }
 
 func TestAYearOfBackupsLeavesOnlyWhatRetentionNeeds(t *testing.T) {

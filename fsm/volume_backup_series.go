@@ -9,10 +9,8 @@ import (
 const (
 	// retryBackupAfter is the pause after a scheduled backup has failed.
 	retryBackupAfter = 30 * time.Minute
-	// maxFailedPerPeriod bounds the failed backups that pile up while a store cannot even delete them.
-	maxFailedPerPeriod = 3
-	// retryExpiryAfter is the pause after a store has failed to delete an expired backup.
-	retryExpiryAfter = 6 * time.Hour
+	// maxAttemptsPerPeriod bounds the failed backups that pile up while a store cannot even delete them.
+	maxAttemptsPerPeriod = 3
 )
 
 // BackupSeries is the backups that one schedule has made of one volume for its present owner. It decides when
@@ -20,31 +18,44 @@ const (
 type BackupSeries struct {
 	state    *State
 	schedule *BackupSchedule
+	volume   *Volume
+	stores   []BackupStore
 	backups  []*VolumeBackup // the newest first, by log order, which no wrong clock can change
 
-	// imported are the schedule's backups from a store's catalog. The log order says nothing about their age,
-	// and another deployment may delete them. So they expire, but never count as kept or become a parent.
+	// imported are the schedule's backups from a store's catalog. Another deployment may delete them. So they
+	// expire, but never count as kept or become a parent.
 	imported []*VolumeBackup
 }
 
-// BackupSeries returns the series of a schedule and a volume. It is valid until the state changes.
+// BackupSeries returns the series of a schedule and a volume. It is valid until the state or the volume changes.
 func (s *State) BackupSeries(schedule *BackupSchedule, v *Volume) BackupSeries {
-	series := BackupSeries{state: s, schedule: schedule}
+	series := BackupSeries{state: s, schedule: schedule, volume: v, stores: s.BackupStores()}
+	for _, b := range s.scheduledBackupsOf(v.ID) {
+		switch {
+		case b.Schedule != schedule.Name || b.ProjectID != v.ProjectID: //mutant:retention-deletes-another-series
+		case b.Imported:
+			series.imported = append(series.imported, b)
+		default:
+			series.backups = append(series.backups, b)
+		}
+	}
+	slices.SortFunc(series.backups, func(a, b *VolumeBackup) int {
+		return cmp.Or(b.Position.Compare(a.Position), cmp.Compare(b.Index, a.Index))
+	})
+	return series
+}
+
+// scheduledBackupsOf returns the backups of all schedules and projects that expire with those of a volume.
+func (s *State) scheduledBackupsOf(volume string) (all []*VolumeBackup) {
 	collect := func(_, id string) bool {
-		b, _ := s.backups.Get(id)
-		if b.Schedule == schedule.Name && b.ProjectID == v.ProjectID { //mutant:retention-deletes-a-users-backup
-			if !b.Imported {
-				series.backups = append(series.backups, b)
-			} else if b.retentionVolumeID() == v.ID {
-				series.imported = append(series.imported, b)
-			}
+		if b, _ := s.backups.Get(id); b.Schedule != "" && b.retentionVolumeID() == volume {
+			all = append(all, b)
 		}
 		return true
 	}
-	eachChild(s.backupsOf, v.ID, collect)
-	eachChild(s.inheritedBy, v.ID, collect)
-	slices.SortFunc(series.backups, func(a, b *VolumeBackup) int { return cmp.Compare(b.Index, a.Index) })
-	return series
+	eachChild(s.backupsOf, volume, collect)
+	eachChild(s.inheritedBy, volume, collect)
+	return all
 }
 
 // LastAttempt returns the newest backup in any status, or the zero value.
@@ -56,70 +67,53 @@ func (r BackupSeries) LastAttempt() VolumeBackup {
 }
 
 // LastRestorable returns the newest restorable backup, or the zero value.
-func (r BackupSeries) LastRestorable() VolumeBackup {
-	i := slices.IndexFunc(r.backups, r.state.Restorable)
+func (r BackupSeries) LastRestorable() VolumeBackup { return r.newest(r.state.Restorable) }
+
+// LastOffSite returns the newest restorable backup that would outlive the volume's site, or the zero value.
+func (r BackupSeries) LastOffSite() VolumeBackup {
+	return r.newest(func(b *VolumeBackup) bool { return r.isOffSite(b) && r.state.Restorable(b) })
+}
+
+func (r BackupSeries) newest(matches func(*VolumeBackup) bool) VolumeBackup {
+	i := slices.IndexFunc(r.backups, matches)
 	if i < 0 {
 		return VolumeBackup{}
 	}
 	return *r.backups[i]
 }
 
-// IsDue reports whether the present period still needs a backup. Missed periods are not made up for.
+func (r BackupSeries) isOffSite(b *VolumeBackup) bool { return b.Outlives(r.volume.Site, r.stores) }
+
+// IsDue reports whether the present period still needs a backup. Missed periods are not made up for. An
+// on-site backup is enough only while the next one would be on-site too.
 func (r BackupSeries) IsDue(now Time) bool {
-	failed := 0
+	if !r.state.has(protectsBackups) {
+		return r.isDueInFormat5(now)
+	}
+	attempts := 0
 	for _, b := range r.backups {
-		switch {
-		case b.Status == StatusCreating:
+		if b.Status == StatusCreating {
 			return false
-		case r.schedule.periodOf(b.CreatedAt) != r.schedule.periodOf(now):
-		case r.state.Restorable(b), now.Sub(b.CreatedAt) < retryBackupAfter:
-			return false
-		default:
-			failed++
 		}
+		if r.schedule.periodOf(b.CreatedAt) != r.schedule.periodOf(now) {
+			break // an earlier backup is not of this period, whatever its timestamp says
+		}
+		isEnough := r.state.Restorable(b) && (r.isOffSite(b) || !r.isNextOffSite())
+		hasJustFailed := !b.Whole && now.Sub(b.CreatedAt) < retryBackupAfter
+		if isEnough || hasJustFailed {
+			return false
+		}
+		attempts++
 	}
-	return failed < maxFailedPerPeriod
+	return attempts < maxAttemptsPerPeriod
 }
 
-// Expired returns the backups that can be deleted now. A backup that a kept one builds on is not among them,
-// so a chain expires as a whole, from its newest link to its full backup.
-func (r BackupSeries) Expired(now Time) (ids []string) {
-	// Making a backup checks its chain. Without a recent one, the kept backups may have been lost unnoticed.
-	last := r.LastRestorable()
-	recentlyChecked := now.Sub(last.UpdatedAt) <= max(r.schedule.Every, time.Hour)
-
-	newerRestorable := 0
-	var oldestKept Time
-	for i, b := range r.backups {
-		beyondRetention := newerRestorable >= r.schedule.Keep && recentlyChecked //mutant:retention-deletes-the-last-backup
-		supersededFailure := i > 0 && !b.Whole                                   // the last attempt stays, to show its error
-		if (beyondRetention || supersededFailure) && r.isDeletable(b, now) {
-			ids = append(ids, b.ID)
-		}
-		if newerRestorable < r.schedule.Keep && r.state.Restorable(b) {
-			newerRestorable++
-			oldestKept = b.DataAt
-		}
-	}
-
-	if newerRestorable < r.schedule.Keep || !recentlyChecked {
-		return ids
-	}
-	for _, b := range r.imported {
-		if b.DataAt < oldestKept && r.state.refuseForeignDeletion(b) == nil && r.isDeletable(b, now) {
-			ids = append(ids, b.ID)
-		}
-	}
-	return ids
-}
-
-func (r BackupSeries) isDeletable(b *VolumeBackup, now Time) bool {
-	backsOff := b.hasProblem(DeletionFailed) && now.Sub(b.UpdatedAt) < retryExpiryAfter
-	if backsOff || r.state.Increments(b.ID) > 0 || len(r.state.JobsOf(b.ID)) > 0 {
-		return false
-	}
-	_, err := r.state.storeOperation(OpDeleteBackup, b)
-	return err == nil
+// isNextOffSite reports whether a new backup would go to an available store at another site.
+func (r BackupSeries) isNextOffSite() bool {
+	host := r.state.ownerFor(r.volume, "")
+	store, err := r.state.storeFor(r.volume, "", host)
+	_, isDown := r.state.StoreOutage(store.Name, host)
+	return err == nil && !isDown && store.Site != r.volume.Site
 }
 
 // nextParent returns the backup on which the next one builds, or "" if that must be a full one.
@@ -195,21 +189,4 @@ func (c StartScheduledBackup) prepare(s *State, v *Volume, m Meta) (*VolumeBacku
 func (s *State) CheckScheduledBackup(v *Volume) error {
 	_, _, err := StartScheduledBackup{}.prepare(s, v, Meta{})
 	return err
-}
-
-// ExpireBackup deletes a scheduled backup, if it is among [BackupSeries.Expired].
-type ExpireBackup struct {
-	ID string `cbor:"1,keyasint"`
-}
-
-func (c ExpireBackup) apply(s *State, m Meta) error {
-	b, _ := s.VolumeBackup(c.ID)
-	_, series, err := s.seriesOf(b.Schedule, b.retentionVolumeID())
-	if err != nil {
-		return err
-	}
-	if !slices.Contains(series.Expired(m.At), c.ID) {
-		return overtaken()
-	}
-	return DeleteVolumeBackup{ID: c.ID}.apply(s, m)
 }

@@ -42,6 +42,24 @@ func (b *VolumeBackup) StoreAmong(stores []BackupStore) (BackupStore, bool) {
 	return BackupStore{}, false
 }
 
+// Outlives reports whether the backup is in one of the stores, and that store is not lost with a site.
+func (b *VolumeBackup) Outlives(site string, stores []BackupStore) bool {
+	store, isKnown := b.StoreAmong(stores)
+	return isKnown && store.Site != site
+}
+
+// ClusterReaching returns a cluster whose member can work on the store of a backup now, if there is one.
+func (s *State) ClusterReaching(backup string) (cluster string, ok bool) {
+	b, _ := s.VolumeBackup(backup)
+	op, err := s.storeOperation(OpDeleteBackup, &b)
+	if err != nil {
+		return "", false
+	}
+	store, _ := s.StoreOf(&b)
+	_, isDown := s.StoreOutage(store.Name, op.Host)
+	return op.Cluster, !isDown
+}
+
 // sameFormat reports whether one of Cinder's backup drivers reads what another has written.
 func sameFormat(service, other string) bool {
 	directories := []string{

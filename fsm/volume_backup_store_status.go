@@ -138,7 +138,8 @@ func (c AdoptBackupStore) apply(s *State, _ Meta) error {
 }
 
 // ResetBackupStore forgets the marker of a store that an operator has replaced. Members then accept what
-// they find at its location, even if that lacks the backups on record.
+// they find at its location, even if that lacks the backups on record. So those are in doubt until they
+// pass a check.
 type ResetBackupStore struct {
 	Store string `cbor:"1,keyasint"`
 }
@@ -148,5 +149,15 @@ func (c ResetBackupStore) apply(s *State, _ Meta) error {
 		return err
 	}
 	s.stores.Set(c.Store, &StoreStatus{Name: c.Store, Replaced: true})
+	if !s.has(protectsBackups) {
+		return nil
+	}
+	stores := s.BackupStores()
+	for b := range values(copyOf(s.backups)) {
+		if store, _ := b.StoreAmong(stores); store.Name == c.Store && b.Usable() && b.Problem == nil {
+			b.Problem = refuse(ErrConflict, BackupUnchecked) //mutant:replaced-store-trusted
+			s.backups.Set(b.ID, &b)
+		}
+	}
 	return nil
 }

@@ -37,11 +37,12 @@ func (s *State) inheritBackups(v *Volume) {
 	for _, listed := range s.BackupsOf(source.VolumeID) {
 		b, _ := deref(s.backups.Get(listed.ID)) // without the derived status
 		_, hasVolume := s.volumes.Get(b.retentionVolumeID())
-		if hasVolume || !b.Imported || b.Schedule == "" || b.DataAt > source.DataAt {
+		if hasVolume || !b.Imported || b.Schedule == "" || s.hasOlderData(source, &b) {
 			continue
 		}
 		s.removeBackup(&b)
 		b.SuccessorID = v.ID
+		b.Orphaned = false
 		s.addBackup(&b)
 	}
 }

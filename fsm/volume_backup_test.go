@@ -120,8 +120,8 @@ func TestAHalfMadeBackupIsNeverAvailable(t *testing.T) {
 	l.refused(progressOf(l.s, op), fsm.ErrStale)
 	l.do(l.end(op, "the store is full"), fsm.DeleteVolumeBackup{ID: "full"})
 	l.do(l.end(l.s.JobsOf("full")[0], "the store is silent"))
+	l.conflict(fsm.ResetVolumeBackup{ID: "half", Status: fsm.StatusAvailable}, fsm.VolumeBackupPartial)
 	for _, id := range []string{"half", "full"} {
-		l.conflict(fsm.ResetVolumeBackup{ID: id, Status: fsm.StatusAvailable}, fsm.VolumeBackupPartial)
 		l.conflict(fsm.RestoreVolume{ID: "v", BackupID: id}, fsm.VolumeBackupStatusInvalid)
 	}
 }

@@ -194,6 +194,7 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	}
 	if s.shouldRetain(v.ID) { //mutant:retention-skipped
 		s.retainVolume(v.ID, m)
+		s.limitRetained([]string{v.ID}, m)
 	} else {
 		s.oweAs(v, StatusDeleting, op, m)
 	}

@@ -57,6 +57,7 @@ func (c SetEncryption) apply(s *State, m Meta) error {
 	if s.TypeUsed(t.Name) {
 		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.TypeID)
 	}
+	s.retainVolumeType(t, m)
 	switch e := &c.Encryption; e.ID {
 	case "":
 		*e = Encryption{}

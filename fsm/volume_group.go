@@ -125,12 +125,16 @@ func (s *State) dropGroup(g *Group) {
 
 // hasGroups reports whether a cluster has groups.
 func (s *State) hasGroups(cluster string) bool {
-	for g := range values(s.groups) {
-		if g.Cluster == cluster {
-			return true
-		}
-	}
-	return false
+	return s.hasGroup(func(g *Group) bool { return g.Cluster == cluster })
+}
+
+// hasGroup reports whether any group matches, retained or not.
+func (s *State) hasGroup(matches func(*Group) bool) (found bool) {
+	s.groups.Scan(func(_ string, g *Group) bool {
+		found = matches(g)
+		return !found
+	})
+	return found
 }
 
 // inGroup returns the error for a command that would take a volume from its group.

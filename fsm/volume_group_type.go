@@ -17,6 +17,8 @@ type GroupType struct {
 	CreatedAt   Time       `cbor:"6,keyasint,omitempty"`
 	UpdatedAt   Time       `cbor:"7,keyasint,omitempty"`
 	Index       uint64     `cbor:"8,keyasint,omitempty"` // its place in lists, see place
+
+	Retained bool `cbor:"9,keyasint,omitempty" json:",omitempty" since:"6"` // a copy for deleted groups, which lists omit
 }
 
 // Replicated reports whether groups of the type are replication groups. Either of
@@ -95,6 +97,7 @@ func (c CreateGroupType) apply(s *State, m Meta) error {
 		return err
 	}
 	t.CreatedAt, t.UpdatedAt, t.Index = m.At, 0, s.place(m)
+	t.Retained = false
 	s.groupTypes.Set(t.ID, &t)
 	return nil
 }
@@ -157,15 +160,19 @@ type DeleteGroupType struct {
 	ID string `cbor:"1,keyasint"`
 }
 
-func (c DeleteGroupType) apply(s *State, _ Meta) error {
-	if _, ok := s.groupTypes.Get(c.ID); !ok {
+func (c DeleteGroupType) apply(s *State, m Meta) error {
+	t, ok := s.groupTypes.Get(c.ID)
+	if !ok {
 		return noGroupType(c.ID)
 	}
-	for g := range values(s.groups) {
-		if g.GroupType == c.ID {
-			return refuseField(ErrConflict, GroupTypeInUse, "group_type_id", c.ID)
-		}
+	if s.groupTypeUsed(c.ID) {
+		return refuseField(ErrConflict, GroupTypeInUse, "group_type_id", c.ID)
 	}
+	s.retainGroupType(*t, m)
 	s.groupTypes.Delete(c.ID)
 	return nil
+}
+
+func (s *State) groupTypeUsed(id string) bool {
+	return s.hasGroup(func(g *Group) bool { return s.holdsTypes(g) && g.GroupType == id })
 }

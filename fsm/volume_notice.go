@@ -69,8 +69,8 @@ func (s *State) notice(kind, id string) (n Notice) {
 	case ofQoS:
 		n.QoS, ok = pointTo(s.QoS(id))
 	case ofBackup:
-		n.Backup, ok = pointTo(s.VolumeBackup(id))
-		n.Backup.Remains, n.Increments = "", s.Increments(id)
+		n.Backup, ok = pointTo(s.VisibleBackup(id))
+		n.Backup.Remains, n.Increments = "", s.VisibleIncrements(id)
 	}
 	if !ok {
 		return Notice{}

@@ -7,6 +7,8 @@ type Owner struct {
 	ProjectID string `cbor:"2,keyasint,omitempty"`
 	UserID    string `cbor:"3,keyasint,omitempty"`
 	Since     Time   `cbor:"4,keyasint,omitempty"` // grows with each transfer; 0 if only a restore has noted the owner
+
+	Index uint64 `cbor:"5,keyasint,omitempty" json:",omitempty" since:"6"` // log index of the transfer; 0 if unknown
 }
 
 // allImported is the id of the entry that has the time of an import. Cinder records no transfer at
@@ -45,7 +47,13 @@ func (s *State) ownerIsNews(found Owner) bool {
 // changeHands records a transfer. It is the latest one, whatever the leader's clock says.
 func (s *State) changeHands(id string, to owner, m Meta) {
 	last, _ := s.Owner(id)
-	s.learnOwner(Owner{ID: id, ProjectID: to.project, UserID: to.user, Since: max(m.At, last.Since+1)})
+	next := Owner{ID: id, ProjectID: to.project, UserID: to.user, Since: max(m.At, last.Since+1)}
+	if s.has(ordersBackupsByLog) {
+		imported, _ := s.Owner(allImported)
+		next.Since = max(next.Since, imported.Since+1) // or a survey would take it for a transfer before the import
+		next.Index = m.Index
+	}
+	s.learnOwner(next)
 }
 
 // tellOwner has the storage keep a volume's new owner. Only the storage knows it once all nodes are lost.
@@ -81,6 +89,7 @@ func (s *State) giveVolume(v *Volume, to owner) {
 	v.ProjectID = intern(to.project)
 	v.UserID = intern(to.user)
 	s.use(v.chargedProject(), v.VolumeType, u)
+	s.markOrphans(v.ID, func(b *VolumeBackup) bool { return b.ProjectID == to.project })
 }
 
 func (s *State) giveSnapshot(id string, to owner, m Meta) {

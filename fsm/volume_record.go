@@ -306,6 +306,10 @@ func (s *State) dropVolume(v *Volume) {
 	s.verifications.Delete(v.ID)
 	s.restores.Delete(v.ID)
 	s.forgetDeletedSnapshotsOf(v.ID)
+	s.cancelChange(ChangePurgeVolume, v.ID)
+	if v.Retained() || (v.Status == StatusDeleting && !v.Nominal) { //mutant:backups-of-a-forgotten-volume-expire
+		s.markOrphans(v.ID, func(*VolumeBackup) bool { return false })
+	}
 	s.volumeGone(v)
 	s.removeVolume(v)
 	s.retireKeysOfDropped(v)

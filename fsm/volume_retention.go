@@ -3,6 +3,7 @@ package fsm
 import (
 	"iter"
 	"slices"
+	"time"
 )
 
 // A retained volume is one that a user has deleted, and whose data Lockstep still keeps. No driver is
@@ -16,6 +17,9 @@ import (
 type VolumeRetention struct {
 	DeletedAt Time `cbor:"1,keyasint,omitempty"`
 	ExpiresAt Time `cbor:"2,keyasint,omitempty"` // zero: only an operator purges it, see [State.suspendExpiry]
+
+	// ExpiresOnClock is the reading that the retention clock must have reached too, in case the date is wrong.
+	ExpiresOnClock time.Duration `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 // Retained reports whether a user has deleted the volume, and an operator can still recover it.
@@ -82,7 +86,7 @@ func (s *State) VolumeSnapshots(volume string) []string {
 }
 
 // chargedProject returns the project whose quota the volume uses. A retained volume counts for the
-// empty project, like an internal one, which keeps its type in use.
+// empty project, like an internal one.
 func (v *Volume) chargedProject() string {
 	if v.Retained() {
 		return ""
@@ -142,7 +146,8 @@ func (s *State) retainVolume(id string, m Meta) {
 			v.Status = StatusError
 		}
 	}
-	s.putRetention(v, RoleRetained, VolumeRetention{DeletedAt: m.At, ExpiresAt: m.At.add(s.RetentionPolicy().Period)}, m)
+	s.putRetention(v, RoleRetained, s.retentionOf(id, m), m)
+	s.cancelChange(ChangePurgeVolume, id) // from before a state restore has made the volume live again
 }
 
 // shouldRetainGroup reports whether the policy keeps a group that is deleted with these volumes.
@@ -165,6 +170,7 @@ func (s *State) retainGroup(g *Group, m Meta) {
 	s.count(g.chargedProject(), Usage{Groups: -1})
 	g.Retained = true
 	s.addGroup(g)
+	s.limitRetained(s.GroupVolumes(g.ID), m)
 }
 
 // UndeleteVolume gives a retained volume back to its owner, with its snapshots. A volume in a group
@@ -191,6 +197,7 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	for _, id := range volumes {
 		s.undeleteVolume(id, m)
 	}
+	s.reconcileRetainedTypes()
 	return nil
 }
 
@@ -210,6 +217,7 @@ func (s *State) undeleteVolume(id string, m Meta) {
 		return
 	}
 	s.putRetention(v, "", VolumeRetention{}, m)
+	s.cancelChange(ChangePurgeVolume, id)
 	s.tellUndeleted(ofVolume, id)
 	for _, snapshot := range s.VolumeSnapshots(id) {
 		s.tellUndeleted(ofSnapshot, snapshot)

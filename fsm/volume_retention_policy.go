@@ -17,6 +17,7 @@ const (
 )
 
 const (
+	foundingPeriod   = 24 * time.Hour
 	defaultRetention = 7 * 24 * time.Hour
 	minRetention     = time.Second
 	maxRetention     = 365 * 24 * time.Hour
@@ -26,20 +27,59 @@ const (
 type RetentionPolicy struct {
 	Scope  RetentionScope `cbor:"1,keyasint,omitempty"`
 	Period time.Duration  `cbor:"2,keyasint,omitempty"`
+
+	// ZoneChangedPeriod is the longer period of a volume whose zone has changed. Only a new deployment has
+	// one, until an operator changes Period.
+	ZoneChangedPeriod time.Duration `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	WithinQuota bool          `cbor:"4,keyasint,omitempty" json:",omitempty" since:"6"` // see volume_retention_limit.go
+	Lock        time.Duration `cbor:"5,keyasint,omitempty" json:",omitempty" since:"6"` // the delay of a [DelayedChange]; 0: unlocked
+}
+
+// foundingRetention returns the policy of a new deployment.
+func foundingRetention() RetentionPolicy {
+	return RetentionPolicy{Scope: RetainAll, Period: foundingPeriod, ZoneChangedPeriod: defaultRetention, WithinQuota: true}
+}
+
+// PeriodAfterZoneChange returns how long a volume is retained if its zone has changed.
+func (p RetentionPolicy) PeriodAfterZoneChange() time.Duration {
+	return max(p.Period, p.ZoneChangedPeriod)
+}
+
+// isWeakerThan reports whether the policy protects any data less than another.
+func (p RetentionPolicy) isWeakerThan(other RetentionPolicy) bool {
+	widening := []RetentionScope{RetainNone, RetainZoneChanged, RetainAll}
+	isNarrower := slices.Index(widening, p.Scope) < slices.Index(widening, other.Scope)
+	isShorter := p.Period < other.Period || p.PeriodAfterZoneChange() < other.PeriodAfterZoneChange()
+	isNewlyLimited := p.WithinQuota && !other.WithinQuota
+	return isNarrower || isShorter || isNewlyLimited || p.Lock < other.Lock
 }
 
 // wholeDeployment is the key of the only retention policy.
 const wholeDeployment = ""
 
 type retentionTable struct {
-	retentionPolicy tree[string, *RetentionPolicy] // empty until an operator sets the policy
+	retentionPolicy tree[string, *RetentionPolicy] // empty in an upgraded deployment, until an operator sets the policy
+	retentionClock  tree[string, *retentionClock]
+	delayedChanges  tree[string, *DelayedChange] // see changeKey
 }
 
-func (t *retentionTable) copyFrom(s *State) { t.retentionPolicy = copyOf(s.retentionPolicy) }
+func (t *retentionTable) copyFrom(s *State) {
+	t.retentionPolicy = copyOf(s.retentionPolicy)
+	t.retentionClock = copyOf(s.retentionClock)
+	t.delayedChanges = copyOf(s.delayedChanges)
+}
 
 func (t *retentionTable) sections(*State) []section {
-	put := func(p *RetentionPolicy) { t.retentionPolicy.Set(wholeDeployment, p) }
-	return []section{sectionOf(52, t.retentionPolicy, put)}
+	return []section{
+		sectionOf(52, t.retentionPolicy, t.putRetentionPolicy),
+		sectionOf(76, t.retentionClock, func(c *retentionClock) { t.retentionClock.Set(wholeDeployment, c) }),
+		sectionOf(77, t.delayedChanges, t.putDelayedChange),
+	}
+}
+
+func (t *retentionTable) putRetentionPolicy(p *RetentionPolicy) {
+	t.retentionPolicy.Set(wholeDeployment, p)
 }
 
 // RetentionPolicy returns the policy in force. Nothing is retained before log format 5.
@@ -54,24 +94,70 @@ func (s *State) RetentionPolicy() RetentionPolicy {
 }
 
 // SetRetention changes the policy for later deletions. A zero field keeps its value. Volumes that
-// are already retained keep their expiry, so that a mistyped policy destroys nothing.
+// are already retained keep their expiry, so that a mistyped policy destroys nothing. The retention lock
+// delays a change that weakens the policy.
 type SetRetention struct {
-	Policy RetentionPolicy `cbor:"1,keyasint"`
+	Policy RetentionPolicy `cbor:"1,keyasint"` // only Scope and Period are used
+
+	WithinQuota *bool          `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"`
+	Lock        *time.Duration `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
-func (c SetRetention) apply(s *State, _ Meta) error {
-	p := s.RetentionPolicy()
-	p.Scope = cmp.Or(c.Policy.Scope, p.Scope)
-	p.Period = cmp.Or(c.Policy.Period, p.Period)
-	scopes := []string{string(RetainZoneChanged), string(RetainAll), string(RetainNone)}
-	if !slices.Contains(scopes, string(p.Scope)) {
-		return refuseField(ErrInvalid, RuleInvalid, "scope", p.Scope).allowing(scopes...)
+func (c SetRetention) apply(s *State, m Meta) error {
+	old := s.RetentionPolicy()
+	p := c.appliedTo(old)
+	if err := p.check(); err != nil {
+		return err
 	}
-	if p.Period < minRetention || p.Period > maxRetention {
-		return refuseField(ErrInvalid, RetentionPeriodInvalid, "period", p.Period)
+	if s.isRetentionLocked() && p.isWeakerThan(old) { //mutant:locked-policy-weakened
+		s.delayChange(DelayedChange{Kind: ChangeSetRetention, Policy: p}, m)
+		return nil
 	}
-	s.retentionPolicy.Set(wholeDeployment, &p)
+	s.cancelChange(ChangeSetRetention, "")
+	s.putRetentionPolicy(&p)
 	return nil
+}
+
+func (c SetRetention) appliedTo(p RetentionPolicy) RetentionPolicy {
+	p.Scope = cmp.Or(c.Policy.Scope, p.Scope)
+	if c.Policy.Period != 0 && c.Policy.Period != p.Period {
+		p.Period = c.Policy.Period
+		p.ZoneChangedPeriod = 0
+	}
+	if c.WithinQuota != nil {
+		p.WithinQuota = *c.WithinQuota
+	}
+	if c.Lock != nil {
+		p.Lock = *c.Lock
+	}
+	return p
+}
+
+func (p RetentionPolicy) check() error {
+	scopes := []string{string(RetainZoneChanged), string(RetainAll), string(RetainNone)}
+	switch {
+	case !slices.Contains(scopes, string(p.Scope)):
+		return refuseField(ErrInvalid, RuleInvalid, "scope", p.Scope).allowing(scopes...)
+	case p.Period < minRetention || p.Period > maxRetention:
+		return refuseField(ErrInvalid, RetentionPeriodInvalid, "period", p.Period)
+	case p.Lock != 0 && (p.Lock < minRetentionLock || p.Lock > maxRetentionLock):
+		return refuseField(ErrInvalid, RetentionLockInvalid, "lock", p.Lock)
+	}
+	return nil
+}
+
+// retentionOf returns the times of a volume that is retained now.
+func (s *State) retentionOf(id string, m Meta) VolumeRetention {
+	policy := s.RetentionPolicy()
+	period := policy.Period
+	if v, _ := s.Volume(id); s.zoneChanged(&v) {
+		period = policy.PeriodAfterZoneChange()
+	}
+	times := VolumeRetention{DeletedAt: m.At, ExpiresAt: m.At.add(period)}
+	if s.has(measuresRetention) {
+		times.ExpiresOnClock = s.RetentionClock() + period - maxClockStep // so that the date decides while it is right
+	}
+	return times
 }
 
 // shouldRetain reports whether the policy keeps a volume that is deleted now.

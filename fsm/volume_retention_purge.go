@@ -9,7 +9,7 @@ import (
 const maxPurges = 16
 
 // PurgeVolume deletes a retained volume and its snapshots from the storage, before the volume expires.
-// Repeating the command while the deletion is under way is harmless.
+// The retention lock delays that. Repeating the command while the deletion is under way is harmless.
 type PurgeVolume struct {
 	ID string `cbor:"1,keyasint"`
 }
@@ -21,6 +21,10 @@ func (c PurgeVolume) apply(s *State, m Meta) error {
 	}
 	if err := s.checkPurge(v); err != nil {
 		return err
+	}
+	if s.isRetentionLocked() && !s.hasExpired(v, m.At) { //mutant:locked-volume-purged
+		s.delayChange(DelayedChange{Kind: ChangePurgeVolume, Subject: v.ID}, m)
+		return nil
 	}
 	s.setExpiry(v, m.At, m) // so the leader repeats a deletion that fails
 	s.beginPurge(v, 0, m)
@@ -49,9 +53,23 @@ func (c PurgeExpired) apply(s *State, m Meta) error {
 
 func (r VolumeRetention) expired(now Time) bool { return r.ExpiresAt != 0 && r.ExpiresAt <= now }
 
+// hasExpired reports whether both the date and the retention clock have passed the expiry of a retained volume.
+func (s *State) hasExpired(v *Volume, now Time) bool {
+	return v.Retention.expired(now) && v.Retention.ExpiresOnClock <= s.RetentionClock() //mutant:clock-jump-purges-a-volume
+}
+
+// ExpiryOf returns when a retained volume is expected to expire, or zero if only an operator purges it.
+func (s *State) ExpiryOf(v *Volume, now Time) Time {
+	remaining := v.Retention.ExpiresOnClock - s.RetentionClock()
+	if remaining <= 0 {
+		return v.Retention.ExpiresAt
+	}
+	return max(v.Retention.ExpiresAt, now.add(remaining))
+}
+
 func (s *State) purgeIsDue(v *Volume, now Time) bool {
 	justFailed := v.Status == StatusErrorDeleting && now-v.UpdatedAt <= retryDiscard
-	return v.Retention.expired(now) && !v.busy() && !justFailed && s.checkPurge(v) == nil
+	return s.hasExpired(v, now) && !v.busy() && !justFailed && s.checkPurge(v) == nil
 }
 
 // checkPurge returns why no member can delete a retained volume now.
@@ -109,8 +127,10 @@ func (s *State) setExpiry(v *Volume, at Time, m Meta) {
 }
 
 // suspendExpiry leaves all retained volumes to an operator. The state has missed a part of their
-// history, in which any of them may have been undeleted and put to use again.
+// history, in which any of them may have been undeleted and put to use again. Likewise, an
+// operator may have cancelled the delayed changes.
 func (s *State) suspendExpiry(m Meta) {
+	s.cancelAllChanges()
 	for _, seen := range slices.Collect(s.RetainedVolumes()) {
 		v, _, _ := s.editVolume(seen.ID)
 		s.setExpiry(v, 0, m)

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-const retentionWeek = 7 * 24 * 3600 * second
+const retentionWeek = 7 * 24 * time.Hour
 
 func retainAll() fsm.SetRetention {
 	return fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainAll}}
@@ -36,7 +36,7 @@ func (l *log) retainedIDs() string {
 	return fmt.Sprint(ids)
 }
 
-// purgesAfter lets time pass, and returns the purges that the leader then plans.
+// purgesAfter advances the leader's date, and returns the purges that the leader then plans.
 func (l *log) purgesAfter(wait fsm.Time) []fsm.Command {
 	l.now += wait
 	o := l.sees()
@@ -150,7 +150,8 @@ func TestRetainedVolumeIsPurgedWhenItExpires(t *testing.T) {
 	t.Parallel()
 	l := retaining(t)
 	l.do(deleteV1(), fsm.SetNotifying{On: true}, fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainNone, Period: time.Second}})
-	equal(t, "purges before the expiry", len(l.purgesAfter(retentionWeek-second)), 0)
+	l.wait(retentionWeek - time.Second)
+	equal(t, "purges before the expiry", len(l.purgesAfter(0)), 0)
 	l.refused(fsm.PurgeExpired{IDs: []string{"v1"}}, fsm.ErrStale)
 
 	l.do(l.purgesAfter(second)...)
@@ -168,20 +169,20 @@ func TestRetainedVolumeAtAnotherSiteIsNotPurged(t *testing.T) {
 	l := retaining(t)
 	l.do(deleteV1())
 	l.failsOver("f1", "site-b", fsm.VolumeResult{VolumeID: "v1", Failed: true})
-	equal(t, "purges", len(l.purgesAfter(retentionWeek)), 0)
+	l.wait(retentionWeek)
+	equal(t, "purges", len(l.purgesAfter(0)), 0)
 	l.conflict(fsm.PurgeVolume{ID: "v1"}, fsm.VolumeLeft)
 	l.do(fsm.ForgetVolume{ID: "v1", Site: "default"})
 	equal(t, "retained", l.retainedIDs(), "[]")
 }
 
-func TestRetainedVolumeKeepsItsKeyAndType(t *testing.T) {
+func TestRetainedVolumeKeepsItsKey(t *testing.T) {
 	t.Parallel()
 	l := retaining(t)
 	l.done(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "luks", Encryption: fsm.Encryption{ID: "e"}}},
 		fsm.CreateVolume{Volume: fsm.Volume{ID: "secret", Size: 1, Host: n1, VolumeType: "luks", KeyID: "k"}},
 		fsm.DeleteVolume{ID: "secret"})
 	equal(t, "unused keys", len(l.s.UnusedKeys([]string{"k"})), 0)
-	l.conflict(fsm.DeleteVolumeType{ID: "t"}, fsm.VolumeTypeInUse)
 }
 
 func TestGroupIsRetainedAsAWhole(t *testing.T) {
@@ -228,7 +229,8 @@ func TestStateRestoreKeepsTheFateOfRetainedVolumes(t *testing.T) {
 		l.do(l.upload(saved))
 		equal(t, tc.name, l.retainedIDs(), tc.retained)
 		equal(t, tc.name+": usage", l.s.Usage("p"), tc.usage)
-		equal(t, tc.name+": expires", len(l.purgesAfter(retentionWeek)) > 0, tc.retained != "[]")
+		l.wait(retentionWeek)
+		equal(t, tc.name+": expires", len(l.purgesAfter(0)) > 0, tc.retained != "[]")
 	}
 }
 
@@ -244,7 +246,8 @@ func TestRetainedVolumeWithUnknownHistoryDoesNotExpire(t *testing.T) {
 		l := retaining(t)
 		l.do(deleteV1())
 		loseHistory(l)
-		equal(t, name+": purges", len(l.purgesAfter(2*retentionWeek)), 0)
+		l.wait(2 * retentionWeek)
+		equal(t, name+": purges", len(l.purgesAfter(0)), 0)
 		l.done(fsm.PurgeVolume{ID: "v1"})
 		equal(t, name+": retained after an operator's purge", l.retainedIDs(), "[]")
 	}

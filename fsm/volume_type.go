@@ -18,6 +18,8 @@ type VolumeType struct {
 	UpdatedAt   Time       `cbor:"7,keyasint,omitempty"`
 
 	Encryption Encryption `cbor:"8,keyasint,omitzero" json:",omitzero" since:"4"`
+
+	Retained bool `cbor:"9,keyasint,omitempty" json:",omitempty" since:"6"` // a copy for deleted volumes, which lists omit
 }
 
 // Replicated reports whether volumes of the type are replicated.
@@ -75,6 +77,7 @@ func (c CreateVolumeType) apply(s *State, m Meta) error {
 		return refuseField(ErrExists, VolumeTypeExists, "id", t.ID)
 	}
 	t.CreatedAt = m.At
+	t.Retained = false
 	s.volumeTypes.Set(t.ID, &t)
 	return nil
 }
@@ -85,7 +88,7 @@ type DeleteVolumeType struct {
 	ID string `cbor:"1,keyasint"`
 }
 
-func (c DeleteVolumeType) apply(s *State, _ Meta) error {
+func (c DeleteVolumeType) apply(s *State, m Meta) error {
 	t, ok := s.volumeTypes.Get(c.ID)
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
@@ -96,17 +99,22 @@ func (c DeleteVolumeType) apply(s *State, _ Meta) error {
 	if err := s.refuseDefault(c.ID); err != nil {
 		return err
 	}
-	for _, project := range s.TypeProjects(c.ID) {
-		s.grants.Delete(childKey(c.ID, project))
+	s.retainVolumeType(*t, m)
+	s.dropVolumeType(c.ID)
+	return nil
+}
+
+func (s *State) dropVolumeType(id string) {
+	for _, project := range s.TypeProjects(id) {
+		s.grants.Delete(childKey(id, project))
 	}
-	if q, ok := s.QoSOfType(c.ID); ok {
-		s.disassociate(&q, c.ID)
+	if q, ok := s.QoSOfType(id); ok {
+		s.disassociate(&q, id)
 	}
-	if d, ok := s.defaults.Get(DefaultQuota); ok && d.TypeID == c.ID {
+	if d, ok := s.defaults.Get(DefaultQuota); ok && d.TypeID == id {
 		s.defaults.Delete(DefaultQuota)
 	}
-	s.volumeTypes.Delete(c.ID)
-	return nil
+	s.volumeTypes.Delete(id)
 }
 
 // SetExtraSpecs sets extra specs of a volume type that no volume has, and drops one.
@@ -133,6 +141,7 @@ func (c SetExtraSpecs) apply(s *State, m Meta) error {
 	if len(t.ExtraSpecs) > maxMetadata {
 		return refuseField(ErrTooLarge, TooManyItems, "extra_specs", len(t.ExtraSpecs), maxMetadata)
 	}
+	s.retainVolumeType(*old, m)
 	t.UpdatedAt = m.At
 	s.volumeTypes.Set(t.ID, t)
 	return nil
@@ -191,18 +200,21 @@ func (s *State) renameType(t *VolumeType, name string, m Meta) error {
 	if s.has(renamesQuotas) {
 		s.renameLimits(t.Name, name, m)
 	}
+	s.retypeRetained(t.Name, name, m)
 	t.Name = name
 	return nil
 }
 
-// TypeUsed reports whether a volume has a type, or is about to get it. It reads the usage
-// of projects, which is faster than a scan of all volumes.
+// TypeUsed reports whether a volume has a type, or is about to get it. A retained volume does not count. It
+// reads the usage of projects, which is faster than a scan of all volumes.
 func (s *State) TypeUsed(name string) bool {
-	used, key := false, typeKey("", name)
+	withoutProject := typeKey("", name) // also the end of each project's key
+	used := false
 	s.usage.Scan(func(k string, u Usage) bool {
-		used = u.Volumes > 0 && strings.HasSuffix(k, key)
+		used = u.Volumes > 0 && k != withoutProject && strings.HasSuffix(k, withoutProject)
 		return !used
 	})
+	used = used || s.Usage(withoutProject).Volumes > int64(len(s.retainedOfType(name)))
 	s.operations.Scan(func(_ uint64, op *Operation) bool {
 		used = used || op.Kind == OpRetypeVolume && op.VolumeType == name && s.has(keepsUsedTypes)
 		return !used
@@ -213,12 +225,7 @@ func (s *State) TypeUsed(name string) bool {
 // typeNamedByGroup reports whether a group may have volumes of a type. Without all of its
 // types, a group cannot fail over.
 func (s *State) typeNamedByGroup(t *VolumeType) bool {
-	for g := range values(s.groups) {
-		if slices.Contains(g.VolumeTypes, t.ID) {
-			return true
-		}
-	}
-	return false
+	return s.hasGroup(func(g *Group) bool { return s.holdsTypes(g) && slices.Contains(g.VolumeTypes, t.ID) })
 }
 
 // TypeNamed returns a volume type. It also knows the default type, which exists although

@@ -18,7 +18,7 @@ func RetentionPeriod(period time.Duration) string {
 }
 
 func zoneChangeWords(z preflight.ZoneChange) Words {
-	recovery := "Such volumes stay recoverable for " + RetentionPeriod(z.Retention.Period)
+	recovery := "Such volumes stay recoverable for " + RetentionPeriod(z.Retention.PeriodAfterZoneChange())
 	if z.Retention.Scope == fsm.RetainNone {
 		recovery = "Retention is off, so the data of such volumes is lost"
 	}

@@ -30,8 +30,11 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.VolumeNotRetained:      "volume {value} is not among the deleted volumes that are retained. List them with: lockstep volume deleted list",
 	fsm.VolumeBeingPurged:      "volume {value} is being purged, and cannot be restored. Other volumes of its group can be restored once it is gone",
 	fsm.RetentionPeriodInvalid: "period must be between 1 second and 365 days, not {value}",
+	fsm.RetentionLockInvalid:   "lock must be between 1 hour and 30 days, or off, not {value}",
+	fsm.BackupNotRetained:      "backup {value} is not among the deleted backups that are retained. List them with: lockstep volume deleted list",
 
 	// Backups of volumes.
+	fsm.BackupUnchecked:           "the store may have lost the backup, and no check has found it there yet",
 	fsm.VolumeBackupNotFound:      "Backup {value} could not be found.",
 	fsm.VolumeBackupExists:        "backup {value} exists already",
 	fsm.VolumeBackupStatusInvalid: "backup {1} is {value}, and must be {any} with no restore under way",
@@ -45,7 +48,7 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.ScheduleSelectsNothing:    `backup schedule "{value}" selects no volumes: name a volume, a project or a volume type`,
 	fsm.TooManySchedules:          "a deployment has at most {1} backup schedules: use one for a whole project or volume type",
 	fsm.VolumeBackupPartial:       "backup {1} is not whole, so it cannot be {value}: delete it, and make another",
-	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete or forget the newer ones of its volume first",
+	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete, purge or forget the newer ones of its volume first",
 	fsm.BackupParentMissing:       "an incremental backup needs an available backup of volume {value}: make a full one first",
 	fsm.BackupParentBusy:          "backup {value} of the same volume is {1}: try again when that has ended",
 	fsm.BackupParentUnknown:       "the record needs the backup {value} in the same store: import that first",

@@ -1,7 +1,7 @@
 package preflight
 
 import (
-	"cmp"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -14,12 +14,20 @@ type ScheduleHealth struct {
 	Overdue  int // volumes without a restorable backup from the last two periods
 	Failed   int // volumes whose last backup has failed, or is not restorable
 
+	OnSiteOnly  int // volumes whose restorable backups from the last two periods are all at their own site
+	Unscheduled int // volumes that have its backups, and that no schedule selects any more
+
+	Orphaned    int // backups whose project no longer has the volume
+	Undeletable int // backups whose deletion has failed
+
 	// MaxAge is the longest time for which a volume has had no new restorable backup.
 	MaxAge time.Duration
 
 	// Example is a volume that is overdue or has failed, and Cause the reason. Both are zero if none is known.
 	Example string
 	Cause   error
+
+	OnSiteExample, UnscheduledExample string // the id of one such volume
 }
 
 // CheckSchedules returns the health of all schedules, by name. It counts the volumes that pass a filter.
@@ -30,21 +38,67 @@ func CheckSchedules(state *fsm.State, now fsm.Time, include func(*fsm.Volume) bo
 		position[schedule.Name] = len(all)
 		all = append(all, ScheduleHealth{Schedule: schedule})
 	}
+	if len(all) == 0 {
+		return nil
+	}
+	scheduled := map[string]bool{}
 	for schedule, v := range state.ScheduledVolumes() {
+		scheduled[v.ID] = true
 		if include(v) {
 			all[position[schedule.Name]].addVolume(state, v, now)
+		}
+	}
+
+	// Only the backups tell of the volumes that no schedule selects.
+	counted := map[[2]string]bool{} // by schedule and volume
+	for b := range state.VolumeBackups(0) {
+		i, hasSchedule := position[b.Schedule]
+		if !hasSchedule {
+			continue
+		}
+		all[i].addBackup(state, &b)
+		if series := [2]string{b.Schedule, b.VolumeID}; !scheduled[b.VolumeID] && !counted[series] {
+			if v, _ := state.Volume(b.VolumeID); wasScheduled(state, &v, &b) && include(&v) {
+				counted[series] = true
+				all[i].Unscheduled++
+				all[i].UnscheduledExample = v.ID
+			}
 		}
 	}
 	return all
 }
 
+// wasScheduled reports whether a schedule that still exists has made a backup of a live volume for its owner.
+func wasScheduled(state *fsm.State, v *fsm.Volume, b *fsm.VolumeBackup) bool {
+	_, hasSchedule := state.BackupSchedule(b.Schedule)
+	isLive := v.ID == b.VolumeID && v.Role == "" && !v.Uncreated
+	return hasSchedule && isLive && v.ProjectID == b.ProjectID
+}
+
+func (h *ScheduleHealth) addBackup(state *fsm.State, b *fsm.VolumeBackup) {
+	if state.IsOrphaned(b) {
+		h.Orphaned++
+	}
+	if b.Problem != nil && b.Problem.Reason == fsm.DeletionFailed {
+		h.Undeletable++
+	}
+}
+
 func (h *ScheduleHealth) addVolume(state *fsm.State, v *fsm.Volume, now fsm.Time) {
 	series := state.BackupSeries(&h.Schedule, v)
-	selectedAt := max(v.CreatedAt, h.Schedule.CreatedAt)
-	age := now.Sub(cmp.Or(series.LastRestorable().DataAt, selectedAt))
+	isRecent := func(b *fsm.VolumeBackup) bool { return b.ID != "" && state.BackupAge(b, now) <= 2*h.Schedule.Every }
+	newest := series.LastRestorable()
+	age := now.Sub(max(v.CreatedAt, h.Schedule.CreatedAt))
+	if newest.ID != "" {
+		age = state.BackupAge(&newest, now)
+	}
 	h.Volumes++
 	h.MaxAge = max(h.MaxAge, age)
 
+	if isRecent(&newest) && !isRecent(new(series.LastOffSite())) {
+		h.OnSiteOnly++
+		h.OnSiteExample = v.ID
+	}
 	var cause error
 	if age > 2*h.Schedule.Every {
 		h.Overdue++
@@ -64,18 +118,34 @@ func (h *ScheduleHealth) addVolume(state *fsm.State, v *fsm.Volume, now fsm.Time
 type BackupStatus struct {
 	DataAt     fsm.Time // of the newest backup that is restorable for the owner; zero without one
 	LastFailed bool     // a newer one has failed, or is not restorable
+
+	OffSiteDataAt fsm.Time // like DataAt, of a backup that would outlive the volume's site
+	Unscheduled   bool     // the volume has left its schedule, and no other selects it
 }
 
 // BackupStatusOf returns what the records say about the backups of a volume.
 func BackupStatusOf(state *fsm.State, v *fsm.Volume) (status BackupStatus) {
-	for _, b := range state.BackupsProtecting(v) {
-		switch {
-		case !state.HoldsOwnersData(&b, v):
-		case state.Restorable(&b):
+	backups := slices.DeleteFunc(state.BackupsProtecting(v), func(b fsm.VolumeBackup) bool { return !state.HoldsOwnersData(&b, v) })
+	if len(backups) == 0 {
+		return status
+	}
+	isOfSchedule := func(b fsm.VolumeBackup) bool { return wasScheduled(state, v, &b) }
+	status.Unscheduled = slices.ContainsFunc(backups, isOfSchedule) && !state.IsScheduled(v)
+
+	stores := state.BackupStores()
+	hasRestorable := false
+	for _, b := range backups {
+		if !state.Restorable(&b) {
+			status.LastFailed = status.LastFailed || (!hasRestorable && state.BackupInDoubt(b.ID))
+			continue
+		}
+		if !hasRestorable {
+			hasRestorable = true
 			status.DataAt = b.DataAt
-			return status
-		case state.BackupInDoubt(b.ID):
-			status.LastFailed = true
+		}
+		if b.Outlives(v.Site, stores) {
+			status.OffSiteDataAt = b.DataAt
+			break
 		}
 	}
 	return status

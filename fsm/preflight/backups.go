@@ -103,7 +103,9 @@ func BackupsToDrill(state *fsm.State, run *fsm.Run) (chosen []fsm.VolumeBackup) 
 				chosen = append(chosen, f.Backup)
 			}
 		}
-		slices.SortStableFunc(chosen[first:], func(x, y fsm.VolumeBackup) int { return cmp.Compare(y.DataAt, x.DataAt) })
+		slices.SortStableFunc(chosen[first:], func(x, y fsm.VolumeBackup) int {
+			return state.BackupPosition(&y).Compare(state.BackupPosition(&x))
+		})
 	}
 	return chosen[:min(len(chosen), run.Drill.Backups)]
 }

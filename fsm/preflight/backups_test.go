@@ -132,6 +132,70 @@ func TestAScheduleReportsFailedAndOverdueVolumes(t *testing.T) {
 	expect("1 0 0 0")
 }
 
+func TestAScheduleReportsWhatASiteLossWouldTake(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	expect := func(onSiteOnly, unscheduled, orphaned int) {
+		t.Helper()
+		h := preflight.CheckSchedules(s.state, fsm.TimeOf(s.Now), func(*fsm.Volume) bool { return true })[0]
+		if h.OnSiteOnly != onSiteOnly || h.Unscheduled != unscheduled || h.Orphaned != orphaned {
+			t.Errorf("got %+v", h)
+		}
+		if v, _ := s.state.Volume("logs"); preflight.BackupStatusOf(s.state, &v).Unscheduled != (unscheduled > 0) {
+			t.Errorf("the volume has the status %+v", preflight.BackupStatusOf(s.state, &v))
+		}
+	}
+	schedule := fsm.BackupSchedule{Name: "s", ProjectID: "p", Every: time.Minute, Keep: 1, FullEvery: 1}
+	s.do(fsm.SetBackupSchedule{Schedule: schedule})
+	s.done(fsm.StartScheduledBackup{Schedule: "s", VolumeID: "logs", BackupID: "off-site", Host: hosts[0]})
+	expect(0, 0, 0)
+
+	s.backUp("users", "p", "default") // new backups now go to the volume's own site
+	for range 2 {
+		s.aMinuteLater()
+	}
+	s.done(fsm.StartScheduledBackup{Schedule: "s", VolumeID: "logs", BackupID: "on-site", Host: hosts[0]})
+	expect(1, 0, 0)
+
+	schedule.ProjectID = "another"
+	s.do(fsm.SetBackupSchedule{Schedule: schedule})
+	expect(0, 1, 0)
+	s.done(fsm.DeleteVolume{ID: "logs"})
+	expect(0, 0, 2)
+}
+
+func TestARescueReportsABackupWhoseDeletionWasRefused(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	s.backUp("newest", "p", "site-b")
+	s.backUp("undeleted", "p", "site-b")
+	s.failed(fsm.DeleteVolumeBackup{ID: "undeleted"})
+	s.failed(fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: "unfinished", VolumeID: "logs", ProjectID: "p"}})
+
+	f, _ := preflight.RescueAll.FallbackOf(s.state, cluster, "logs")
+	if f.Backup.ID != "newest" || len(f.Skipped) != 1 || !strings.Contains(f.Skipped[0].Why.Error(), "--state available undeleted") {
+		t.Errorf("got %q, and skipped %+v", f.Backup.ID, f.Skipped)
+	}
+}
+
+func TestRetainedVolumesAreNamedOnlyInAFullPool(t *testing.T) {
+	t.Parallel()
+	s := sceneWithLogs(t)
+	s.do(fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainAll}})
+	s.do(fsm.DeleteVolume{ID: "logs"})
+	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Pools: []fsm.Pool{{Ratio: "2"}}}})
+	for _, tc := range []struct {
+		free, provisioned fsm.Amount
+		want              int64
+	}{{50, 100, 0}, {10, 100, 1}, {50, 190, 1}} {
+		space := fsm.PoolSpace{Total: 100 * fsm.OneGiB, Free: tc.free * fsm.OneGiB, Provisioned: tc.provisioned * fsm.OneGiB, Thin: true}
+		s.do(fsm.ReportSpace{Host: hosts[0], Epoch: 1, Pools: []fsm.PoolSpace{space}})
+		if got := preflight.RetainedInFullPools(s.state, cluster); got != tc.want {
+			t.Errorf("%+v: got %d GiB", tc, got)
+		}
+	}
+}
+
 func TestAVolumeFromACatalogFallsBackOnItsSource(t *testing.T) {
 	t.Parallel()
 	s := sceneWithLogs(t)

@@ -39,17 +39,35 @@ type SkippedBackup struct {
 	Why    error
 }
 
-// Choose takes the newest candidate that passes a check.
+// Choose takes the newest candidate that is available and passes a check.
 func (f *Fallback) Choose(check func(*fsm.VolumeBackup) error) {
 	f.Backup = fsm.VolumeBackup{}
 	f.Skipped = nil
 	for _, b := range f.Candidates {
-		why := check(&b)
+		why := CheckAvailable(&b)
+		if why == nil {
+			why = check(&b)
+		}
 		if why == nil {
 			f.Backup = b
 			return
 		}
 		f.Skipped = append(f.Skipped, SkippedBackup{Backup: b, Why: why})
+	}
+}
+
+// CheckAvailable rejects a candidate whose status allows no restore, although its store may have all of it.
+func CheckAvailable(b *fsm.VolumeBackup) error {
+	const reset = "if its store still has it, type: openstack volume backup set --state available "
+	switch {
+	case b.Usable():
+		return nil
+	case b.Status != fsm.StatusError:
+		return fmt.Errorf("the backup is %s", b.Status)
+	case b.Retained():
+		return fmt.Errorf("the backup is deleted and in error; %s%s, after: lockstep volume deleted restore %[2]s", reset, b.ID)
+	default:
+		return fmt.Errorf("the backup is in error; %s%s", reset, b.ID)
 	}
 }
 
@@ -106,8 +124,7 @@ type backupFinder struct {
 }
 
 func (r backupFinder) outlives(b *fsm.VolumeBackup, site string) bool {
-	store, known := b.StoreAmong(r.stores)
-	return known && store.Site != site
+	return b.Outlives(site, r.stores)
 }
 
 // checkReach rejects a candidate that is of no use even if it is undamaged.
@@ -120,7 +137,7 @@ func (r backupFinder) checkReach(f *Fallback, b *fsm.VolumeBackup) error {
 
 // choose completes a fallback. It takes a backup that is in doubt only if there is no other.
 func (r backupFinder) choose(f Fallback, backups []fsm.VolumeBackup) Fallback {
-	f.Candidates = slices.DeleteFunc(backups, func(b fsm.VolumeBackup) bool { return !b.Usable() })
+	f.Candidates = slices.DeleteFunc(backups, func(b fsm.VolumeBackup) bool { return !wasFinished(&b) })
 	f.Choose(func(b *fsm.VolumeBackup) error {
 		if fault := r.state.BackupFault(b.ID); fault != nil {
 			return fault
@@ -131,6 +148,12 @@ func (r backupFinder) choose(f Fallback, backups []fsm.VolumeBackup) Fallback {
 		r.chooseDespiteDoubts(&f)
 	}
 	return f
+}
+
+// wasFinished reports whether the store may have all of a backup, so that a rescue must not ignore it.
+func wasFinished(b *fsm.VolumeBackup) bool {
+	isBeingImported := b.Imported && b.Status == fsm.StatusCreating
+	return b.Whole || b.WasWhole || isBeingImported //mutant:rescue-skips-in-silence
 }
 
 func (r backupFinder) chooseDespiteDoubts(f *Fallback) {

@@ -1,0 +1,131 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"time"
+)
+
+// While retention is locked, a request that would destroy retained data or shorten its retention only
+// records a [DelayedChange]. That includes lifting the lock. The delay runs on the retention clock, so
+// neither a token nor a wrong date can shorten it.
+
+// The bounds of [RetentionPolicy].Lock.
+const (
+	minRetentionLock = time.Hour
+	maxRetentionLock = 30 * 24 * time.Hour
+)
+
+// maxDueChanges bounds the changes that one entry makes.
+const maxDueChanges = 256
+
+// ChangeKind says what a [DelayedChange] does.
+type ChangeKind string
+
+// Values of ChangeKind.
+const (
+	ChangeSetRetention   ChangeKind = "set-retention"
+	ChangeSetSchedule    ChangeKind = "set-schedule"
+	ChangeDeleteSchedule ChangeKind = "delete-schedule"
+	ChangePurgeVolume    ChangeKind = "purge-volume"
+	ChangePurgeBackup    ChangeKind = "purge-backup"
+	ChangeForgetBackup   ChangeKind = "forget-backup"
+)
+
+// DelayedChange is a request that waits for the delay of the retention lock. A subject has at most one,
+// and a later request about the subject replaces it.
+type DelayedChange struct {
+	Kind        ChangeKind    `cbor:"1,keyasint"`
+	Subject     string        `cbor:"2,keyasint,omitempty"` // the name of a schedule, or the id of a volume or backup
+	RequestedAt Time          `cbor:"3,keyasint,omitempty"`
+	Due         time.Duration `cbor:"4,keyasint,omitempty"` // on the retention clock
+
+	Policy   RetentionPolicy `cbor:"5,keyasint,omitzero"` // with [ChangeSetRetention]
+	Schedule BackupSchedule  `cbor:"6,keyasint,omitzero"` // with [ChangeSetSchedule]
+}
+
+// changeKey is the same for all kinds of changes to one subject.
+func changeKey(kind ChangeKind, subject string) string {
+	switch kind {
+	case ChangeDeleteSchedule:
+		kind = ChangeSetSchedule
+	case ChangeForgetBackup:
+		kind = ChangePurgeBackup
+	case ChangeSetRetention, ChangeSetSchedule, ChangePurgeVolume, ChangePurgeBackup:
+	}
+	return childKey(string(kind), subject)
+}
+
+func (t *retentionTable) putDelayedChange(c *DelayedChange) {
+	t.delayedChanges.Set(changeKey(c.Kind, c.Subject), c)
+}
+
+// DelayedChanges yields the changes that wait for the retention lock.
+func (s *State) DelayedChanges() iter.Seq[DelayedChange] { return values(s.delayedChanges) }
+
+// IsDelayed reports whether a change to a subject waits for the retention lock.
+func (s *State) IsDelayed(kind ChangeKind, subject string) bool {
+	_, waits := s.delayedChanges.Get(changeKey(kind, subject))
+	return waits
+}
+
+func (s *State) isRetentionLocked() bool { return s.RetentionPolicy().Lock > 0 }
+
+// delayChange starts the delay of a change. Repeating a request does not restart it.
+func (s *State) delayChange(c DelayedChange, m Meta) {
+	earlier, _ := deref(s.delayedChanges.Get(changeKey(c.Kind, c.Subject)))
+	if earlier.Kind == c.Kind && earlier.Policy == c.Policy && earlier.Schedule == c.Schedule {
+		return
+	}
+	c.RequestedAt = m.At
+	c.Due = s.RetentionClock() + s.RetentionPolicy().Lock + maxClockStep
+	s.putDelayedChange(&c)
+}
+
+func (s *State) cancelChange(kind ChangeKind, subject string) {
+	s.delayedChanges.Delete(changeKey(kind, subject))
+}
+
+func (s *State) cancelAllChanges() { s.delayedChanges = newTree[string, *DelayedChange]() }
+
+// makeDueChanges leaves a change that the state refuses for the next advance of the clock. For example, a
+// backup waits until its increments are gone.
+func (s *State) makeDueChanges(m Meta) {
+	made := 0
+	for _, c := range slices.Collect(s.DelayedChanges()) {
+		if c.Due > s.RetentionClock() || made == maxDueChanges { //mutant:locked-change-made-early
+			continue
+		}
+		if s.makeChange(&c, made, m) == nil {
+			s.cancelChange(c.Kind, c.Subject)
+			made++
+		}
+	}
+}
+
+// makeChange makes a change as the nth one of this entry.
+func (s *State) makeChange(c *DelayedChange, n int, m Meta) error {
+	switch c.Kind {
+	case ChangeSetRetention:
+		s.putRetentionPolicy(&c.Policy)
+	case ChangeSetSchedule:
+		s.putBackupSchedule(c.Schedule, m)
+	case ChangeDeleteSchedule:
+		s.backupSchedules.Delete(c.Subject)
+	case ChangePurgeVolume:
+		if v, err := s.editRetained(c.Subject); err == nil {
+			s.setExpiry(v, m.At, m) // the leader then plans the purge
+		}
+	case ChangePurgeBackup, ChangeForgetBackup:
+		return DeleteVolumeBackup{ID: c.Subject, Forget: c.Kind == ChangeForgetBackup}.destroy(s, n, m)
+	}
+	return nil
+}
+
+// CancelDelayedChanges cancels every change that waits for the retention lock. Repeating it is harmless.
+type CancelDelayedChanges struct{}
+
+func (CancelDelayedChanges) apply(s *State, _ Meta) error { //nolint:unparam // as all commands
+	s.cancelAllChanges()
+	return nil
+}
