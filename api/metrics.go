@@ -136,6 +136,12 @@ func collectRetained(out chan<- prometheus.Metric, state *fsm.State) {
 	}
 	gauge(out, "lockstep_retained_volumes", "Deleted volumes whose data is still kept.", volumes)
 	gauge(out, "lockstep_retained_bytes", "Provisioned size of the deleted volumes whose data is still kept.", gib*bytesPerGiB)
+	for cl := range state.Clusters() {
+		gauge(out, "lockstep_retained_in_full_pools_bytes", "Provisioned size of the retained volumes in pools that are nearly full.",
+			float64(preflight.RetainedInFullPools(state, cl.Name))*bytesPerGiB, "cluster", cl.Name)
+	}
+	gauge(out, "lockstep_retention_lock_seconds", "Delay of the retention lock, or 0 without one.", state.RetentionPolicy().Lock.Seconds())
+	gauge(out, "lockstep_retention_delayed_changes", "Changes that wait for the retention lock.", float64(state.DelayedChangeCount()))
 }
 
 func (c *snapshotCollector) votes(out chan<- prometheus.Metric) {

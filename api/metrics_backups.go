@@ -23,5 +23,13 @@ func collectBackupHealth(out chan<- prometheus.Metric, state *fsm.State) {
 			float64(health.Overdue), "schedule", name)
 		gauge(out, "lockstep_backup_schedule_max_age_seconds", "Longest time for which a volume of the schedule has had no new restorable backup.",
 			health.MaxAge.Seconds(), "schedule", name)
+		gauge(out, "lockstep_backup_schedule_on_site_only_volumes", "Volumes whose recent restorable backups are all at their own site.",
+			float64(health.OnSiteOnly), "schedule", name)
+		gauge(out, "lockstep_backup_schedule_unscheduled_volumes", "Volumes that have left the schedule, and that no other selects.",
+			float64(health.Unscheduled), "schedule", name)
+		gauge(out, "lockstep_backup_schedule_orphaned_backups", "Backups of the schedule whose project no longer has the volume.",
+			float64(health.Orphaned), "schedule", name)
+		gauge(out, "lockstep_backup_schedule_undeletable_backups", "Backups of the schedule whose deletion has failed.",
+			float64(health.Undeletable), "schedule", name)
 	}
 }

@@ -146,7 +146,7 @@ func asBrokenBackup(ctx context.Context, err error) (*BrokenBackupError, bool) {
 	return broken, ok && !isRetryable(err) && ctx.Err() == nil
 }
 
-// record commits a fault, or the end of one. The caller says in cmd how thorough the check was.
+// record commits a fault, or a pass that the state needs. The caller says in cmd how thorough the check was.
 func (c *backupCheck) record(ctx context.Context, cmd fsm.ReportBackup, result error) {
 	state := c.env.state.Applied()
 	isSupported := state.Supports(cmd) == nil
@@ -158,7 +158,7 @@ func (c *backupCheck) record(ctx context.Context, cmd fsm.ReportBackup, result e
 		}
 		cmd.ID = broken.ID
 		cmd.Error = sanitizeText(result.Error())
-	case result == nil && isSupported && state.BackupInDoubt(c.backup.ID):
+	case result == nil && isSupported && state.NeedsPassedChecks(c.backup.ID):
 		cmd.ID = c.backup.ID
 	default:
 		return

@@ -72,6 +72,10 @@ func newCatalogEntry(s *fsm.State, b *fsm.VolumeBackup) fsm.CatalogEntry {
 		VolumeUser:    cmp.Or(v.UserID, b.UserID),
 	}
 
+	if s.Supports(fsm.ImportVolumeBackup{Backup: fsm.VolumeBackup{Position: s.BackupPosition(b)}}) == nil {
+		entry.Backup.Position = s.BackupPosition(b) // a backup of an earlier release has none in its record
+	}
+
 	// The present owner of a volume has no right to the data from before its transfer.
 	if !s.HoldsOwnersData(b, &v) {
 		entry.VolumeProject = b.ProjectID

@@ -27,11 +27,11 @@ func (s *State) CreatedBefore(v *Volume, f *Failover) bool {
 	return s.createdIn(v.Index) < f.ClaimIndex
 }
 
-// OwnedWhenLeft reports whether a transfer is known to precede the last failover that took a volume from a
-// site. Otherwise, the site's copy of the volume may have the data of an earlier owner.
-func (s *State) OwnedWhenLeft(transfer Owner, v *Volume, site string) bool {
+// OwnedWhenLeft reports whether a transfer is known to precede the last failover that took a volume of a
+// cluster and a replica group from a site. Otherwise, the site's copy of the volume may have the data of an earlier owner.
+func (s *State) OwnedWhenLeft(transfer Owner, cluster, group, site string) bool {
 	for f := range s.Failovers(0) {
-		movedVolume := f.Cluster == v.clusterName() && (f.Group == "" || f.Group == v.ReplicaGroup)
+		movedVolume := f.Cluster == cluster && (f.Group == "" || f.Group == group)
 		if movedVolume && f.From == site && f.Target != site && f.SwitchedAt != 0 {
 			return transfer.Index != 0 && transfer.Index < f.ClaimIndex //mutant:lost-writes-of-an-earlier-owner
 		}

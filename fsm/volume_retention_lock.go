@@ -63,6 +63,9 @@ func (t *retentionTable) putDelayedChange(c *DelayedChange) {
 // DelayedChanges yields the changes that wait for the retention lock.
 func (s *State) DelayedChanges() iter.Seq[DelayedChange] { return values(s.delayedChanges) }
 
+// DelayedChangeCount returns their number.
+func (s *State) DelayedChangeCount() int { return s.delayedChanges.Len() }
+
 // IsDelayed reports whether a change to a subject waits for the retention lock.
 func (s *State) IsDelayed(kind ChangeKind, subject string) bool {
 	_, waits := s.delayedChanges.Get(changeKey(kind, subject))

@@ -216,7 +216,7 @@ func (lead *leadership) found(ctx context.Context) error {
 	if format <= n.finalized() {
 		return nil
 	}
-	return n.propose(ctx, fsm.FinalizeFormat{Format: format})
+	return n.propose(ctx, fsm.FirstCommand(format))
 }
 
 // founded rejects commands until the leader has chosen the log format of a new deployment.

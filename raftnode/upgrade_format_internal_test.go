@@ -58,7 +58,7 @@ func TestNewDeploymentUsesTheNewestCommonFormat(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, cmd, err := fsm.Decode(entry.Data); err != nil || cmd != (fsm.FinalizeFormat{Format: fsm.Format}) {
+		if _, cmd, err := fsm.Decode(entry.Data); err != nil || cmd != fsm.FirstCommand(fsm.Format) {
 			t.Errorf("the first command is %+v, %v", cmd, err)
 		}
 	})

@@ -16,6 +16,10 @@ type BackupScheduleSettings struct {
 	At        string `json:"at"`         // a time in UTC at which a period begins, such as 02:00
 	Keep      int    `json:"keep"`       // restorable backups of each volume
 	FullEvery int    `json:"full_every"` // the length of a chain
+
+	// ExpireOrphaned says whether the backups of a deleted or transferred volume expire after Keep periods.
+	// Nil keeps the setting. A new schedule then has it, unless backups with its name exist.
+	ExpireOrphaned *bool `json:"expire_orphaned,omitempty"`
 }
 
 // BackupSchedule is a schedule with its health.
@@ -28,6 +32,14 @@ type BackupSchedule struct {
 	Failed  int    `json:"failed"`  // volumes whose last backup has failed, or is not restorable
 	MaxAge  string `json:"max_age"` // the longest time for which a volume has had no new restorable backup
 	Problem string `json:"problem"` // of one of those volumes, if known
+
+	OnSiteOnly  int `json:"on_site_only"` // volumes whose restorable backups from the last two periods are all at their own site
+	Unscheduled int `json:"unscheduled"`  // volumes that have its backups, and that no schedule selects any more
+	Orphaned    int `json:"orphaned"`     // backups whose project no longer has the volume
+	Undeletable int `json:"undeletable"`  // backups whose deletion has failed
+
+	OnSiteExample      string `json:"on_site_example,omitempty"` // the id of one such volume
+	UnscheduledExample string `json:"unscheduled_example,omitempty"`
 }
 
 const backupSchedulesPath = "/v1/backup-schedules"
@@ -37,7 +49,8 @@ func (c *Client) BackupSchedules(ctx context.Context) ([]BackupSchedule, error) 
 	return askField[[]BackupSchedule](ctx, c, "schedules", request{method: http.MethodGet, path: backupSchedulesPath})
 }
 
-// SetBackupSchedule creates or replaces a schedule. A lower Keep deletes backups.
+// SetBackupSchedule creates or replaces a schedule. A lower Keep or a shorter period deletes backups, and
+// waits for the retention lock: see [Client.DelayedChanges].
 func (c *Client) SetBackupSchedule(ctx context.Context, name string, settings BackupScheduleSettings) error {
 	return c.do(ctx, request{method: http.MethodPut, path: backupSchedulesPath + "/" + segment(name), body: settings}, nil)
 }

@@ -17,7 +17,7 @@ type BackupStore struct {
 	Foreign  bool          `json:"foreign"`  // another deployment owns it, so imported backups cannot be deleted
 	Outages  []StoreOutage `json:"outages"`
 
-	Backups         int `json:"backups"`           // that are available
+	Backups         int `json:"backups"`           // that are restorable
 	SameSiteBackups int `json:"same_site_backups"` // those of them whose volume is at the store's site
 }
 
@@ -56,12 +56,20 @@ type CatalogEntry struct {
 	VolumeID   string    `json:"volume_id"`
 	VolumeName string    `json:"volume_name"`
 	VolumeType string    `json:"volume_type"`
-	ProjectID  string    `json:"project_id"` // of the volume
+	ProjectID  string    `json:"project_id"` // the owner of the data
+
+	Position LogPosition `json:"position,omitzero"` // zero if the entry is from before 0.6.0
 
 	Status       string `json:"status"`        // of the backup's record; empty without one
 	NeedsImport  bool   `json:"needs_import"`  // there is no record, or that of a failed import
 	VolumeExists bool   `json:"volume_exists"` // this deployment has the original volume
 	RestoredID   string `json:"restored_id"`   // the volume that [Client.RestoreCatalogEntry] has created, if any
+}
+
+// LogPosition orders the backups of one volume without a clock, first by Incarnation.
+type LogPosition struct {
+	Incarnation uint64 `json:"incarnation"`
+	Index       uint64 `json:"index"`
 }
 
 // CatalogTime is how long a request waits for a store's catalog.

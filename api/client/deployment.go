@@ -49,6 +49,8 @@ type Status struct {
 
 	UnavailableStores []string `json:"unavailable_stores,omitempty"` // backup stores that some member cannot use
 
+	Retention RetentionStatus `json:"retention,omitzero"`
+
 	Guards GuardCounts `json:"guards,omitzero"`
 }
 

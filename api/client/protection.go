@@ -99,6 +99,9 @@ type VolumeProtection struct {
 	BackupAt     time.Time `json:"backup_at,omitzero"`      // the time of the data in its newest restorable backup
 	BackupFailed bool      `json:"backup_failed,omitempty"` // a newer backup has failed, or is not restorable
 
+	OffSiteBackupAt   time.Time `json:"off_site_backup_at,omitzero"`  // like BackupAt, of a backup at another site than the volume
+	BackupUnscheduled bool      `json:"backup_unscheduled,omitempty"` // it has left its backup schedule, and no other selects it
+
 	// Verification is the result for its worst replica: verified, pending, unverified, overdue or differs. It is
 	// empty without a replica. VerifiedAt is when that replica was last found equal in every allocated byte.
 	Verification string    `json:"verification,omitempty"`

@@ -11,6 +11,45 @@ import (
 type Retention struct {
 	Scope  string `json:"scope,omitempty"`  // zone-changed, all or none
 	Period string `json:"period,omitempty"` // a duration from 1s to 8760h
+
+	// Limit is [RetainWithinQuota] or [RetainUnlimited].
+	Limit string `json:"limit,omitempty"`
+	// Lock is the delay of each [DelayedChange], from 1h to 720h, or [RetentionUnlocked].
+	Lock string `json:"lock,omitempty"`
+	// ZoneChangedPeriod is the longer period of volumes whose zone has changed, if they have one. A change ignores it.
+	ZoneChangedPeriod string `json:"zone_changed_period,omitempty"`
+}
+
+// Values in a [Retention].
+const (
+	RetainWithinQuota = "quota" // a project's retained volumes take no more gigabytes than its quota
+	RetainUnlimited   = "none"
+	RetentionUnlocked = "off"
+)
+
+// RetentionStatus is what retention needs from an operator.
+type RetentionStatus struct {
+	DelayedChanges  int   `json:"delayed_changes"`
+	SizeInFullPools int64 `json:"size_in_full_pools"` // GiB of retained volumes in pools that are nearly full
+}
+
+// DelayedChange is a request that would destroy data or shorten its retention, and waits for the retention lock.
+type DelayedChange struct {
+	Kind        string    `json:"kind"`              // set-retention, set-schedule, delete-schedule, purge-volume, purge-backup or forget-backup
+	Subject     string    `json:"subject,omitempty"` // the name of a schedule, or the id of a volume or backup
+	Description string    `json:"description"`
+	RequestedAt time.Time `json:"requested_at"`
+	DueAt       time.Time `json:"due_at"` // an estimate, because the delay stands still without a leader
+}
+
+// DelayedChanges returns the changes that wait for the retention lock, the earliest first.
+func (c *Client) DelayedChanges(ctx context.Context) ([]DelayedChange, error) {
+	return askField[[]DelayedChange](ctx, c, "changes", request{method: http.MethodGet, path: "/v1/retention/changes"})
+}
+
+// CancelDelayedChanges cancels all changes that wait for the retention lock.
+func (c *Client) CancelDelayedChanges(ctx context.Context) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/retention/changes"}, nil)
 }
 
 // DeletedVolume is a volume that a user has deleted, and whose data is still on the storage.
@@ -44,7 +83,8 @@ func (c *Client) Retention(ctx context.Context) (Retention, error) {
 	return ask[Retention](ctx, c, request{method: http.MethodGet, path: "/v1/retention"})
 }
 
-// SetRetention changes the policy for later deletions, and returns the result.
+// SetRetention changes the policy for later deletions, and returns the policy in force. A change that
+// protects less waits for the retention lock.
 func (c *Client) SetRetention(ctx context.Context, change Retention) (Retention, error) {
 	return ask[Retention](ctx, c, request{method: http.MethodPut, path: "/v1/retention", body: change})
 }
@@ -75,7 +115,7 @@ func (c *Client) RestoreDeletedVolume(ctx context.Context, id string) error {
 	return c.do(ctx, request{method: http.MethodPost, path: "/v1/deleted-volumes/" + url.PathEscape(id) + "/restore"}, nil)
 }
 
-// PurgeDeletedVolume begins to destroy the data of a retained volume.
+// PurgeDeletedVolume begins to destroy the data of a retained volume, or waits for the retention lock.
 func (c *Client) PurgeDeletedVolume(ctx context.Context, id string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/deleted-volumes/" + url.PathEscape(id)}, nil)
 }

@@ -8,12 +8,12 @@ paths:
   /v1/backup-schedules/{name}:
     put:
       summary: Create or replace a backup schedule
-      description: A volume must match each of `volume_id`, `project_id` and `volume_type` that is set. A lower `keep` deletes backups.
+      description: A volume must match each of `volume_id`, `project_id` and `volume_type` that is set. A lower `keep` or a shorter `every` deletes backups, and waits for the retention lock. Without `expire_orphaned`, a schedule keeps that setting, and a new one has it unless backups with its name exist.
       body: backup_schedule
       answers: {204: }
     delete:
       summary: Remove a backup schedule
-      description: Its backups stay, and no longer expire.
+      description: Its backups stay, and no longer expire. The removal waits for the retention lock.
       answers: {204: }
 components:
   schemas:
@@ -32,3 +32,10 @@ components:
         failed: {type: integer, description: "Volumes whose last backup has failed, or is not restorable."}
         max_age: {is: text, description: The longest time for which a volume has had no new restorable backup.}
         problem: {is: text, description: "Of one of those volumes, if known."}
+        expire_orphaned: {type: boolean, description: Whether the backups of a deleted or transferred volume expire after `keep` periods.}
+        on_site_only: {type: integer, description: Volumes whose restorable backups from the last two periods are all at their own site.}
+        on_site_example?: {is: text, description: One of those volumes.}
+        unscheduled: {type: integer, description: "Volumes that have its backups, and that no schedule selects any more."}
+        unscheduled_example?: {is: text, description: One of those volumes.}
+        orphaned: {type: integer, description: Backups whose project no longer has the volume.}
+        undeletable: {type: integer, description: Backups whose deletion has failed.}

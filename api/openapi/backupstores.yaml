@@ -53,8 +53,8 @@ components:
         owner: {is: text, description: "The deployment in its marker; empty without a marker."}
         foreign: {type: boolean, description: "Another deployment owns it, so imported backups cannot be deleted."}
         outages: [{record: {member: text, error: text, since: {type: string, format: date-time}}}]
-        backups: {is: number, description: Available backups.}
-        same_site_backups: {is: number, description: Available backups whose volume is at the store's site.}
+        backups: {is: number, description: Restorable backups.}
+        same_site_backups: {is: number, description: Restorable backups whose volume is at the store's site.}
     catalog_entry:
       record:
         id: text
@@ -63,10 +63,11 @@ components:
         parent_id: text
         size: {type: integer, description: GiB.}
         data_at?: {type: string, format: date-time}
+        position?: {record: {incarnation: number, index: number}, description: "Orders the backups of one volume without a clock, first by incarnation. Absent if the entry is from before 0.6.0."}
         volume_id: text
         volume_name: text
         volume_type: text
-        project_id: {is: text, description: Of the volume.}
+        project_id: {is: text, description: The owner of the data.}
         status: {is: text, description: "Of the backup's record; empty without one."}
         needs_import: {type: boolean, description: "There is no record, or that of a failed import."}
         volume_exists: {type: boolean, description: This deployment has the original volume.}

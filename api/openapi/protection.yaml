@@ -56,6 +56,8 @@ components:
         lag?: {is: duration, description: The age of the recovery point at the last measurement.}
         backup_at?: {type: string, format: date-time, description: The time of the data in its newest restorable backup.}
         backup_failed?: {type: boolean, description: "A newer backup has failed, or is not restorable."}
+        off_site_backup_at?: {type: string, format: date-time, description: "Like `backup_at`, of a backup at another site than the volume."}
+        backup_unscheduled?: {type: boolean, description: "The volume has left its backup schedule, and no other selects it."}
         verification?: {is: verification_result, description: For its worst replica. Absent without a replica.}
         verified_at?: {type: string, format: date-time, description: When that replica was last found equal in every allocated byte.}
     server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}

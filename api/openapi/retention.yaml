@@ -7,9 +7,32 @@ paths:
       answers: {200: retention}
     put:
       summary: Change the retention policy
-      description: The change applies to later deletions. An absent field keeps its value.
+      description: The change applies to later deletions. An absent field keeps its value, and `zone_changed_period` is ignored. A change that protects less waits for the retention lock. The answer is the policy in force.
       body: retention_set
       answers: {200: retention}
+  /v1/retention/changes:
+    get:
+      summary: List the changes that wait for the retention lock
+      query: [consistency]
+      answers: {200: {record: {changes: [delayed_change]}}}
+    delete:
+      summary: Cancel all changes that wait for the retention lock
+      answers: {204: }
+  /v1/deleted-backups:
+    get:
+      summary: List the scheduled backups that users have deleted
+      description: They stay in their stores until they expire. The newest comes first.
+      query: [marker, consistency]
+      answers: {200: {record: {backups: [deleted_backup], next: text}}}
+  /v1/deleted-backups/{id}:
+    delete:
+      summary: Purge a deleted backup
+      description: A member then removes the backup from its store. The purge waits for the retention lock.
+      answers: {204: }
+  /v1/deleted-backups/{id}/restore:
+    post:
+      summary: Give a deleted backup back to its project
+      answers: {204: }
   /v1/deleted-volumes:
     get:
       summary: List the deleted volumes that can be restored
@@ -19,7 +42,7 @@ paths:
   /v1/deleted-volumes/{id}:
     delete:
       summary: Purge a deleted volume
-      description: A member then destroys the volume's data, snapshots and replicas.
+      description: A member then destroys the volume's data, snapshots and replicas. The purge waits for the retention lock.
       answers: {204: }
   /v1/deleted-volumes/{id}/restore:
     post:
@@ -28,7 +51,33 @@ paths:
       answers: {204: }
 components:
   schemas:
-    retention: {record: {scope: {type: string, enum: [zone-changed, all, none]}, period: duration}}
+    retention:
+      record:
+        scope: {type: string, enum: [zone-changed, all, none]}
+        period: duration
+        limit: {type: string, enum: [quota, none], description: "With `quota`, a project's retained volumes take no more gigabytes than its quota."}
+        lock: {is: text, description: "The delay of a change that protects less, or `off`."}
+        zone_changed_period?: {is: text, description: The longer period of volumes whose zone has changed.}
+    delayed_change:
+      record:
+        kind: {type: string, enum: [set-retention, set-schedule, delete-schedule, purge-volume, purge-backup, forget-backup]}
+        subject?: {is: text, description: "The name of a schedule, or the ID of a volume or backup."}
+        description: text
+        requested_at: {type: string, format: date-time}
+        due_at: {type: string, format: date-time, description: "An estimate, because the delay stands still without a leader."}
+    deleted_backup:
+      record:
+        id: text
+        volume_id: text
+        volume_name: text
+        project_id: text
+        schedule: text
+        store: text
+        size: {type: integer, description: GiB.}
+        status: text
+        problem?: {is: text, description: Why it is not restorable.}
+        data_at: {type: string, format: date-time}
+        deleted_at: {type: string, format: date-time}
     deleted_volume:
       record:
         id: text

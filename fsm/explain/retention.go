@@ -17,6 +17,41 @@ func RetentionPeriod(period time.Duration) string {
 	return period.String()
 }
 
+// DelayedChange says what a change will do once the delay of the retention lock has passed.
+func DelayedChange(c fsm.DelayedChange) string {
+	switch c.Kind {
+	case fsm.ChangeSetRetention:
+		return "set the retention policy to " + retentionSettings(c.Policy)
+	case fsm.ChangeSetSchedule:
+		text := fmt.Sprintf("make schedule %s keep %s, one every %s", c.Subject, Count(c.Schedule.Keep, "backup"), Span(c.Schedule.Every))
+		if c.Schedule.ExpireOrphaned {
+			text += ", and expire those of deleted volumes"
+		}
+		return text
+	case fsm.ChangeDeleteSchedule:
+		return "delete schedule " + c.Subject
+	case fsm.ChangePurgeVolume:
+		return "purge volume " + c.Subject
+	case fsm.ChangePurgeBackup:
+		return "purge backup " + c.Subject
+	case fsm.ChangeForgetBackup:
+		return "forget backup " + c.Subject
+	}
+	return string(c.Kind) + " " + c.Subject
+}
+
+func retentionSettings(p fsm.RetentionPolicy) string {
+	limit := "none"
+	if p.WithinQuota {
+		limit = "quota"
+	}
+	lock := "off"
+	if p.Lock > 0 {
+		lock = RetentionPeriod(p.Lock)
+	}
+	return fmt.Sprintf("scope %s, period %s, limit %s, lock %s", p.Scope, RetentionPeriod(p.Period), limit, lock)
+}
+
 func zoneChangeWords(z preflight.ZoneChange) Words {
 	recovery := "Such volumes stay recoverable for " + RetentionPeriod(z.Retention.PeriodAfterZoneChange())
 	if z.Retention.Scope == fsm.RetainNone {

@@ -31,7 +31,7 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.VolumeBeingPurged:      "volume {value} is being purged, and cannot be restored. Other volumes of its group can be restored once it is gone",
 	fsm.RetentionPeriodInvalid: "period must be between 1 second and 365 days, not {value}",
 	fsm.RetentionLockInvalid:   "lock must be between 1 hour and 30 days, or off, not {value}",
-	fsm.BackupNotRetained:      "backup {value} is not among the deleted backups that are retained. List them with: lockstep volume deleted list",
+	fsm.BackupNotRetained:      "backup {value} is not among the deleted backups that are retained. List them with: lockstep volume backup deleted list",
 
 	// Backups of volumes.
 	fsm.BackupUnchecked:           "the store may have lost the backup, and no check has found it there yet",

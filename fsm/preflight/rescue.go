@@ -65,7 +65,7 @@ func CheckAvailable(b *fsm.VolumeBackup) error {
 	case b.Status != fsm.StatusError:
 		return fmt.Errorf("the backup is %s", b.Status)
 	case b.Retained():
-		return fmt.Errorf("the backup is deleted and in error; %s%s, after: lockstep volume deleted restore %[2]s", reset, b.ID)
+		return fmt.Errorf("the backup is deleted and in error; %s%s, after: lockstep volume backup undelete %[2]s", reset, b.ID)
 	default:
 		return fmt.Errorf("the backup is in error; %s%s", reset, b.ID)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// backupHealthWarnings reports failed and overdue volume backups. They change no verdict, which is about failover.
+// backupHealthWarnings reports the volumes that lack a good backup. That changes no verdict, which is about failover.
 func (c *Census) backupHealthWarnings() (warnings []string) {
 	include := func(v *fsm.Volume) bool { return c.Covers[clusterOf(v)] != nil && c.counts(v.ProjectID) }
 	if failing := preflight.CountFailingBackups(c.State, include); failing > 0 {
@@ -22,6 +22,16 @@ func (c *Census) backupHealthWarnings() (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf(
 				"Backup schedule %s is overdue for %s, with no backup for up to %s; to see why, type: lockstep volume backup schedule list",
 				health.Schedule.Name, explain.Count(health.Overdue, "volume"), explain.Span(health.MaxAge.Round(time.Minute))))
+		}
+		if health.OnSiteOnly > 0 {
+			warnings = append(warnings, fmt.Sprintf(
+				"Backup schedule %s has no recent off-site backup of %s; to see the stores, type: lockstep volume backup store list",
+				health.Schedule.Name, explain.Count(health.OnSiteOnly, "volume")))
+		}
+		if health.Unscheduled > 0 {
+			warnings = append(warnings, fmt.Sprintf(
+				"Backup schedule %s no longer selects %s, and no other does; to see which, type: lockstep volume backup schedule list",
+				health.Schedule.Name, explain.Count(health.Unscheduled, "volume")))
 		}
 	}
 	return warnings

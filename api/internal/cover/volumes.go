@@ -34,6 +34,8 @@ func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 		backups := preflight.BackupStatusOf(c.State, v)
 		row.BackupAt = backups.DataAt.Time()
 		row.BackupFailed = backups.LastFailed
+		row.OffSiteBackupAt = backups.OffSiteDataAt.Time()
+		row.BackupUnscheduled = backups.Unscheduled
 		replica := preflight.NewVerification(c.State, row.Cluster, time.Now()).Of(v)
 		row.Verification = string(replica.Result)
 		row.VerifiedAt = replica.VerifiedAt.Time()

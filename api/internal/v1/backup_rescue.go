@@ -85,7 +85,7 @@ func (r *backupRescue) earlierRescues() rescueIndex {
 	if r.scope() == preflight.RescueStranded {
 		return indexRescues(r.x.State, r.cluster, isViable)
 	}
-	return indexRescuesSince(r.x.State, 0, isViable) // no failover marks the beginning of this loss
+	return indexRescuesAmong(r.x.State.Volumes(0), isViable) // no failover marks the beginning of this loss
 }
 
 func (r *backupRescue) view(f *preflight.Fallback, rescues rescueIndex) client.Fallback {
@@ -111,7 +111,7 @@ func (r *backupRescue) findFallback() (preflight.Fallback, error) {
 	if r.BackupID == "" {
 		return f, nil
 	}
-	i := slices.IndexFunc(f.Candidates, func(b fsm.VolumeBackup) bool { return b.ID == r.BackupID })
+	i := slices.IndexFunc(f.Candidates, func(b fsm.VolumeBackup) bool { return b.ID == r.BackupID && b.Usable() })
 	if i < 0 {
 		return f, notFound("backup_id", r.BackupID, fmt.Sprintf(
 			"volume %s has no available backup %q; type: lockstep volume backup list --all-projects --volume %[1]s",

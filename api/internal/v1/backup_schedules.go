@@ -32,11 +32,13 @@ func backupScheduleView(state *fsm.State, health *preflight.ScheduleHealth) clie
 	t, _ := state.TypeNamed(schedule.TypeID)
 	view := client.BackupSchedule{
 		Name: schedule.Name, Volumes: health.Volumes, Overdue: health.Overdue, Failed: health.Failed,
-		MaxAge: explain.Span(health.MaxAge.Round(time.Second)),
+		MaxAge:     explain.Span(health.MaxAge.Round(time.Second)),
+		OnSiteOnly: health.OnSiteOnly, Unscheduled: health.Unscheduled, Orphaned: health.Orphaned, Undeletable: health.Undeletable,
+		OnSiteExample: health.OnSiteExample, UnscheduledExample: health.UnscheduledExample,
 		BackupScheduleSettings: client.BackupScheduleSettings{
 			VolumeID: schedule.VolumeID, ProjectID: schedule.ProjectID, VolumeType: cmp.Or(t.Name, schedule.TypeID),
 			Every: explain.Span(schedule.Every), At: time.Time{}.Add(schedule.Offset).Format(timeOfDay),
-			Keep: schedule.Keep, FullEvery: schedule.FullEvery,
+			Keep: schedule.Keep, FullEvery: schedule.FullEvery, ExpireOrphaned: &schedule.ExpireOrphaned,
 		},
 	}
 	if health.Cause != nil {
@@ -68,7 +70,11 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 		Name: x.Param("name"), VolumeID: asked.VolumeID, ProjectID: asked.ProjectID, TypeID: cmp.Or(t.ID, asked.VolumeType),
 		Every: every, Offset: time.Duration(at.Hour()*60+at.Minute()) * time.Minute, Keep: asked.Keep, FullEvery: asked.FullEvery,
 	}
-	if err := x.Commit(schedule.Name, fsm.SetBackupSchedule{Schedule: schedule}); err != nil {
+	cmd := fsm.SetBackupSchedule{Schedule: schedule, ExpireOrphaned: asked.ExpireOrphaned}
+	if x.State.Supports(cmd) != nil && asked.ExpireOrphaned != nil && !*asked.ExpireOrphaned {
+		cmd.ExpireOrphaned = nil // they never expire in an older log format
+	}
+	if err := x.Commit(schedule.Name, cmd); err != nil {
 		return err
 	}
 	x.WriteHeader(http.StatusNoContent)

@@ -93,9 +93,10 @@ func catalogEntryView(state *fsm.State, entry *fsm.CatalogEntry) client.CatalogE
 	b := &entry.Backup
 	record, hasRecord := state.VolumeBackup(b.ID)
 	_, hasVolume := state.Volume(b.VolumeID)
+	project, _ := entry.Owner()
 	return client.CatalogEntry{
-		ID: b.ID, Name: b.Name, ParentID: b.ParentID, Size: b.Size, DataAt: b.DataAt.Time(),
-		VolumeID: b.VolumeID, VolumeName: entry.VolumeName, VolumeType: entry.VolumeType, ProjectID: entry.VolumeProject,
+		ID: b.ID, Name: b.Name, ParentID: b.ParentID, Size: b.Size, DataAt: b.DataAt.Time(), Position: client.LogPosition(b.Position),
+		VolumeID: b.VolumeID, VolumeName: entry.VolumeName, VolumeType: entry.VolumeType, ProjectID: project,
 		Status: string(record.Status), NeedsImport: !hasRecord || record.IsFailedImport(), VolumeExists: hasVolume,
 	}
 }
@@ -244,8 +245,9 @@ func volumeForEntry(state *fsm.State, entry *fsm.CatalogEntry) (fsm.Volume, erro
 		return fsm.Volume{}, notFound("volume_type", web.Cut(typeName), fmt.Sprintf(
 			"the volume had the type %q, which does not exist: create that type, and try again", web.Cut(typeName)))
 	}
+	project, user := entry.Owner()
 	return fsm.Volume{
-		Name: fsm.RestoredNamePrefix + b.ID, ProjectID: entry.VolumeProject, UserID: entry.VolumeUser, Size: b.Size,
+		Name: fsm.RestoredNamePrefix + b.ID, ProjectID: project, UserID: user, Size: b.Size,
 		VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
 		KeyID:       b.KeyID, // an administrator could not copy the key of another project
 		RescuedFrom: fsm.CatalogSource(b.ID),

@@ -17,8 +17,7 @@ func showChain(x *web.Exchange) (any, error) {
 	id := x.Param("id")
 	b, ok := x.State.VolumeBackup(id)
 	if !ok {
-		fault := notFound("backup_id", id, fmt.Sprintf("Backup %s could not be found.", web.Cut(id)))
-		return nil, web.WithCause(fault, web.Cause{Subject: client.SubjectBackup})
+		return nil, noBackup(id)
 	}
 	store, _ := x.State.StoreOf(&b)
 	chain := client.BackupChain{
@@ -29,6 +28,11 @@ func showChain(x *web.Exchange) (any, error) {
 		chain.Parents = append(chain.Parents, parent.ID)
 	}
 	return map[string]any{"chain": chain}, nil
+}
+
+func noBackup(id string) error {
+	fault := notFound("backup_id", id, fmt.Sprintf("Backup %s could not be found.", web.Cut(id)))
+	return web.WithCause(fault, web.Cause{Subject: client.SubjectBackup})
 }
 
 // forgetBackup answers DELETE /v1/volume-backups/{id}.

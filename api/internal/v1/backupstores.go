@@ -48,7 +48,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 	}
 	for b := range x.State.VolumeBackups(0) {
 		store, isConfigured := b.StoreAmong(stores)
-		if !isConfigured || !b.Usable() {
+		if !isConfigured || !x.State.Restorable(&b) {
 			continue
 		}
 		view := &views[slices.IndexFunc(views, func(v client.BackupStore) bool { return v.Name == store.Name })]
@@ -119,14 +119,20 @@ func (h *Handlers) changeBackupStore(x *web.Exchange, cmd fsm.Command, logMessag
 
 const placementsPerPage = 5000
 
-// listBackupPlacements answers GET /v1/volume-backups.
-func listBackupPlacements(x *web.Exchange) (any, error) {
+// backupMarker returns the place in the list of backups before which a page begins, or 0.
+func backupMarker(x *web.Exchange) (uint64, error) {
 	marker := x.Request.URL.Query().Get("marker")
 	before, err := strconv.ParseUint(cmp.Or(marker, "0"), 10, 64)
 	if err != nil {
-		return nil, web.FieldFault("marker", web.Cut(marker), "marker must be the value of next in the previous page")
+		return 0, web.FieldFault("marker", web.Cut(marker), "marker must be the value of next in the previous page")
 	}
-	if err := x.EnsureFresh(); err != nil {
+	return before, nil
+}
+
+// listBackupPlacements answers GET /v1/volume-backups.
+func listBackupPlacements(x *web.Exchange) (any, error) {
+	before, err := backupMarker(x)
+	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
 		return nil, err
 	}
 	stores := x.State.BackupStores()

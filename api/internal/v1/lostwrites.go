@@ -43,7 +43,7 @@ func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 	page := client.LostWrites{Copies: []client.LostCopy{}}
 	rescues := indexRescues(x.State, x.Param("name"), mayBeFinishedRescue)
 	for _, c := range found {
-		view, _ := describeLost(x.State, c)
+		view, _ := describeLost(x, c)
 		view.BackendID = x.Param("site")
 		rescued := findRescueOfCopy(x, rescues, view)
 		view.RescuedID = rescued.ID
@@ -87,7 +87,8 @@ func mayBeFinishedRescue(v *fsm.Volume) bool {
 }
 
 // describeLost returns what the log knows of a copy, and the record of its volume, which may be zero.
-func describeLost(state *fsm.State, c LostCopy) (client.LostCopy, fsm.Volume) {
+func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
+	state := x.State
 	view := client.LostCopy{Reference: c.Reference, ID: c.StorageID, Size: c.SizeGiB, WrittenAt: c.WrittenAt}
 	v, isVolume := state.VolumeStoredAs(c.StorageID)
 	if sn, isSnapshot := state.Snapshot(c.StorageID); isSnapshot {
@@ -102,7 +103,11 @@ func describeLost(state *fsm.State, c LostCopy) (client.LostCopy, fsm.Volume) {
 	}
 	if o, known := state.Owner(view.ID); known {
 		view.ProjectID = o.ProjectID
-		if o.Since != 0 && !c.WrittenAt.After(o.Since.Time()) { // the earlier owner has not given these writes away //mutant:lost-writes-follow-a-transfer
+
+		// An earlier owner has not given its writes away. The log must rule them out, and the timestamps too,
+		// because the copy may be from an earlier failover.
+		isOwners := state.OwnedWhenLeft(o, x.Param("name"), v.ReplicaGroup, x.Param("site")) && c.WrittenAt.After(o.Since.Time())
+		if o.Since != 0 && !isOwners { //mutant:lost-writes-follow-a-transfer
 			view.ProjectID = ""
 		}
 	}
@@ -149,7 +154,7 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 		return fsm.Volume{}, cmp.Or(err, notFound("reference", asked.Reference,
 			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", x.Param("site"), web.Cut(asked.Reference), x.Param("name"))))
 	}
-	lost, original := describeLost(x.State, found[i])
+	lost, original := describeLost(x, found[i])
 	useKeyOfCopy(x, &original, found[i])
 	project := cmp.Or(asked.ProjectID, lost.ProjectID)
 	if project == "" {

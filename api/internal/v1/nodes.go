@@ -41,6 +41,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if stores := unavailableStores(state); len(stores) > 0 {
 		answer["unavailable_stores"] = stores
 	}
+	if retention := retentionStatus(state); retention != (client.RetentionStatus{}) {
+		answer["retention"] = retention
+	}
 	if guards := h.GuardCounts(state); guards != (client.GuardCounts{}) {
 		answer["guards"] = guards
 	}

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -31,16 +32,13 @@ type rescueIndex struct {
 
 // indexRescues indexes the volumes that were created since a cluster's last switch, and pass a filter.
 func indexRescues(state *fsm.State, cluster string, include func(*fsm.Volume) bool) rescueIndex {
-	cl, _ := state.Cluster(cluster)
-	return indexRescuesSince(state, cl.SwitchedAt, include)
+	return indexRescuesAmong(state.VolumesSinceSwitch(cluster), include)
 }
 
-func indexRescuesSince(state *fsm.State, since fsm.Time, include func(*fsm.Volume) bool) rescueIndex {
+// indexRescuesAmong needs the newest volume first.
+func indexRescuesAmong(volumes iter.Seq[fsm.Volume], include func(*fsm.Volume) bool) rescueIndex {
 	index := rescueIndex{bySourceID: map[string][]fsm.Volume{}, byDescription: map[string][]fsm.Volume{}}
-	for v := range state.Volumes(0) { // the newest first
-		if v.CreatedAt < since {
-			break
-		}
+	for v := range volumes {
 		if !include(&v) {
 			continue
 		}

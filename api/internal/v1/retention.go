@@ -4,27 +4,37 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 func (h *Handlers) retentionRoutes() []web.Route {
-	const policy, deleted = "/v1/retention", "/v1/deleted-volumes"
-	read := web.Needs("lockstep:deleted_volumes:get")
+	const (
+		get  = http.MethodGet
+		post = http.MethodPost
+		del  = http.MethodDelete
+		done = http.StatusNoContent
+	)
+	mayRead := web.Needs("lockstep:deleted_volumes:get")
+	maySet := web.Needs("lockstep:retention:set")
+	mayRestore := web.Needs("lockstep:deleted_volumes:restore")
+	mayPurge := web.Needs("lockstep:deleted_volumes:purge")
 	return []web.Route{
-		{Method: http.MethodGet, Path: policy, Access: read, Handle: shown(showRetention)},
-		{Method: http.MethodPut, Path: policy, Access: web.Needs("lockstep:retention:set"), Handle: h.setRetention},
-		{Method: http.MethodGet, Path: deleted, Access: read, Handle: shown(listDeletedVolumes)},
-		{
-			Method: http.MethodPost, Path: deleted + "/:id/restore", Access: web.Needs("lockstep:deleted_volumes:restore"),
-			Done: http.StatusNoContent, Handle: restoreDeletedVolume,
-		},
-		{
-			Method: http.MethodDelete, Path: deleted + "/:id", Access: web.Needs("lockstep:deleted_volumes:purge"),
-			Done: http.StatusNoContent, Handle: purgeDeletedVolume,
-		},
+		{Method: get, Path: "/v1/retention", Access: mayRead, Handle: shown(showRetention)},
+		{Method: http.MethodPut, Path: "/v1/retention", Access: maySet, Handle: h.setRetention},
+		{Method: get, Path: "/v1/retention/changes", Access: mayRead, Handle: shown(listDelayedChanges)},
+		{Method: del, Path: "/v1/retention/changes", Access: maySet, Done: done, Handle: cancelDelayedChanges},
+		{Method: get, Path: "/v1/deleted-volumes", Access: mayRead, Handle: shown(listDeletedVolumes)},
+		{Method: post, Path: "/v1/deleted-volumes/:id/restore", Access: mayRestore, Done: done, Handle: restoreDeletedVolume},
+		{Method: del, Path: "/v1/deleted-volumes/:id", Access: mayPurge, Done: done, Handle: purgeDeletedVolume},
+		{Method: get, Path: "/v1/deleted-backups", Access: mayRead, Handle: shown(listDeletedBackups)},
+		{Method: post, Path: "/v1/deleted-backups/:id/restore", Access: mayRestore, Done: done, Handle: restoreDeletedBackup},
+		{Method: del, Path: "/v1/deleted-backups/:id", Access: mayPurge, Done: done, Handle: purgeDeletedBackup},
 	}
 }
 
@@ -38,7 +48,19 @@ func showRetention(x *web.Exchange) (any, error) {
 
 func retentionOf(state *fsm.State) client.Retention {
 	policy := state.RetentionPolicy()
-	return client.Retention{Scope: string(policy.Scope), Period: policy.Period.String()}
+	view := client.Retention{
+		Scope: string(policy.Scope), Period: policy.Period.String(), Limit: client.RetainUnlimited, Lock: client.RetentionUnlocked,
+	}
+	if policy.WithinQuota {
+		view.Limit = client.RetainWithinQuota
+	}
+	if policy.Lock > 0 {
+		view.Lock = policy.Lock.String()
+	}
+	if longer := policy.PeriodAfterZoneChange(); longer > policy.Period {
+		view.ZoneChangedPeriod = longer.String()
+	}
+	return view
 }
 
 // setRetention answers PUT /v1/retention.
@@ -47,110 +69,78 @@ func (h *Handlers) setRetention(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "retention_set", &asked); err != nil {
 		return err
 	}
-	change := fsm.RetentionPolicy{Scope: fsm.RetentionScope(asked.Scope)}
-	period, err := durationOf("period", asked.Period)
-	switch {
-	case err != nil:
+	cmd, err := retentionChange(asked)
+	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
 		return err
-	case asked == client.Retention{}:
-		return web.BadRequest("The request changes nothing: give scope or period.")
-	case period != nil && *period == 0:
-		return web.FieldFault("period", asked.Period, "period must not be zero: to turn retention off, set scope to none.")
-	case period != nil:
-		change.Period = *period
 	}
-	if err := x.Commit("the retention policy", fsm.SetRetention{Policy: change}); err != nil {
+
+	// A program may send back what it has read. An older log format cannot even store these two defaults.
+	isDefault := cmp.Or(asked.Limit, client.RetainUnlimited) == client.RetainUnlimited &&
+		cmp.Or(asked.Lock, client.RetentionUnlocked) == client.RetentionUnlocked
+	if isDefault && x.State.Supports(cmd) != nil {
+		cmd = fsm.SetRetention{Policy: cmd.Policy}
+	}
+	if err := x.Commit("the retention policy", cmd); err != nil {
 		return err
 	}
 	return x.JSON(http.StatusOK, retentionOf(x.State))
 }
 
-// listDeletedVolumes answers GET /v1/deleted-volumes. Pages go by id, so a marker outlasts its volume.
-func listDeletedVolumes(x *web.Exchange) (any, error) {
-	limit, err := x.Number("limit", web.MaxLimit)
-	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
+func retentionChange(asked client.Retention) (fsm.SetRetention, error) {
+	cmd := fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetentionScope(asked.Scope)}}
+	period, err := durationOf("period", asked.Period)
+	switch {
+	case err != nil:
+		return cmd, err
+	case cmp.Or(asked.Scope, asked.Period, asked.Limit, asked.Lock) == "":
+		return cmd, web.BadRequest("The request changes nothing: give scope, period, limit or lock.")
+	case period != nil && *period == 0:
+		return cmd, web.FieldFault("period", asked.Period, "period must not be zero: to turn retention off, set scope to none.")
+	case period != nil:
+		cmd.Policy.Period = *period
+	}
+	if asked.Limit != "" {
+		cmd.WithinQuota = new(asked.Limit == client.RetainWithinQuota)
+	}
+	if asked.Lock == client.RetentionUnlocked {
+		cmd.Lock = new(time.Duration)
+		return cmd, nil
+	}
+	cmd.Lock, err = durationOf("lock", asked.Lock)
+	return cmd, err
+}
+
+// listDelayedChanges answers GET /v1/retention/changes.
+func listDelayedChanges(x *web.Exchange) (any, error) {
+	if err := x.EnsureFresh(); err != nil {
 		return nil, err
 	}
-	limit = min(cmp.Or(limit, web.MaxLimit), web.MaxLimit)
-	project := x.Query.Get("project_id")
-	marker := x.Query.Get("marker")
-
-	page := client.DeletedVolumes{Volumes: []client.DeletedVolume{}}
-	var ids []string
-	for v := range x.State.RetainedVolumes() {
-		if !x.Sees(v.ProjectID) || (project != "" && project != v.ProjectID) {
-			continue
-		}
-		page.TotalCount++
-		page.TotalSize += v.Size
-		if v.ID > marker {
-			ids = append(ids, v.ID)
-		}
+	now := time.Now().UTC().Truncate(time.Second)
+	views := []client.DelayedChange{}
+	for c := range x.State.DelayedChanges() {
+		views = append(views, client.DelayedChange{
+			Kind: string(c.Kind), Subject: c.Subject, Description: explain.DelayedChange(c),
+			RequestedAt: c.RequestedAt.Time(), DueAt: now.Add(max(c.Due-x.State.RetentionClock(), 0)),
+		})
 	}
-	slices.Sort(ids)
-	if len(ids) > limit {
-		ids = ids[:limit]
-		page.NextMarker = ids[limit-1]
-	}
-	for _, id := range ids {
-		page.Volumes = append(page.Volumes, deletedVolumeOf(x, id))
-	}
-	return page, nil
+	slices.SortStableFunc(views, func(a, b client.DelayedChange) int { return a.DueAt.Compare(b.DueAt) })
+	return map[string]any{"changes": views}, nil
 }
 
-func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
-	v, _ := x.State.Volume(id)
-	row := client.DeletedVolume{
-		ID:        v.ID,
-		Name:      v.Name,
-		Project:   v.ProjectID,
-		Cluster:   cmp.Or(v.Cluster, v.Host),
-		Site:      v.Site,
-		Type:      v.VolumeType,
-		Group:     v.GroupID,
-		KeyID:     v.KeyID,
-		Size:      v.Size,
-		Snapshots: len(x.State.VolumeSnapshots(id)),
-		State:     "retained",
-		DeletedAt: v.Retention.DeletedAt.Time(),
-		ExpiresAt: v.Retention.ExpiresAt.Time(),
-	}
-	_, lost := x.State.LostAt(id)
-	switch {
-	case lost:
-		row.State = "out-of-reach"
-		row.Reason = tell(x, x.State.VolumeProblem(id))
-	case v.Status == fsm.StatusErrorDeleting:
-		row.State = "purge-failed"
-		row.Reason = tell(x, x.State.VolumeProblem(id))
-	case v.Status == fsm.StatusDeleting:
-		row.State = "purging"
-	}
-	return row
-}
-
-// restoreDeletedVolume answers POST /v1/deleted-volumes/{id}/restore.
-func restoreDeletedVolume(x *web.Exchange) error {
-	return commitOnDeletedVolume(x, fsm.UndeleteVolume{ID: x.Param("id")})
-}
-
-// purgeDeletedVolume answers DELETE /v1/deleted-volumes/{id}.
-func purgeDeletedVolume(x *web.Exchange) error {
-	return commitOnDeletedVolume(x, fsm.PurgeVolume{ID: x.Param("id")})
-}
-
-// commitOnDeletedVolume hides other projects' volumes, in case a policy file opens a route to tenants.
-func commitOnDeletedVolume(x *web.Exchange, cmd fsm.Command) error {
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	id := x.Param("id")
-	if v, _ := x.State.Volume(id); !x.Sees(v.ProjectID) {
-		return noVolume(id)
-	}
-	if err := x.Commit(id, cmd); err != nil {
+// cancelDelayedChanges answers DELETE /v1/retention/changes.
+func cancelDelayedChanges(x *web.Exchange) error {
+	if err := x.Commit("the delayed changes", fsm.CancelDelayedChanges{}); err != nil {
 		return err
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// retentionStatus returns what the status says about retention.
+func retentionStatus(state *fsm.State) client.RetentionStatus {
+	status := client.RetentionStatus{DelayedChanges: state.DelayedChangeCount()}
+	for cl := range state.Clusters() {
+		status.SizeInFullPools += preflight.RetainedInFullPools(state, cl.Name)
+	}
+	return status
 }

@@ -131,7 +131,8 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
 	parts.add("guards", node.guards.Run)
-	parts.add("schedules", (&schedules.Runner{Log: node.Process, Logger: logger.Named("schedules")}).Run)
+	scheduler := &schedules.Runner{Log: node.Process, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
+	parts.add("schedules", scheduler.Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		node.Leave(ctx) //mutant:stopped-leader-leads-on

@@ -1,4 +1,5 @@
-// Package schedules starts the scheduled volume backups that are due, and deletes the expired ones.
+// Package schedules starts the scheduled volume backups that are due, and deletes the expired ones. It
+// also has backups checked, and advances the retention clock.
 //
 // [fsm.BackupSeries] has the rules, and the Raft log checks each proposal against them. This package only
 // paces the work. It has no memory, so a new leader continues where the last one stopped.
@@ -9,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -40,10 +42,18 @@ type Log interface {
 type Runner struct {
 	Log    Log
 	Logger hclog.Logger
+
+	// CheckBackup has a member of a cluster make the quick check of a backup, and record the result.
+	CheckBackup func(ctx context.Context, cluster, id string) (fault string, err error)
 }
 
 // Run blocks until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { r.runRetentionClock(ctx) })
+	loops.Go(func() { r.runChecks(ctx) })
+
 	for range ticks.Every(ctx, roundInterval) {
 		if r.Log.Leads() {
 			r.runRound(ctx)
@@ -69,7 +79,7 @@ func (r *Runner) runRound(ctx context.Context) {
 // dueBackup is a backup that waits for its turn.
 type dueBackup struct {
 	schedule, volume, cluster string
-	lastAttempt               fsm.Time
+	lastAttempt               uint64 // its place in the log
 }
 
 // planRound returns the deletions and backups that can start now.
@@ -79,17 +89,25 @@ func planRound(state *fsm.State, now fsm.Time) (cmds []fsm.Command) {
 	}
 	var due []dueBackup
 	deletions := freeSlots(state, func(op *fsm.Operation) bool { return op.Kind == fsm.OpDeleteBackup })
+	expire := func(cluster, id string) {
+		if deletions[cluster] > 0 {
+			deletions[cluster]--
+			cmds = append(cmds, fsm.ExpireBackup{ID: id})
+		}
+	}
 	for schedule, v := range state.ScheduledVolumes() {
 		cluster := cmp.Or(v.Cluster, v.Host)
 		series := state.BackupSeries(schedule, v)
 		if series.IsDue(now) {
-			due = append(due, dueBackup{schedule.Name, v.ID, cluster, series.LastAttempt().CreatedAt})
+			due = append(due, dueBackup{schedule.Name, v.ID, cluster, series.LastAttempt().Index})
 		}
 		for _, id := range series.Expired(now) {
-			if deletions[cluster] > 0 {
-				deletions[cluster]--
-				cmds = append(cmds, fsm.ExpireBackup{ID: id})
-			}
+			expire(cluster, id)
+		}
+	}
+	for _, id := range state.ExpiredOrphans(now) {
+		if cluster, isReachable := state.ClusterReaching(id); isReachable {
+			expire(cluster, id)
 		}
 	}
 	return append(cmds, planBackups(state, due)...)

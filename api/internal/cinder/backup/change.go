@@ -56,12 +56,21 @@ func updateBackup(x *kit.Exchange) error {
 
 // deleteBackup answers DELETE backups/{id}.
 func deleteBackup(x *kit.Exchange) error {
-	return accept(x, fsm.DeleteVolumeBackup{ID: x.Param("id")})
+	return acceptDeletion(x, fsm.DeleteVolumeBackup{ID: x.Param("id")})
+}
+
+// acceptDeletion lets only operators destroy a scheduled backup. For all others, the state retains it.
+func acceptDeletion(x *kit.Exchange, cmd fsm.DeleteVolumeBackup) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	cmd.Retain = !x.Admin && x.State.Supports(fsm.DeleteVolumeBackup{Retain: true}) == nil //mutant:member-destroys-a-scheduled-backup
+	return accept(x, cmd)
 }
 
 // forceDeleteBackup answers os-force_delete.
 func forceDeleteBackup(x *kit.Exchange, _ web.Object) error {
-	return accept(x, fsm.DeleteVolumeBackup{ID: x.Param("id"), Force: true})
+	return acceptDeletion(x, fsm.DeleteVolumeBackup{ID: x.Param("id"), Force: true})
 }
 
 // resetBackup answers os-reset_status.

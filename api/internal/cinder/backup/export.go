@@ -42,7 +42,7 @@ func exported(state *fsm.State, b *fsm.VolumeBackup) map[string]any {
 		"project_id": cmp.Or(b.Account, b.ProjectID), "user_id": b.UserID, "status": fsm.StatusAvailable, "size": b.Size,
 		"display_name": kit.OrNull(b.Name), "display_description": kit.OrNull(b.Description), "metadata": pairs,
 		"service": b.Service, "container": kit.OrNull(b.Container), "service_metadata": kit.OrNull(b.Key), "object_count": b.Objects,
-		"availability_zone": kit.OrNull(b.Zone), "num_dependent_backups": state.Increments(b.ID), "driver_info": driverInfo{b.Store, b.TypeID},
+		"availability_zone": kit.OrNull(b.Zone), "num_dependent_backups": state.VisibleIncrements(b.ID), "driver_info": driverInfo{b.Store, b.TypeID},
 		"created_at": zoned(b.CreatedAt), "updated_at": zoned(b.UpdatedAt), "data_timestamp": zoned(b.DataAt), "deleted": false, "deleted_at": nil,
 		"host": nil, "fail_reason": nil, "encryption_key_id": kit.OrNull(b.KeyID), "restore_volume_id": nil, "temp_volume_id": nil, "temp_snapshot_id": nil,
 	}

@@ -20,7 +20,7 @@ func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 		"status": b.Status, "fail_reason": kit.OrNull(failReason(x, b)), "description": kit.OrNull(b.Description),
 		"volume_id": b.VolumeID, "snapshot_id": kit.OrNull(b.SnapshotID), "size": b.Size, "object_count": b.Objects,
 		"availability_zone": kit.OrNull(b.Zone), "container": kit.OrNull(b.Container),
-		"is_incremental": b.ParentID != "", "has_dependent_backups": x.State.Increments(b.ID) > 0,
+		"is_incremental": b.ParentID != "", "has_dependent_backups": x.State.VisibleIncrements(b.ID) > 0,
 		"created_at": kit.Stamp(b.CreatedAt), "updated_at": kit.Stamp(b.UpdatedAt), "data_timestamp": kit.Stamp(b.DataAt),
 	}
 	maps.Copy(row, summary(x, b))

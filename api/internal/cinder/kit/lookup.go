@@ -33,7 +33,7 @@ func (x *Exchange) MayDeleteForOthers() bool {
 
 // Backup returns a backup of a volume if the caller may see it.
 func (x *Exchange) Backup(id string) (fsm.VolumeBackup, error) {
-	return Find(x, id, (*fsm.State).VolumeBackup, func(b fsm.VolumeBackup) string { return b.ProjectID }, NoBackup)
+	return Find(x, id, (*fsm.State).VisibleBackup, func(b fsm.VolumeBackup) string { return b.ProjectID }, NoBackup)
 }
 
 // Group returns a group if the caller may see it.
@@ -59,9 +59,9 @@ func VolumeType(state *fsm.State, idOrName string) (fsm.VolumeType, bool) {
 	return t, ok
 }
 
-// AllTypes returns all volume types, oldest first.
+// AllTypes returns all volume types, oldest first. It omits the copies that only deleted volumes have.
 func AllTypes(state *fsm.State) []fsm.VolumeType {
-	all := slices.Collect(state.VolumeTypes())
+	all := slices.DeleteFunc(slices.Collect(state.VolumeTypes()), func(t fsm.VolumeType) bool { return t.Retained })
 	if t, _ := VolumeType(state, fsm.DefaultTypeName); t.ID == fsm.DefaultTypeID {
 		all = append(all, t)
 	}

@@ -32,7 +32,7 @@ func (x *Exchange) owner(kind Kind, id string) *auth.Target {
 		r, _ := x.State.VisibleSnapshot(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindBackup:
-		r, _ := x.State.VolumeBackup(id)
+		r, _ := x.State.VisibleBackup(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindGroup:
 		r, _ := x.State.VisibleGroup(id)

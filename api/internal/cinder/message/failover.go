@@ -153,7 +153,7 @@ func stayedBehind(f *fsm.Failover, v *fsm.Volume) bool {
 // messageAbout returns the message of a volume about the ith switch, if it has one.
 func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	f := h.switches[i]
-	if !covers(f, v) || f.SwitchedAt <= max(v.CreatedAt, v.MessagesAfter) {
+	if !covers(f, v) || !h.state.CreatedBefore(v, f) || f.SwitchedAt <= v.MessagesAfter {
 		return message{}, false
 	}
 	_, lost := h.state.LostAt(v.ID)

@@ -131,7 +131,7 @@ func listGroupTypes(x *kit.Exchange) error {
 // groupTypes yields the group types created before the log index before, newest first.
 // An index of 0 yields all. The reserved type comes last.
 func groupTypes(state *fsm.State, before uint64, wanted func(private bool) bool) iter.Seq[fsm.GroupType] {
-	all := slices.Collect(state.GroupTypes())
+	all := slices.DeleteFunc(slices.Collect(state.GroupTypes()), func(t fsm.GroupType) bool { return t.Retained })
 	if kit.ReservedGroupType(state) == kit.ReservedGroupTypeID {
 		all = append(all, reservedGroupType())
 	}

@@ -15,8 +15,13 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// version is the format of all documents. A reader ignores unknown fields, and refuses another version.
-const version = 1
+// The formats of documents. A reader ignores unknown fields, and refuses an unknown version.
+const (
+	firstVersion = 1
+	// orderedVersion is that of an entry with a log position or an owner. A reader that ignored those would
+	// choose backups and their projects by timestamps.
+	orderedVersion = 2
+)
 
 const (
 	markerName  = "store.json"
@@ -67,7 +72,7 @@ func (c *Catalog) ReadMarker(ctx context.Context) (fsm.StoreMarker, error) {
 
 // WriteMarker implements [driverhost.StoreCatalog].
 func (c *Catalog) WriteMarker(ctx context.Context, m fsm.StoreMarker) error {
-	marker := markerDocument{Version: version, Deployment: m.Deployment, Origin: m.Origin, Store: m.Store}
+	marker := markerDocument{Version: firstVersion, Deployment: m.Deployment, Origin: m.Origin, Store: m.Store}
 	return c.writeDocument(ctx, markerName, marker)
 }
 
@@ -147,9 +152,9 @@ func decodeDocument(name string, content []byte, into any) error {
 		Version int `json:"version"`
 	}
 	err := json.Unmarshal(content, &header)
-	if err == nil && header.Version != version {
-		return fmt.Errorf("%s in the catalog has version %d, and this release reads version %d",
-			name, header.Version, version)
+	if err == nil && (header.Version < firstVersion || header.Version > orderedVersion) {
+		return fmt.Errorf("%s in the catalog has version %d, and this release reads versions %d to %d",
+			name, header.Version, firstVersion, orderedVersion)
 	}
 	if err := json.Unmarshal(content, into); err != nil {
 		return fmt.Errorf("%s in the catalog is damaged: %.200s", name, err.Error())

@@ -24,6 +24,11 @@ type entryDocument struct {
 	DataAt      time.Time         `json:"data_timestamp"`
 	Schedule    string            `json:"schedule,omitempty"`
 
+	// Since [orderedVersion].
+	Incarnation uint64 `json:"log_incarnation,omitempty"`
+	Index       uint64 `json:"log_index,omitempty"`
+	OwnerID     string `json:"data_project_id,omitempty"`
+
 	Service   string `json:"service"`
 	Account   string `json:"account,omitempty"`
 	Container string `json:"container"`
@@ -46,10 +51,15 @@ func newEntryDocument(entry *fsm.CatalogEntry) entryDocument {
 	for _, pair := range b.Metadata {
 		metadata[pair.Key] = pair.Value
 	}
+	version := firstVersion
+	if !b.Position.IsZero() || b.OwnerID != "" {
+		version = orderedVersion
+	}
 	return entryDocument{
 		Version: version, ID: b.ID, ParentID: b.ParentID, SnapshotID: b.SnapshotID,
 		ProjectID: b.ProjectID, UserID: b.UserID, Name: b.Name, Description: b.Description, Metadata: metadata,
 		Size: b.Size, Zone: b.Zone, DataAt: b.DataAt.Time().UTC(), Schedule: b.Schedule,
+		Incarnation: b.Position.Incarnation, Index: b.Position.Index, OwnerID: b.OwnerID,
 		Service: b.Service, Account: b.Account, Container: b.Container, Key: b.Key, Objects: b.Objects,
 		KeyID: b.KeyID, TypeID: b.TypeID,
 		VolumeID: b.VolumeID, VolumeName: entry.VolumeName, VolumeType: entry.VolumeType,
@@ -62,6 +72,7 @@ func (d *entryDocument) toEntry() fsm.CatalogEntry {
 		ID: d.ID, ParentID: d.ParentID, SnapshotID: d.SnapshotID, VolumeID: d.VolumeID,
 		ProjectID: d.ProjectID, UserID: d.UserID, Name: d.Name, Description: d.Description,
 		Size: d.Size, Zone: d.Zone, Schedule: d.Schedule,
+		Position: fsm.LogPosition{Incarnation: d.Incarnation, Index: d.Index}, OwnerID: d.OwnerID,
 		Service: d.Service, Account: d.Account, Container: d.Container, Key: d.Key, Objects: d.Objects,
 		KeyID: d.KeyID, TypeID: d.TypeID,
 	}

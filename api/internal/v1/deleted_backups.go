@@ -1,0 +1,72 @@
+package v1
+
+import (
+	"cmp"
+	"net/http"
+	"strconv"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// listDeletedBackups answers GET /v1/deleted-backups.
+func listDeletedBackups(x *web.Exchange) (any, error) {
+	before, err := backupMarker(x)
+	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
+		return nil, err
+	}
+	page := []client.DeletedBackup{}
+	next := ""
+	for b := range x.State.VolumeBackups(before) {
+		if !b.Retained() || !x.Sees(b.ProjectID) {
+			continue
+		}
+		page = append(page, deletedBackupOf(x, &b))
+		if len(page) == web.MaxLimit {
+			next = strconv.FormatUint(b.Index, 10)
+			break
+		}
+	}
+	return map[string]any{"backups": page, "next": next}, nil
+}
+
+func deletedBackupOf(x *web.Exchange, b *fsm.VolumeBackup) client.DeletedBackup {
+	row := client.DeletedBackup{
+		ID: b.ID, VolumeID: b.VolumeID, Project: b.ProjectID, Schedule: b.Schedule, Store: b.Store, Size: b.Size,
+		Status: string(b.Status), DataAt: b.DataAt.Time(), DeletedAt: b.DeletedAt.Time(),
+	}
+	if v, _ := x.State.Volume(b.VolumeID); x.Sees(v.ProjectID) {
+		row.VolumeName = v.Name
+	}
+	if fault := x.State.BackupFault(b.ID); fault != nil {
+		row.Problem = tell(x, fault)
+	}
+	return row
+}
+
+// restoreDeletedBackup answers POST /v1/deleted-backups/{id}/restore.
+func restoreDeletedBackup(x *web.Exchange) error {
+	return commitOnDeletedBackup(x, fsm.UndeleteBackup{ID: x.Param("id")})
+}
+
+// purgeDeletedBackup answers DELETE /v1/deleted-backups/{id}.
+func purgeDeletedBackup(x *web.Exchange) error {
+	return commitOnDeletedBackup(x, fsm.PurgeBackup{ID: x.Param("id")})
+}
+
+// commitOnDeletedBackup hides other projects' backups, in case a policy file opens a route to tenants.
+func commitOnDeletedBackup(x *web.Exchange, cmd fsm.Command) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	id := x.Param("id")
+	if b, _ := x.State.VolumeBackup(id); !x.Sees(b.ProjectID) {
+		return noBackup(id)
+	}
+	if err := x.Commit(id, cmd); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,102 @@
+package v1
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// listDeletedVolumes answers GET /v1/deleted-volumes. Pages go by id, so a marker outlasts its volume.
+func listDeletedVolumes(x *web.Exchange) (any, error) {
+	limit, err := x.Number("limit", web.MaxLimit)
+	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
+		return nil, err
+	}
+	limit = min(cmp.Or(limit, web.MaxLimit), web.MaxLimit)
+	project := x.Query.Get("project_id")
+	marker := x.Query.Get("marker")
+
+	page := client.DeletedVolumes{Volumes: []client.DeletedVolume{}}
+	var ids []string
+	for v := range x.State.RetainedVolumes() {
+		if !x.Sees(v.ProjectID) || (project != "" && project != v.ProjectID) {
+			continue
+		}
+		page.TotalCount++
+		page.TotalSize += v.Size
+		if v.ID > marker {
+			ids = append(ids, v.ID)
+		}
+	}
+	slices.Sort(ids)
+	if len(ids) > limit {
+		ids = ids[:limit]
+		page.NextMarker = ids[limit-1]
+	}
+	for _, id := range ids {
+		page.Volumes = append(page.Volumes, deletedVolumeOf(x, id))
+	}
+	return page, nil
+}
+
+func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
+	v, _ := x.State.Volume(id)
+	row := client.DeletedVolume{
+		ID:        v.ID,
+		Name:      v.Name,
+		Project:   v.ProjectID,
+		Cluster:   cmp.Or(v.Cluster, v.Host),
+		Site:      v.Site,
+		Type:      v.VolumeType,
+		Group:     v.GroupID,
+		KeyID:     v.KeyID,
+		Size:      v.Size,
+		Snapshots: len(x.State.VolumeSnapshots(id)),
+		State:     "retained",
+		DeletedAt: v.Retention.DeletedAt.Time(),
+		ExpiresAt: x.State.ExpiryOf(&v, fsm.TimeOf(time.Now())).Time(),
+	}
+	_, lost := x.State.LostAt(id)
+	switch {
+	case lost:
+		row.State = "out-of-reach"
+		row.Reason = tell(x, x.State.VolumeProblem(id))
+	case v.Status == fsm.StatusErrorDeleting:
+		row.State = "purge-failed"
+		row.Reason = tell(x, x.State.VolumeProblem(id))
+	case v.Status == fsm.StatusDeleting:
+		row.State = "purging"
+	}
+	return row
+}
+
+// restoreDeletedVolume answers POST /v1/deleted-volumes/{id}/restore.
+func restoreDeletedVolume(x *web.Exchange) error {
+	return commitOnDeletedVolume(x, fsm.UndeleteVolume{ID: x.Param("id")})
+}
+
+// purgeDeletedVolume answers DELETE /v1/deleted-volumes/{id}.
+func purgeDeletedVolume(x *web.Exchange) error {
+	return commitOnDeletedVolume(x, fsm.PurgeVolume{ID: x.Param("id")})
+}
+
+// commitOnDeletedVolume hides other projects' volumes, in case a policy file opens a route to tenants.
+func commitOnDeletedVolume(x *web.Exchange, cmd fsm.Command) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	id := x.Param("id")
+	if v, _ := x.State.Volume(id); !x.Sees(v.ProjectID) {
+		return noVolume(id)
+	}
+	if err := x.Commit(id, cmd); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
