@@ -277,3 +277,15 @@ func TestOrphansOfAnExistingScheduleExpireOnlyWithConsent(t *testing.T) {
 	l.wait(25 * time.Hour)
 	equal(t, "expired", fmt.Sprint(l.s.ExpiredOrphans(l.now)), "[of-v of-w]")
 }
+
+func TestRetentionCountsNoBackupOfAnotherSchedule(t *testing.T) {
+	t.Parallel()
+	l := withNights(t, nightly(1, 1), "monday")
+	weekly := nightly(1, 1)
+	weekly.Schedule.Name = "weekly"
+	l.do(weekly)
+	l.now += backupDay
+	l.done(fsm.StartScheduledBackup{Schedule: "weekly", VolumeID: "v", BackupID: "week1", Host: n1})
+	l.nextNight("tuesday", "")
+	equal(t, "backups", l.chainsOfV(), "week1 tuesday")
+}

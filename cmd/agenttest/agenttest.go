@@ -1,10 +1,11 @@
-// Package agenttest lets a simulation run an agent's real steps, drills and stores, without its processes
+// Package agenttest lets a simulation run an agent's real steps, drills, schedules and stores, without its processes
 // and sockets. Go keeps the packages below cmd/internal from scripts, so they get these names.
 package agenttest
 
 import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/schedules"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -18,6 +19,8 @@ type (
 	DrillRunner = drills.Runner
 	// DrillCopy is a drill's copy of a replica.
 	DrillCopy = drills.Copy
+	// ScheduleRunner carries out the backup schedules.
+	ScheduleRunner = schedules.Runner
 )
 
 // DirectoryStore returns the store for backups of volumes in a directory.

@@ -6,5 +6,6 @@
 // TestSimulated runs the state machine, the workers and the file driver in one process and in
 // simulated time. TestReal runs the same histories on an agent, with the file driver and with
 // example.py, but without images. It needs the build tag keep. TestSimulatedBackups adds store outages,
-// lost objects, keys and expiry.
+// lost objects, keys and expiry. TestSimulatedTenants adds clock jumps, transfers, two stores, the real
+// schedules, and a member who makes arbitrary requests to the real API.
 package keep

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +84,9 @@ type simulation struct {
 	storeDir    string
 	missingKeys sync.Map // by id
 
+	skew atomic.Int64                    // how far the leader's date is ahead, as a duration
+	host atomic.Pointer[driverhost.Host] // the last member of the first cluster
+
 	mu      sync.Mutex
 	s       *fsm.State
 	changed chan struct{}
@@ -143,6 +147,7 @@ func (d *simulation) start() {
 		running.Go(func() { member.Run(ctx) })
 		synctest.Wait()
 	}
+	d.host.Store(h)
 	if d.far != nil {
 		d.runHost(ctx, &running, farHost, farCluster, *d.far, sourcePeers{h})
 		synctest.Wait()
@@ -169,6 +174,9 @@ func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host,
 	return h
 }
 
+// now returns the leader's date.
+func (d *simulation) now() time.Time { return time.Now().Add(time.Duration(d.skew.Load())) }
+
 // lead commits what the state plans.
 func (d *simulation) lead(ctx context.Context) {
 	live, limits := map[string]bool{farHost: true}, fsm.DefaultLimits()
@@ -180,7 +188,7 @@ func (d *simulation) lead(ctx context.Context) {
 		var plan []fsm.Command
 		var soon <-chan time.Time
 		changed := d.ViewFor("", func(s *fsm.State) {
-			plan = s.Plan(fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "node1", Live: live, Limits: limits})
+			plan = s.Plan(fsm.Observation{Term: 1, Now: fsm.TimeOf(d.now()), Node: "node1", Live: live, Limits: limits})
 			_, farMoving := s.Unfinished(farCluster)
 			if _, moving := s.Unfinished(cluster); moving || farMoving {
 				soon = time.After(limits.Backoff)
@@ -230,7 +238,7 @@ func (d *simulation) Propose(ctx context.Context, request string, cmd fsm.Comman
 
 // commit applies a command, which takes the way through its encoding.
 func (d *simulation) commit(request string, cmd fsm.Command) (uint64, error) {
-	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(time.Now())}, cmd)
+	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(d.now())}, cmd)
 	if err != nil {
 		return 0, err
 	}

@@ -374,6 +374,33 @@ groups:
         annotations:
           summary: "Backup schedule {{ $labels.schedule }} has not backed up some volumes for two periods."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+      - alert: LockstepVolumeBackupOnSiteOnly
+        expr: max by (job, schedule) (lockstep_backup_schedule_on_site_only_volumes) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backup schedule {{ $labels.schedule }} has no recent off-site backup of some volumes."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+      - alert: LockstepVolumeLeftBackupSchedule
+        expr: max by (job, schedule) (lockstep_backup_schedule_unscheduled_volumes) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some volumes have left backup schedule {{ $labels.schedule }}, and get no backups."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+      - alert: LockstepRetentionChangePending
+        expr: max by (job) (lockstep_retention_delayed_changes) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The retention lock of {{ $labels.job }} is delaying a change that can destroy data."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/ransomware.md#respond-to-a-delayed-change
+      - alert: LockstepRetainedVolumesFillPool
+        expr: max by (job, cluster) (lockstep_retained_in_full_pools_bytes) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retained deleted volumes take space in a nearly full pool of {{ $labels.cluster }}."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/deleted-volumes.md#free-the-space
       - alert: LockstepSnapshotOld
         expr: |
           time() - lockstep_snapshot_saved_timestamp_seconds > 2 * lockstep_snapshot_interval_seconds

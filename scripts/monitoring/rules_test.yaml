@@ -366,6 +366,58 @@ tests:
             exp_annotations:
               summary: "Backup schedule nightly has not backed up some volumes for two periods."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+  - name: LockstepVolumeBackupOnSiteOnly
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_backup_schedule_on_site_only_volumes{instance="node1:9776", job="lockstep", schedule="nightly"}', values: '0+0x30 2+0x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepVolumeBackupOnSiteOnly}
+      - eval_time: 50m
+        alertname: LockstepVolumeBackupOnSiteOnly
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, schedule: nightly}
+            exp_annotations:
+              summary: "Backup schedule nightly has no recent off-site backup of some volumes."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+  - name: LockstepVolumeLeftBackupSchedule
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_backup_schedule_unscheduled_volumes{instance="node1:9776", job="lockstep", schedule="nightly"}', values: '0+0x30 2+0x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepVolumeLeftBackupSchedule}
+      - eval_time: 50m
+        alertname: LockstepVolumeLeftBackupSchedule
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, schedule: nightly}
+            exp_annotations:
+              summary: "Some volumes have left backup schedule nightly, and get no backups."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+  - name: LockstepRetentionChangePending
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_retention_delayed_changes{instance="node1:9776", job="lockstep"}', values: '0+0x30 2+0x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepRetentionChangePending}
+      - eval_time: 32m
+        alertname: LockstepRetentionChangePending
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep}
+            exp_annotations:
+              summary: "The retention lock of lockstep is delaying a change that can destroy data."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/ransomware.md#respond-to-a-delayed-change
+  - name: LockstepRetainedVolumesFillPool
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_retained_in_full_pools_bytes{instance="node1:9776", job="lockstep", cluster="prod@ceph"}', values: '0+0x30 2+0x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepRetainedVolumesFillPool}
+      - eval_time: 50m
+        alertname: LockstepRetainedVolumesFillPool
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@ceph}
+            exp_annotations:
+              summary: "Retained deleted volumes take space in a nearly full pool of prod@ceph."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/deleted-volumes.md#free-the-space
   - name: LockstepSnapshotOld
     interval: 1m
     input_series:

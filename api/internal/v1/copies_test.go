@@ -84,6 +84,34 @@ func TestLostWritesGoToTheirOwnProject(t *testing.T) {
 	apitest.WantStatus(t, rescue("admin", obj{"reference": "lost", "project_id": "owner"}), http.StatusAccepted)
 }
 
+func TestLostWritesGoToANewOwnerOnlyIfTheTransferPrecedesTheFailover(t *testing.T) {
+	t.Parallel()
+	for transfersFirst, want := range map[bool]string{true: "taker", false: ""} {
+		n := nodeWithLedger(t)
+		c := goClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
+			cfg.LostWrites = func(context.Context, string, string, string, int) ([]api.LostCopy, error) {
+				aheadOfTheNodes := time.Now().Add(time.Hour)
+				return []api.LostCopy{{Reference: "lost", StorageID: ledger, SizeGiB: 3, WrittenAt: aheadOfTheNodes}}, nil
+			}
+		}))
+		offer := fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: ledger, ProjectID: "owner"}}
+		accept := fsm.AcceptTransfer{ID: "t", ProjectID: "taker"}
+		n.Do(t, offer)
+		if transfersFirst {
+			n.Do(t, accept)
+			n.Work(t)
+		}
+		n.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
+		n.Finish(t, "")
+		if !transfersFirst {
+			n.Do(t, accept)
+		}
+		if got := must(c.LostWrites(t.Context(), apitest.ClusterAA, fsm.DefaultBackendID))[0]; got.ProjectID != want {
+			t.Errorf("transfer first %t: the writes go to %q, want %q", transfersFirst, got.ProjectID, want)
+		}
+	}
+}
+
 func TestUserGetsNoPathBeforeTheStorageHasNamedTheOwner(t *testing.T) {
 	t.Parallel()
 	n := nodeWithLedger(t)

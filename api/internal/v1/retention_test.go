@@ -85,6 +85,9 @@ func TestMistakesInTheRetentionPolicyAreRefused(t *testing.T) {
 		{"days", set("period", "3d"), 200, `"period":"72h0m0s"`},
 		{"zero", set("period", "0s"), 400, "set scope to none"},
 		{"negative", set("period", "-1h"), 400, "between"},
+		{"a short lock", set("lock", "5m"), 400, "between 1 hour and 30 days"},
+		{"a lock without a unit", set("lock", "on"), 400, "such as"},
+		{"limit", set("limit", "100"), 400, "quota"},
 		{"only the period", set("period", "1h"), 200, `"scope":"zone-changed","period":"1h0m0s"`},
 	})
 }
@@ -100,5 +103,39 @@ func TestOwnerSeesTheProtectionOfOnlyItsOwnVolumes(t *testing.T) {
 		if !strings.Contains(got, want) || strings.Contains(got, "secret") || strings.Contains(got, apitest.ClusterAA) {
 			t.Errorf("%q: got %s, want %q", query, got, want)
 		}
+	}
+}
+
+func TestAProgramMaySendBackThePolicyThatItHasRead(t *testing.T) {
+	t.Parallel()
+	for _, first := range []fsm.FinalizeFormat{{Format: 5}, fsm.FirstCommand(fsm.Format)} {
+		n := apitest.NewNode(t)
+		n.Do(t, first)
+		c := goClient(t, apitest.NewServer(t, n))
+		read := must(c.Retention(t.Context()))
+		if got := must(c.SetRetention(t.Context(), read)); got != read {
+			t.Errorf("format %d: sent %+v, and got %+v", first.Format, read, got)
+		}
+	}
+}
+
+func TestTheTypeOfADeletedVolumeCanBeDeleted(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Do(t, fsm.FirstCommand(fsm.Format), fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "gold"}},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: ledger, Size: 1, Host: "vol1@aa", VolumeType: "gold"}})
+	n.Work(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	apitest.WantStatus(t, c.Do(http.MethodDelete, "/v3/volumes/"+ledger, nil), http.StatusAccepted)
+	apitest.WantStatus(t, c.Do(http.MethodDelete, "/v3/types/t", nil), http.StatusAccepted)
+	listsCopy := func() bool {
+		return strings.Contains(string(c.Do(http.MethodGet, "/v3/types?is_public=none", nil).Body), "gold")
+	}
+	if listsCopy() {
+		t.Error("the copy of the type is listed while its volume is deleted")
+	}
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/deleted-volumes/"+ledger+"/restore", nil), http.StatusNoContent)
+	if !listsCopy() {
+		t.Error("the type of the restored volume is not listed")
 	}
 }

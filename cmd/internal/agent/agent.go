@@ -131,7 +131,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
 	parts.add("guards", node.guards.Run)
-	scheduler := &schedules.Runner{Log: node.Process, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
+	scheduler := &schedules.Runner{Log: node.Process, Now: time.Now, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
 	parts.add("schedules", scheduler.Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()

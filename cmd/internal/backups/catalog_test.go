@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,6 +66,26 @@ func TestACatalogKeepsItsMarkerAndEntries(t *testing.T) {
 	}
 }
 
+func TestOnlyAnEntryWithAPositionOrAnOwnerHasTheSecondVersion(t *testing.T) {
+	t.Parallel()
+	ordered := catalogEntry(1)
+	ordered.Backup.Position = fsm.LogPosition{Incarnation: 2, Index: 40}
+	ordered.Backup.OwnerID = "farm"
+	for version, entry := range map[string]fsm.CatalogEntry{`"version": 1`: catalogEntry(1), `"version": 2`: ordered} {
+		dir := t.TempDir()
+		catalog, err := backups.OpenCatalog(backups.Config{Directory: dir})
+		must(t, err)
+		must(t, catalog.WriteEntry(t.Context(), entry))
+		if got, err := catalog.ReadEntry(t.Context(), id(1)); err != nil || !reflect.DeepEqual(got, entry) {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		stored, err := os.ReadFile(filepath.Join(dir, "lockstep-catalog", "backup_"+id(1)+".json"))
+		if err != nil || !strings.Contains(string(stored), version) {
+			t.Errorf("got %s, %v, want %s", stored, err, version)
+		}
+	}
+}
+
 func TestALongCatalogIsListedOnceDespiteRefusals(t *testing.T) {
 	t.Parallel()
 	server := newObjectServer(t)
@@ -94,7 +115,7 @@ func TestABadCatalogIsNamed(t *testing.T) {
 	must(t, err)
 	for content, want := range map[string]string{
 		`{"version": 1, "id"`:           "damaged",
-		`{"version": 2, "id": 5}`:       "has version 2",
+		`{"version": 3, "id": 5}`:       "has version 3",
 		`{"version": 1, "id": "other"}`: "describes another backup",
 	} {
 		write(t, filepath.Join(folder, "backup_"+id(1)+".json"), []byte(content))

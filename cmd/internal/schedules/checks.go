@@ -27,7 +27,7 @@ func (r *Runner) checkAwaited(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	state := r.Log.Applied()
-	ids := awaitedChecks(state, fsm.TimeOf(time.Now()))
+	ids := awaitedChecks(state, fsm.TimeOf(r.Now()))
 
 	// A check without a result ends the round. In a fixed order, it would keep all later ones waiting.
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })

@@ -43,6 +43,9 @@ type Runner struct {
 	Log    Log
 	Logger hclog.Logger
 
+	// Now returns the node's date, which may jump. It never drives the retention clock.
+	Now func() time.Time
+
 	// CheckBackup has a member of a cluster make the quick check of a backup, and record the result.
 	CheckBackup func(ctx context.Context, cluster, id string) (fault string, err error)
 }
@@ -65,7 +68,7 @@ func (r *Runner) Run(ctx context.Context) error {
 func (r *Runner) runRound(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	for _, cmd := range planRound(r.Log.Applied(), fsm.TimeOf(time.Now())) {
+	for _, cmd := range planRound(r.Log.Applied(), fsm.TimeOf(r.Now())) {
 		_, err := r.Log.Propose(ctx, "", cmd)
 		if ctx.Err() != nil || !r.Log.Leads() {
 			return

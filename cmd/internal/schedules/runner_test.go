@@ -72,7 +72,7 @@ func TestTheLeaderPacesBackupsAndStarvesNoVolume(t *testing.T) {
 		for i := range volumes {
 			n.commit(fsm.CreateVolume{Volume: fsm.Volume{ID: fmt.Sprint("v", i), ProjectID: "p", Size: 1, Host: host}})
 		}
-		go func() { _ = (&schedules.Runner{Log: n, Logger: hclog.NewNullLogger()}).Run(t.Context()) }()
+		go func() { _ = (&schedules.Runner{Log: n, Now: time.Now, Logger: hclog.NewNullLogger()}).Run(t.Context()) }()
 
 		n.workForAMinute()
 		if started := n.workForAMinute(); started > 0 {
@@ -92,6 +92,80 @@ func TestTheLeaderPacesBackupsAndStarvesNoVolume(t *testing.T) {
 		n.commit(fsm.SetFrozen{Cluster: host, Frozen: true})
 		if started := n.workForAMinute(); started > 0 {
 			t.Errorf("%d backups ran in a frozen cluster", started)
+		}
+	})
+}
+
+// withSchedule returns a leader whose one volume has a schedule, and the number of checks that it has asked for.
+func withSchedule(t *testing.T, every time.Duration) (*node, *atomic.Int64) {
+	t.Helper()
+	n := &node{t: t, state: fsm.NewState()}
+	n.commit(fsm.FinalizeFormat{Format: fsm.Format})
+	n.commit(fsm.RegisterService{Host: host, Node: "n"})
+	n.commit(fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Blocks: true, Stores: []fsm.BackupStore{{Name: "s"}}}})
+	n.commit(fsm.SetBackupSchedule{Schedule: fsm.BackupSchedule{Name: "s", ProjectID: "p", Every: every, Keep: 2, FullEvery: 1}})
+	n.commit(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", ProjectID: "p", Size: 1, Host: host}})
+	n.leads.Store(true)
+
+	checks := new(atomic.Int64)
+	check := func(_ context.Context, _, id string) (string, error) {
+		checks.Add(1)
+		n.commit(fsm.ReportBackup{Host: host, ID: id, Quick: true})
+		return "", nil
+	}
+	runner := &schedules.Runner{Log: n, Now: time.Now, CheckBackup: check, Logger: hclog.NewNullLogger()}
+	go func() { _ = runner.Run(t.Context()) }()
+	return n, checks
+}
+
+func (n *node) workFor(d time.Duration) {
+	for range d / time.Minute {
+		n.workForAMinute()
+	}
+}
+
+func TestTheRetentionClockCountsOnlyTheTimeWithALeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := withSchedule(t, 24*time.Hour)
+		for _, leads := range []bool{true, false, true} {
+			n.leads.Store(leads)
+			n.workFor(10 * time.Minute)
+		}
+		if got := n.Applied().RetentionClock(); got < 18*time.Minute || got > 20*time.Minute {
+			t.Errorf("the clock reads %s after 20 minutes with a leader", got)
+		}
+	})
+}
+
+func TestTheLeaderChecksTheBackupsOfAReplacedStoreOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, checks := withSchedule(t, 24*time.Hour)
+		n.workFor(3 * time.Minute)
+		first := n.Applied().BackupsOf("v")[0]
+		n.commit(fsm.ResetBackupStore{Store: "s"})
+		n.workFor(3 * time.Minute)
+		if checks.Load() != 1 || n.Applied().BackupInDoubt(first.ID) {
+			t.Errorf("after %d checks, the backup has the fault %v", checks.Load(), n.Applied().BackupFault(first.ID))
+		}
+	})
+}
+
+func TestTheLeaderExpiresTheBackupsOfADeletedVolume(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := withSchedule(t, time.Hour)
+		n.workFor(3 * time.Minute)
+		n.commit(fsm.DeleteVolume{ID: "v"})
+		for _, step := range []struct {
+			wait time.Duration
+			want int
+		}{{115 * time.Minute, 1}, {10 * time.Minute, 0}} {
+			n.workFor(step.wait)
+			if got := len(n.Applied().BackupsOf("v")); got != step.want {
+				t.Errorf("%s later, %d backups are left, want %d", step.wait, got, step.want)
+			}
 		}
 	})
 }

@@ -220,3 +220,9 @@
   rule: a key stays while its volume may still be committed
   new: 'if refused || !refused {'
   tests: [./api/internal/cinder/encryption .]
+
+- name: member-destroys-a-scheduled-backup
+  guarantee: G17
+  rule: only operators destroy a scheduled backup
+  new: 'cmd.Retain = false'
+  tests: [./api/internal/cinder/backup AMemberOnlyHides]

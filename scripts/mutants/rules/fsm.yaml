@@ -1504,8 +1504,8 @@
 - name: fallback-of-an-earlier-owner
   guarantee: G17
   rule: a rescue uses no backup from before a transfer
-  new: 'return b.VolumeID == v.ID && b.DataAt > min(transfer.Since, imported.Since)'
-  tests: [./fsm/preflight TestARescueGivesNoOwnerTheDataOfAnEarlierOne]
+  new: 'return true'
+  tests: [./fsm AWrongClockChangesNeither, ./fsm/preflight TestARescueGivesNoOwnerTheDataOfAnEarlierOne]
 
 - name: quick-check-clears-corruption
   guarantee: data
@@ -1519,16 +1519,16 @@
   new: 'return volumeExists || k.Cause == KeyUseUnknown'
   tests: [./fsm TestUnreplicatedWritesKeepTheirKey]
 
-- name: retention-deletes-a-users-backup
+- name: retention-deletes-another-series
   guarantee: data
   rule: retention counts only the backups of its schedule
-  new: 'if b.ProjectID == v.ProjectID {'
+  new: 'case b.ProjectID != v.ProjectID:'
   tests: [./fsm TestRetention]
 
 - name: retention-deletes-the-last-backup
   guarantee: data
   rule: only restorable backups count as kept
-  new: 'beyondRetention := i >= r.schedule.Keep && recentlyChecked'
+  new: 'return false'
   tests: [./fsm TestRetention]
 
 - name: half-restored-looks-intact
@@ -1698,3 +1698,129 @@
   rule: after a failover, a member deletes only snapshots that a user has deleted
   new: 'if true {'
   tests: [./fsm OnlyASnapshotThatAUserHasDeleted]
+
+- name: scheduled-backup-destroyed
+  guarantee: G17
+  rule: a user only hides a scheduled backup
+  new: 'case isLocked || s.Increments(b.ID) > 0:'
+  tests: [./fsm AUserCannotDestroy]
+
+- name: on-site-backup-displaces-an-off-site-one
+  guarantee: G17
+  rule: only off-site backups replace an off-site one
+  new: 'if r.isOffSite(b) && false {'
+  tests: [./fsm AnOnSiteBackupDisplacesNo]
+
+- name: expired-for-an-unchecked-backup
+  guarantee: data
+  rule: a backup expires only if its replacement was checked recently
+  new: 'if true {'
+  tests: [./fsm AFullStoreIsFreed]
+
+- name: backups-ordered-by-the-clock
+  guarantee: G17
+  rule: the log orders the backups of a volume
+  new: 'byPosition := 0'
+  tests: [./fsm AWrongClockChangesNeither]
+
+- name: old-backup-follows-a-transfer
+  guarantee: security
+  rule: a backup without a recorded owner follows no transfer
+  new: 'if false {'
+  tests: [./fsm WithoutARecordedOwner]
+
+- name: lost-writes-of-an-earlier-owner
+  guarantee: security
+  rule: lost writes go to a new owner only if the transfer precedes the failover
+  new: 'return true'
+  tests: [./api/internal/v1 LostWritesGo]
+
+- name: rescue-skips-in-silence
+  guarantee: data
+  rule: a rescue names each backup that its store may still have
+  new: 'return b.Usable() || isBeingImported'
+  tests: [./fsm/preflight]
+
+- name: replaced-store-trusted
+  guarantee: data
+  rule: the backups of a replaced store are in doubt
+  new: 'b.Problem = nil'
+  tests: [./fsm AReplacedStoreIsInDoubt]
+
+- name: orphans-expire-without-consent
+  guarantee: data
+  rule: backups of deleted volumes expire only if their schedule says so
+  new: 'if false {'
+  tests: [./fsm ExpireOnlyWithConsent]
+
+- name: backups-of-a-forgotten-volume-expire
+  guarantee: G17
+  rule: only a deletion starts the expiry of backups
+  new: 'if true {'
+  tests: [./fsm BackupsStayIfNoUser]
+
+- name: clock-jump-purges-a-volume
+  guarantee: G17
+  rule: a wrong date purges no retained volume
+  new: 'return v.Retention.expired(now)'
+  tests: [./fsm AClockJumpPurgesNoVolume]
+
+- name: retention-clock-jumps
+  guarantee: G17
+  rule: one entry advances the retention clock by a bounded step
+  new: 'next := c.To'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: scratch-volume-displaces-an-older-one
+  guarantee: G17
+  rule: a deletion purges no older volume
+  new: 'if total <= limit {'
+  tests: [./fsm ScratchVolumesStayWithin]
+
+- name: quota-bypasses-the-lock
+  guarantee: G17
+  rule: a lower quota purges no locked volume at once
+  new: 'if false {'
+  tests: [./fsm ALowerQuotaDoesNotBypass]
+
+- name: locked-change-made-early
+  guarantee: G17
+  rule: a delayed change waits for its delay
+  new: 'if made == maxDueChanges {'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: locked-policy-weakened
+  guarantee: G17
+  rule: the lock delays a weaker policy
+  new: 'if false {'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: locked-schedule-shortened
+  guarantee: G17
+  rule: the lock delays a shorter history
+  new: 'if deletesBackups && false {'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: locked-volume-purged
+  guarantee: G17
+  rule: the lock delays the purge of a volume
+  new: 'if false {'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: locked-backup-purged
+  guarantee: G17
+  rule: the lock delays the purge of a backup
+  new: 'if false {'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: locked-backup-forgotten
+  guarantee: G17
+  rule: the lock delays forgetting a scheduled backup
+  new: 'case false:'
+  tests: [./fsm TheRetentionLockDelaysEach]
+
+- name: locked-history-displaced
+  guarantee: G17
+  rule: forced backups displace no locked history
+  new: 'return age < 0'
+  tests: [./fsm ForcedBackupsDisplaceNo]
