@@ -118,6 +118,16 @@ func backupAge(v client.VolumeProtection) string {
 	if !v.BackupAt.IsZero() {
 		parts = append(parts, explain.Span(max(time.Since(v.BackupAt).Round(time.Minute), time.Minute))+" old")
 	}
+	switch {
+	case v.OffSiteBackupAt.Equal(v.BackupAt):
+	case v.OffSiteBackupAt.IsZero():
+		parts = append(parts, "on-site only")
+	default:
+		parts = append(parts, "off-site "+explain.Span(max(time.Since(v.OffSiteBackupAt).Round(time.Minute), time.Minute))+" old")
+	}
+	if v.BackupUnscheduled {
+		parts = append(parts, "left its schedule")
+	}
 	if v.BackupFailed {
 		parts = append(parts, "last failed")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func backupCommand(a *term.App) *cobra.Command {
@@ -28,18 +29,24 @@ func backupCommand(a *term.App) *cobra.Command {
 			}),
 		}),
 		backupScheduleCommand(a),
-		a.Removal("forget BACKUP", "Forget a backup whose store will not come back", "forgetting a backup",
-			"This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.", forgetBackup),
+		backupForgetCommand(a), backupUndeleteCommand(a), deletedBackupCommand(a),
 		backupStoreCommand(a),
 	)
 }
 
-func forgetBackup(c *client.Client, ctx context.Context, name string) error { //nolint:revive // in the order of a method of the client
-	b, err := findBackup(ctx, c, name, term.ToChange)
-	if err != nil {
-		return err
-	}
-	return c.ForgetVolumeBackup(ctx, b.ID)
+func backupForgetCommand(a *term.App) *cobra.Command {
+	return delayableRemoval{
+		kind: fsm.ChangeForgetBackup, action: "forgetting a backup",
+		warning: "This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.",
+		remove: func(ctx context.Context, c *client.Client, typed string) (id, done string, err error) {
+			b, err := findBackup(ctx, c, typed, term.ToChange)
+			if err != nil && uuid.Validate(typed) != nil { // a whole id may be that of a deleted backup
+				return "", "", err
+			}
+			id = cmp.Or(b.ID, typed)
+			return id, "removed " + typed, c.ForgetVolumeBackup(ctx, id)
+		},
+	}.complete(a, &cobra.Command{Use: "forget BACKUP", Short: "Forget a backup whose store will not come back", Args: term.Arguments("BACKUP")})
 }
 
 func backupCreateCommand(a *term.App) *cobra.Command {
@@ -156,6 +163,7 @@ func backupDeleteCommand(a *term.App) *cobra.Command {
 		}
 		switch _, err := w.backup(ctx, b.ID, "deleting"); {
 		case term.Missing(err):
+			noteRetainedBackup(ctx, a, w.Client, b.ID)
 			return a.Done("deleted %s", b.ID)
 		case err != nil:
 			return err

@@ -1,16 +1,20 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func backupScheduleCommand(a *term.App) *cobra.Command {
@@ -26,21 +30,27 @@ func backupScheduleCommand(a *term.App) *cobra.Command {
 				return a.Show(list, func(w *term.Screen) { printSchedules(w, list) })
 			}),
 		}),
-		a.Removal("delete NAME", "Remove a schedule, and keep its backups", "removing a backup schedule",
-			"This stops the backups of the schedule %s. Its existing backups stay, and no longer expire.",
-			(*client.Client).DeleteBackupSchedule),
+		delayableRemoval{
+			kind: fsm.ChangeDeleteSchedule, action: "removing a backup schedule",
+			warning: "This stops the backups of the schedule %s. Its existing backups stay, and no longer expire.",
+			remove: func(ctx context.Context, c *client.Client, name string) (subject, done string, err error) {
+				return name, "removed " + name, c.DeleteBackupSchedule(ctx, name)
+			},
+		}.complete(a, &cobra.Command{Use: "delete NAME", Short: "Remove a schedule, and keep its backups", Args: term.Arguments("NAME")}),
 	)
 }
 
 func scheduleSetCommand(a *term.App) *cobra.Command {
 	var settings client.BackupScheduleSettings
 	var consent term.Consent
+	var expireOrphaned bool
 	cmd := &cobra.Command{
 		Use: "set NAME", Short: "Create or change a backup schedule", Args: term.Arguments("NAME"),
 		Long: `Back up the volumes that match all of --type, --project and --volume once in each period.
 The first backups start at once. When you change a schedule, omitted settings stay as they are.
 
-Retention deletes only the schedule's own backups, and only after newer ones have succeeded.`,
+Retention deletes only the schedule's own backups, and only after newer ones have succeeded.
+A change that shortens the history asks for confirmation.`,
 		Example: "  lockstep volume backup schedule set nightly --type standard --at 02:00 --keep 14",
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -55,8 +65,10 @@ Retention deletes only the schedule's own backups, and only after newer ones hav
 		if old.Name != "" {
 			keepOmittedSettings(cmd, &settings, old.BackupScheduleSettings)
 		}
-		if settings.Keep > 0 && settings.Keep < old.Keep {
-			warning := fmt.Sprintf("This deletes backups: %s will keep %d of each volume instead of %d.", old.Name, settings.Keep, old.Keep)
+		if cmd.Flags().Changed("expire-orphaned") {
+			settings.ExpireOrphaned = &expireOrphaned
+		}
+		if warning := shorteningWarning(old, settings); warning != "" {
 			if err := a.Confirm(consent, old.Name, "shortening the retention", warning); err != nil {
 				return err
 			}
@@ -73,8 +85,51 @@ Retention deletes only the schedule's own backups, and only after newer ones hav
 	flags.StringVar(&settings.At, "at", "00:00", "time in UTC at which a period begins")
 	flags.IntVar(&settings.Keep, "keep", 7, "restorable backups to keep of each volume")
 	flags.IntVar(&settings.FullEvery, "full-every", 7, "make every Nth backup a full one")
+	flags.BoolVar(&expireOrphaned, "expire-orphaned", true, "expire the backups of deleted and transferred volumes after --keep periods")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
+}
+
+// shorteningWarning says which backups new settings would delete, or returns "". Invalid settings are left to the node.
+func shorteningWarning(old client.BackupSchedule, settings client.BackupScheduleSettings) string {
+	before := retentionRules(old.BackupScheduleSettings)
+	after := retentionRules(settings)
+	switch {
+	case old.Name == "" || after.Keep <= 0 || after.Every <= 0 || !after.Shortens(&before):
+		return ""
+	case after.Keep < before.Keep:
+		return fmt.Sprintf("This deletes backups: %s will keep %d of each volume instead of %d.", old.Name, after.Keep, before.Keep)
+	case after.History() < before.History():
+		return fmt.Sprintf("This deletes backups: those of %s will reach back %s instead of %s.",
+			old.Name, explain.RetentionPeriod(after.History()), explain.RetentionPeriod(before.History()))
+	default:
+		return fmt.Sprintf("This deletes backups: those of deleted and transferred volumes will expire after %s. %s has %d of them now.",
+			explain.RetentionPeriod(after.History()), old.Name, old.Orphaned)
+	}
+}
+
+func retentionRules(settings client.BackupScheduleSettings) fsm.BackupSchedule {
+	every, _ := time.ParseDuration(settings.Every) // zero if it is invalid
+	return fsm.BackupSchedule{Every: every, Keep: settings.Keep, ExpireOrphaned: expiresOrphans(settings)}
+}
+
+func expiresOrphans(settings client.BackupScheduleSettings) bool {
+	return settings.ExpireOrphaned != nil && *settings.ExpireOrphaned
+}
+
+// warnOfLeavingSchedule warns if a new type ends the scheduled backups of a volume. It ignores errors,
+// because only operators may list the schedules.
+func warnOfLeavingSchedule(ctx context.Context, a *term.App, c *client.Client, v client.Volume, newType string) {
+	schedules, _ := c.BackupSchedules(ctx)
+	selecting := func(volumeType string) int {
+		return slices.IndexFunc(schedules, func(s client.BackupSchedule) bool {
+			return cmp.Or(s.VolumeType, volumeType) == volumeType && cmp.Or(s.ProjectID, v.Project) == v.Project && cmp.Or(s.VolumeID, v.ID) == v.ID
+		})
+	}
+	if i := selecting(v.VolumeType); i >= 0 && selecting(newType) < 0 {
+		a.Err.Say(fmt.Sprintf("warning: the volume leaves the backup schedule %s, and no other selects it", schedules[i].Name))
+		a.Err.Say("hint: to keep backing it up, type: lockstep volume backup schedule set NAME --volume " + v.ID)
+	}
 }
 
 // findSchedule returns the zero value if no schedule has the name.
@@ -113,8 +168,11 @@ func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string
 	if err := c.SetBackupSchedule(ctx, name, settings); err != nil {
 		return err
 	}
+	if err := noteDelay(ctx, a, c, fsm.ChangeSetSchedule, name); err != nil {
+		return err
+	}
 	schedule, err := findSchedule(ctx, c, name)
-	if err != nil {
+	if err != nil || schedule.Name == "" { // the lock can delay a new schedule
 		return err
 	}
 	if schedule.Volumes == 0 && settings.ProjectID != "" {
@@ -130,6 +188,34 @@ func printSchedules(w *term.Screen, list []client.BackupSchedule) {
 			strconv.Itoa(s.Volumes), strconv.Itoa(s.Overdue), strconv.Itoa(s.Failed), s.MaxAge)
 	}
 	term.PrintWithErrors(w, t, list, func(s client.BackupSchedule) (string, string) { return s.Name, s.Problem })
+	for _, s := range list {
+		for _, note := range scheduleNotes(s) {
+			w.Say(s.Name + ": " + note)
+		}
+	}
+}
+
+// scheduleNotes returns what the columns do not say about a schedule.
+func scheduleNotes(s client.BackupSchedule) (notes []string) {
+	if s.OnSiteOnly > 0 {
+		notes = append(notes, fmt.Sprintf("no recent off-site backup of %s, such as %s; to see the stores, type: lockstep volume backup store list",
+			explain.Count(s.OnSiteOnly, "volume"), s.OnSiteExample))
+	}
+	if s.Unscheduled > 0 {
+		notes = append(notes, fmt.Sprintf("no longer selects %s, such as %s; add a schedule, or delete the old backups",
+			explain.Count(s.Unscheduled, "volume"), s.UnscheduledExample))
+	}
+	if s.Orphaned > 0 {
+		fate := "; to let them expire, type: lockstep volume backup schedule set " + s.Name + " --expire-orphaned"
+		if expiresOrphans(s.BackupScheduleSettings) {
+			fate = ""
+		}
+		notes = append(notes, "keeps "+explain.Count(s.Orphaned, "backup")+" of deleted or transferred volumes"+fate)
+	}
+	if s.Undeletable > 0 {
+		notes = append(notes, "the store has refused to delete "+explain.Count(s.Undeletable, "backup"))
+	}
+	return notes
 }
 
 func selectionOf(s client.BackupSchedule) string {

@@ -88,7 +88,8 @@ func storeResetCommand(a *term.App) *cobra.Command {
 	return withStoreConsent(a, &cobra.Command{
 		Use: "reset STORE", Short: "Accept a store that was replaced",
 		Long: `Forget the identity of a store, after you have replaced it by an empty or another one.
-This deletes nothing. To drop the records of backups that the new store lacks, use
+This deletes nothing. Its backups are in doubt until a check has found them, and schedules
+make new ones at once. To drop the records of backups that the new store lacks, use
 'lockstep volume backup forget'.`,
 		RunE: a.Changing("reset %s", (*client.Client).ResetBackupStore),
 	}, "resetting a backup store", "If the store is merely not mounted, new backups will go to the nodes' own disks.")

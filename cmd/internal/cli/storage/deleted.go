@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -148,29 +149,19 @@ func warnOfDuplicateName(ctx context.Context, a *term.App, c *client.Client, res
 }
 
 func deletedPurgeCommand(a *term.App) *cobra.Command {
-	var consent term.Consent
-	purge := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
-		v, err := findDeleted(ctx, c, "", args[0])
-		if err != nil {
-			return err
-		}
-		if err := c.PurgeDeletedVolume(ctx, v.ID); err != nil {
-			return err
-		}
-		return a.Done("purging %s; 'lockstep volume deleted list' shows it until its data is gone", v.ID)
-	})
-	cmd := &cobra.Command{
-		Use: "purge DELETED", Short: "Destroy the data of a deleted volume now, by id or name", Args: term.Arguments("DELETED"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			warning := fmt.Sprintf("This destroys the data, snapshots and replicas of the deleted volume %s. It cannot be undone.", args[0])
-			if err := a.Confirm(consent, args[0], "purging a volume", warning); err != nil {
-				return err
+	return delayableRemoval{
+		kind: fsm.ChangePurgeVolume, action: "purging a volume",
+		warning: "This destroys the data, snapshots and replicas of the deleted volume %s. It cannot be undone.",
+		remove: func(ctx context.Context, c *client.Client, typed string) (id, done string, err error) {
+			v, err := findDeleted(ctx, c, "", typed)
+			if err != nil {
+				return "", "", err
 			}
-			return purge(cmd, args)
+			return v.ID, "purging " + v.ID + "; 'lockstep volume deleted list' shows it until its data is gone", c.PurgeDeletedVolume(ctx, v.ID)
 		},
-	}
-	consent.Register(cmd)
-	return a.TakesReason(cmd)
+	}.complete(a, &cobra.Command{
+		Use: "purge DELETED", Short: "Destroy the data of a deleted volume now, by id or name", Args: term.Arguments("DELETED"),
+	})
 }
 
 // findLiveOrDeleted returns the id of a volume, which may be a retained one if its whole id is typed.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -89,7 +90,6 @@ func (r *storeRestore) run(ctx context.Context) error {
 // lostVolumes returns the volumes of a catalog that the deployment lacks.
 func lostVolumes(catalog []client.CatalogEntry) []*lostVolume {
 	entries := slices.DeleteFunc(parentsFirst(catalog), func(e client.CatalogEntry) bool { return e.VolumeExists })
-	slices.SortStableFunc(entries, func(x, y client.CatalogEntry) int { return x.DataAt.Compare(y.DataAt) })
 	volumes := []*lostVolume{}
 	byID := map[string]*lostVolume{}
 	for _, e := range slices.Backward(entries) {
@@ -100,6 +100,11 @@ func lostVolumes(catalog []client.CatalogEntry) []*lostVolume {
 			volumes = append(volumes, v)
 		}
 		v.candidates = append(v.candidates, e)
+	}
+	for _, v := range volumes {
+		fsm.SortNewestFirst(v.candidates, func(e *client.CatalogEntry) (fsm.LogPosition, fsm.Time) {
+			return fsm.LogPosition(e.Position), fsm.TimeOf(e.DataAt)
+		})
 	}
 	return volumes
 }
