@@ -121,6 +121,10 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.TestDrill(t, fsm.DrilledVolume{ID: "drilled", Problem: "it is damaged"})
 	case "stop": // a step of the run fails
 		n.FailStep(t)
+	case "schedule": // the schedule "nightly" backs up the volume
+		ids["scheduled"] = "5c4ed01e-0000-4000-8000-000000000001"
+		n.Do(t, fsm.StartScheduledBackup{Schedule: "nightly", VolumeID: ids["volume"], BackupID: ids["scheduled"]})
+		n.Locate(t)
 	case "encrypt":
 		n.Do(t, fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "luks", Name: "luks", Encryption: fsm.Encryption{ID: "e"}}})
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "encrypted", Size: 1, Host: "solo@bb", VolumeType: "luks", KeyID: "k"}})

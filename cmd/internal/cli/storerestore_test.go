@@ -95,11 +95,19 @@ func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) {
 	older := n.create("volume backup create logs")
 	n.write(data, 0, "tuesday")
 	newest := n.create("volume backup create logs --incremental")
+	n.expect("volume retention set --scope none", term.ExitDone)
 	n.expect("volume delete logs --wait", term.ExitDone)
+
+	// The older backup was made while the leader's clock was far ahead.
+	entry := filepath.Join(n.dir, "vault/lockstep-catalog/backup_"+older+".json")
+	document, err := os.ReadFile(entry)
+	n.must(err)
+	n.write(entry, 0, strings.Replace(string(document), `"data_timestamp": "20`, `"data_timestamp": "21`, 1))
 
 	n.deleteType(gold.ID)
 	n.expect(restore+" --dry-run", term.ExitRefused, `had the type "gold"`)
 	n.expect("type create gold", term.ExitDone)
+	n.expect(restore+" --plan", term.ExitDone, newest)
 
 	// A missing chunk is found before any volume is created.
 	chunks, err := filepath.Glob(filepath.Join(n.dir, "vault/*/*", newest, "*-00001"))

@@ -6,3 +6,13 @@
 - {request: "POST /v1/deleted-volumes/{volume}/restore"}
 - {request: "DELETE /v3/volumes/{volume}"}
 - {request: "DELETE /v1/deleted-volumes/{volume}"}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: volume, then: work}
+- {request: "PUT /v1/backup-schedules/nightly", body: '{"volume_id": "{volume}", "every": "24h", "keep": 7, "full_every": 7}', then: schedule}
+- {request: "PUT /v1/retention", body: '{"lock": "24h", "limit": "quota"}'}
+- {request: "DELETE /v3/backups/{scheduled}"}
+- {request: "GET /v1/deleted-backups"}
+- {request: "DELETE /v1/deleted-backups/{scheduled}"}
+- {request: "GET /v1/retention/changes"}
+- {request: "GET /v1/status"}
+- {request: "DELETE /v1/retention/changes"}
+- {request: "POST /v1/deleted-backups/{scheduled}/restore"}
