@@ -59,6 +59,7 @@ func TestJobsOfOtherDriversOutliveTheirMember(t *testing.T) {
 			l.interruptVerification()
 			l.interrupt(l.killMember)
 			l.same(l.address(db), l.address(copied))
+			l.Run(l.Nodes[0], "volume", "retention", "set", "--scope", "none")
 			l.Run(l.Nodes[0], "volume", "delete", db, "--wait") // nothing of the jobs is in the way
 		})
 	}

@@ -160,6 +160,10 @@ func (w *world) startAll(ctx context.Context) error {
 	if err := w.all.SetDefaultQuota(ctx, map[string]int64{"volumes": -1, "snapshots": -1, "gigabytes": -1}); err != nil {
 		return err
 	}
+	// Deletions must meet the faults in the driver too.
+	if _, err := w.all.SetRetention(ctx, client.Retention{Scope: "none"}); err != nil {
+		return err
+	}
 	return w.all.EnsureVolumeType(ctx, replicatedType, map[string]string{"replication_enabled": "<is> True"})
 }
 

@@ -10,8 +10,10 @@ from user import User, answers, endpoint
 FLAVOR = "small"
 
 
-def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor", barbican: bool = False, neutron: bool = False) -> User:
-    """Returns the administrator when all services answer. Without backends, no node starts. The hypervisor is a module with a Driver."""
+def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor", barbican: bool = False, neutron: bool = False,
+          retains: bool = False) -> User:
+    """Returns the administrator when all services answer. Without backends, no node starts. The hypervisor is a module with a Driver.
+    With retains, the nodes keep the retention policy of a new deployment. Otherwise, deletions reach the storage at once."""
     say("starting Keystone, Glance, Placement and Nova")
     start_keystone(lab)
     lab.values.setdefault("cross_az_attach", True)
@@ -44,6 +46,8 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     if backends:
         nodes.configure(lab, backends)
         nodes.start(admin, len(backends))
+        if not retains:
+            admin.must("lockstep", "PUT", "/v1/retention", {"scope": "none"})
         say("the nodes serve")
     lab.wait("Glance", lambda: admin.ask("glance", "GET", "/v2/images").ok)
     lab.wait("Nova", lambda: answers(lab.url("nova")))

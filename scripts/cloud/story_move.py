@@ -105,6 +105,7 @@ class Cloud:
         self.mover.type("Cut over")
         self.mover.to_cinder.unlink()
         self.unchanged(answers.differences(cinder, self.answers()), images)
+        self.mover.admin.must("lockstep", "PUT", "/v1/retention", {"scope": "none"})  # as in Cinder
 
     def move_out(self) -> None:
         self.backups.extend(self.site, incremental=True)  # across the failovers

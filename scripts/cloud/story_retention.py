@@ -30,7 +30,7 @@ class Retention:
         lab.values.update(cross_az_attach=False, store="file")
         zones = {"availability_zone": ZONES[HOME], "target_zones": {TARGET: ZONES[TARGET]}}
         self.backend: nodes.Ceph | nodes.Files = nodes.Ceph(lab, **zones) if lab.ceph else nodes.Files(lab, "files", **zones)
-        admin = services.start(lab, [self.backend], computes=2, barbican=True)
+        admin = services.start(lab, [self.backend], computes=2, barbican=True, retains=True)
         for zone, host in zip(ZONES.values(), ("compute1", "compute2")):
             aggregate = admin.must("nova", "POST", "/os-aggregates", {"aggregate": {"name": zone, "availability_zone": zone}})["aggregate"]
             admin.must("nova", "POST", f"/os-aggregates/{aggregate['id']}/action", {"add_host": {"host": host}})

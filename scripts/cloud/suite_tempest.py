@@ -62,7 +62,7 @@ def one_pass(lab: Lab, log: str, pattern: str, interop_only: bool) -> int:
 def run(lab: Lab, options: argparse.Namespace) -> None:
     expect(INTEROP.isdisjoint(unsupported()), "unsupported.txt names an Interop test")
     backends: list[nodes.Backend] = [nodes.Files(lab, "gold"), nodes.Files(lab, "silver")]
-    admin = services.start(lab, backends, computes=1, barbican=True)
+    admin = services.start(lab, backends, computes=1, barbican=True, retains=True)
     pools: Any = lab.wait("a pool", lambda: admin.get("cinder", "/scheduler-stats/get_pools?detail=true")["pools"])
     pool = pools[0]["capabilities"]
     lab.values.update(image=admin.image(os.urandom(1 << 16)), flavor=services.FLAVOR, backends=",".join(b.name for b in backends),

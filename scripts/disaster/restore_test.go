@@ -17,6 +17,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d := found(t, 3)
 	one, last := d.Nodes[0], d.Nodes[2]
 	d.replicated(one)
+	d.Run(one, "volume", "retention", "set", "--scope", "none")
 	d.volume(one, "gone")
 	file := d.Path("east.backup")
 	d.Run(one, "backup", "save", file)

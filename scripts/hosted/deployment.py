@@ -180,6 +180,7 @@ class Deployment:
         self.directory, self.backends, self.settings = directory, backends, settings
         self.nodes: dict[str, Node] = {}
         self.stack = contextlib.ExitStack()
+        self.retains = True  # as every new deployment
 
     def __enter__(self) -> "Deployment":
         with contextlib.ExitStack() as stack:
@@ -216,6 +217,14 @@ class Deployment:
             return any(member["host"] == node.host and member["state"] == "current" for cluster in clusters for member in cluster["members"])
         for node in self.members():
             wait(f"{node.name} serves", lambda: serves(node))
+        if self.retains and self.members():
+            self.stop_retaining()
+
+    def stop_retaining(self) -> None:
+        """Let a deletion reach the driver at once, as in Cinder. An unfinished import refuses that."""
+        with contextlib.suppress(Refused):
+            self.members()[0].call("PUT", "/v1/retention", {"scope": "none"})
+            self.retains = False
 
     def logs(self, lines: int = 40) -> str:
         """Return the end of each node's log, for the report of a failure. The test knows its own requests."""

@@ -103,6 +103,8 @@ backends: [{name: files, cluster: %s, driver: %s, %ssites: %s}}]
 	a.must(err)
 	a.start()
 	a.await(func(s *fsm.State) bool { _, ok := s.Cluster(cluster); return ok && s.Format() > 1 })
+	_, err = a.client.SetRetention(a.t.Context(), client.Retention{Scope: string(fsm.RetainNone)}) // until a history turns it on
+	a.must(err)
 	a.must(a.client.EnsureVolumeType(a.t.Context(), "replicated", map[string]string{"replication_enabled": "<is> True"}))
 	a.must(a.client.EnsureVolumeType(a.t.Context(), "plain", nil))
 	_, err = a.send(http.MethodPut, "os-quota-sets/p", `{"quota_set": {"volumes": -1, "snapshots": -1, "groups": -1}}`)
