@@ -116,6 +116,14 @@ func (s *story) enable(m *Member, cluster string) {
 	s.clients.Go(func() { _ = s.c.Ask(m, within, fsm.SetClusterDisabled{Cluster: cluster}) })
 }
 
+// stopRetaining lets deletions reach the driver in every other history. A new deployment retains their volumes.
+func (s *story) stopRetaining(m *Member) {
+	node, up := s.c.node(m.ID)
+	if up && s.seed%2 == 1 && node.Applied().RetentionPolicy().Scope == fsm.RetainAll {
+		s.clients.Go(func() { _ = s.c.Ask(m, time.Second, fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainNone}}) })
+	}
+}
+
 // volume sends a request for a random volume, or creates a few new ones.
 func (s *story) volume(m *Member, cluster string) {
 	host := m.HostIn(cluster)
@@ -123,6 +131,7 @@ func (s *story) volume(m *Member, cluster string) {
 	n := s.rnd.IntN(10)
 	if v == "" || n < 5 {
 		s.enable(m, cluster)
+		s.stopRetaining(m)
 		for range 1 + s.rnd.IntN(3) {
 			s.create(m, host)
 		}
