@@ -73,7 +73,7 @@ func newCatalogEntry(s *fsm.State, b *fsm.VolumeBackup) fsm.CatalogEntry {
 	}
 
 	if s.Supports(fsm.ImportVolumeBackup{Backup: fsm.VolumeBackup{Position: s.BackupPosition(b)}}) == nil {
-		entry.Backup.Position = s.BackupPosition(b) // a backup of an earlier release has none in its record
+		entry.Backup.Position = s.BackupPosition(b) // records before log format 6 lack it
 	}
 
 	// The present owner of a volume has no right to the data from before its transfer.

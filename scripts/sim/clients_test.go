@@ -120,7 +120,9 @@ func (s *story) enable(m *Member, cluster string) {
 func (s *story) stopRetaining(m *Member) {
 	node, up := s.c.node(m.ID)
 	if up && s.seed%2 == 1 && node.Applied().RetentionPolicy().Scope == fsm.RetainAll {
-		s.clients.Go(func() { _ = s.c.Ask(m, time.Second, fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainNone}}) })
+		s.clients.Go(func() {
+			_ = s.c.Ask(m, time.Second, fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainNone}})
+		})
 	}
 }
 

@@ -164,7 +164,8 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
 	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
-		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)))
+		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)),
+		warnings("retention", advice.Retention(h.Retention)))
 	all = append(all, keystoneFindings(node, h.Peers)...)
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites

@@ -76,7 +76,7 @@ func delayOf(ctx context.Context, c *client.Client, kind fsm.ChangeKind, subject
 		"; to review it, type: lockstep volume retention changes", nil
 }
 
-// noteDelay is [delayOf] for a command that goes on to show the settings in force.
+// noteDelay is [delayOf] for a command that then shows the settings in force.
 func noteDelay(ctx context.Context, a *term.App, c *client.Client, kind fsm.ChangeKind, subject string) error {
 	delay, err := delayOf(ctx, c, kind, subject)
 	if delay != "" {

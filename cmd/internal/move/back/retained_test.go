@@ -26,7 +26,10 @@ func TestRetainedVolumeGoesToAProjectOfItsOwn(t *testing.T) {
 func TestRetainedBackupGoesToAProjectOfItsOwn(t *testing.T) {
 	d := moveIn(t, dumpWith(t))
 	d.backUp("child").DeletedAt = 1
-	if sql := d.sql(t); !strings.Contains(sql, back.RetainedProject) || !strings.Contains(sql, "lockstep_project_id") {
+	if !d.compare(t).Blocked() {
+		t.Error("want a loss, because Cinder's Swift driver looks only into the account of the backup's project")
+	}
+	if sql := d.sql(t, "backups"); !strings.Contains(sql, back.RetainedProject) || !strings.Contains(sql, "lockstep_project_id") {
 		t.Errorf("the SQL leaves the backup with its project:\n%s", sql)
 	}
 }
