@@ -85,6 +85,7 @@ func TestBusyPool(t *testing.T) {
 
 	b := newBusyLab(t, "lockstep", busyProgram(t), 3)
 	b.progressf("driver %s, %s mirroring, seed %d, %d images, %d clients", *busyDriver, *busyMode, *busySeed, *busyImages, *busyClients)
+	b.stopRetaining()
 	b.createTracked(*busyImages)
 	for i, v := range b.tracked {
 		v.seed = *busySeed<<32 | uint64(i+1)

@@ -133,6 +133,14 @@ func (o *node) end(l *lab) {
 	}
 }
 
+// stopRetaining lets deletions reach Ceph at once. A new deployment retains every deleted volume.
+func (n *nodes) stopRetaining() {
+	n.Helper()
+	if _, err := n.api.SetRetention(n.Context(), client.Retention{Scope: "none"}); err != nil {
+		n.Fatal(err)
+	}
+}
+
 // settled waits until every member serves a site.
 func (n *nodes) settled(site string) {
 	n.Helper()
@@ -210,6 +218,7 @@ func deployment(t *testing.T, driver program) {
 	l := newLab(t)
 	a, b := l.client("a"), l.client("b")
 	n := l.startNodes(driver)
+	n.stopRetaining()
 	all := n.create(4)
 	n.leadsTo("default", all[0])
 	l.writeAll(a, all, "before the disaster")

@@ -15,6 +15,7 @@ import (
 func TestG17_ADeletedSnapshotThatReturnsInAFailoverIsDeletedAgain(t *testing.T) {
 	withEach(t, func(t *testing.T, driver program) {
 		n := newLab(t).startDeployment("lockstep", driver, 1)
+		n.stopRetaining()
 		all := n.create(2)
 		deleted, kept := all[0], all[1]
 		n.tool("rbd", "snap", "create", "volumes/volume-"+kept.ID+"@by-hand")
