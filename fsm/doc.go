@@ -23,6 +23,20 @@
 //	failover_switch.go     FailoverCompleted switches the site, and each member reports
 //	failover_todo.go       what each member owes meanwhile
 //
+// Comments and the names of tests cite the guarantees G1 to G24, and the defects of Cinder D1 to D8.
+// docs/design.md defines both, in its section "Guarantees".
+//
+// # Runs
+//
+// A [Run] has the steps around a failover, such as hooks and the recovery of servers, or those of a drill:
+//
+//	run_open.go       a request opens a run, and chooses its steps
+//	run_advance.go    each step becomes due in its turn, and the run ends
+//	run_step_plan.go  the leader assigns a step, by a state table
+//	run_step.go       a member claims the step, and reports its result
+//	run_retry.go      when a step is retried
+//	run_commands.go   an operator retries, skips or cancels
+//
 // # Layers
 //
 // The name of a file begins with its layer. From the lowest:

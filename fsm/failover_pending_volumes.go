@@ -41,7 +41,7 @@ func (s *State) Promotes(f *Failover, v *Volume) bool {
 	newestAtTarget := v.BackendID == f.Target
 	pending := f.Mode == Forced && s.pendingAt(v) == f.Target
 	if f.Completes {
-		return pending || newestAtTarget && s.activeSiteOf(v) == f.Target
+		return pending || (newestAtTarget && s.activeSiteOf(v) == f.Target)
 	}
 	return v.BackendID == "" || newestAtTarget || pending
 }

@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// This is the second of the five files of a failover: the leader's decisions. failover_promotion.go continues.
+// The guarantees G1 to G24 are defined in docs/design.md, under "Guarantees".
+
 // planFailover returns the command that advances an unfinished failover, or nil if the leader must wait.
 func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 	// Two conditions rule out any promotion, whichever member would execute it.

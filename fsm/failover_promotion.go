@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// This is the third of the five files of a failover: drain, assignment and claim. failover_switch.go continues.
+// The guarantees G1 to G24 are defined in docs/design.md, under "Guarantees".
+
 // MemberDrained reports that a member's gate is closed and that no driver call is
 // running.
 type MemberDrained struct {

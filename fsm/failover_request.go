@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// This is the first of the five files of a failover: the request. failover_plan.go continues.
+// The guarantees G1 to G24 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
+
 // RequestFailover requests the switch of a cluster, or of a service outside clusters, to
 // another site. Repeating it with the same id is harmless. The state rejects any other
 // request until the switch of the previous failover is committed (G1). From then on, a
@@ -41,15 +44,36 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
+
+	// A repeated request changes nothing. Until a run reaches its failover, only the run has the id.
 	if existing, ok := s.failovers.Get(c.ID); ok {
 		if c.isRetryOf(existing) {
 			return nil
 		}
 		return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
 	}
+	if exists, err := c.matchExistingRun(s); exists {
+		return err
+	}
 
-	// The run layer calls admit. It then calls begin, either now or when the run reaches the failover.
-	return c.withRun(s, cl, m)
+	// Check everything before the first change: the failover itself, and then the options of its run.
+	if err := c.admit(s, cl); err != nil {
+		return err
+	}
+	if err := c.admitRunOptions(s); err != nil {
+		return err
+	}
+
+	// A request with hooks or with options gets a run. If steps must precede a planned failover, the run
+	// calls admit and begin after them. Every other failover begins now.
+	run, beginsNow := c.prepareRun(s, cl, m)
+	if beginsNow {
+		c.begin(s, cl, m) //mutant:switching-failover-ended-by-a-refused-request
+	}
+	if run != nil {
+		s.openPreparedRun(run, m)
+	}
+	return nil
 }
 
 // isRetryOf reports whether the request asks for the same switch as an existing failover.

@@ -1,5 +1,7 @@
 package fsm
 
+// This is the last of the five files of a failover: what each member does in each phase.
+
 // TaskKind is a kind of work that a member owes during a failover or freeze.
 type TaskKind uint8
 

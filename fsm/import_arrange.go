@@ -9,7 +9,7 @@ import (
 // Arrange sorts all records of a dump by key, and fills in what Lockstep derives from them
 // together. It edits the records. An empty site stands for the one that the record follows.
 //
-// Lists get Cinder's order, by creation and id. The place of a record is its time of creation, or the
+// Lists get Cinder's order, by creation and id. A record's place in its list is its time of creation, or the
 // next free microsecond. Unlike a rank, that stays the same when older records are deleted, so a
 // later pass need not send the record again.
 func Arrange(records []Record) {
@@ -20,7 +20,7 @@ func Arrange(records []Record) {
 	slices.SortStableFunc(a, func(x, y keyed) int { return x.key.Compare(y.key) })
 	for i := range a {
 		records[i] = a[i].Record
-		a.complete(records[i])
+		a.fillDerivedFields(records[i])
 	}
 	a.assignPlaces()
 }
@@ -34,39 +34,48 @@ type keyed struct {
 // arrangement holds records by key.
 type arrangement []keyed
 
+// find returns the record with a key, or the zero record.
 func (a arrangement) find(kind RecordKind, id string) Record {
-	if at, ok := slices.BinarySearchFunc(a, RecordKey{kind, id}, func(x keyed, key RecordKey) int { return x.key.Compare(key) }); ok {
+	compareKey := func(x keyed, key RecordKey) int { return x.key.Compare(key) }
+	if at, ok := slices.BinarySearchFunc(a, RecordKey{kind, id}, compareKey); ok {
 		return a[at].Record
 	}
 	return Record{}
 }
 
+// assignPlaces gives each record a unique place in the list of its kind.
 func (a arrangement) assignPlaces() {
 	type item struct {
 		place   *uint64
 		created Time
-		rank    int
+		rank    int // by key
 	}
 	var lists buckets[RecordKind, []item]
 	for i := range a {
-		if place, created := a[i].listed(); place != nil {
+		if place, created := a[i].listPosition(); place != nil {
 			list := lists.of(a[i].key.Kind)
 			*list = append(*list, item{place, created, i})
 		}
 	}
+
 	for _, kind := range lists.keys {
-		list, last := *lists.of(kind), Time(0)
+		list := *lists.of(kind)
 		slices.SortFunc(list, func(x, y item) int { return cmp.Or(cmp.Compare(x.created, y.created), x.rank-y.rank) })
+
+		// Even with a wrong time of creation, the whole list must fit below the records that Lockstep creates.
+		latest := firstOwnPlace - 1 - Time(len(list))
+		var previous Time
 		for _, each := range list {
-			last = max(last+1, min(each.created, firstOwnPlace-1-Time(len(list))))
-			*each.place = uint64(last) //nolint:gosec // it is positive
+			place := max(previous+1, min(each.created, latest))
+			*each.place = uint64(place) //nolint:gosec // it is positive
+			previous = place
 		}
 	}
 }
 
-// listed returns the field with the record's place in its list, and when it was created. The field
+// listPosition returns the field with the record's place in its list, and when it was created. The field
 // is nil for a kind without places.
-func (r Record) listed() (place *uint64, created Time) {
+func (r Record) listPosition() (place *uint64, created Time) {
 	switch {
 	case r.QoS != nil:
 		return &r.QoS.Index, r.QoS.CreatedAt
@@ -90,15 +99,16 @@ func (r Record) listed() (place *uint64, created Time) {
 	return nil, 0
 }
 
-// complete fills in a record. Those that it belongs to are complete.
-func (a arrangement) complete(r Record) {
+// fillDerivedFields completes a record, and sorts its lists. The records that it refers to must be complete.
+func (a arrangement) fillDerivedFields(r Record) {
 	switch {
 	case r.Backend != nil:
 		r.Backend.Site = cmp.Or(r.Backend.Site, DefaultBackendID)
 	case r.VolumeType != nil:
 		r.VolumeType.ExtraSpecs = setPairs(nil, r.VolumeType.ExtraSpecs)
 	case r.QoS != nil:
-		r.QoS.Specs, r.QoS.Consumer = setPairs(nil, r.QoS.Specs), cmp.Or(r.QoS.Consumer, ConsumerBackEnd)
+		r.QoS.Specs = setPairs(nil, r.QoS.Specs)
+		r.QoS.Consumer = cmp.Or(r.QoS.Consumer, ConsumerBackEnd)
 		slices.Sort(r.QoS.Types)
 	case r.Quota != nil:
 		slices.SortStableFunc(r.Quota.Limits, func(x, y Limit) int { return strings.Compare(x.Resource, y.Resource) })
@@ -107,7 +117,8 @@ func (a arrangement) complete(r Record) {
 	case r.Group != nil:
 		a.completeGroup(r.Group)
 	case r.GroupSnapshot != nil:
-		r.GroupSnapshot.Nominal, r.GroupSnapshot.Snapshots = r.GroupSnapshot.Status.busy(), nil
+		r.GroupSnapshot.Nominal = r.GroupSnapshot.Status.busy()
+		r.GroupSnapshot.Snapshots = nil
 	case r.Volume != nil:
 		a.completeVolume(r.Volume)
 	case r.Snapshot != nil:
@@ -126,7 +137,8 @@ func (a arrangement) activeSite(cluster string) string {
 
 func (a arrangement) completeGroup(g *Group) {
 	site := g.Switch.BackendID
-	g.Nominal, g.Switch = g.Status.changing(), GroupSwitch{}
+	g.Nominal = g.Status.changing()
+	g.Switch = GroupSwitch{}
 	if g.Replicated && site != "" && site != a.activeSite(g.Cluster) {
 		g.Switch = GroupSwitch{BackendID: site, Epoch: firstEpoch, Own: true}
 	}
@@ -136,16 +148,19 @@ func (a arrangement) completeGroup(g *Group) {
 }
 
 func (a arrangement) completeVolume(v *Volume) {
-	v.Metadata, v.AdminMetadata = setPairs(nil, v.Metadata), setPairs(nil, v.AdminMetadata)
+	v.Metadata = setPairs(nil, v.Metadata)
+	v.AdminMetadata = setPairs(nil, v.AdminMetadata)
 	sortProperties(v.ImageMetadata)
-	v.Nominal, v.ReplicationStatus = v.Status.busy() || v.Status.failed(), ""
+	v.Nominal = v.Status.busy() || v.Status.failed()
+	v.ReplicationStatus = ""
 	if !v.Replicated && !v.Uncreated {
 		v.BackendID = cmp.Or(v.BackendID, a.activeSite(v.clusterName()))
 	}
 }
 
 func (a arrangement) completeSnapshot(sn *Snapshot) {
-	sn.Metadata, sn.Nominal = setPairs(nil, sn.Metadata), sn.Status.busy() || sn.Status.failed()
+	sn.Metadata = setPairs(nil, sn.Metadata)
+	sn.Nominal = sn.Status.busy() || sn.Status.failed()
 	sortProperties(sn.ImageMetadata)
 	if gs := a.find(RecordGroupSnapshot, sn.GroupSnapshotID).GroupSnapshot; gs != nil {
 		gs.Snapshots = append(gs.Snapshots, sn.ID)
@@ -162,16 +177,24 @@ func (a arrangement) completeAttachment(at *Attachment) {
 	if v == nil {
 		return
 	}
-	site, epoch := v.BackendID, uint64(0)
+
+	// Find the volume's site. A replicated volume is at the site of its group, or else of its cluster.
+	site := v.BackendID
+	var epoch uint64
 	if v.Replicated {
 		g, _ := deref(a.find(RecordGroup, v.GroupID).Group, true)
-		site, epoch = cmp.Or(site, g.Switch.BackendID, a.activeSite(v.clusterName())), firstEpoch
+		site = cmp.Or(site, g.Switch.BackendID, a.activeSite(v.clusterName()))
+		epoch = firstEpoch
 	}
-	at.ProjectID, site = v.ProjectID, cmp.Or(at.Site, site)
+	site = cmp.Or(at.Site, site)
+
+	at.ProjectID = v.ProjectID
 	if at.Connected || at.Status != AttachReserved {
-		at.Site, at.SiteEpoch = site, epoch
+		at.Site = site
+		at.SiteEpoch = epoch
 	}
 	if at.Export.Info != "" {
-		at.Export.Site, at.Export.SiteEpoch = cmp.Or(at.Export.Site, site), epoch
+		at.Export.Site = cmp.Or(at.Export.Site, site)
+		at.Export.SiteEpoch = epoch
 	}
 }

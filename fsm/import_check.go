@@ -53,11 +53,12 @@ func (s *State) ImportChecks() iter.Seq[ImportCheck] { return values(s.checks) }
 func (s *State) Findings() iter.Seq[Finding] { return values(s.findings) }
 
 func (s *State) forgetChecks() {
-	s.checks, s.findings = newTree[string, *ImportCheck](), newTree[string, *Finding]()
+	s.checks = newTree[string, *ImportCheck]()
+	s.findings = newTree[string, *Finding]()
 }
 
-// unchecked returns a cluster whose check has not ended, if there is one.
-func (s *State) unchecked() string {
+// uncheckedCluster returns a cluster whose check has not ended, if there is one.
+func (s *State) uncheckedCluster() string {
 	for check := range s.ImportChecks() {
 		if !check.Done {
 			return check.Cluster
@@ -66,8 +67,8 @@ func (s *State) unchecked() string {
 	return ""
 }
 
-// checkOf returns a copy of the check that a member owes.
-func (s *State) checkOf(host string) (ImportCheck, bool) {
+// owedCheckOf returns a copy of the check that a member owes.
+func (s *State) owedCheckOf(host string) (ImportCheck, bool) {
 	cluster, _ := s.clusterOfService(host)
 	check, ok := deref(s.checks.Get(cluster))
 	return check, ok && !check.Done && s.memberOr(cluster, check.Owner) == host
@@ -75,7 +76,7 @@ func (s *State) checkOf(host string) (ImportCheck, bool) {
 
 // moveCheck hands a check to another member of its cluster.
 func (s *State) moveCheck(from, to string) {
-	if check, owed := s.checkOf(from); owed {
+	if check, owed := s.owedCheckOf(from); owed {
 		check.Owner = to
 		s.checks.Set(check.Cluster, &check)
 	}
@@ -93,20 +94,21 @@ type CheckBatch struct {
 // OwedCheck returns what a member must check next. The batch ends with the volume by which it
 // reaches limit records.
 func (s *State) OwedCheck(host string, limit int) (b CheckBatch, owed bool) {
-	check, owed := s.checkOf(host)
+	check, owed := s.owedCheckOf(host)
 	if !owed {
 		return b, false
 	}
 	cl, _ := s.Cluster(check.Cluster)
 	b = s.batchAfter(&cl, check.After, limit)
-	b.Report.Host, b.Report.Round = host, check.Round
+	b.Report.Host = host
+	b.Report.Round = check.Round
 	return b, true
 }
 
 // PreviewCheck returns the batch after a volume that [FinishImport] would have a member check, or
 // why the state would reject that command for this cluster.
 func (s *State) PreviewCheck(cluster, after string, limit int) (CheckBatch, error) {
-	if err := s.refuseServed(); err != nil {
+	if err := s.refuseUnlessImporting(); err != nil {
 		return CheckBatch{}, err
 	}
 	b, imported := s.backends.Get(cluster)
@@ -121,22 +123,25 @@ func (s *State) PreviewCheck(cluster, after string, limit int) (CheckBatch, erro
 	return s.batchAfter(&cl, after, limit), nil
 }
 
+// batchAfter returns the cluster's volumes after an id, until it has looked at limit records.
 func (s *State) batchAfter(cl *Cluster, after string, limit int) CheckBatch {
 	b := CheckBatch{Site: cl.ActiveBackendID, Report: ReportChecked{After: after, Last: after, Done: true}}
 	s.byCluster.Ascend(&record{cluster: cl.Name, id: after + "\x00"}, func(r *record) bool {
 		if r.clusterName() != cl.Name {
 			return false
 		}
-		if b.Report.Done = limit > 0; b.Report.Done {
-			limit -= b.add(s, cl, new(r.unpack()))
+		if limit <= 0 {
+			b.Report.Done = false // this volume begins the next batch
+			return false
 		}
-		return b.Report.Done
+		limit -= b.addVolume(s, cl, new(r.unpack()))
+		return true
 	})
 	return b
 }
 
-// add adds a volume with its snapshots, and returns how many records it has looked at.
-func (b *CheckBatch) add(s *State, cl *Cluster, v *Volume) (records int) {
+// addVolume adds a volume with its snapshots, and returns how many records it has looked at.
+func (b *CheckBatch) addVolume(s *State, cl *Cluster, v *Volume) (records int) {
 	b.Report.Last = v.ID
 	b.Report.Checked++
 	seen, lost := s.deriveIn(cl, v)
@@ -177,14 +182,17 @@ type ReportChecked struct {
 func (c ReportChecked) service() string { return c.Host }
 
 func (c ReportChecked) apply(s *State, m Meta) error {
-	check, owed := s.checkOf(c.Host)
+	check, owed := s.owedCheckOf(c.Host)
 	if !owed || check.Round != c.Round || check.After != c.After {
 		return overtaken()
 	}
-	if check.Error = c.Error; c.Error != "" {
+	check.Error = c.Error
+	if c.Error != "" {
 		check.Owner = s.memberAfter(check.Cluster, c.Host)
 	} else {
-		check.After, check.Done, check.OldSite = c.Last, c.Done, c.OldSite
+		check.After = c.Last
+		check.Done = c.Done
+		check.OldSite = c.OldSite
 		check.Unchecked = JoinUnchecked(check.Unchecked, c.Unchecked)
 		check.Checked += c.Checked
 		check.OutOfReach += c.OutOfReach
@@ -197,15 +205,20 @@ func (c ReportChecked) apply(s *State, m Meta) error {
 	return nil
 }
 
-// JoinUnchecked adds what a batch could not check to what earlier ones have said, until that fills a screen.
-func JoinUnchecked(said, more string) string {
-	const separator, enough = "; ", 2000
+// JoinUnchecked adds what a batch could not check to the text of earlier batches. It skips repetitions, and
+// adds nothing to a text that fills a screen.
+func JoinUnchecked(earlier, more string) string {
+	const (
+		separator = "; "
+		maxBytes  = 2000
+	)
+	joined := earlier
 	for part := range strings.SplitSeq(more, separator) {
-		if len(said) < enough && !strings.Contains(said, part) {
-			said = strings.TrimPrefix(said+separator+part, separator)
+		if len(joined) < maxBytes && !strings.Contains(joined, part) {
+			joined = strings.TrimPrefix(joined+separator+part, separator)
 		}
 	}
-	return said
+	return joined
 }
 
 // addFinding counts the first finding about a record of the check's cluster.
@@ -217,14 +230,15 @@ func (s *State) addFinding(check *ImportCheck, f Finding) {
 	if _, repeated := s.findings.Get(f.key()); repeated || cluster != check.Cluster {
 		return
 	}
-	if check.Findings++; s.findings.Len() < maxFindings {
+	check.Findings++
+	if s.findings.Len() < maxFindings {
 		s.findings.Set(f.key(), &f)
 	}
 }
 
-// accept makes a record say what was found. No replica of such a volume is known to be promotable,
+// acceptFinding corrects a record by a finding. No replica of such a volume is known to be promotable,
 // so it counts as unreplicated: a preflight names it, and a failover leaves it at its site.
-func (s *State) accept(f Finding, m Meta) {
+func (s *State) acceptFinding(f Finding, m Meta) {
 	v, seen, err := s.editVolume(f.VolumeID)
 	if err != nil {
 		return
@@ -236,13 +250,17 @@ func (s *State) accept(f Finding, m Meta) {
 		}
 		return
 	}
-	v.Replicated, v.BackendID = false, seen.Site
+	v.Replicated = false
+	v.BackendID = seen.Site
 	if f.Kind == FindingMissing {
-		v.Status, v.Nominal = StatusError, true
+		v.Status = StatusError
+		v.Nominal = true
 	}
 	s.putVolume(v, m)
 	for _, a := range s.Attachments(v.ID) {
-		a.SiteEpoch, a.Export.SiteEpoch = 0, 0 // its connection is as good as before, see reach
+		// The connection stays valid, because an unreplicated volume has no epoch. See [State.reach].
+		a.SiteEpoch = 0
+		a.Export.SiteEpoch = 0
 		s.putAttachment(&a)
 	}
 }

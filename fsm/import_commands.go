@@ -18,14 +18,14 @@ type ImportSource struct {
 // awaitImport makes a new deployment wait for an import. What users have made before the first
 // member came counts as imported, so that the first pass drops it.
 func (s *State) awaitImport(m Meta) {
-	s.enter(MoveImporting, "", m)
+	s.enterMovePhase(MoveImporting, "", m)
 	for r := range s.Records(RecordKey{}) {
 		s.move.Tally.count(r, 1)
 	}
 }
 
-// refuseServed rejects a step of an import unless the deployment waits for one.
-func (s *State) refuseServed() error {
+// refuseUnlessImporting rejects a step of an import unless the deployment waits for one.
+func (s *State) refuseUnlessImporting() error {
 	if s.move.Phase.inward() { //mutant:import-over-live-records
 		return nil
 	}
@@ -46,7 +46,7 @@ type ImportRecords struct {
 }
 
 func (c ImportRecords) apply(s *State, m Meta) error {
-	if err := cmp.Or(s.refuseServed(), c.checkSource(s.move.Source)); err != nil {
+	if err := cmp.Or(s.refuseUnlessImporting(), c.checkSource(s.move.Source)); err != nil {
 		return err
 	}
 	for _, r := range c.Put {
@@ -54,6 +54,7 @@ func (c ImportRecords) apply(s *State, m Meta) error {
 			return r.Key().refusal(err)
 		}
 	}
+
 	if len(c.Put)+len(c.Drop) > 0 {
 		s.voidChecks(m)
 	}
@@ -74,19 +75,21 @@ func (c ImportRecords) checkSource(last ImportSource) error {
 	case c.Source.Cloud != last.Cloud:
 		return refuse(ErrConflict, ImportOfAnother)
 	case c.Source.At < last.At:
-		return refuse(ErrConflict, ImportOutdated, c.Source.At.Time().Format(time.RFC3339), last.At.Time().Format(time.RFC3339))
+		offered := c.Source.At.Time().Format(time.RFC3339)
+		imported := last.At.Time().Format(time.RFC3339)
+		return refuse(ErrConflict, ImportOutdated, offered, imported)
 	}
 	return nil
 }
 
 // putImported stores a record. No two records of a dump share a place in a list, or offer the
-// same volume. So one that is in the way is from an earlier pass, and this pass replaces or drops it.
+// same volume. So a conflicting record is from an earlier pass, and this pass replaces or drops it.
 func (s *State) putImported(r Record) {
 	key := r.Key()
 	k := kindNamed(key.Kind)
 	s.dropImported(key)
 	if k.order != nil {
-		place, _ := r.listed()
+		place, _ := r.listPosition()
 		if other, taken := k.order(s).Get(*place); taken {
 			s.dropImported(RecordKey{key.Kind, other})
 		}
@@ -120,7 +123,7 @@ type FinishImport struct {
 }
 
 func (c FinishImport) apply(s *State, m Meta) error {
-	if err := s.refuseServed(); err != nil {
+	if err := s.refuseUnlessImporting(); err != nil {
 		return err
 	}
 	if has := s.move.Tally; has != c.Tally { //mutant:incomplete-import-finished
@@ -129,18 +132,25 @@ func (c FinishImport) apply(s *State, m Meta) error {
 	if err := s.checkBackends(); err != nil {
 		return err
 	}
+
+	// Give each cluster the site that Cinder uses, and begin a new round of checks.
 	s.forgetChecks()
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		b, imported := deref(s.backends.Get(cl.Name))
 		cl.ActiveBackendID = cmp.Or(b.Site, DefaultBackendID)
 		s.followSite(&cl, m)
-		s.takeStorage(&cl, m)
+		s.raiseEpochAboveStorage(&cl, m)
 		if imported {
-			s.checks.Set(cl.Name, &ImportCheck{Cluster: cl.Name, Owner: s.memberOr(cl.Name, ""), Round: m.Index, Total: s.VolumesIn(cl.Name)})
+			s.checks.Set(cl.Name, &ImportCheck{
+				Cluster: cl.Name,
+				Owner:   s.memberOr(cl.Name, ""),
+				Round:   m.Index,
+				Total:   s.VolumesIn(cl.Name),
+			})
 		}
 	}
 	s.move.Round = m.Index
-	s.enter(MoveChecking, c.By, m)
+	s.enterMovePhase(MoveChecking, c.By, m)
 	return nil
 }
 
@@ -164,26 +174,26 @@ func (s *State) checkBackend(b *Backend) error {
 	return nil
 }
 
-// takeStorage stores a copy of a cluster with an epoch above all that its sites have seen, perhaps
-// from a deployment that has moved out. The site's epoch stays the first, which imported
-// attachments name.
-func (s *State) takeStorage(cl *Cluster, m Meta) {
+// raiseEpochAboveStorage stores a copy of a cluster with an epoch above all that its sites have seen, perhaps
+// from a deployment that has rolled back to Cinder. [Cluster.SiteEpoch] stays the first epoch, which
+// imported attachments name.
+func (s *State) raiseEpochAboveStorage(cl *Cluster, m Meta) {
+	highest := cl.Epoch
 	for site := range s.Sites(cl.Name) {
-		cl.Epoch = max(cl.Epoch, site.Seen.Epoch)
+		highest = max(highest, site.Seen.Epoch)
 	}
-	cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, m.Index, ""
+	cl.beginEpoch(highest+1, m)
 	s.putCluster(cl, m)
 }
 
-// passFormerTokens takes the storage again if a site answers only during the check, and shows a
-// greater token.
-func (s *State) passFormerTokens(cluster string, m Meta) {
+// raiseEpochIfStorageAhead raises the epoch again if a site first answers during the check, with a greater token.
+func (s *State) raiseEpochIfStorageAhead(cluster string, m Meta) {
 	cl, ok := s.clusters.Get(cluster)
-	if !ok || s.move.Phase != MoveChecking || s.unchecked() == "" {
+	if !ok || s.move.Phase != MoveChecking || s.uncheckedCluster() == "" {
 		return
 	}
 	if _, ahead := s.storageAhead(cl); ahead {
-		s.takeStorage(new(*cl), m)
+		s.raiseEpochAboveStorage(new(*cl), m)
 	}
 }
 
@@ -199,11 +209,13 @@ func (c OpenImport) apply(s *State, m Meta) error {
 	if s.move.Imported && c.Round == s.move.Round {
 		return nil
 	}
-	if err := cmp.Or(s.refuseServed(), c.check(s), s.checkBackends()); err != nil {
+	if err := cmp.Or(s.refuseUnlessImporting(), c.checkFindings(s), s.checkBackends()); err != nil {
 		return err
 	}
+
+	// Correct the records by what only the storage and the drivers could tell.
 	for f := range s.Findings() {
-		s.accept(f, m)
+		s.acceptFinding(f, m)
 	}
 	for b := range values(s.backends) {
 		s.openBackend(b, m)
@@ -212,14 +224,16 @@ func (c OpenImport) apply(s *State, m Meta) error {
 		g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) // no dump says that
 		s.groups.Set(g.ID, &g)
 	}
+
+	// End the import.
 	empty(&s.moveTable)
 	s.move.Imported = true
 	s.learnOwner(Owner{ID: allImported, Since: m.At})
-	s.enter("", c.By, m)
+	s.enterMovePhase("", c.By, m)
 	return nil
 }
 
-func (c OpenImport) check(s *State) error {
+func (c OpenImport) checkFindings(s *State) error {
 	var found uint64
 	for check := range s.ImportChecks() {
 		found += check.Findings
@@ -227,8 +241,8 @@ func (c OpenImport) check(s *State) error {
 	switch {
 	case s.move.Phase != MoveChecking || c.Round != s.move.Round:
 		return refuse(ErrConflict, ImportChanged)
-	case s.unchecked() != "": //mutant:import-opened-unchecked
-		return refuseField(ErrConflict, ImportUnchecked, "cluster", s.unchecked())
+	case s.uncheckedCluster() != "": //mutant:import-opened-unchecked
+		return refuseField(ErrConflict, ImportUnchecked, "cluster", s.uncheckedCluster())
 	case found > maxFindings:
 		return refuse(ErrConflict, ImportUnacceptable, found, maxFindings)
 	case found > 0 && !c.Accept:
@@ -241,13 +255,15 @@ func (c OpenImport) check(s *State) error {
 // primary site is left as by a forced failover: it may have data that no other site has.
 func (s *State) openBackend(b Backend, m Meta) {
 	if b.Disabled || b.Enabled {
-		_ = SetClusterDisabled{Cluster: b.Cluster, Disabled: b.Disabled, Reason: b.DisabledReason}.apply(s, m) // it exists
+		cmd := SetClusterDisabled{Cluster: b.Cluster, Disabled: b.Disabled, Reason: b.DisabledReason}
+		_ = cmd.apply(s, m) // the cluster exists
 	}
 	if cl, _ := s.Cluster(b.Cluster); b.Disabled && cl.Single {
 		_ = SetServiceDisabled{Host: b.Cluster, Disabled: true, Reason: b.DisabledReason}.apply(s, m)
 	}
 	_ = SetFrozen{Cluster: b.Cluster, Frozen: b.Frozen}.apply(s, m) // it has a member
 	if check, _ := deref(s.checks.Get(b.Cluster)); b.Site != DefaultBackendID {
-		s.recordReportedOldSite(&Failover{Cluster: b.Cluster, Executor: check.Owner}, DefaultBackendID, check.OldSite, m)
+		cindersFailover := &Failover{Cluster: b.Cluster, Executor: check.Owner}
+		s.recordReportedOldSite(cindersFailover, DefaultBackendID, check.OldSite, m)
 	}
 }

@@ -23,7 +23,7 @@ func (c BeginExport) apply(s *State, m Meta) error {
 		return err
 	}
 	if _, r, ok := s.liveRuns.Min(); ok {
-		return r.inTheWay()
+		return r.conflictError()
 	}
 	for cl := range values(s.clusters) {
 		if err := cmp.Or(s.refuseAhead(cl.Name), s.refuseUnsettled(&cl)); err != nil {
@@ -36,7 +36,7 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	if err := s.refuseInternalVolumes(); err != nil {
 		return err
 	}
-	s.enter(MoveExporting, c.By, m)
+	s.enterMovePhase(MoveExporting, c.By, m)
 	return nil
 }
 
@@ -64,11 +64,12 @@ type EndExport struct {
 }
 
 func (c EndExport) apply(s *State, m Meta) error {
-	if s.move.Phase == "" || s.move.Phase.inward() || c.Index != 0 && c.Index != s.move.Index {
+	mayHaveServedSince := c.Index != 0 && c.Index != s.move.Index
+	if s.move.Phase == "" || s.move.Phase.inward() || mayHaveServedSince {
 		return refuse(ErrConflict, ExportNotBegun)
 	}
 	began := s.move.Index
-	s.enter(MoveExported, s.move.By, m)
+	s.enterMovePhase(MoveExported, s.move.By, m)
 	s.move.Index = began
 	return nil
 }
@@ -91,6 +92,6 @@ func (c CancelExport) apply(s *State, m Meta) error {
 		s.putCluster(&cl, m)
 	}
 	s.suspendExpiry(m)
-	s.enter("", c.By, m)
+	s.enterMovePhase("", c.By, m)
 	return nil
 }

@@ -63,81 +63,115 @@ func kindNamed(name RecordKind) *recordKind {
 
 //nolint:gochecknoglobals // a table of constants, which Go cannot have
 var recordKinds = [...]recordKind{
-	treeOf[Backend]{
-		of: func(r Record) *Backend { return r.Backend }, record: func(v *Backend) Record { return Record{Backend: v} },
-		id: func(v *Backend) string { return v.Cluster }, tree: func(s *State) tree[string, *Backend] { return s.backendRecords() },
+	treeKind[Backend]{
+		of:     func(r Record) *Backend { return r.Backend },
+		record: func(v *Backend) Record { return Record{Backend: v} },
+		id:     func(v *Backend) string { return v.Cluster },
+		tree:   func(s *State) tree[string, *Backend] { return s.backendRecords() },
 	}.kind(RecordBackend),
-	treeOf[VolumeType]{
-		of: func(r Record) *VolumeType { return r.VolumeType }, record: func(v *VolumeType) Record { return Record{VolumeType: v} },
-		id: func(v *VolumeType) string { return v.ID }, tree: func(s *State) tree[string, *VolumeType] { return s.volumeTypes },
+	treeKind[VolumeType]{
+		of:     func(r Record) *VolumeType { return r.VolumeType },
+		record: func(v *VolumeType) Record { return Record{VolumeType: v} },
+		id:     func(v *VolumeType) string { return v.ID },
+		tree:   func(s *State) tree[string, *VolumeType] { return s.volumeTypes },
 	}.kind(RecordVolumeType),
-	treeOf[TypeAccess]{
-		of: func(r Record) *TypeAccess { return r.TypeAccess }, record: func(v *TypeAccess) Record { return Record{TypeAccess: v} },
-		id: func(v *TypeAccess) string { return childKey(v.TypeID, v.ProjectID) }, tree: func(s *State) tree[string, *TypeAccess] { return s.grants },
+	treeKind[TypeAccess]{
+		of:     func(r Record) *TypeAccess { return r.TypeAccess },
+		record: func(v *TypeAccess) Record { return Record{TypeAccess: v} },
+		id:     func(v *TypeAccess) string { return childKey(v.TypeID, v.ProjectID) },
+		tree:   func(s *State) tree[string, *TypeAccess] { return s.grants },
 	}.kind(RecordTypeAccess),
-	treeOf[QoS]{
-		of: func(r Record) *QoS { return r.QoS }, record: func(v *QoS) Record { return Record{QoS: v} },
-		id: func(v *QoS) string { return v.ID }, tree: func(s *State) tree[string, *QoS] { return s.qos },
+	treeKind[QoS]{
+		of:     func(r Record) *QoS { return r.QoS },
+		record: func(v *QoS) Record { return Record{QoS: v} },
+		id:     func(v *QoS) string { return v.ID },
+		tree:   func(s *State) tree[string, *QoS] { return s.qos },
 	}.kind(RecordQoS),
-	treeOf[ProjectDefault]{
-		of: func(r Record) *ProjectDefault { return r.DefaultType }, record: func(v *ProjectDefault) Record { return Record{DefaultType: v} },
-		id: func(v *ProjectDefault) string { return v.ProjectID }, tree: func(s *State) tree[string, *ProjectDefault] { return s.defaults },
+	treeKind[ProjectDefault]{
+		of:     func(r Record) *ProjectDefault { return r.DefaultType },
+		record: func(v *ProjectDefault) Record { return Record{DefaultType: v} },
+		id:     func(v *ProjectDefault) string { return v.ProjectID },
+		tree:   func(s *State) tree[string, *ProjectDefault] { return s.defaults },
 	}.kind(RecordDefaultType),
-	treeOf[Quota]{
-		of: func(r Record) *Quota { return r.Quota }, record: func(v *Quota) Record { return Record{Quota: v} },
-		id: func(v *Quota) string { return v.ProjectID }, tree: func(s *State) tree[string, *Quota] { return s.quotas },
+	treeKind[Quota]{
+		of:     func(r Record) *Quota { return r.Quota },
+		record: func(v *Quota) Record { return Record{Quota: v} },
+		id:     func(v *Quota) string { return v.ProjectID },
+		tree:   func(s *State) tree[string, *Quota] { return s.quotas },
 	}.kind(RecordQuota),
-	treeOf[GroupType]{
-		of: func(r Record) *GroupType { return r.GroupType }, record: func(v *GroupType) Record { return Record{GroupType: v} },
-		id: func(v *GroupType) string { return v.ID }, tree: func(s *State) tree[string, *GroupType] { return s.groupTypes },
+	treeKind[GroupType]{
+		of:     func(r Record) *GroupType { return r.GroupType },
+		record: func(v *GroupType) Record { return Record{GroupType: v} },
+		id:     func(v *GroupType) string { return v.ID },
+		tree:   func(s *State) tree[string, *GroupType] { return s.groupTypes },
 	}.kind(RecordGroupType),
-	treeOf[Group]{
-		of: func(r Record) *Group { return r.Group }, record: func(v *Group) Record { return Record{Group: v} },
-		id: func(v *Group) string { return v.ID }, tree: func(s *State) tree[string, *Group] { return s.groups },
-		order: func(s *State) tree[uint64, string] { return s.groupOrder },
-		add:   (*State).addGroup, remove: (*State).dropGroup,
+	treeKind[Group]{
+		of:     func(r Record) *Group { return r.Group },
+		record: func(v *Group) Record { return Record{Group: v} },
+		id:     func(v *Group) string { return v.ID },
+		tree:   func(s *State) tree[string, *Group] { return s.groups },
+		order:  func(s *State) tree[uint64, string] { return s.groupOrder },
+		add:    (*State).addGroup,
+		remove: (*State).dropGroup,
 	}.kind(RecordGroup),
-	treeOf[GroupSnapshot]{
-		of: func(r Record) *GroupSnapshot { return r.GroupSnapshot }, record: func(v *GroupSnapshot) Record { return Record{GroupSnapshot: v} },
-		id: func(v *GroupSnapshot) string { return v.ID }, tree: func(s *State) tree[string, *GroupSnapshot] { return s.groupSnapshots },
-		order: func(s *State) tree[uint64, string] { return s.groupSnapshotOrder },
-		add:   (*State).addGroupSnapshot, remove: (*State).dropGroupSnapshot,
+	treeKind[GroupSnapshot]{
+		of:     func(r Record) *GroupSnapshot { return r.GroupSnapshot },
+		record: func(v *GroupSnapshot) Record { return Record{GroupSnapshot: v} },
+		id:     func(v *GroupSnapshot) string { return v.ID },
+		tree:   func(s *State) tree[string, *GroupSnapshot] { return s.groupSnapshots },
+		order:  func(s *State) tree[uint64, string] { return s.groupSnapshotOrder },
+		add:    (*State).addGroupSnapshot,
+		remove: (*State).dropGroupSnapshot,
 	}.kind(RecordGroupSnapshot),
 	volumeKind(),
-	treeOf[Snapshot]{
-		of: func(r Record) *Snapshot { return r.Snapshot }, record: func(v *Snapshot) Record { return Record{Snapshot: v} },
-		id: func(v *Snapshot) string { return v.ID }, tree: func(s *State) tree[string, *Snapshot] { return s.snapshots },
-		order: func(s *State) tree[uint64, string] { return s.snapshotOrder },
-		add:   (*State).restoreSnapshot, remove: (*State).removeSnapshot,
+	treeKind[Snapshot]{
+		of:     func(r Record) *Snapshot { return r.Snapshot },
+		record: func(v *Snapshot) Record { return Record{Snapshot: v} },
+		id:     func(v *Snapshot) string { return v.ID },
+		tree:   func(s *State) tree[string, *Snapshot] { return s.snapshots },
+		order:  func(s *State) tree[uint64, string] { return s.snapshotOrder },
+		add:    (*State).restoreSnapshot,
+		remove: (*State).removeSnapshot,
 	}.kind(RecordSnapshot),
-	treeOf[Attachment]{
-		of: func(r Record) *Attachment { return r.Attachment }, record: func(v *Attachment) Record { return Record{Attachment: v} },
-		id: func(v *Attachment) string { return v.ID }, tree: func(s *State) tree[string, *Attachment] { return s.attachments },
-		order: func(s *State) tree[uint64, string] { return s.attachmentOrder },
-		add:   (*State).putAttachment, remove: (*State).dropAttachment,
+	treeKind[Attachment]{
+		of:     func(r Record) *Attachment { return r.Attachment },
+		record: func(v *Attachment) Record { return Record{Attachment: v} },
+		id:     func(v *Attachment) string { return v.ID },
+		tree:   func(s *State) tree[string, *Attachment] { return s.attachments },
+		order:  func(s *State) tree[uint64, string] { return s.attachmentOrder },
+		add:    (*State).putAttachment,
+		remove: (*State).dropAttachment,
 	}.kind(RecordAttachment),
-	treeOf[Transfer]{
-		of: func(r Record) *Transfer { return r.Transfer }, record: func(v *Transfer) Record { return Record{Transfer: v} },
-		id: func(v *Transfer) string { return v.ID }, tree: func(s *State) tree[string, *Transfer] { return s.transfers },
-		order: func(s *State) tree[uint64, string] { return s.transferOrder },
-		add:   (*State).putTransfer, remove: func(s *State, v *Transfer) { s.dropTransfer(v.VolumeID) },
+	treeKind[Transfer]{
+		of:     func(r Record) *Transfer { return r.Transfer },
+		record: func(v *Transfer) Record { return Record{Transfer: v} },
+		id:     func(v *Transfer) string { return v.ID },
+		tree:   func(s *State) tree[string, *Transfer] { return s.transfers },
+		order:  func(s *State) tree[uint64, string] { return s.transferOrder },
+		add:    (*State).putTransfer,
+		remove: func(s *State, v *Transfer) { s.dropTransfer(v.VolumeID) },
 	}.kind(RecordTransfer),
-	treeOf[Initiator]{
-		of: func(r Record) *Initiator { return r.Initiator }, record: func(v *Initiator) Record { return Record{Initiator: v} },
-		id: func(v *Initiator) string { return childKey(v.Cluster, v.Name) }, tree: func(s *State) tree[string, *Initiator] { return s.initiators },
+	treeKind[Initiator]{
+		of:     func(r Record) *Initiator { return r.Initiator },
+		record: func(v *Initiator) Record { return Record{Initiator: v} },
+		id:     func(v *Initiator) string { return childKey(v.Cluster, v.Name) },
+		tree:   func(s *State) tree[string, *Initiator] { return s.initiators },
 	}.kind(RecordInitiator),
-	treeOf[VolumeBackup]{
-		of: func(r Record) *VolumeBackup { return r.Backup }, record: func(v *VolumeBackup) Record { return Record{Backup: v} },
-		id: func(v *VolumeBackup) string { return v.ID }, tree: func(s *State) tree[string, *VolumeBackup] { return s.backups },
-		order: func(s *State) tree[uint64, string] { return s.backupOrder },
-		add:   (*State).addBackup, remove: (*State).removeBackup,
+	treeKind[VolumeBackup]{
+		of:     func(r Record) *VolumeBackup { return r.Backup },
+		record: func(v *VolumeBackup) Record { return Record{Backup: v} },
+		id:     func(v *VolumeBackup) string { return v.ID },
+		tree:   func(s *State) tree[string, *VolumeBackup] { return s.backups },
+		order:  func(s *State) tree[uint64, string] { return s.backupOrder },
+		add:    (*State).addBackup,
+		remove: (*State).removeBackup,
 	}.kind(RecordBackup),
 }
 
-// treeOf declares a kind whose records a tree holds as they are.
-type treeOf[V any] struct {
-	of     func(Record) *V
-	record func(*V) Record
+// treeKind declares a kind whose records a tree holds as they are.
+type treeKind[V any] struct {
+	of     func(Record) *V // nil for a record of another kind
+	record func(*V) Record // the inverse of "of"
 	id     func(*V) string
 	tree   func(*State) tree[string, *V]
 
@@ -146,13 +180,14 @@ type treeOf[V any] struct {
 	add, remove func(*State, *V)
 }
 
-func (t treeOf[V]) kind(name RecordKind) recordKind {
+func (t treeKind[V]) kind(name RecordKind) recordKind {
 	if t.add == nil {
 		t.add = func(s *State, v *V) { t.tree(s).Set(t.id(v), v) }
 		t.remove = func(s *State, v *V) { t.tree(s).Delete(t.id(v)) }
 	}
 	return recordKind{
-		name: name, order: t.order,
+		name:  name,
+		order: t.order,
 		id: func(r Record) (string, bool) {
 			if v := t.of(r); v != nil {
 				return t.id(v), true
@@ -171,17 +206,19 @@ func (t treeOf[V]) kind(name RecordKind) recordKind {
 	}
 }
 
-// backendRecords returns the imported backends until they are opened, and then those that the
-// clusters amount to.
+// backendRecords returns the imported backends until the import is opened. From then on, it derives
+// a backend from each cluster.
 func (s *State) backendRecords() tree[string, *Backend] {
 	if s.move.Phase.inward() {
 		return s.backends
 	}
 	all := newTree[string, *Backend]()
 	for cl := range values(s.clusters) {
-		b := &Backend{Cluster: cl.Name, Site: cl.ActiveBackendID, Frozen: cl.Frozen, Enabled: !cl.Disabled && cl.ActiveBackendID != DefaultBackendID}
+		b := &Backend{Cluster: cl.Name, Site: cl.ActiveBackendID, Frozen: cl.Frozen}
+		b.Enabled = !cl.Disabled && cl.ActiveBackendID != DefaultBackendID
 		if cl.Disabled && !ownReason(cl.DisabledReason) {
-			b.Disabled, b.DisabledReason = true, cl.DisabledReason
+			b.Disabled = true
+			b.DisabledReason = cl.DisabledReason
 		}
 		all.Set(cl.Name, b)
 	}
@@ -207,7 +244,10 @@ func volumeKind() recordKind {
 			s.volumes.Ascend(from, func(_ string, r *record) bool {
 				role := r.coldest().role
 				isInternal := role != "" && role != RoleRetained
-				return isInternal || yield(Record{Volume: new(s.merged(new(r.unpack())))})
+				if isInternal {
+					return true
+				}
+				return yield(Record{Volume: new(s.merged(new(r.unpack())))})
 			})
 		},
 		put: func(s *State, r Record) {

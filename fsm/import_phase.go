@@ -23,8 +23,8 @@ func (t *moveTable) sections(*State) []section {
 	}
 }
 
-// enter begins a phase. Every cluster counts as changed, so that its watchers look again.
-func (s *State) enter(phase MovePhase, by string, m Meta) {
+// enterMovePhase begins a phase. Every cluster counts as changed, so that its watchers look again.
+func (s *State) enterMovePhase(phase MovePhase, by string, m Meta) {
 	what := string(phase)
 	if phase == "" {
 		what = EventServing
@@ -35,5 +35,8 @@ func (s *State) enter(phase MovePhase, by string, m Meta) {
 			s.addEvent(Event{Kind: KindCluster, What: what, Cluster: cl.Name}, m)
 		}
 	}
-	s.move.Phase, s.move.By, s.move.At, s.move.Index = phase, by, m.At, m.Index
+	s.move.Phase = phase
+	s.move.By = by
+	s.move.At = m.At
+	s.move.Index = m.Index
 }

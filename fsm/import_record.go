@@ -88,7 +88,7 @@ func (r Record) Key() (key RecordKey) {
 func (r Record) Size() int { return len(r.encoded()) }
 
 func (r Record) encoded() []byte {
-	encoded, _ := cbor.Marshal(&r) // only a type can be unfit
+	encoded, _ := cbor.Marshal(&r) // only an unsupported type could fail
 	return encoded
 }
 
@@ -139,7 +139,8 @@ func (s *State) Records(after RecordKey) iter.Seq[Record] {
 			return more
 		}
 		for i := max(after.Kind.rank(), 0); more && i < len(recordKinds); i++ {
-			k, from := &recordKinds[i], ""
+			k := &recordKinds[i]
+			from := ""
 			if k.name == after.Kind {
 				from = after.ID + "\x00"
 			}
@@ -155,13 +156,24 @@ func (s *State) shownOf(r Record) *Shown {
 		return &Shown{ReplicationStatus: cl.ReplicationStatus, Site: cl.ActiveBackendID, Zone: s.Zone(cl.Name, "")}
 	case r.Group != nil:
 		cl, _ := s.Cluster(r.Group.Cluster)
-		return &Shown{Status: VolumeStatus(r.Group.Status), ReplicationStatus: s.groupReplication(r.Group), Site: cl.siteOf(r.Group).backend, Zone: s.ZoneOfGroup(r.Group)}
+		return &Shown{
+			Status:            VolumeStatus(r.Group.Status),
+			ReplicationStatus: s.groupReplication(r.Group),
+			Site:              cl.siteOf(r.Group).backend,
+			Zone:              s.ZoneOfGroup(r.Group),
+		}
 	case r.GroupSnapshot != nil:
 		gs, _ := s.GroupSnapshot(r.GroupSnapshot.ID)
 		return &Shown{Status: gs.Status}
 	case r.Volume != nil:
 		v, _ := s.derive(r.Volume)
-		return &Shown{Status: v.Status, PreviousStatus: v.PreviousStatus, ReplicationStatus: v.ReplicationStatus, Site: v.Site, Zone: s.ZoneOf(&v)}
+		return &Shown{
+			Status:            v.Status,
+			PreviousStatus:    v.PreviousStatus,
+			ReplicationStatus: v.ReplicationStatus,
+			Site:              v.Site,
+			Zone:              s.ZoneOf(&v),
+		}
 	case r.Snapshot != nil:
 		sn, _ := s.Snapshot(r.Snapshot.ID)
 		return &Shown{Status: sn.Status}

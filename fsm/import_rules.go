@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"reflect"
-	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -27,20 +26,31 @@ func (r Record) Check() error {
 
 // checkBounds applies the bounds of commands, but allows more metadata: Cinder does not bound them.
 func (r Record) checkBounds() error {
-	r, _ = r.WithSecrets(func(text string) (string, error) { return strings.Repeat("*", utf8.RuneCountInString(text)), nil })
+	// Mask the secret, because a refusal may quote the text.
+	r, _ = r.WithSecrets(func(text string) (string, error) {
+		return strings.Repeat("*", utf8.RuneCountInString(text)), nil
+	})
+
+	// Take long metadata out of a copy of the record, and check them against their own bound.
 	var metadata []KeyValue
 	switch {
 	case r.Volume != nil && len(r.Volume.Metadata) > defaultItems:
 		r.Volume = new(*r.Volume)
-		metadata, r.Volume.Metadata = r.Volume.Metadata, nil
+		metadata = r.Volume.Metadata
+		r.Volume.Metadata = nil
 	case r.Snapshot != nil && len(r.Snapshot.Metadata) > defaultItems:
 		r.Snapshot = new(*r.Snapshot)
-		metadata, r.Snapshot.Metadata = r.Snapshot.Metadata, nil
+		metadata = r.Snapshot.Metadata
+		r.Snapshot.Metadata = nil
 	case r.Backup != nil && len(r.Backup.Metadata) > defaultItems:
 		r.Backup = new(*r.Backup)
-		metadata, r.Backup.Metadata = r.Backup.Metadata, nil
+		metadata = r.Backup.Metadata
+		r.Backup.Metadata = nil
 	}
-	return cmp.Or(checkFields(reflect.ValueOf(r), ""), checkItems(reflect.ValueOf(metadata), "Metadata", `items:"1000"`))
+	return cmp.Or(
+		checkFields(reflect.ValueOf(r), ""),
+		checkItems(reflect.ValueOf(metadata), "Metadata", `items:"1000"`),
+	)
 }
 
 // checkRules rejects a record that would break an invariant of the state.
@@ -49,8 +59,8 @@ func (r Record) checkRules() error {
 	if key.Kind == "" {
 		return refuse(ErrInvalid, RecordKindUnknown)
 	}
-	if place, _ := r.listed(); place != nil && (*place == 0 || *place >= firstOwnPlace) {
-		return unfit("index", *place)
+	if place, _ := r.listPosition(); place != nil && (*place == 0 || *place >= firstOwnPlace) {
+		return invalidField("index", *place)
 	}
 	switch {
 	case r.TypeAccess != nil:
@@ -68,21 +78,21 @@ func (r Record) checkValues() error {
 	case r.Backend != nil:
 		return checkName("backend_id", r.Backend.Site)
 	case r.VolumeType != nil && r.VolumeType.Name == "", r.GroupType != nil && r.GroupType.Name == "":
-		return unfit("name", "")
+		return invalidField("name", "")
 	case r.QoS != nil:
 		return r.QoS.check()
 	case r.Group != nil && (r.Group.busy() || r.Group.Status == GroupDeleting):
-		return unfit("status", r.Group.Status)
+		return invalidField("status", r.Group.Status)
 	case r.Group != nil && r.Group.Retained:
-		return unfit("retained", true)
+		return invalidField("retained", true)
 	case r.GroupSnapshot != nil && r.GroupSnapshot.busy():
-		return unfit("status", r.GroupSnapshot.Status)
+		return invalidField("status", r.GroupSnapshot.Status)
 	case r.Volume != nil:
 		return r.Volume.checkImported()
 	case r.Snapshot != nil && r.Snapshot.busy():
-		return unfit("status", r.Snapshot.Status)
+		return invalidField("status", r.Snapshot.Status)
 	case r.Snapshot != nil && r.Snapshot.Size < 0:
-		return unfit("size", r.Snapshot.Size)
+		return invalidField("size", r.Snapshot.Size)
 	case r.Snapshot != nil:
 		return checkName("volume_id", r.Snapshot.VolumeID)
 	case r.Attachment != nil:
@@ -96,15 +106,15 @@ func (r Record) checkValues() error {
 func (v *Volume) checkImported() error {
 	switch {
 	case v.busy() || v.Status == "":
-		return unfit("status", v.Status)
+		return invalidField("status", v.Status)
 	case v.Role != "":
-		return unfit("role", v.Role)
+		return invalidField("role", v.Role)
 	case v.ReplicationStatus != "":
-		return unfit("replication_status", v.ReplicationStatus)
-	case v.Size < 0 || v.Size == 0 && !v.unmade():
-		return unfit("size", v.Size)
+		return invalidField("replication_status", v.ReplicationStatus)
+	case v.Size < 0, v.Size == 0 && !v.unmade():
+		return invalidField("size", v.Size)
 	case v.unplaced() && (!v.Uncreated || v.Cluster != ""): // its deletion would leave its data
-		return unfit("host", v.Host)
+		return invalidField("host", v.Host)
 	case v.NameID != "":
 		return checkName("name_id", v.NameID)
 	}
@@ -114,14 +124,14 @@ func (v *Volume) checkImported() error {
 func (b *VolumeBackup) checkImported() error {
 	switch {
 	case b.Status != StatusError && (b.Status != StatusAvailable || !b.Whole):
-		return unfit("status", b.Status)
+		return invalidField("status", b.Status)
 	case b.Size < 0 || b.Size > maxBackupSize:
-		return unfit("size", b.Size)
+		return invalidField("size", b.Size)
 	}
 	return checkName("volume_id", b.VolumeID)
 }
 
-func unfit(field string, value any) error {
+func invalidField(field string, value any) error {
 	return refuseField(ErrInvalid, RecordFieldInvalid, field, value)
 }
 
@@ -135,95 +145,114 @@ type RecordProblem struct {
 // key or a name that another one has, a reference to none, or too many of its kind. The records must
 // come in the order of their keys.
 func CheckRecords(records iter.Seq[Record]) (problems []RecordProblem) {
-	seen := census{{typeName, DefaultTypeName}: 0, {RecordVolumeType, DefaultTypeID}: 0}
+	seen := recordCounts{{typeName, DefaultTypeName}: 0, {RecordVolumeType, DefaultTypeID}: 0}
 	for r := range records {
-		if why, ok := errors.AsType[*Refusal](cmp.Or(r.Check(), seen.resolve(r), seen.add(r))); ok {
+		invalid := r.Check()
+		orphaned := seen.checkReferences(r)
+		tooMany := seen.addRecord(r) // also counts a faulty record, so that references to it are no further problem
+		if why, ok := errors.AsType[*Refusal](cmp.Or(invalid, orphaned, tooMany)); ok {
 			problems = append(problems, RecordProblem{r.Key(), why})
 		}
 	}
 	return problems
 }
 
-// census counts how many records have each key, or each value of a field that stands in for the kind.
-type census map[RecordKey]int
+// recordCounts counts how many records have each key. To count the values of a field, the field's
+// name takes the place of the kind.
+type recordCounts map[RecordKey]int
 
 const typeName = "volume_type_name"
 
-// resolve rejects a record that belongs to one which has not come. The source of a copy may be gone.
-func (c census) resolve(r Record) error {
+// checkReferences rejects a record that belongs to a record which was not counted. The source of a copy may be gone.
+func (c recordCounts) checkReferences(r Record) error {
 	switch {
 	case r.TypeAccess != nil:
-		return c.need(RecordVolumeType, r.TypeAccess.TypeID)
+		return c.requireAll(RecordVolumeType, r.TypeAccess.TypeID)
 	case r.QoS != nil:
-		return c.need(RecordVolumeType, r.QoS.Types...)
+		return c.requireAll(RecordVolumeType, r.QoS.Types...)
 	case r.DefaultType != nil:
-		return c.need(RecordVolumeType, r.DefaultType.TypeID)
+		return c.requireAll(RecordVolumeType, r.DefaultType.TypeID)
 	case r.Group != nil:
-		return cmp.Or(c.need(RecordBackend, r.Group.Cluster), c.need(RecordGroupType, r.Group.GroupType), c.need(RecordVolumeType, r.Group.VolumeTypes...))
+		return cmp.Or(
+			c.requireAll(RecordBackend, r.Group.Cluster),
+			c.requireAll(RecordGroupType, r.Group.GroupType),
+			c.requireAll(RecordVolumeType, r.Group.VolumeTypes...),
+		)
 	case r.GroupSnapshot != nil:
-		return c.need(RecordGroup, r.GroupSnapshot.GroupID)
+		return c.requireAll(RecordGroup, r.GroupSnapshot.GroupID)
 	case r.Volume != nil:
-		return cmp.Or(c.mayNeed(RecordBackend, r.Volume.clusterName()), c.mayNeed(typeName, r.Volume.VolumeType), c.mayNeed(RecordGroup, r.Volume.GroupID))
+		return cmp.Or(
+			c.requireIfSet(RecordBackend, r.Volume.clusterName()),
+			c.requireIfSet(typeName, r.Volume.VolumeType),
+			c.requireIfSet(RecordGroup, r.Volume.GroupID),
+		)
 	case r.Snapshot != nil:
-		return cmp.Or(c.need(RecordVolume, r.Snapshot.VolumeID), c.mayNeed(RecordGroupSnapshot, r.Snapshot.GroupSnapshotID))
+		return cmp.Or(
+			c.requireAll(RecordVolume, r.Snapshot.VolumeID),
+			c.requireIfSet(RecordGroupSnapshot, r.Snapshot.GroupSnapshotID),
+		)
 	case r.Attachment != nil:
-		return c.need(RecordVolume, r.Attachment.VolumeID)
+		return c.requireAll(RecordVolume, r.Attachment.VolumeID)
 	case r.Transfer != nil:
-		return c.need(RecordVolume, r.Transfer.VolumeID)
+		return c.requireAll(RecordVolume, r.Transfer.VolumeID)
 	case r.Initiator != nil:
-		return c.need(RecordBackend, r.Initiator.Cluster)
+		return c.requireAll(RecordBackend, r.Initiator.Cluster)
 	}
 	return nil
 }
 
-func (c census) need(kind RecordKind, ids ...string) error {
-	if i := slices.IndexFunc(ids, func(id string) bool { _, ok := c[RecordKey{kind, id}]; return !ok }); i >= 0 {
-		return refuseField(ErrNotFound, RecordOrphaned, string(kind), ids[i])
+func (c recordCounts) requireAll(kind RecordKind, ids ...string) error {
+	for _, id := range ids {
+		if _, exists := c[RecordKey{kind, id}]; !exists {
+			return refuseField(ErrNotFound, RecordOrphaned, string(kind), id)
+		}
 	}
 	return nil
 }
 
-func (c census) mayNeed(kind RecordKind, id string) error {
+func (c recordCounts) requireIfSet(kind RecordKind, id string) error {
 	if id == "" {
 		return nil
 	}
-	return c.need(kind, id)
+	return c.requireAll(kind, id)
 }
 
-// add counts a record, and rejects it if it is one too many.
-func (c census) add(r Record) (err error) {
+// addRecord counts a record, and rejects it if it is one too many.
+func (c recordCounts) addRecord(r Record) (err error) {
 	switch {
 	case r.VolumeType != nil:
-		err = c.take(typeName, r.VolumeType.Name, 1)
+		err = c.countUpTo(typeName, r.VolumeType.Name, 1)
 	case r.GroupType != nil:
-		err = c.take("group_type_name", r.GroupType.Name, 1)
+		err = c.countUpTo("group_type_name", r.GroupType.Name, 1)
 	case r.Group != nil:
-		err = c.take("kind", string(RecordGroup), maxGroups)
+		err = c.countUpTo("kind", string(RecordGroup), maxGroups)
 	case r.Volume != nil:
 		err = c.addVolume(r.Volume)
 	case r.Attachment != nil:
-		err = c.take("attached_volume", r.Attachment.VolumeID, maxAttachments)
+		err = c.countUpTo("attached_volume", r.Attachment.VolumeID, maxAttachments)
 	case r.Transfer != nil:
-		err = c.take("offered_volume", r.Transfer.VolumeID, 1)
+		err = c.countUpTo("offered_volume", r.Transfer.VolumeID, 1)
 	case r.Initiator != nil:
-		err = c.take("kind", string(RecordInitiator), maxInitiators)
+		err = c.countUpTo("kind", string(RecordInitiator), maxInitiators)
 	}
 	key := r.Key()
-	return cmp.Or(c.take(key.Kind, key.ID, 1), err)
+	return cmp.Or(c.countUpTo(key.Kind, key.ID, 1), err)
 }
 
 // addVolume rejects the second of two volumes with the same data: deleting one would destroy the other.
-func (c census) addVolume(v *Volume) error {
-	err := c.take("storage_name", childKey(v.clusterName(), cmp.Or(v.NameID, v.ID)), 1)
+func (c recordCounts) addVolume(v *Volume) error {
+	err := c.countUpTo("storage_name", childKey(v.clusterName(), cmp.Or(v.NameID, v.ID)), 1)
 	if v.GroupID == "" {
 		return err
 	}
-	return cmp.Or(err, c.take("group_id", v.GroupID, maxGroupVolumes))
+	return cmp.Or(err, c.countUpTo("group_id", v.GroupID, maxGroupVolumes))
 }
 
-func (c census) take(field RecordKind, value string, most int) error {
+// countUpTo counts one more record with a value, and rejects it if there are more than most.
+func (c recordCounts) countUpTo(field RecordKind, value string, most int) error {
 	key := RecordKey{field, value}
-	if c[key]++; c[key] > most {
+	c[key]++
+	if c[key] > most {
 		return refuseField(ErrConflict, RecordsTooMany, string(field), value, most)
 	}
 	return nil

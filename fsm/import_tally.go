@@ -61,10 +61,13 @@ func (t *Tally) count(r Record, by int) {
 	case r.Attachment != nil:
 		t.Attachments += step
 	}
+
+	// The digest is a 256-bit number with the lowest byte first. It ignores the text of secrets.
 	r, _ = r.WithSecrets(func(string) (string, error) { return "secret", nil })
 	carry := 0
 	for i, digit := range r.Hash() {
 		carry += int(t.Digest[i]) + by*int(digit)
-		t.Digest[i], carry = byte(carry), carry>>8
+		t.Digest[i] = byte(carry)
+		carry >>= 8
 	}
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"cmp"
 	"io"
 	"reflect"
 	"slices"
@@ -22,7 +21,8 @@ func needs(cmd Command) (format uint8, field string) {
 	if d.format < newestFormat {
 		d.additions.eachNewer(reflect.ValueOf(cmd), d.format, func(f addition, _ reflect.Value) {
 			if f.since > format {
-				format, field = f.since, snake(f.name)
+				format = f.since
+				field = snake(f.name)
 			}
 		})
 	}
@@ -57,7 +57,7 @@ func (s *State) siteFound(site *Site, svc *Service, m Meta) {
 func (s *State) siteClosed(site *Site, m Meta) { s.retractAdoption(site.Cluster, site.BackendID, m) }
 
 // sitesReported says that the state has all of a member's report on the sites of its cluster.
-func (s *State) sitesReported(cluster string, m Meta) { s.passFormerTokens(cluster, m) }
+func (s *State) sitesReported(cluster string, m Meta) { s.raiseEpochIfStorageAhead(cluster, m) }
 
 // storesData reports whether a cluster has volumes or groups.
 func (s *State) storesData(cluster string) bool {
@@ -67,7 +67,7 @@ func (s *State) storesData(cluster string) bool {
 // removable returns why a service cannot be removed, or nil. It does not look for a
 // failover.
 func (s *State) removable(svc *Service) *Refusal {
-	return DeleteService{Host: svc.Host, Registered: svc.Registered}.unused(s, svc)
+	return DeleteService{Host: svc.Host, Registered: svc.Registered}.checkUnused(s, svc)
 }
 
 // serves rejects a request for new work while its cluster cannot do it.
@@ -131,17 +131,28 @@ func (s *State) failsOverAlone(g *Group) bool {
 	return ok && f.Group == g.ID && f.Phase != Switching
 }
 
-// withRun admits a new request. It begins the failover, or the run that will.
-func (c RequestFailover) withRun(s *State, cl *Cluster, m Meta) error {
-	if old, ok := s.runs.Get(c.ID); ok {
-		return c.repeats(old)
+// matchExistingRun reports whether a run has the id of the request. If so, it returns an error unless
+// the same request has opened that run.
+func (c RequestFailover) matchExistingRun(s *State) (exists bool, err error) {
+	r, exists := s.runs.Get(c.ID)
+	if !exists {
+		return false, nil
 	}
-	if err := cmp.Or(c.admit(s, cl), s.checkRun(c)); err != nil {
-		return err
-	}
-	c.open(s, cl, m) //mutant:switching-failover-ended-by-a-refused-request
-	return nil
+	return true, c.checkRetryOfRun(r)
 }
+
+// admitRunOptions returns an error if the options of the request are invalid, or an open run conflicts with it.
+func (c RequestFailover) admitRunOptions(s *State) error { return s.checkRun(c) }
+
+// prepareRun interrupts an open drill, and returns the run of an admitted request without storing it. The
+// run is nil if the request needs none. BeginsNow is false if other steps must precede the failover.
+func (c RequestFailover) prepareRun(s *State, cl *Cluster, m Meta) (r *Run, beginsNow bool) {
+	r = c.buildRun(s, cl, m)
+	return r, r == nil || r.Steps[0].Kind == StepFailover
+}
+
+// openPreparedRun stores the run that prepareRun has returned. It supersedes the cluster's open run.
+func (s *State) openPreparedRun(r *Run, m Meta) { s.addRun(r, m) }
 
 // cancelRun aborts a failover that has no record, because its run has not come to it.
 func (c AbortFailover) cancelRun(s *State, m Meta) error {
@@ -155,7 +166,7 @@ func (c AbortFailover) cancelRun(s *State, m Meta) error {
 // That includes a check that has ended with findings: the operator may give up there.
 func (s *State) Resting() bool {
 	if s.move.Phase == MoveChecking {
-		return s.findings.Len() > 0 && s.unchecked() == ""
+		return s.findings.Len() > 0 && s.uncheckedCluster() == ""
 	}
 	return s.move.Phase == MoveImporting || s.move.Phase == MoveExported
 }
@@ -164,7 +175,7 @@ func (s *State) Resting() bool {
 func (s *State) voidChecks(m Meta) {
 	if s.move.Phase == MoveChecking {
 		s.forgetChecks()
-		s.enter(MoveImporting, "", m)
+		s.enterMovePhase(MoveImporting, "", m)
 	}
 }
 
@@ -179,14 +190,15 @@ func (s *State) refuseMoving(cmd Command) error {
 		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
 		AddGuard, SetGuardMode, ReadmitGuard, RemoveGuard, ReportGuard, ReportGuardProblem,
 		RegisterService, DeleteService, RemoveCluster, ForgetSite, TakeOver, ofService,
-		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents, SetNotifying, StrikeNotices:
+		SettleResults, MoveOperations, FreeLocks, ReportQuorum,
+		AdvanceWebhook, StrikeServerEvents, SetNotifying, StrikeNotices:
 		return nil
 	}
 	return s.Moving() //mutant:writes-during-a-move
 }
 
-// uploaded reads the state backup whose parts are in s. It has records of every layer.
-func (s *State) uploaded() (deployment string, from *State, err error) {
+// readUploadedBackup reads the state backup whose parts are in s. It has records of every layer.
+func (s *State) readUploadedBackup() (deployment string, from *State, err error) {
 	var parts []io.Reader
 	for part := range values(s.parts) {
 		parts = append(parts, bytes.NewReader(part.Part))

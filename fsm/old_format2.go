@@ -9,7 +9,7 @@ import "slices"
 // recordSites writes into the records what the earlier formats derive. The state must still have
 // such a format.
 func (s *State) recordSites(m Meta) {
-	s.settleAll(m)
+	s.settleAllResults(m)
 	copyOf(s.volumes).Scan(func(_ string, r *record) bool {
 		if r.replicated && r.cold != nil && r.cold.failedEpoch != 0 {
 			s.recordMissed(new(r.unpack()))

@@ -21,36 +21,51 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok {
 		return failingOver(f)
 	}
-	most, ahead := s.Ahead(c.Cluster)
+
+	// The storage must still report what the operator was shown.
+	newest, ahead := s.Ahead(c.Cluster)
 	if !ahead {
 		return refuseField(ErrConflict, StorageNotAhead, "cluster", c.Cluster)
 	}
 	active, _ := s.InUse(c.Cluster)
-	if most.Seen.Epoch != c.Epoch || most.Seen.Claim != c.Claim || active.BackendID != c.ActiveBackendID { //mutant:adopted-unseen
-		return refuse(ErrStale, StorageReportedAnew, c.Cluster, most.Seen.Epoch, most.Seen.Claim, active.BackendID)
+	tokenDiffers := newest.Seen.Epoch != c.Epoch || newest.Seen.Claim != c.Claim
+	if tokenDiffers || active.BackendID != c.ActiveBackendID { //mutant:adopted-unseen
+		return refuse(ErrStale, StorageReportedAnew, c.Cluster, newest.Seen.Epoch, newest.Seen.Claim, active.BackendID)
 	}
+
 	cl := new(*old)
-	cl.Unadopted, cl.AdoptedBy, cl.AdoptedAt = false, c.AdoptedBy, m.At
-	_, says := s.storageAhead(old)
-	if says || !cl.Held || !s.has(recordsSites) { // else the log knows that no site is certain (G9) //mutant:adoption-opens-a-held-cluster
-		s.adopt(cl, active.BackendID, most.Seen.Epoch, m)
+	cl.Unadopted = false
+	cl.AdoptedBy = c.AdoptedBy
+	cl.AdoptedAt = m.At
+
+	// A restore also asks for an adoption, although the storage may know no more than the log. A held
+	// cluster then stays held, because the log knows that no site is certain (G9).
+	_, storageKnowsMore := s.storageAhead(old)
+	if storageKnowsMore || !cl.Held || !s.has(recordsSites) { //mutant:adoption-opens-a-held-cluster
+		s.adoptSite(cl, active.BackendID, newest.Seen.Epoch, m)
 	}
-	if says && s.has(recordsSites) {
+
+	// The storage has seen failovers that the log lacks, so decisions and records may be outdated (G17).
+	if storageKnowsMore && s.has(recordsSites) {
 		s.endResyncs(cl.Name, m)                      //mutant:resync-outlives-an-adoption
 		s.askSurvey(cl, old.ActiveBackendID, m.Index) //mutant:adoption-without-a-survey
 	}
 	s.putCluster(cl, m)
-	s.outdateRun(c.Cluster, m)
+	s.cancelOutdatedRun(c.Cluster, m)
 	return nil
 }
 
-// adopt gives a cluster the site that its storage has open, if any, and an epoch above the one
+// adoptSite gives a cluster the site that its storage has open, if any, and an epoch above the one
 // that the storage has seen. The cluster must be a copy.
-func (s *State) adopt(cl *Cluster, active string, seen uint64, m Meta) {
-	cl.Epoch, cl.Claim, cl.Claims = max(seen, cl.Epoch)+1, m.Index, "" //mutant:adopted-within-the-epoch
-	cl.Held, cl.HeldGroup, cl.SwitchedAt = active == "", "", m.At
+func (s *State) adoptSite(cl *Cluster, active string, seen uint64, m Meta) {
+	cl.beginEpoch(max(seen, cl.Epoch)+1, m) //mutant:adopted-within-the-epoch
+	cl.Held = active == ""
+	cl.HeldGroup = ""
+	cl.SwitchedAt = m.At
 	if !cl.Held {
-		cl.ActiveBackendID, cl.SiteEpoch, cl.Uncertain = active, cl.Epoch, ""
+		cl.ActiveBackendID = active
+		cl.SiteEpoch = cl.Epoch
+		cl.Uncertain = ""
 		s.oldSites.Delete(childKey(cl.Name, active))
 	}
 	s.followSite(cl, m)
@@ -60,13 +75,23 @@ func (s *State) adopt(cl *Cluster, active string, seen uint64, m Meta) {
 	}
 }
 
-// retractAdoption holds a cluster whose adopted site turns out to be closed. That site was out of
-// reach, and the report that called it open came from a backup.
-func (s *State) retractAdoption(cluster, closed string, m Meta) {
+// beginEpoch gives a cluster a new fencing token without a failover. The entry stands in for the claim.
+// The cluster must be a copy.
+func (c *Cluster) beginEpoch(epoch uint64, m Meta) {
+	c.Epoch = epoch
+	c.Claim = m.Index
+	c.Claims = ""
+}
+
+// retractAdoption holds a cluster whose adopted site turns out to be demoted. That site was
+// unreachable, and the report that called it active came from a state backup.
+func (s *State) retractAdoption(cluster, demoted string, m Meta) {
 	cl, _ := s.Cluster(cluster)
-	_, moving := s.unfinished(cluster)
-	if s.has(retractsAdoption) && cl.adopted() && cl.ActiveBackendID == closed && cl.Claims == "" && !moving { //mutant:closed-site-stays-adopted
-		s.adopt(&cl, "", cl.Epoch, m)
+	_, failoverUnfinished := s.unfinished(cluster)
+	wasAdopted := cl.adopted() && cl.ActiveBackendID == demoted
+	noFailoverSince := cl.Claims == "" && !failoverUnfinished
+	if s.has(retractsAdoption) && wasAdopted && noFailoverSince { //mutant:closed-site-stays-adopted
+		s.adoptSite(&cl, "", cl.Epoch, m)
 		s.putCluster(&cl, m)
 	}
 }

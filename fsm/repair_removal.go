@@ -38,24 +38,31 @@ func (c DeleteService) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(cluster); ok {
 		return failingOver(f)
 	}
-	if err := c.unused(s, svc); err != nil {
+	if err := c.checkUnused(s, svc); err != nil {
 		return err
 	}
+
 	s.abandon(c.Host, m)
 	s.dropLocks(c.Host)
 	s.services.Delete(c.Host)
 	s.members.Delete(childKey(cluster, c.Host))
-	if cl, ok := s.clusters.Get(cluster); ok && cl.Epoch == 1 && !cl.Held && s.keeps(cluster) == nil && s.memberOr(cluster, "") == "" {
+
+	// Forget a cluster that leaves nothing for future members.
+	cl, ok := s.clusters.Get(cluster)
+	neverSwitched := ok && cl.Epoch == 1 && !cl.Held
+	hasMembers := s.memberOr(cluster, "") != ""
+	if neverSwitched && !hasMembers && s.refuseIfHasData(cluster) == nil {
 		s.forgetCluster(cluster)
 	}
 	return nil
 }
 
-// unused rejects the removal of a service on which something depends.
-func (c DeleteService) unused(s *State, svc *Service) *Refusal {
-	other := s.hasOther(svc.ClusterName(), c.Host)
+// checkUnused rejects the removal of a service on which something depends.
+func (c DeleteService) checkUnused(s *State, svc *Service) *Refusal {
+	isLastMember := !s.hasOther(svc.ClusterName(), c.Host)
+	mayAbandonOperations := c.Lost && isLastMember
 	switch {
-	case s.owesAny(c.Host) && (other || !c.Lost):
+	case s.owesAny(c.Host) && !mayAbandonOperations:
 		return refuseField(ErrConflict, ServiceOwesOperations, "host", c.Host)
 	case c.Lost:
 		return nil
@@ -63,8 +70,8 @@ func (c DeleteService) unused(s *State, svc *Service) *Refusal {
 		return refuseField(ErrConflict, ServiceRegisteredAgain, "host", c.Host)
 	case svc.Stuck:
 		return svc.StuckReason()
-	case !other && s.keeps(svc.ClusterName()) != nil: //mutant:last-service-of-volumes-removed
-		return refuseField(ErrConflict, ServiceIsLast, "host", c.Host).because(s.keeps(svc.ClusterName()))
+	case isLastMember && s.refuseIfHasData(svc.ClusterName()) != nil: //mutant:last-service-of-volumes-removed
+		return refuseField(ErrConflict, ServiceIsLast, "host", c.Host).because(s.refuseIfHasData(svc.ClusterName()))
 	}
 	return nil
 }
@@ -90,21 +97,20 @@ func (c RemoveCluster) apply(s *State, m Meta) error {
 		}
 		return refuseField(ErrConflict, ClusterHasService, "cluster", c.Cluster, host, svc.Node)
 	}
-	if kept := s.keeps(c.Cluster); kept != nil { //mutant:cluster-removed-with-volumes
-		return kept
+	if err := s.refuseIfHasData(c.Cluster); err != nil { //mutant:cluster-removed-with-volumes
+		return err
 	}
 	s.forgetCluster(c.Cluster)
 	s.voidChecks(m) // it would come back without its imported site
 	return nil
 }
 
-// keeps returns why a cluster must stay: its volumes or its groups. It returns nil if the
-// cluster has neither.
-func (s *State) keeps(cluster string) *Refusal {
-	switch volumes := s.VolumesIn(cluster); {
-	case volumes > 0:
+// refuseIfHasData rejects the removal of a cluster that has volumes or groups.
+func (s *State) refuseIfHasData(cluster string) *Refusal {
+	if volumes := s.VolumesIn(cluster); volumes > 0 {
 		return refuseField(ErrConflict, ClusterHasVolumes, "cluster", cluster, volumes)
-	case s.hasGroups(cluster):
+	}
+	if s.hasGroups(cluster) {
 		return refuseField(ErrConflict, ClusterHasGroups, "cluster", cluster)
 	}
 	return nil
@@ -137,9 +143,9 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 		return clusterNotFound(c.Cluster)
 	}
 	key := childKey(c.Cluster, c.BackendID)
-	site, ok := s.sites.Get(key)
-	old, left := s.oldSites.Get(key)
-	if !ok && !left {
+	site, isBound := s.sites.Get(key)
+	old, isOldSite := s.oldSites.Get(key)
+	if !isBound && !isOldSite {
 		var bound []string
 		for site := range s.Sites(c.Cluster) {
 			bound = append(bound, site.BackendID)
@@ -149,23 +155,25 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok {
 		return failingOver(f)
 	}
-	if left && old.State == OldSiteOpen { //mutant:open-site-forgotten
+	if isOldSite && old.State == OldSiteOpen { //mutant:open-site-forgotten
 		return old.unprotectedReason() // its storage is still there, and nothing else would close it
 	}
-	if ok && c.BackendID == cl.ActiveBackendID {
-		if err := s.refuseUsers(site); err != nil {
+	if isBound && c.BackendID == cl.ActiveBackendID {
+		if err := s.refuseSiteInUse(site); err != nil {
 			return err
 		}
 	}
+
 	s.unbind(key)
-	if left {
-		s.putOldSite(&OldSite{Cluster: c.Cluster, BackendID: old.BackendID, State: OldSiteForgotten, LeftAt: old.LeftAt}, m)
+	if isOldSite {
+		forgotten := &OldSite{Cluster: c.Cluster, BackendID: old.BackendID, State: OldSiteForgotten, LeftAt: old.LeftAt}
+		s.putOldSite(forgotten, m)
 	}
 	return nil
 }
 
-// refuseUsers returns a refusal if members work on the storage of an active site.
-func (s *State) refuseUsers(site *Site) error {
+// refuseSiteInUse returns a refusal if members work on the storage of an active site.
+func (s *State) refuseSiteInUse(site *Site) error {
 	var users []string
 	for svc := range s.Members(site.Cluster) {
 		if svc.found(site.BackendID) == site.Identity {
@@ -178,5 +186,6 @@ func (s *State) refuseUsers(site *Site) error {
 	if err := s.refuseAhead(site.Cluster); err != nil {
 		return err // no failover is possible before an operator adopts the storage
 	}
-	return refuseField(ErrConflict, SiteInUse, "backend_id", site.BackendID, site.Cluster, strings.Join(slices.Sorted(slices.Values(users)), ", "))
+	slices.Sort(users)
+	return refuseField(ErrConflict, SiteInUse, "backend_id", site.BackendID, site.Cluster, strings.Join(users, ", "))
 }

@@ -98,56 +98,73 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	if err := s.refuseFailovers(); err != nil {
 		return err
 	}
-	from, err := c.read(s, m)
+	from, err := c.readBackup(s, m)
 	if err != nil {
 		return err
 	}
-	s.move.Imported = s.move.Imported || from.move.Imported // its places come with its records
-	from.settleAll(m)
-	s.settleAll(m)
+
+	// Bring both states into the same form, so that their records can be compared.
+	s.move.Imported = s.move.Imported || from.move.Imported // the backup's records keep their list positions
+	from.settleAllResults(m)
+	s.settleAllResults(m)
 	if s.has(recordsSites) && !from.has(recordsSites) {
 		from.recordSites(m)
 	}
+
+	// Restore the settings of operators, and then the records of users.
 	s.restoreClusters(from, m)
 	s.restoreServices(from, m)
 	if s.has(recordsSites) {
-		s.restoreUsers(from, m)
+		s.restoreUserRecords(from, m)
 	} else {
 		s.restoreAsSaved(from, m)
 	}
 	s.parts = newTree[uint64, *backupPart]()
-	s.outdateRuns(m)
+	s.cancelOutdatedRuns(m)
 	s.restoreDrills(from)
+
 	s.addRecovery(&Recovery{
-		Incarnation: nextIncarnation(max(s.Incarnation(), from.Incarnation()), m.At), Node: c.Node, Index: m.Index, At: m.At,
-		By: c.By, Reason: c.Reason, Backup: true, Committed: true, Lineage: s.Lineage(),
+		Incarnation: nextIncarnation(max(s.Incarnation(), from.Incarnation()), m.At),
+		Node:        c.Node,
+		Index:       m.Index,
+		At:          m.At,
+		By:          c.By,
+		Reason:      c.Reason,
+		Backup:      true,
+		Committed:   true,
+		Lineage:     s.Lineage(),
 	})
 	return nil
 }
 
-// read returns the state in the backup. The reason for a refusal must not depend on the
+// readBackup returns the state in the backup. The reason for a refusal must not depend on the
 // release of this node, so there is one for all that is wrong with the content.
-func (c RestoreBackup) read(s *State, m Meta) (*State, error) {
+func (c RestoreBackup) readBackup(s *State, m Meta) (*State, error) {
 	if c.Size == 0 || s.partsEnd(c.Restore) != c.Size {
 		return nil, refuse(ErrStale, BackupIncomplete)
 	}
-	deployment, from, err := s.uploaded()
+	deployment, from, err := s.readUploadedBackup()
 	switch {
 	case err != nil:
 		return nil, refuse(ErrInvalid, BackupUnreadable)
 	case deployment != c.Deployment && from.Format() <= s.Format():
 		return nil, refuseField(ErrConflict, BackupOfAnother, "deployment", deployment, c.Deployment)
 	}
-	return from, s.takes(from, m.Index)
+	return from, s.checkRestorable(from, m.Index)
 }
 
 // CheckRestore returns why the present state would refuse to restore a backup of its deployment.
 func CheckRestore(backup, now *State) error {
-	return cmp.Or(now.Supports(RestoreBackup{}), now.refuseMoving(RestoreBackup{}), now.refuseFailovers(), now.takes(backup, now.index+1))
+	return cmp.Or(
+		now.Supports(RestoreBackup{}),
+		now.refuseMoving(RestoreBackup{}),
+		now.refuseFailovers(),
+		now.checkRestorable(backup, now.index+1),
+	)
 }
 
-// takes rejects a backup that the entry at a log index cannot restore.
-func (s *State) takes(from *State, index uint64) error {
+// checkRestorable rejects a backup that the entry at a log index cannot restore.
+func (s *State) checkRestorable(from *State, index uint64) error {
 	switch {
 	case from.Format() > s.Format():
 		return refuse(ErrInvalid, BackupUnreadable)
@@ -169,8 +186,8 @@ func (s *State) refuseFailovers() error {
 	return nil
 }
 
-// settleAll moves the committed results of failovers into the records of the volumes.
-func (s *State) settleAll(m Meta) {
+// settleAllResults moves the committed results of failovers into the records of the volumes.
+func (s *State) settleAllResults(m Meta) {
 	var staged []SettleResults
 	for st := range values(s.staged) {
 		if st.Epoch != 0 {
@@ -178,8 +195,10 @@ func (s *State) settleAll(m Meta) {
 		}
 	}
 	for _, settle := range staged {
-		for more := true; more; {
-			more = settle.apply(s, m) == nil
+		for { // each command settles one chunk, and is refused when none is left
+			if err := settle.apply(s, m); err != nil {
+				break
+			}
 		}
 	}
 }
@@ -193,27 +212,28 @@ func (s *State) restoreClusters(from *State, m Meta) {
 		return true
 	})
 	for _, cl := range all {
-		was, known := from.clusters.Get(cl.Name)
-		if known {
-			cl.Disabled, cl.DisabledReason = was.Disabled, was.DisabledReason
-			if cl.Frozen != was.Frozen {
-				cl.Frozen, cl.FreezeOwner = was.Frozen, s.memberOr(cl.Name, cl.FreezeOwner)
+		if saved, ok := from.clusters.Get(cl.Name); ok {
+			cl.Disabled = saved.Disabled
+			cl.DisabledReason = saved.DisabledReason
+			if cl.Frozen != saved.Frozen {
+				cl.Frozen = saved.Frozen
+				cl.FreezeOwner = s.memberOr(cl.Name, cl.FreezeOwner)
 			}
 		}
 		_, ahead := s.storageAhead(cl)
-		cl.Unadopted = SwitchedSince(from, s, cl.Name) //mutant:restore-of-an-outdated-backup-in-silence
-		switch {
-		case cl.Unadopted, cl.Held, ahead: // it serves nothing before an operator has decided
-		default:
+		cl.Unadopted = SwitchedSince(from, s, cl.Name)     //mutant:restore-of-an-outdated-backup-in-silence
+		awaitsOperator := cl.Unadopted || cl.Held || ahead // it serves nothing meanwhile
+		if !awaitsOperator {
 			// No driver was told this epoch. So every gate is closed until its driver was told
 			// the site again, and the storage refuses calls from before.
-			cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, m.Index, "" //mutant:restore-keeps-the-token
+			cl.beginEpoch(cl.Epoch+1, m) //mutant:restore-keeps-the-token
 		}
 		s.putCluster(cl, m)
 	}
-	for was := range values(from.clusters) {
-		if _, known := s.clusters.Get(was.Name); !known {
-			s.restoreCluster(from, &was, m)
+
+	for saved := range values(from.clusters) {
+		if _, exists := s.clusters.Get(saved.Name); !exists {
+			s.restoreCluster(from, &saved, m)
 		}
 	}
 }
@@ -222,16 +242,16 @@ func (s *State) restoreClusters(from *State, m Meta) {
 // the state of a backup, or has used another one in between. If so, a restore of that
 // backup closes the cluster until an operator adopts its storage.
 func SwitchedSince(backup, now *State, cluster string) bool {
-	was, known := backup.clusters.Get(cluster)
-	is, exists := now.clusters.Get(cluster)
+	saved, known := backup.clusters.Get(cluster)
+	present, exists := now.clusters.Get(cluster)
 	if !known || !exists {
 		return false
 	}
-	if is.ActiveBackendID != was.ActiveBackendID || is.SwitchedAt != was.SwitchedAt || was.Unadopted {
+	if present.ActiveBackendID != saved.ActiveBackendID || present.SwitchedAt != saved.SwitchedAt || saved.Unadopted {
 		return true // the records of a cluster that is not adopted yet are from before its switch
 	}
 	for g := range values(backup.groups) {
-		if is, ok := now.groups.Get(g.ID); ok && g.Cluster == cluster && is.Switch != g.Switch {
+		if present, ok := now.groups.Get(g.ID); ok && g.Cluster == cluster && present.Switch != g.Switch {
 			return true
 		}
 	}
@@ -245,7 +265,9 @@ func (s *State) restoreCluster(from *State, cl *Cluster, m Meta) {
 	if f, ok := from.unfinished(cl.Name); ok {
 		cl.ReplicationStatus = cl.settledStatus()
 		if f.ClaimIndex != 0 { // its end is unknown
-			cl.Held, cl.HeldGroup, cl.ReplicationStatus = true, "", ReplicationFailoverError
+			cl.Held = true
+			cl.HeldGroup = ""
+			cl.ReplicationStatus = ReplicationFailoverError
 			s.markTargetUncertain(cl, f)
 		}
 	}
@@ -264,12 +286,13 @@ func (s *State) restoreCluster(from *State, cl *Cluster, m Meta) {
 // restoreServices restores which services operators had disabled. The services themselves
 // are those that the nodes run now.
 func (s *State) restoreServices(from *State, m Meta) {
-	for was := range from.Services() {
-		svc, ok := s.Service(was.Host)
-		if !ok || svc.DisabledReason == ReasonDriverError || was.DisabledReason == ReasonDriverError {
+	for saved := range from.Services() {
+		svc, ok := s.Service(saved.Host)
+		if !ok || svc.DisabledReason == ReasonDriverError || saved.DisabledReason == ReasonDriverError {
 			continue // the driver decides
 		}
-		svc.Disabled, svc.DisabledReason = was.Disabled, was.DisabledReason
+		svc.Disabled = saved.Disabled
+		svc.DisabledReason = saved.DisabledReason
 		s.putService(&svc, m)
 	}
 }
@@ -277,8 +300,8 @@ func (s *State) restoreServices(from *State, m Meta) {
 // restoreRecords takes over all records of users.
 func (s *State) restoreRecords(from *State) {
 	s.staged = newTree[string, *stage]() // the results of failovers that the volumes of the backup know, or never had
-	for t, does := range s.tables {
-		if does == fromBackup {
+	for t, onRestore := range s.tables {
+		if onRestore == fromBackup {
 			t.copyFrom(from)
 		}
 	}

@@ -23,7 +23,8 @@ func (r *restoration) keepVolumeBackups(from *State) {
 	}
 	for _, b := range slices.Collect(values(r.backups)) {
 		if b.Status.busy() && len(r.JobsOf(b.ID)) == 0 {
-			b.Status, b.Problem = StatusError, refuse(ErrConflict, OperationAbandoned)
+			b.Status = StatusError
+			b.Problem = refuse(ErrConflict, OperationAbandoned)
 			r.putBackup(&b, r.m)
 		}
 		if b.Orphaned && r.ownerHasVolume(&b) {

@@ -6,21 +6,31 @@ import "slices"
 type restoration struct {
 	*State // has the records of the backup already
 
-	now     *State
-	m       Meta
-	sameLog bool
-	doubted tree[string, struct{}] // clusters with a record that only the backup has
+	now               *State // the present state, as it was before the restore
+	m                 Meta
+	sameLog           bool                   // the backup was taken from this log
+	uncertainClusters tree[string, struct{}] // clusters with a record that only the backup has
 }
 
-// restoreUsers takes the records that users have made from a backup, and keeps the facts about
+// restoreUserRecords takes the records that users have made from a backup, and keeps the facts about
 // the storage. The surveys that it asks for find out what neither state knows.
-func (s *State) restoreUsers(from *State, m Meta) {
-	r := restoration{State: s, now: s.Clone(), m: m, sameLog: from.origin == s.origin, doubted: newTree[string, struct{}]()} //nolint:forbidigo // the copy stays within this entry
+func (s *State) restoreUserRecords(from *State, m Meta) {
+	r := restoration{
+		State:             s,
+		now:               s.Clone(), //nolint:forbidigo // the copy stays within this entry
+		m:                 m,
+		sameLog:           from.origin == s.origin,
+		uncertainClusters: newTree[string, struct{}](),
+	}
+
+	// Take the backup's records, without its operations and its outdated internal volumes.
 	s.restoreRecords(from)
 	for _, op := range slices.Collect(values(s.operations)) {
 		s.dropOperation(&op)
 	}
 	r.dropInternalVolumes()
+
+	// Correct each record by what the present state knows about the storage.
 	r.updateRetained()
 	r.keepGroups()
 	copyOf(s.volumes).Scan(func(_ string, saved *record) bool {
@@ -31,6 +41,8 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	for _, sn := range slices.Collect(values(s.snapshots)) {
 		r.keepSnapshot(&sn)
 	}
+
+	// Carry over the present records that a restore must not lose or roll back.
 	r.keepInternalVolumes()
 	r.keepRetained()
 	r.reconcileRetainedGroups()
@@ -44,26 +56,32 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	s.keepAttachments(r.now.attachments, m)
 	r.keepOwners(from)
 	s.keepForgotten(r.now, m)
+
+	// Ask the storage about all that neither state knows.
 	for _, cl := range slices.Collect(values(s.clusters)) {
-		r.survey(&cl, from)
+		r.requestSurvey(&cl, from)
 	}
 }
 
 // dropReplacedAttachments ends each attachment of the backup whose id another one has now. The
 // indexes would keep both, unlike those of a replica that has read a snapshot.
 func (r *restoration) dropReplacedAttachments() {
-	for is := range values(r.now.attachments) {
-		saved, ok := r.attachments.Get(is.ID)
-		if ok && (saved.Index != is.Index || saved.VolumeID != is.VolumeID && r.has(migratesVolumes)) {
+	for present := range values(r.now.attachments) {
+		saved, ok := r.attachments.Get(present.ID)
+		if !ok {
+			continue
+		}
+		volumeDiffers := saved.VolumeID != present.VolumeID && r.has(migratesVolumes)
+		if saved.Index != present.Index || volumeDiffers {
 			_ = DeleteAttachments{VolumeID: saved.VolumeID, ID: saved.ID}.apply(r.State, r.m) // both exist
 		}
 	}
 }
 
-// survey makes the survey of a cluster due.
-func (r *restoration) survey(cl *Cluster, from *State) {
+// requestSurvey makes the survey of a cluster due.
+func (r *restoration) requestSurvey(cl *Cluster, from *State) {
 	moved := ""
-	if _, doubted := r.doubted.Get(cl.Name); doubted && cl.Unadopted {
+	if _, uncertain := r.uncertainClusters.Get(cl.Name); uncertain && cl.Unadopted {
 		was, _ := from.Cluster(cl.Name)
 		moved = was.ActiveBackendID
 	}
@@ -81,63 +99,77 @@ func (r *restoration) deleted(place uint64) bool {
 
 // keepVolume corrects the backup's record of a volume.
 func (r *restoration) keepVolume(v *Volume) {
-	was := v.facts()
-	is, exists := r.now.stored(v.ID)
+	savedFacts := v.facts()
+	present, exists := r.now.stored(v.ID)
 	r.forgetFailure(v.ID, "")
 	switch {
 	case exists:
-		r.keepPresent(v, &is)
+		r.keepStorageFacts(v, &present)
 	case r.deleted(v.Index):
-		v.loseData()
+		v.markDataLost()
 		r.markRevived(ofVolume, v.ID)
-	default:
-		r.doubted.Set(v.clusterName(), struct{}{})
+	default: // only a survey can tell whether the storage has the volume
+		r.uncertainClusters.Set(v.clusterName(), struct{}{})
 		if v.busy() {
-			v.giveUp()
+			v.abandonOperationStatus()
 		}
 	}
-	if v.facts() != was {
+	if v.facts() != savedFacts {
 		r.putVolume(v, r.m)
 	}
-	if exists && v.GroupID != is.GroupID {
-		r.keepMember(v.ID, v.GroupID, is.GroupID)
-	}
-	if exists {
-		r.takeAway(v.ID, owner{is.ProjectID, is.UserID}, is.GroupID, r.m)
-	}
-}
-
-// giveUp ends the status of an operation that no member will make.
-func (v *Volume) giveUp() {
-	if v.Status == StatusCreating {
-		v.loseData() // unless the survey finds them
+	if !exists {
 		return
 	}
-	v.Status, v.PreviousStatus, v.Copying = v.PreviousStatus, "", false
+
+	// A restore undoes neither a change of a stored group nor a transfer.
+	if v.GroupID != present.GroupID {
+		r.keepGroupMembership(v.ID, v.GroupID, present.GroupID)
+	}
+	r.takeAway(v.ID, owner{present.ProjectID, present.UserID}, present.GroupID, r.m)
+}
+
+// abandonOperationStatus ends the status of an operation that no member will make.
+func (v *Volume) abandonOperationStatus() {
+	if v.Status == StatusCreating {
+		v.markDataLost() // unless the survey finds the data
+		return
+	}
+	v.Status = v.PreviousStatus
+	v.PreviousStatus = ""
+	v.Copying = false
 	if v.Partial {
 		v.Status = StatusError
 	}
 }
 
-// keepPresent gives the backup's record v what the present one says about the storage.
-func (r *restoration) keepPresent(v, is *Volume) {
-	if name := r.keepType(is.VolumeType); name != v.VolumeType {
+// keepStorageFacts gives the backup's record v what the present one says about the storage.
+func (r *restoration) keepStorageFacts(v, present *Volume) {
+	// A retype, a reimage and a migration have changed the storage, so the restore keeps their effects.
+	if name := r.keepType(present.VolumeType); name != v.VolumeType {
 		r.retype(v, name)
-		v.Multiattach = is.Multiattach
+		v.Multiattach = present.Multiattach
 		r.putVolume(v, r.m)
 	}
-	if v.followImage(is.ImageMetadata) || v.Partial && !is.Partial {
-		v.Bootable = is.Bootable
+	imageChanged := v.followImage(present.ImageMetadata)
+	copyFinished := v.Partial && !present.Partial
+	if imageChanged || copyFinished {
+		v.Bootable = present.Bootable
 		r.putVolume(v, r.m)
 	}
-	r.keepHome(v, is)
-	status := v.Status
-	v.setFacts(is.facts()) //mutant:restore-believes-the-backup
-	if v.busy() && v.Status != status && v.Status.removes() {
-		v.giveUp()
+	r.keepHome(v, present)
+
+	// Take the present facts, but call off a removal that has begun since the backup.
+	savedStatus := v.Status
+	v.setFacts(present.facts()) //mutant:restore-believes-the-backup
+	if v.busy() && v.Status != savedStatus && v.Status.removes() {
+		v.abandonOperationStatus()
 	}
-	if status.healthy() && (v.Status.healthy() || v.Nominal) && !v.Uncreated && !v.Partial {
-		v.Status, v.Nominal = status, false // users and administrators have made it
+
+	// If only users and administrators have changed the status since, the backup's status returns.
+	dataIsIntact := (v.Status.healthy() || v.Nominal) && !v.Uncreated && !v.Partial
+	if savedStatus.healthy() && dataIsIntact {
+		v.Status = savedStatus
+		v.Nominal = false
 	}
 	if f, failed := r.now.failureOf(v.ID, ""); failed {
 		r.putFailure(&f)
@@ -165,23 +197,30 @@ func (r *restoration) keepType(name string) string {
 func (r *restoration) keepSnapshot(sn *Snapshot) {
 	was := sn.Status
 	r.forgetFailure(sn.VolumeID, sn.ID)
-	is, exists := r.now.snapshots.Get(sn.ID)
+	present, exists := r.now.snapshots.Get(sn.ID)
 	switch {
 	case exists:
-		sn.ProviderID, sn.ProviderLocation, sn.AbsentAt = is.ProviderID, is.ProviderLocation, is.AbsentAt
-		sn.Reference, sn.KeyID = is.Reference, is.KeyID
-		r.resizeSnapshot(sn, is.Size)
-		if was.busy() || !is.Nominal && !is.Status.removes() {
-			sn.Status, sn.Nominal = is.Status, is.Nominal
+		sn.ProviderID = present.ProviderID
+		sn.ProviderLocation = present.ProviderLocation
+		sn.AbsentAt = present.AbsentAt
+		sn.Reference = present.Reference
+		sn.KeyID = present.KeyID
+		r.resizeSnapshot(sn, present.Size)
+		statusIsFact := !present.Nominal && !present.Status.removes() // no administrator or deletion has set it
+		if was.busy() || statusIsFact {
+			sn.Status = present.Status
+			sn.Nominal = present.Nominal
 		}
 		if f, failed := r.now.failureOf(sn.VolumeID, sn.ID); failed {
 			r.putFailure(&f)
 		}
 	case r.deleted(sn.Index):
-		sn.Status, sn.Nominal = StatusError, false
+		sn.Status = StatusError
+		sn.Nominal = false
 		r.markRevived(ofSnapshot, sn.ID)
 	case sn.busy():
-		sn.Status, sn.Nominal = StatusError, false
+		sn.Status = StatusError
+		sn.Nominal = false
 	}
 	if sn.Status != was {
 		r.putSnapshot(sn, r.m)
@@ -211,19 +250,20 @@ func (r *restoration) keepOperations() {
 			_, owed = r.volumes.Get(op.VolumeID)
 		}
 		if owed {
-			r.keepSource(&op)
+			r.keepRevertSnapshot(&op)
 			op.VolumeType = r.keepType(op.VolumeType)
 			r.putOperation(&op)
 		}
 	}
 }
 
-// keepSource adds the snapshot of a revert that is under way, if the backup lacks it. Only that
+// keepRevertSnapshot adds the snapshot of a revert that is under way, if the backup lacks it. Only that
 // snapshot can make the volume whole again.
-func (r *restoration) keepSource(op *Operation) {
+func (r *restoration) keepRevertSnapshot(op *Operation) {
 	sn, exists := deref(r.now.snapshots.Get(op.SnapshotID))
 	if _, saved := r.snapshots.Get(op.SnapshotID); exists && !saved {
-		sn.GroupSnapshotID, sn.Index = "", r.nextIn(r.snapshotOrder, r.m)
+		sn.GroupSnapshotID = ""
+		sn.Index = r.nextIn(r.snapshotOrder, r.m)
 		r.addSnapshot(&sn)
 	}
 }

@@ -2,44 +2,54 @@ package fsm
 
 import "slices"
 
+// keepGroups gives the backup's groups their present site, and their present state on the storage.
 func (r *restoration) keepGroups() {
 	for _, g := range slices.Collect(values(r.groups)) {
-		if is, ok := r.now.groups.Get(g.ID); ok && is.Switch != g.Switch {
-			g.Switch = is.Switch //mutant:restore-moves-a-group
+		present, exists := r.now.groups.Get(g.ID)
+		if exists && present.Switch != g.Switch {
+			g.Switch = present.Switch //mutant:restore-moves-a-group
 			r.putGroup(&g, r.m)
 		}
-		if is, ok := r.now.groups.Get(g.ID); g.Stored || g.filling() || g.Status == GroupDeleting && r.has(endsGroupRemoval) || ok && is.Stored {
-			r.keepStored(&g)
+		isStored := g.Stored || (exists && present.Stored)
+		isUnfinished := g.filling() || (g.Status == GroupDeleting && r.has(endsGroupRemoval))
+		if isStored || isUnfinished {
+			r.keepStoredGroup(&g)
 		}
 	}
 }
 
-// keepStored gives the backup's record of a stored or unfinished group what is true of the storage.
-func (r *restoration) keepStored(g *Group) {
-	is, exists := r.now.groups.Get(g.ID)
+// keepStoredGroup gives the backup's record of a stored or unfinished group what is true of the storage.
+func (r *restoration) keepStoredGroup(g *Group) {
+	present, exists := r.now.groups.Get(g.ID)
 	switch {
 	case exists:
-		emptying := is.Status == GroupDeleting && len(r.now.GroupVolumes(g.ID)) > 0
-		g.Stored, g.Status, g.ProviderData = is.Stored, is.Status, is.ProviderData //mutant:restore-believes-the-group
-		g.Nominal = is.Nominal
+		emptying := present.Status == GroupDeleting && len(r.now.GroupVolumes(g.ID)) > 0
+		g.copyStorageFacts(present) //mutant:restore-believes-the-group
+		g.Nominal = present.Nominal
 		if emptying {
 			g.Status = GroupErrorDeleting // the restore may call off the deletions of its volumes
 		}
 	case r.deleted(g.Index):
-		g.Stored, g.Status = false, GroupError
+		g.Stored = false
+		g.Status = GroupError
 	case g.Status.changing() || g.Status == GroupDeleting:
 		g.Status = GroupError
 	}
 	r.putGroup(g, r.m)
 }
 
-// keepMember leaves a volume in or outside a stored group, as the storage has it. The
-// backup has it in the group was, and the present state in the group is.
-func (r *restoration) keepMember(id, was, is string) {
-	if g, ok := r.groups.Get(is); ok && g.Stored {
-		r.moveVolume(id, g.ID, r.m)
-	} else if g, ok := r.groups.Get(was); ok && g.Stored {
-		r.moveVolume(id, "", r.m)
+func (g *Group) copyStorageFacts(from *Group) {
+	g.Stored = from.Stored
+	g.Status = from.Status
+	g.ProviderData = from.ProviderData
+}
+
+// keepGroupMembership leaves a volume in or outside a stored group, as the storage has it.
+func (r *restoration) keepGroupMembership(volume, savedGroup, presentGroup string) {
+	if g, ok := r.groups.Get(presentGroup); ok && g.Stored {
+		r.moveVolume(volume, g.ID, r.m)
+	} else if g, ok := r.groups.Get(savedGroup); ok && g.Stored {
+		r.moveVolume(volume, "", r.m)
 	}
 }
 
@@ -47,8 +57,9 @@ func (r *restoration) keepMember(id, was, is string) {
 // continues, because the storage may have lost some of their snapshots already.
 func (r *restoration) keepGroupSnapshots() {
 	for _, gs := range slices.Collect(values(r.groupSnapshots)) {
-		if is, ok := r.now.groupSnapshots.Get(gs.ID); ok {
-			gs.Status, gs.Nominal = is.Status, is.Nominal
+		if present, ok := r.now.groupSnapshots.Get(gs.ID); ok {
+			gs.Status = present.Status
+			gs.Nominal = present.Nominal
 		} else if gs.busy() {
 			gs.Status = StatusError
 		}

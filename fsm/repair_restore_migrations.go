@@ -13,8 +13,9 @@ func (r *restoration) dropInternalVolumes() {
 	}
 	for _, v := range slices.Collect(r.InternalVolumes()) {
 		_, exists := r.now.VolumeStoredAs(v.ID)
-		_, unknown := r.migrationTo(&v)
-		if exists || r.deleted(v.Index) || v.Role == RoleCopy && !unknown {
+		_, hasMigration := r.migrationTo(&v)
+		isOrphanedCopy := v.Role == RoleCopy && !hasMigration
+		if exists || r.deleted(v.Index) || isOrphanedCopy {
 			r.dropAttachments(v.ID)
 			r.removeVolume(&v)
 		}
@@ -27,38 +28,43 @@ func (r *restoration) keepInternalVolumes() {
 	for seen := range r.now.InternalVolumes() {
 		v, _ := r.now.stored(seen.ID)
 		mg, _ := r.now.migrationTo(&v)
-		if _, saved := r.volumes.Get(v.ID); !saved && !r.forgets(&mg) {
-			v.Index, v.VolumeType = r.nextIn(r.volumeOrder, r.m), r.keepType(v.VolumeType)
+		if _, saved := r.volumes.Get(v.ID); !saved && !r.forgetsMigration(&mg) {
+			v.Index = r.nextIn(r.volumeOrder, r.m)
+			v.VolumeType = r.keepType(v.VolumeType)
 			r.addVolume(&v)
 		}
 	}
 	for mg := range r.now.Migrations() {
-		if !r.forgets(&mg) {
+		if !r.forgetsMigration(&mg) {
 			mg.Type = r.keepType(mg.Type)
 			r.putMigration(&mg)
 		}
 	}
 }
 
-// forgets reports whether the backup lacks the volume of a migration whose other side may have its only
-// whole data. The storage then keeps both.
-func (r *restoration) forgets(mg *Migration) bool {
+// forgetsMigration reports whether the restore drops a present migration, and leaves both its volumes on the storage.
+// It does if the backup lacks the volume, and the destination may have the only complete data.
+func (r *restoration) forgetsMigration(mg *Migration) bool {
 	_, saved := r.volumes.Get(mg.VolumeID)
 	return !saved && (mg.Connected || mg.copyComplete())
 }
 
 // keepHome gives the backup's record the storage to which its volume has migrated since, and its present key.
 // The backup's snapshots were deleted before that.
-func (r *restoration) keepHome(v, is *Volume) {
+func (r *restoration) keepHome(v, present *Volume) {
 	_, migrates := r.now.Migration(v.ID)
-	if !r.has(migratesVolumes) || v.home() == is.home() && !migrates && v.MigrationStatus != migrating {
+	unaffected := v.home() == present.home() && !migrates && v.MigrationStatus != migrating
+	if !r.has(migratesVolumes) || unaffected {
 		return
 	}
-	v.setHome(is.home()) //mutant:restore-undoes-a-migration
-	v.CreatedZone = is.CreatedZone
-	v.MigrationStatus, v.Reference, v.AdminMetadata = is.MigrationStatus, is.Reference, is.AdminMetadata
-	if !is.busy() {
-		v.Status, v.Nominal = is.Status, is.Nominal
+	v.setHome(present.home()) //mutant:restore-undoes-a-migration
+	v.CreatedZone = present.CreatedZone
+	v.MigrationStatus = present.MigrationStatus
+	v.Reference = present.Reference
+	v.AdminMetadata = present.AdminMetadata
+	if !present.busy() {
+		v.Status = present.Status
+		v.Nominal = present.Nominal
 	}
 	if g, ok := r.groups.Get(v.GroupID); ok && g.Cluster != v.clusterName() {
 		r.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))

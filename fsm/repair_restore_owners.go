@@ -5,15 +5,15 @@ import "slices"
 // keepOwners gives each record to the last owner that either state knows of. It notes the owners of
 // the records that the backup lacks, because a later restore may bring them back.
 func (r *restoration) keepOwners(from *State) {
-	r.now.volumes.Scan(func(id string, is *record) bool {
+	r.now.volumes.Scan(func(id string, present *record) bool {
 		if _, saved := r.volumes.Get(id); !saved {
-			r.learnOwner(Owner{ID: id, ProjectID: is.project, UserID: is.unpack().UserID})
+			r.learnOwner(Owner{ID: id, ProjectID: present.project, UserID: present.unpack().UserID})
 		}
 		return true
 	})
-	for is := range values(r.now.snapshots) {
-		if _, saved := r.snapshots.Get(is.ID); !saved {
-			r.learnOwner(Owner{ID: is.ID, ProjectID: is.ProjectID, UserID: is.UserID})
+	for present := range values(r.now.snapshots) {
+		if _, saved := r.snapshots.Get(present.ID); !saved {
+			r.learnOwner(Owner{ID: present.ID, ProjectID: present.ProjectID, UserID: present.UserID})
 		}
 	}
 	for saved := range values(from.owners) {
@@ -26,8 +26,8 @@ func (r *restoration) keepOwners(from *State) {
 	}
 }
 
-// enforceOwner corrects a record that has an earlier owner, and ends what that one has asked for.
-// A copy that was repeated now would have the data of the later owner.
+// enforceOwner corrects a record that has an earlier owner, and ends that owner's operations and transfer.
+// A copy that was repeated now would give the earlier owner the data of the later one.
 func (s *State) enforceOwner(o Owner, m Meta) {
 	to := owner{o.ProjectID, o.UserID}
 	if sn, ok := s.snapshots.Get(o.ID); ok && sn.ProjectID != o.ProjectID {
@@ -63,9 +63,9 @@ func (r *restoration) keepTransfers() {
 			r.putTransfer(&t)
 		}
 	}
-	for is := range values(r.now.snapshots) {
-		if sn, ok := r.snapshots.Get(is.ID); ok && sn.ProjectID != is.ProjectID {
-			r.giveSnapshot(is.ID, owner{is.ProjectID, is.UserID}, r.m)
+	for present := range values(r.now.snapshots) {
+		if sn, ok := r.snapshots.Get(present.ID); ok && sn.ProjectID != present.ProjectID {
+			r.giveSnapshot(present.ID, owner{present.ProjectID, present.UserID}, r.m)
 		}
 	}
 }

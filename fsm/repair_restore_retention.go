@@ -9,10 +9,10 @@ import "slices"
 func (r *restoration) updateRetained() {
 	for _, seen := range slices.Collect(r.RetainedVolumes()) {
 		v, _ := r.stored(seen.ID)
-		is, exists := r.now.stored(v.ID)
+		present, exists := r.now.stored(v.ID)
 		switch {
-		case is.Retained():
-			r.putRetention(&v, RoleRetained, is.Retention, r.m)
+		case present.Retained():
+			r.putRetention(&v, RoleRetained, present.Retention, r.m)
 		case exists:
 			r.undeleteVolume(v.ID, r.m) //mutant:restore-deletes-again
 		case r.deleted(v.Index):

@@ -63,37 +63,37 @@ type ReportFound struct {
 func (c ReportFound) service() string { return c.Host }
 
 func (c ReportFound) apply(s *State, m Meta) error {
-	cl, err := c.cluster(s)
+	cl, err := c.checkedCluster(s)
 	if err != nil {
 		return err
 	}
 	for _, found := range c.Groups {
-		if g, changed := c.group(s, cl, found, m); changed {
+		if g, changed := c.correctedGroup(s, cl, found, m); changed {
 			s.putGroup(g, m)
 		}
 	}
 	for _, found := range c.Owners {
-		if of, _ := s.clusterOfVolume(found.ID); of == cl.Name && s.ownerIsNews(found) {
+		if cluster, _ := s.clusterOfVolume(found.ID); cluster == cl.Name && s.ownerIsNews(found) {
 			s.learnOwner(found)
 			s.enforceOwner(found, m) //mutant:owner-at-the-storage-ignored
 		}
 	}
 	for _, found := range c.Volumes {
-		if v, changed := c.volume(s, cl, found); changed {
-			s.putFound(v, m)
+		if v, changed := c.correctedVolume(s, cl, found); changed {
+			s.putCorrectedVolume(v, m)
 		}
 	}
 	for _, found := range c.Snapshots {
-		if sn, changed := s.foundSnapshot(cl, found); changed {
+		if sn, changed := s.correctedSnapshot(cl, found); changed {
 			s.putSnapshot(sn, m)
 		}
 	}
-	c.advance(s, new(*cl), m)
+	c.advanceSurvey(s, new(*cl), m)
 	return nil
 }
 
-// advance ends the survey of a cluster, or makes the next one due. The cluster must be a copy.
-func (c ReportFound) advance(s *State, cl *Cluster, m Meta) {
+// advanceSurvey ends the survey of a cluster, or makes the next one due. The cluster must be a copy.
+func (c ReportFound) advanceSurvey(s *State, cl *Cluster, m Meta) {
 	switch {
 	case c.Done:
 		cl.Survey = Survey{Unseen: strings.Join(c.Unreached, "\n")}
@@ -106,8 +106,8 @@ func (c ReportFound) advance(s *State, cl *Cluster, m Meta) {
 	s.putCluster(cl, m)
 }
 
-// cluster returns the cluster of the report, unless the storage may have changed since.
-func (c ReportFound) cluster(s *State) (*Cluster, error) {
+// checkedCluster returns the cluster of the report, unless the storage may have changed since.
+func (c ReportFound) checkedCluster(s *State) (*Cluster, error) {
 	svc, ok := s.services.Get(c.Host)
 	if !ok {
 		return nil, serviceNotFound(c.Host)
@@ -116,10 +116,16 @@ func (c ReportFound) cluster(s *State) (*Cluster, error) {
 	if !ok || cl.Epoch != c.Epoch { //mutant:finding-of-another-epoch
 		return nil, refuse(ErrStale, EpochNotCommitted, c.Epoch)
 	}
-	if c.Survey == 0 && !c.Done && len(c.Groups)+len(c.Volumes)+len(c.Owners) == 0 {
+	onlySnapshots := len(c.Groups)+len(c.Volumes)+len(c.Owners) == 0
+	if c.Survey == 0 && !c.Done && onlySnapshots {
 		return cl, nil
 	}
-	if f, ok := s.unfinished(cl.Name); c.Survey == 0 || c.Survey != cl.Survey.AskedIn || cl.Held || ok && f.Phase != Switching {
+
+	// Any other report must belong to the survey that is due, at a site that is certain.
+	ofDueSurvey := c.Survey != 0 && c.Survey == cl.Survey.AskedIn
+	f, unfinished := s.unfinished(cl.Name)
+	beforeSwitch := unfinished && f.Phase != Switching
+	if !ofDueSurvey || cl.Held || beforeSwitch {
 		return nil, overtaken()
 	}
 	return cl, nil
@@ -127,18 +133,26 @@ func (c ReportFound) cluster(s *State) (*Cluster, error) {
 
 // News returns a report without the findings that would change nothing.
 func (s *State) News(c ReportFound) ReportFound {
-	cl, err := c.cluster(s)
+	cl, err := c.checkedCluster(s)
 	if err != nil {
 		return c // the state will refuse it
 	}
-	c.Groups = changing(c.Groups, func(f GroupFound) (*Group, bool) { return c.group(s, cl, f, Meta{}) })
-	c.Volumes = changing(c.Volumes, func(f VolumeFound) (*Volume, bool) { return c.volume(s, cl, f) })
-	c.Owners = changing(c.Owners, func(f Owner) (Owner, bool) { return f, s.ownerIsNews(f) })
-	c.Snapshots = changing(c.Snapshots, func(f SnapshotFound) (*Snapshot, bool) { return s.foundSnapshot(cl, f) })
+	c.Groups = findingsWithEffect(c.Groups, func(f GroupFound) (*Group, bool) {
+		return c.correctedGroup(s, cl, f, Meta{})
+	})
+	c.Volumes = findingsWithEffect(c.Volumes, func(f VolumeFound) (*Volume, bool) {
+		return c.correctedVolume(s, cl, f)
+	})
+	c.Owners = findingsWithEffect(c.Owners, func(f Owner) (Owner, bool) {
+		return f, s.ownerIsNews(f)
+	})
+	c.Snapshots = findingsWithEffect(c.Snapshots, func(f SnapshotFound) (*Snapshot, bool) {
+		return s.correctedSnapshot(cl, f)
+	})
 	return c
 }
 
-func changing[F, R any](findings []F, correct func(F) (R, bool)) (news []F) {
+func findingsWithEffect[F, R any](findings []F, correct func(F) (R, bool)) (news []F) {
 	for _, f := range findings {
 		if _, changed := correct(f); changed {
 			news = append(news, f)
@@ -147,9 +161,9 @@ func changing[F, R any](findings []F, correct func(F) (R, bool)) (news []F) {
 	return news
 }
 
-// unseen returns the site that must have what was not found: the first of the likely ones
+// unreachedSite returns the site that must have what was not found: the first of the likely ones
 // that did not answer, or else any that did not. It is empty if all have answered.
-func (c ReportFound) unseen(likely ...string) string {
+func (c ReportFound) unreachedSite(likely ...string) string {
 	for _, site := range slices.Concat(likely, c.Unreached) {
 		if slices.Contains(c.Unreached, site) {
 			return site
@@ -158,61 +172,76 @@ func (c ReportFound) unseen(likely ...string) string {
 	return ""
 }
 
-// group returns the corrected record of a group.
-func (c ReportFound) group(s *State, cl *Cluster, found GroupFound, m Meta) (_ *Group, changed bool) {
+// correctedGroup returns the corrected record of a group.
+func (c ReportFound) correctedGroup(s *State, cl *Cluster, found GroupFound, m Meta) (_ *Group, changed bool) {
 	g, err := s.editGroup(found.ID)
 	if err != nil || g.Cluster != cl.Name || !g.Replicated {
 		return nil, false
 	}
-	was := cl.siteOf(g).backend
-	site := cmp.Or(found.Site, c.unseen(was, cl.Survey.From), was)
-	if site == was || !cl.Survey.Moved && slices.Contains(c.Unreached, was) { // the site that answers may have been left open
+	recorded := cl.siteOf(g).backend
+	site := cmp.Or(found.Site, c.unreachedSite(recorded, cl.Survey.From), recorded)
+	if site == recorded {
+		return nil, false
+	}
+	if !cl.Survey.Moved && slices.Contains(c.Unreached, recorded) { // the site that answers may have been left open
 		return nil, false
 	}
 	g.Switch = GroupSwitch{BackendID: intern(site), Epoch: cl.Epoch, At: m.At, Own: true}
 	return g, true
 }
 
-// volume returns the corrected record of a volume. An operation that is owed decides by itself.
-func (c ReportFound) volume(s *State, cl *Cluster, found VolumeFound) (_ *Volume, changed bool) {
+// correctedVolume returns the corrected record of a volume. An operation that is owed decides by itself.
+func (c ReportFound) correctedVolume(s *State, cl *Cluster, found VolumeFound) (_ *Volume, changed bool) {
 	v, _, err := s.editVolume(found.ID)
 	if err != nil || v.clusterName() != cl.Name || v.busy() || v.unadopted() {
 		return nil, false
 	}
-	was, active := v.facts(), cl.siteOf(s.replicaGroup(v)).backend
-	elsewhere := c.unseen(v.BackendID, cl.Survey.From)
+
+	// Ignore a finding that proves nothing.
+	active := cl.siteOf(s.replicaGroup(v)).backend
+	staysUncreated := v.Uncreated && (found.Site == "" || s.refusedByDriver(v.ID, "") || s.failedInCinder(v))
+	isOlderCopy := !cl.Survey.Moved && c.foundOlderCopy(v, found, active)
+	if slices.Contains(c.Unreached, active) || staysUncreated || isOlderCopy {
+		return v, false
+	}
+
+	// A volume that was not found has lost its data only if all sites have answered (G17).
+	was := v.facts()
+	elsewhere := c.unreachedSite(v.BackendID, cl.Survey.From)
 	switch {
-	case slices.Contains(c.Unreached, active), v.Uncreated && (found.Site == "" || s.refusedByDriver(v.ID, "") || s.failedInCinder(v)):
-	case !cl.Survey.Moved && c.older(v, found, active):
 	case found.Site != "":
-		v.takeFound(found, active)
+		v.applyFinding(found, active)
 	case elsewhere != "": //mutant:unseen-volume-declared-empty
 		v.BackendID = intern(elsewhere)
 	default:
-		v.loseData()
+		v.markDataLost()
 	}
 	return v, v.facts() != was
 }
 
-// older reports whether the driver found an older copy of a volume that only one site has. If
+// foundOlderCopy reports whether the driver found an older copy of a volume that only one site has. If
 // that site had an unreplicated volume, the driver would prefer it to a closed copy, and to any
 // copy if the site is active.
-func (c ReportFound) older(v *Volume, found VolumeFound, active string) bool {
+func (c ReportFound) foundOlderCopy(v *Volume, found VolumeFound, active string) bool {
 	if v.BackendID == "" || found.Site == "" || found.Site == v.BackendID {
 		return false
 	}
-	return v.Replicated || slices.Contains(c.Unreached, v.BackendID) || !found.Closed && v.BackendID != active
+	return v.Replicated || slices.Contains(c.Unreached, v.BackendID) || (!found.Closed && v.BackendID != active)
 }
 
-// takeFound gives a volume what the storage says about it. Active is the site that it follows.
-func (v *Volume) takeFound(found VolumeFound, active string) {
+// applyFinding gives a volume what the storage says about it. Active is the site that it follows.
+func (v *Volume) applyFinding(found VolumeFound, active string) {
 	if v.Uncreated {
-		v.Status, v.Uncreated, v.Nominal = StatusAvailable, false, false
+		v.Status = StatusAvailable
+		v.Uncreated = false
+		v.Nominal = false
 		if v.Partial { //mutant:half-copied-volume-found-whole
 			v.Status = StatusError
 		}
 	}
-	if found.Size > 0 && (v.KeyID == "" || found.Size != v.Size+1 || v.Origin == VolumeOrigin{}) { // Cinder adds the header to the size
+	// Cinder adds 1 GiB on the storage for the header of an encrypted volume.
+	differsByHeader := v.KeyID != "" && found.Size == v.Size+1 && v.Origin != VolumeOrigin{}
+	if found.Size > 0 && !differsByHeader {
 		v.Size = found.Size
 	}
 	if found.Replicated != nil {
@@ -220,19 +249,24 @@ func (v *Volume) takeFound(found VolumeFound, active string) {
 	}
 	v.BackendID = intern(found.Site)
 	if v.Replicated && found.Site == active && !found.Closed {
-		v.BackendID, v.FailedEpoch = "", 0
+		v.BackendID = ""
+		v.FailedEpoch = 0
 	}
 	v.update(found.VolumeUpdate)
 }
 
-// loseData records that no site has the data of a volume.
-func (v *Volume) loseData() {
+// markDataLost records that no site has the data of a volume.
+func (v *Volume) markDataLost() {
+	v.Status = StatusError //mutant:volume-without-data-looks-whole
+	v.Uncreated = true
+	v.Nominal = false
 	v.Copying = false
-	v.Status, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch = StatusError, true, false, "", 0 //mutant:volume-without-data-looks-whole
+	v.BackendID = ""
+	v.FailedEpoch = 0
 }
 
-// putFound stores a volume whose status was corrected, and keeps it in use for its servers.
-func (s *State) putFound(v *Volume, m Meta) {
+// putCorrectedVolume stores a volume whose status was corrected, and keeps it in use for its servers.
+func (s *State) putCorrectedVolume(v *Volume, m Meta) {
 	if v.Status == StatusAvailable && s.attached(v.ID) {
 		v.Status = StatusInUse
 		s.followAttachments(v)
@@ -255,10 +289,10 @@ func (s *State) failedInCinder(v *Volume) bool {
 	return v.Nominal && s.move.Imported && v.Index < firstOwnPlace
 }
 
-// foundSnapshot returns the corrected record of a snapshot.
-func (s *State) foundSnapshot(cl *Cluster, found SnapshotFound) (_ *Snapshot, changed bool) {
+// correctedSnapshot returns the corrected record of a snapshot.
+func (s *State) correctedSnapshot(cl *Cluster, found SnapshotFound) (_ *Snapshot, changed bool) {
 	old, ok := s.snapshots.Get(found.ID)
-	if !ok || old.busy() || old.Reference != "" || len(old.AbsentAt) >= maxSites && found.Absent {
+	if !ok || old.busy() || old.Reference != "" || (found.Absent && len(old.AbsentAt) >= maxSites) {
 		return nil, false
 	}
 	if cluster, _ := s.clusterOfVolume(old.VolumeID); cluster != cl.Name {

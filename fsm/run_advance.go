@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// advanceRuns does all that runs can do without a member or the leader. It follows each accepted
+// advanceRuns makes every change of a run that needs neither a member nor the leader. It follows each accepted
 // command, so the rules of a failover need not know of runs.
 func (s *State) advanceRuns(m Meta) {
 	if s.liveRuns.Len() == 0 {
@@ -15,10 +15,11 @@ func (s *State) advanceRuns(m Meta) {
 	for _, old := range slices.Collect(values(s.liveRuns)) { // the oldest first: its end may free the next
 		r := old.edit()
 		changed := false
-		for s.advance(r, m) {
+		for s.advanceOneStep(r, m) {
 			changed = true
 		}
-		if r.State = r.derivedState(); r.State.Terminal() {
+		r.State = r.derivedState()
+		if r.State.Terminal() {
 			r.FinishedAt = m.At
 		}
 		if changed || r.State != old.State {
@@ -27,64 +28,79 @@ func (s *State) advanceRuns(m Meta) {
 	}
 }
 
-// advance changes one step of r, and reports false if none can change.
-func (s *State) advance(r *Run, m Meta) bool {
+// advanceOneStep makes the first possible change of r, and reports false if nothing can change.
+func (s *State) advanceOneStep(r *Run, m Meta) (changed bool) {
 	for i := range r.Steps {
-		switch st := &r.Steps[i]; {
-		case st.Kind == StepFailover && st.State == StepRunning && s.endFailoverStep(r, st, m):
-		case st.State == StepFailed && st.Kind.tests() && r.Outcome == "":
-			r.Outcome, r.Error = RunFailed, st.Error
-		case st.SkippedBy != "" && st.State.active() && !st.busy(): // see AbandonDrill and SkipStep
-			st.enter(StepSkipped, r.CleanUpError(), m)
-		case !r.wants(st) && !st.busy() && (st.State == StepWaiting || st.State.active()):
-			st.enter(StepCancelled, nil, m)
-		case st.State == StepWaiting && s.mayBegin(r, i, m):
-			s.beginStep(r, st, m)
-		default:
-			continue
+		if s.advanceStep(r, i, m) {
+			return true
 		}
-		return true
 	}
-	if r.Outcome != "" && r.Halted && r.step(StepStart) == nil {
-		r.Steps = append(r.Steps, builtIn(StepStart))
+
+	// The run ends without a switch, so it must start the servers that it has stopped.
+	if r.Outcome != "" && r.Halted && r.firstStep(StepStart) == nil {
+		r.Steps = append(r.Steps, builtInStep(StepStart))
 		return true
 	}
 	return false
 }
 
-// step returns the first step of a kind, or nil.
-func (r *Run) step(kind StepKind) *Step {
+// advanceStep makes the change of a step, or of its run, that is possible now.
+func (s *State) advanceStep(r *Run, position int, m Meta) (changed bool) {
+	st := &r.Steps[position]
+	activeWithoutMember := st.State.active() && !st.runsOnMember()
+	switch {
+	case st.Kind == StepFailover && st.State == StepRunning && s.failoverHasEnded(r):
+		s.endFailoverStep(r, st, m)
+	case st.State == StepFailed && st.Kind.isDrillTest() && r.Outcome == "":
+		r.fail(st.Error)
+	case activeWithoutMember && st.SkippedBy != "": // see AbandonDrill and SkipStep
+		st.setState(StepSkipped, r.CleanUpError(), m)
+	case (activeWithoutMember || st.State == StepWaiting) && !r.needsStep(st):
+		st.setState(StepCancelled, nil, m)
+	case st.State == StepWaiting && s.mayBegin(r, position, m):
+		s.beginStep(r, st, m)
+	default:
+		return false
+	}
+	return true
+}
+
+// firstStep returns the first step of a kind, or nil.
+func (r *Run) firstStep(kind StepKind) *Step {
 	if i := slices.IndexFunc(r.Steps, func(st Step) bool { return st.Kind == kind }); i >= 0 {
 		return &r.Steps[i]
 	}
 	return nil
 }
 
-// wants reports whether the run still needs a step.
-func (r *Run) wants(st *Step) bool {
+// needsStep reports whether the run still needs a step.
+func (r *Run) needsStep(st *Step) bool {
 	if r.Drill != nil {
-		return r.drillWants(st)
+		return r.drillNeedsStep(st)
 	}
 	if st.SkippedBy != "" {
 		return false
 	}
-	return r.Outcome == "" || st.Kind == StepStart && r.Halted
+	restartsServers := st.Kind == StepStart && r.Halted
+	return r.Outcome == "" || restartsServers
 }
 
+// derivedState returns the state of the run that follows from its steps.
 func (r *Run) derivedState() RunState {
-	failed, waiting := false, false
+	awaitsOperator := false
 	for i := range r.Steps {
 		st := &r.Steps[i]
-		if st.State.active() || (st.inBackoff() && r.wants(st)) {
+		switch {
+		case st.State.active(), st.inBackoff() && r.needsStep(st):
 			return RunRunning
+		case st.State == StepWaiting && r.isUnblocked(i): // it waits for a superseded run, or for another cluster's
+			return RunRunning
+		case st.State == StepFailed && r.needsStep(st) && r.Drill == nil: // a drill waits for no operator
+			awaitsOperator = true
 		}
-		failed = failed || st.State == StepFailed && r.wants(st) && r.Drill == nil // a drill waits for no operator
-		waiting = waiting || st.State == StepWaiting && r.inTurn(i)                // for a superseded run, or for that of another cluster
 	}
 	switch {
-	case waiting:
-		return RunRunning
-	case failed:
+	case awaitsOperator:
 		return RunStopped
 	case r.Outcome != "":
 		return r.Outcome
@@ -92,9 +108,9 @@ func (r *Run) derivedState() RunState {
 	return RunDone
 }
 
-// mayBegin reports whether a step is in turn, and no member still works for a superseded run.
-// Nothing waits for a drill.
+// mayBegin reports whether a waiting step may become due.
 func (s *State) mayBegin(r *Run, i int, m Meta) bool {
+	// Wait while a member may work for a superseded run (G18). Nothing waits for a drill (G19).
 	for old := range values(s.liveRuns) {
 		if old.Drill != nil { //mutant:run-waits-for-a-drill
 			continue
@@ -103,92 +119,120 @@ func (s *State) mayBegin(r *Run, i int, m Meta) bool {
 			return false
 		}
 	}
+
+	// An automatic failover only fences, until the leader has evaluated its policy again (G22).
 	if r.awaitsRelease() && r.Steps[i].Kind != StepFence { //mutant:failover-without-a-second-verdict
 		return false
 	}
-	if r.Steps[i].Kind == StepFailover {
-		return r.inTurn(i) && !s.awaitsPartners(r, m)
+	if !r.isUnblocked(i) {
+		return false
 	}
-	return r.inTurn(i) && (r.Steps[i].Kind != StepMove || !s.awaitsMover(r)) //mutant:two-runs-move-one-server
+
+	// Two steps also wait for the runs of other clusters that share servers with this one.
+	if r.Steps[i].Kind == StepFailover {
+		return !s.awaitsPartners(r, m)
+	}
+	if r.Steps[i].Kind == StepMove {
+		return !s.awaitsMover(r) //mutant:two-runs-move-one-server
+	}
+	return true
 }
 
-func (r *Run) inTurn(i int) bool {
-	return !slices.ContainsFunc(r.Steps[:i], func(earlier Step) bool { return r.holdsUp(&earlier, r.Steps[i].Kind) })
+// isUnblocked reports whether no earlier step of the run blocks the step at a position.
+func (r *Run) isUnblocked(position int) bool {
+	blocks := func(earlier Step) bool { return r.blocksLaterStep(&earlier, r.Steps[position].Kind) }
+	return !slices.ContainsFunc(r.Steps[:position], blocks)
 }
 
-// holdsUp reports whether a later step must wait for an earlier one.
-func (r *Run) holdsUp(earlier *Step, later StepKind) bool {
+// blocksLaterStep reports whether a later step must wait for an earlier one.
+func (r *Run) blocksLaterStep(earlier *Step, later StepKind) bool {
 	switch {
-	case later == StepStart:
+	case later == StepStart: // it follows a failure or a cancellation, so it needs no step to succeed
 		return earlier.State.active()
-	case r.Drill != nil:
+	case r.Drill != nil: // a drill runs one step at a time, and continues after a failure
 		return earlier.State == StepWaiting || earlier.State.active() //mutant:clean-up-beside-a-copy
 	case earlier.State.passed():
 		return false
-	case r.Auto != nil && earlier.Kind == StepFence:
+	case r.Auto != nil && earlier.Kind == StepFence: // an automatic failover needs every fence
 		return true
 	case earlier.State == StepFailed && (earlier.Kind == StepFence || earlier.Kind == StepMove):
 		return false // some hosts or servers must not keep all others from working
 	case r.Mode == Planned, r.Completes: // before a completion, a list would find its servers blocked
 		return true
-	case later == StepFence:
+	}
+
+	// A forced failover saves time: fences and the list of servers run beside the failover.
+	if later == StepFence {
 		return earlier.Kind == StepFence
 	}
-	return later != StepList && (earlier.Kind != StepList || later != StepAfter)
+	if later == StepList {
+		return false
+	}
+	hookAfterList := earlier.Kind == StepList && later == StepAfter // hooks do not need the list
+	return !hookAfterList
 }
 
+// beginStep makes a step due. It executes the steps that need no member.
 func (s *State) beginStep(r *Run, st *Step, m Meta) {
-	st.enter(StepDue, nil, m)
-	switch cl, _ := s.Cluster(r.Cluster); {
+	st.setState(StepDue, nil, m)
+	cl, _ := s.Cluster(r.Cluster)
+	switch {
 	case st.Kind == StepFailover:
 		s.beginFailoverStep(r, st, m)
 	case st.Kind == StepEnable:
 		_ = SetClusterDisabled{Cluster: r.Cluster}.apply(s, m) // a cluster outlives its runs
-		st.enter(StepDone, nil, m)
-	case st.Kind == StepStart && cl.Held: // they might write to a site that is no longer the active one
-		st.enter(StepFailed, refuseField(ErrHeld, ClusterHeld, "cluster", cl.Name), m)
+		st.setState(StepDone, nil, m)
+	case st.Kind == StepStart && cl.Held: // the servers might write to a site that is no longer the active one
+		st.setState(StepFailed, refuseField(ErrHeld, ClusterHeld, "cluster", cl.Name), m)
 	}
 }
 
+// beginFailoverStep begins the failover that a run has reached, or its retry.
 func (s *State) beginFailoverStep(r *Run, st *Step, m Meta) {
+	// Only automatic failovers are retried, and a retry needs a fence that is still valid.
 	if st.Retries == 0 {
 		s.markBegun(st, m)
 	} else if st.mayOutlastFence(m) || s.hasWriterSinceFence(r.Auto.Policy) {
 		s.returnToPolicy(r)
 		return
 	}
+
+	// The cluster may have changed since the run was opened, so admit the request again.
 	request := RequestFailover{
 		ID: r.nextFailoverID(st), Cluster: r.Cluster, Target: r.Target, Mode: r.Mode,
 		Reason: r.Reason, RequestedBy: r.RequestedBy, Contact: r.Contact,
 	}
 	cl, _ := s.clusters.Get(r.Cluster)
-	if err := cmp.Or(request.admit(s, cl), s.refuseAlone(r)); err != nil {
+	if err := cmp.Or(request.admit(s, cl), s.refuseWithoutPartner(r)); err != nil {
 		why, _ := errors.AsType[*Refusal](err)
 		s.failFailoverStep(r, st, why, m)
 		return
 	}
+
 	request.begin(s, cl, m)
 	r.Failover = request.ID
-	st.enter(StepRunning, nil, m)
+	st.setState(StepRunning, nil, m)
 }
 
-// endFailoverStep ends the step if its failover has ended, and reports that.
-func (s *State) endFailoverStep(r *Run, st *Step, m Meta) bool {
-	f, ok := s.Failover(r.Failover)
-	switch {
-	case ok && !f.Phase.Terminal():
-		return false
-	case f.Phase == Done:
+// failoverHasEnded reports whether the run's failover has ended, or has even left the history.
+func (s *State) failoverHasEnded(r *Run) bool {
+	f, ok := s.failovers.Get(r.Failover)
+	return !ok || f.Phase.Terminal()
+}
+
+// endFailoverStep gives the step the result of its failover, which has ended.
+func (s *State) endFailoverStep(r *Run, st *Step, m Meta) {
+	f, _ := s.Failover(r.Failover)
+	if f.Phase == Done {
 		r.Halted = false
-		st.enter(StepDone, nil, m)
-	default:
-		why := refuse(ErrConflict, RunWithoutSwitch, f.Phase).because(f.Error)
-		if f.Phase != Failed { // a retry would overrule an operator's abort
-			r.fail(why)
-		}
-		s.failFailoverStep(r, st, why, m)
+		st.setState(StepDone, nil, m)
+		return
 	}
-	return true
+	why := refuse(ErrConflict, RunWithoutSwitch, f.Phase).because(f.Error)
+	if f.Phase != Failed { // a retry would overrule an operator's abort
+		r.fail(why)
+	}
+	s.failFailoverStep(r, st, why, m)
 }
 
 // failFailoverStep fails the whole run, unless the failover is retried.
@@ -199,34 +243,39 @@ func (s *State) failFailoverStep(r *Run, st *Step, why *Refusal, m Meta) {
 	}
 }
 
+// fail makes the run end as failed, unless it has an outcome already.
 func (r *Run) fail(why *Refusal) {
 	if r.Outcome == "" {
-		r.Outcome, r.Error = RunFailed, why
+		r.Outcome = RunFailed
+		r.Error = why
 	}
 }
 
-// abandonRun ends a run as soon as no member works for it, and starts no server.
+// abandonRun makes a run end as soon as no member works for it. The run does not restart the servers that it stopped.
 func (s *State) abandonRun(r Run, outcome RunState, why *Refusal, m Meta) {
-	r.Outcome, r.Error, r.Halted = outcome, why, false
+	r.Outcome = outcome
+	r.Error = why
+	r.Halted = false
 	s.putRun(&r, m)
 }
 
-// outdateRun cancels the open run and the drill of a cluster, because the state may not tell what has
-// happened since.
-func (s *State) outdateRun(cluster string, m Meta) {
+// cancelOutdatedRun cancels the open run and the drill of a cluster, and disarms its policy. After a restore,
+// a recovery or an adoption, their records may lack what has happened since.
+func (s *State) cancelOutdatedRun(cluster string, m Meta) {
 	s.disarm(cluster, m)
 	if r, ok := s.OpenRun(cluster); ok {
 		s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
 	}
-	s.cutDrill(cluster, RunCancelled, refuse(ErrConflict, DrillRestored), m)
+	s.interruptDrill(cluster, RunCancelled, refuse(ErrConflict, DrillRestored), m)
 }
 
-func (s *State) outdateRuns(m Meta) {
+// cancelOutdatedRuns is [State.cancelOutdatedRun] for all clusters.
+func (s *State) cancelOutdatedRuns(m Meta) {
 	for _, p := range slices.Collect(s.AutoPolicies()) {
 		s.disarm(p.Terms.Clusters[0], m)
 	}
 	for _, r := range slices.Collect(values(s.liveRuns)) {
-		s.outdateRun(r.Cluster, m)
+		s.cancelOutdatedRun(r.Cluster, m)
 	}
 	s.advanceRuns(m)
 }

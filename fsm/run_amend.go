@@ -21,7 +21,7 @@ type AmendRun struct {
 // RunToAmend returns the run of a cluster that works on servers, if [FollowServers] cannot replace it.
 func (s *State) RunToAmend(cluster string) (Run, bool) {
 	r, open := s.OpenRun(cluster)
-	return r, open && r.recoversServers() && !r.yields()
+	return r, open && r.recoversServers() && !r.isReplaceable()
 }
 
 // recoversServers reports whether the run has servers, and has neither ended nor been given up.
@@ -73,7 +73,7 @@ func (c AmendRun) amend(old *Run) *Run {
 	}
 	r.Servers = slices.Clone(r.Servers)
 	for i, v := range r.Servers {
-		r.Servers[i] = v.again()
+		r.Servers[i] = v.resetForRetry()
 	}
 	return r
 }

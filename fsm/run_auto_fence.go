@@ -95,7 +95,7 @@ func (s *State) FenceLapsed(name string, now Time) bool {
 }
 
 // Fences returns the fence hooks of a cluster.
-func (s *State) Fences(cluster string) []Step { return s.programs(cluster, StepFence) }
+func (s *State) Fences(cluster string) []Step { return s.hookSteps(cluster, StepFence) }
 
 // awaitsRelease reports whether a policy's run is still limited to its fence steps.
 func (r *Run) awaitsRelease() bool { return r.Auto != nil && !r.Auto.Released }
@@ -107,7 +107,7 @@ func (r *Run) FencePending() bool {
 		return false
 	}
 	return r.anyFence(func(st Step) bool {
-		aboutToBegin := st.State == StepDue || st.State == StepAssigned || (st.inBackoff() && r.wants(&st))
+		aboutToBegin := st.State == StepDue || st.State == StepAssigned || (st.inBackoff() && r.needsStep(&st))
 		repeated := st.Retries > 0 || st.BegunTerm != 0
 		return aboutToBegin && (repeated || !r.partlyFenced())
 	})
@@ -196,11 +196,11 @@ func (c JudgeAuto) refuseRun(s *State, cl *Cluster) error {
 }
 
 func (c RequestFailover) unfencedRun(s *State, cl *Cluster) *Run {
-	return c.run(s, cl, slices.Concat(
-		[]Step{builtIn(StepFailover)},
-		c.Run.steps(StepList),
-		s.programs(cl.Name, StepAfter),
-		c.Run.steps(StepMove, StepEnable),
+	return c.newRun(s, cl, slices.Concat(
+		[]Step{builtInStep(StepFailover)},
+		c.Run.requestedSteps(StepList),
+		s.hookSteps(cl.Name, StepAfter),
+		c.Run.requestedSteps(StepMove, StepEnable),
 	))
 }
 
@@ -255,5 +255,5 @@ func (s *State) markReleased(r *Run, auto RunAuto, m Meta) {
 	auto.Released = true
 	r.Auto = &auto
 	r.AskedTerm = s.requestTerm(m)
-	s.cutDrill(r.Cluster, RunSuperseded, refuse(ErrConflict, DrillTakenOver, r.ID), m)
+	s.interruptDrill(r.Cluster, RunSuperseded, refuse(ErrConflict, DrillTakenOver, r.ID), m)
 }

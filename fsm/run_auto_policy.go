@@ -185,7 +185,8 @@ func (s *State) CheckAuto(c SetAuto) error {
 	case !exists && s.policies.Len() >= maxPolicies:
 		return refuse(ErrConflict, TooManyPolicies, maxPolicies)
 	case c.Terms.Mode != AutoOff && c.Terms.Mode != AutoAdvise && c.Terms.Mode != AutoOn:
-		return refuseField(ErrInvalid, RuleInvalid, "mode", c.Terms.Mode).allowing(string(AutoOff), string(AutoAdvise), string(AutoOn))
+		return refuseField(ErrInvalid, RuleInvalid, "mode", c.Terms.Mode).
+			allowing(string(AutoOff), string(AutoAdvise), string(AutoOn))
 	}
 	for i, name := range c.Terms.Clusters {
 		_, known := s.clusters.Get(name)

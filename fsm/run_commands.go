@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// editStopped returns a copy of a run that waits for an operator, or that retries a step.
-func (s *State) editStopped(id string) (*Run, error) {
+// editStoppedRun returns a copy of a run that waits for an operator, or that retries a step.
+func (s *State) editStoppedRun(id string) (*Run, error) {
 	r, ok := s.runs.Get(id)
 	switch {
 	case !ok:
@@ -18,13 +18,13 @@ func (s *State) editStopped(id string) (*Run, error) {
 }
 
 func (r *Run) retriesStep() bool {
-	return slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Retrying() && r.wants(&st) })
+	return slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Retrying() && r.needsStep(&st) })
 }
 
 // FailedSteps returns the positions of the steps that wait for a retry or a skip.
 func (r *Run) FailedSteps() (failed []int) {
 	for i := range r.Steps {
-		if st := &r.Steps[i]; st.State == StepFailed && r.wants(st) {
+		if st := &r.Steps[i]; st.State == StepFailed && r.needsStep(st) {
 			failed = append(failed, i)
 		}
 	}
@@ -34,7 +34,7 @@ func (r *Run) FailedSteps() (failed []int) {
 // unsuccessfulSteps is like [Run.FailedSteps], and includes the steps whose automatic retry is under way.
 func (r *Run) unsuccessfulSteps() (positions []int) {
 	for i := range r.Steps {
-		if st := &r.Steps[i]; (st.State == StepFailed || st.Retrying()) && r.wants(st) {
+		if st := &r.Steps[i]; (st.State == StepFailed || st.Retrying()) && r.needsStep(st) {
 			positions = append(positions, i)
 		}
 	}
@@ -49,12 +49,16 @@ type RetryRun struct {
 }
 
 func (c RetryRun) apply(s *State, m Meta) error {
-	r, err := s.editStopped(c.ID)
+	r, err := s.editStoppedRun(c.ID)
 	if err != nil {
 		return err
 	}
-	for _, other := range s.partners(r) { // one alone would stop again, because the others are not ready
-		if other.State == RunStopped && other.Outcome == "" && r.Outcome == "" && other.Failover == "" && slices.Contains(other.Options.With, r.Cluster) {
+
+	// Retry the partner runs too. One run alone would stop again, because the others are not ready.
+	for _, other := range s.partnerRuns(r) {
+		stoppedBeforeFailover := other.State == RunStopped && other.Failover == ""
+		bothContinue := other.Outcome == "" && r.Outcome == ""
+		if stoppedBeforeFailover && bothContinue && slices.Contains(other.Options.With, r.Cluster) {
 			c.retry(s, other.edit(), m)
 		}
 	}
@@ -66,18 +70,18 @@ func (c RetryRun) retry(s *State, r *Run, m Meta) {
 	for _, i := range r.unsuccessfulSteps() {
 		st := &r.Steps[i]
 		if st.State == StepFailed {
-			st.enter(StepWaiting, nil, m)
+			st.setState(StepWaiting, nil, m)
 			st.Tries = 0
 		}
 		st.RetriedBy = c.By
 		if st.Kind.needsNova() {
 			r.Servers = slices.Clone(r.Servers)
 			for j, v := range r.Servers {
-				r.Servers[j] = v.again()
+				r.Servers[j] = v.resetForRetry()
 			}
 		}
 	}
-	s.askAgain(r, m)
+	s.renewRequest(r, m)
 	s.putRun(r, m)
 }
 
@@ -89,7 +93,7 @@ type SkipStep struct {
 }
 
 func (c SkipStep) apply(s *State, m Meta) error {
-	r, err := s.editStopped(c.ID)
+	r, err := s.editStoppedRun(c.ID)
 	if err != nil {
 		return err
 	}
@@ -97,19 +101,22 @@ func (c SkipStep) apply(s *State, m Meta) error {
 	if len(failed) == 0 {
 		return refuseField(ErrConflict, RunNotStopped, "run", c.ID, r.State)
 	}
-	if r.Steps[failed[0]].Kind == StepFailover {
+	first := failed[0]
+	if r.Steps[first].Kind == StepFailover {
 		return refuseField(ErrConflict, FailoverNeeded, "run", c.ID)
 	}
-	unlisted := r.Steps[failed[0]].Kind == StepList
-	if unlisted && r.Mode == Planned {
+	skipsList := r.Steps[first].Kind == StepList
+	if skipsList && r.Mode == Planned {
 		return refuseField(ErrConflict, ListNeeded, "run", c.ID)
 	}
+
 	for i := range r.Steps {
-		if st := &r.Steps[i]; i == failed[0] || unlisted && st.Kind == StepMove {
+		st := &r.Steps[i]
+		if i == first || (skipsList && st.Kind == StepMove) {
 			c.skip(s, st, m)
 		}
 	}
-	s.askAgain(r, m)
+	s.renewRequest(r, m)
 	s.putRun(r, m)
 	return nil
 }
@@ -117,11 +124,11 @@ func (c SkipStep) apply(s *State, m Meta) error {
 // skip marks a step as skipped. A member must first interrupt a retry that is running.
 func (c SkipStep) skip(s *State, st *Step, m Meta) {
 	s.markBegun(st, m)
-	if st.busy() {
+	if st.runsOnMember() {
 		st.SkippedBy = cmp.Or(c.By, "unknown")
 		return
 	}
-	st.enter(StepSkipped, st.Error, m)
+	st.setState(StepSkipped, st.Error, m)
 	st.SkippedBy = c.By
 }
 
@@ -135,22 +142,35 @@ type CancelRun struct {
 
 func (c CancelRun) apply(s *State, m Meta) error {
 	r, ok := s.Run(c.ID)
-	switch f, unfinished := s.unfinished(r.Cluster); {
-	case !ok:
+	if !ok {
 		return refuseField(ErrNotFound, RunNotFound, "run", c.ID)
-	case r.Drill != nil && !r.State.Terminal():
-		r.CancelledBy = cmp.Or(r.CancelledBy, c.By)
-		s.putRun(r.cut(RunCancelled, nil), m)
-		return nil
-	case r.State == RunCancelled, r.State == RunRunning && r.Outcome != "":
-		return nil
-	case r.State.Terminal():
-		return refuseField(ErrConflict, RunEnded, "run", c.ID, r.State)
-	case unfinished && f.ID == r.ID, unfinished && f.ID == r.Failover && r.RetriesFailover():
-		return failingOver(f)
 	}
-	r.Halted = r.Halted && r.Outcome == ""
-	r.Outcome, r.CancelledBy = cmp.Or(r.Outcome, RunCancelled), c.By
+	if r.Drill != nil && !r.State.Terminal() {
+		r.CancelledBy = cmp.Or(r.CancelledBy, c.By)
+		s.putRun(r.interruptedDrill(RunCancelled, nil), m)
+		return nil
+	}
+
+	alreadyEnding := r.State == RunRunning && r.Outcome != ""
+	if r.State == RunCancelled || alreadyEnding {
+		return nil
+	}
+	if r.State.Terminal() {
+		return refuseField(ErrConflict, RunEnded, "run", c.ID, r.State)
+	}
+	if f, unfinished := s.unfinished(r.Cluster); unfinished {
+		isOwnRetry := f.ID == r.Failover && r.RetriesFailover()
+		if f.ID == r.ID || isOwnRetry {
+			return failingOver(f)
+		}
+	}
+
+	if r.Outcome == "" {
+		r.Outcome = RunCancelled
+	} else {
+		r.Halted = false // the run has stopped because it could not restart its servers: give them up
+	}
+	r.CancelledBy = c.By
 	s.putRun(&r, m)
 	return nil
 }

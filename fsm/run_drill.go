@@ -31,7 +31,7 @@ type Drill struct {
 	Asked     DrillOptions  `cbor:"1,keyasint,omitempty" json:"asked,omitzero"`
 	Scheduled bool          `cbor:"2,keyasint,omitempty" json:"scheduled,omitempty"` // the promise has started it
 	MaxLoss   time.Duration `cbor:"3,keyasint,omitempty" json:"max_loss,omitempty"`  // as promised at the request
-	Cut       bool          `cbor:"4,keyasint,omitempty" json:"cut,omitempty"`       // nothing but the clean-up is wanted any more
+	Cut       bool          `cbor:"4,keyasint,omitempty" json:"cut,omitempty"`       // it was interrupted, and only cleans up
 
 	Chosen  int             `cbor:"5,keyasint,omitempty" json:"chosen,omitempty"`  // volumes to copy
 	Volumes []DrilledVolume `cbor:"6,keyasint,omitempty" json:"volumes,omitempty"` // by id
@@ -92,9 +92,10 @@ func (d *Drill) Failed() (failed []DrilledVolume) {
 	return failed
 }
 
-// Finding returns what the drill has found out about a volume, if it has tested that.
+// Finding returns the result for a volume, if the drill has tested it.
 func (d *Drill) Finding(id string) (DrilledVolume, bool) {
-	at, tested := slices.BinarySearchFunc(d.Volumes, id, func(v DrilledVolume, id string) int { return strings.Compare(v.ID, id) })
+	compareID := func(v DrilledVolume, id string) int { return strings.Compare(v.ID, id) }
+	at, tested := slices.BinarySearchFunc(d.Volumes, id, compareID)
 	if !tested {
 		return DrilledVolume{}, false
 	}
@@ -103,12 +104,13 @@ func (d *Drill) Finding(id string) (DrilledVolume, bool) {
 
 // Passed reports whether the run is a drill whose tests have all succeeded. Its copies may still exist.
 func (r *Run) Passed() bool {
-	return r.Drill != nil && r.Outcome == "" && !slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Kind.tests() && st.State != StepDone })
+	isUnpassedTest := func(st Step) bool { return st.Kind.isDrillTest() && st.State != StepDone }
+	return r.Drill != nil && r.Outcome == "" && !slices.ContainsFunc(r.Steps, isUnpassedTest)
 }
 
-// KeptUntil returns when the copies of a drill go, if they are waiting for a manual test, and else 0.
+// KeptUntil returns when the copies of a drill are removed, or 0 unless they are kept for a manual test.
 func (r *Run) KeptUntil() Time {
-	if st := r.step(StepKeep); st != nil && st.State.active() && r.wants(st) {
+	if st := r.firstStep(StepKeep); st != nil && st.State.active() && r.needsStep(st) {
 		return st.StartedAt.add(r.Drill.Asked.Keep)
 	}
 	return 0
@@ -116,7 +118,7 @@ func (r *Run) KeptUntil() Time {
 
 // CleanUpError returns why the copies of a drill that has not ended could not be removed so far, or nil.
 func (r *Run) CleanUpError() *Refusal {
-	st := r.step(StepClean)
+	st := r.firstStep(StepClean)
 	if st == nil || !st.State.active() {
 		return nil
 	}
@@ -128,9 +130,9 @@ func (r *Run) CleanUpError() *Refusal {
 	return nil
 }
 
-// drillWants is [Run.wants] for a drill. A failed test ends the other tests, but the operator still
+// drillNeedsStep is [Run.needsStep] for a drill. A failed test ends the other tests, but the operator still
 // gets the forecast, and the copies that were to be kept.
-func (r *Run) drillWants(st *Step) bool {
+func (r *Run) drillNeedsStep(st *Step) bool {
 	if st.Kind == StepClean {
 		return st.SkippedBy == ""
 	}
@@ -140,7 +142,7 @@ func (r *Run) drillWants(st *Step) bool {
 // Drills yields the drills of a cluster that the history keeps, newest first.
 func (s *State) Drills(cluster string) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		for _, r := range newestOf(s.drills, cluster) {
+		for _, r := range drillsNewestFirst(s.drills, cluster) {
 			if !yield(*r) {
 				return
 			}
@@ -148,24 +150,32 @@ func (s *State) Drills(cluster string) iter.Seq[Run] {
 	}
 }
 
-// newestOf returns the drills of a cluster from an index, newest first.
-func newestOf(drills tree[string, *Run], cluster string) (all []*Run) {
-	eachChild(drills, cluster, func(_ string, r *Run) bool { all = append(all, r); return true })
+// drillsNewestFirst returns the drills of a cluster from an index, newest first.
+func drillsNewestFirst(drills tree[string, *Run], cluster string) (all []*Run) {
+	eachChild(drills, cluster, func(_ string, r *Run) bool {
+		all = append(all, r)
+		return true
+	})
 	slices.Reverse(all)
 	return all
 }
 
-// DrillScope divides the volumes that options name: those whose replica a failover to a site would
+// DrillScope divides the volumes that the options select: those whose replica a failover to a site would
 // promote, and those that stay behind in any case. It ignores the sample, and looks at every volume
 // of the cluster.
 func (s *State) DrillScope(cluster, target string, o DrillOptions) (replicated, staying []string) {
-	for v := range s.volumesOf(cluster, func(v *Volume) bool {
+	isSelected := func(v *Volume) bool {
 		// Only a drill can clear the finding about a volume that was deleted and retained since.
 		isSubject := v.Role == "" || (v.Retained() && len(s.SuspectsOf(v.ID)) > 0)
-		return !v.unmade() && isSubject && (o.Project == "" || v.ProjectID == o.Project) && (o.Group == "" || v.GroupID == o.Group)
-	}) {
-		switch site, _ := s.LostAt(v.ID); {
-		case site == target:
+		inProject := o.Project == "" || v.ProjectID == o.Project
+		inGroup := o.Group == "" || v.GroupID == o.Group
+		return !v.unmade() && isSubject && inProject && inGroup
+	}
+	for v := range s.volumesOf(cluster, isSelected) {
+		if site, _ := s.LostAt(v.ID); site == target {
+			continue // an earlier failover has left the volume at the target
+		}
+		switch {
 		case !v.Replicated || v.Missed():
 			staying = append(staying, v.ID)
 		case s.Drillable(v.ID):
@@ -175,18 +185,22 @@ func (s *State) DrillScope(cluster, target string, o DrillOptions) (replicated, 
 	return replicated, staying
 }
 
-// Drillable reports whether a volume must have a replica, and no user is taking that away.
+// Drillable reports whether a volume must have a replica, and no operation is about to remove that replica.
 func (s *State) Drillable(id string) bool {
 	v, ok := s.stored(id)
-	return ok && v.Replicated && !slices.Contains([]VolumeStatus{StatusDeleting, StatusUnmanaging, StatusRetyping}, v.Status)
+	mayLoseReplica := v.Status == StatusDeleting || v.Status == StatusUnmanaging || v.Status == StatusRetyping
+	return ok && v.Replicated && !mayLoseReplica
 }
 
 // canDrill reports whether a member could make the driver's calls of a drill now.
 func (s *State) canDrill(svc *Service, target string) bool {
 	cl, _ := s.clusters.Get(svc.ClusterName())
-	return svc.drills(target) && svc.CannotWork(cl) == nil && s.Admit(svc.Host, svc.Reported.Epoch, CallVolume) == nil
+	if !svc.supportsDrillAt(target) || svc.CannotWork(cl) != nil {
+		return false
+	}
+	return s.Admit(svc.Host, svc.Reported.Epoch, CallVolume) == nil
 }
 
-func (v *Service) drills(target string) bool {
+func (v *Service) supportsDrillAt(target string) bool {
 	return v.Abilities != nil && v.Abilities.Drill && v.hasTarget(target)
 }

@@ -41,20 +41,23 @@ func (d *Drill) Totals() DrillTotals {
 // and with only the beginning of other lists. Audit files hold the hash of the result, so that
 // must not change between releases.
 func (r *Run) Abridged() *Run {
-	short, d := r.edit(), *r.Drill
+	short := r.edit()
 	for i := range short.Steps {
 		short.Steps[i].Attempts = nil
 	}
-	d.Abridged, d.Volumes, d.Warnings = new(r.Drill.Totals()), firstFew(r.Drill.Failed()), firstFew(d.Warnings)
+	d := *r.Drill
+	d.Abridged = new(r.Drill.Totals())
+	d.Volumes = abridgeList(r.Drill.Failed())
+	d.Warnings = abridgeList(d.Warnings)
 	for _, list := range []*Stragglers{&d.StayingVolumes, &d.StayingServers, &d.UnknownServers} {
-		list.Named = firstFew(list.Named)
+		list.Named = abridgeList(list.Named)
 	}
 	short.Drill = &d
 	return short
 }
 
-// firstFew returns a copy, so that the memory of the rest becomes free.
-func firstFew[T any](all []T) []T { return slices.Clone(all[:min(len(all), abridgedItems)]) }
+// abridgeList returns a copy of the first items, so that the memory of the rest becomes free.
+func abridgeList[T any](all []T) []T { return slices.Clone(all[:min(len(all), abridgedItems)]) }
 
 // Position orders the drills on record. Log indexes cannot, because a restore may add drills of another log.
 func (r *Run) Position() string { return indexKey(uint64(r.RequestedAt)) + r.ID }
@@ -66,7 +69,9 @@ type archiveTable struct {
 }
 
 func (t *archiveTable) copyFrom(s *State) {
-	t.archive, t.archiveOrder, t.archiveOf = copyOf(s.archive), copyOf(s.archiveOrder), copyOf(s.archiveOf)
+	t.archive = copyOf(s.archive)
+	t.archiveOrder = copyOf(s.archiveOrder)
+	t.archiveOf = copyOf(s.archiveOf)
 }
 
 func (t *archiveTable) sections(*State) []section {
@@ -101,104 +106,125 @@ func (s *State) RunOnRecord(id string) (Run, bool) {
 func (s *State) DrillsOnRecord(before string) iter.Seq[Run] {
 	before = cmp.Or(before, "~") // positions begin with a hexadecimal digit
 	return func(yield func(Run) bool) {
-		whole := slices.DeleteFunc(slices.Collect(values(s.drills)), func(r Run) bool { return r.Position() >= before })
-		slices.SortFunc(whole, func(a, b Run) int { return cmp.Compare(b.Position(), a.Position()) })
+		// The history is short. Sort it, and merge it into the archive, which is sorted already.
+		history := slices.Collect(values(s.drills))
+		history = slices.DeleteFunc(history, func(r Run) bool { return r.Position() >= before })
+		slices.SortFunc(history, func(a, b Run) int { return cmp.Compare(b.Position(), a.Position()) })
+
 		more := true
-		yieldDownTo := func(position string) {
-			for ; more && len(whole) > 0 && whole[0].Position() > position; whole = whole[1:] {
-				more = yield(whole[0])
+		yieldHistoryAfter := func(position string) {
+			for more && len(history) > 0 && history[0].Position() > position {
+				more = yield(history[0])
+				history = history[1:]
 			}
 		}
 		s.archiveOrder.Descend(before, func(position string, r *Run) bool {
-			yieldDownTo(position)
-			more = more && (position == before || yield(*r))
+			yieldHistoryAfter(position)
+			if more && position != before {
+				more = yield(*r)
+			}
 			return more
 		})
-		yieldDownTo("")
+		yieldHistoryAfter("")
 	}
 }
 
-// retireDrill moves a drill that has ended from the history to the archive.
-func (s *State) retireDrill(r *Run) {
+// archiveDrill moves a drill that has ended from the history to the archive.
+func (s *State) archiveDrill(r *Run) {
 	s.dropRun(r)
 	if s.has(archivesDrills) {
 		s.putArchived(r.Abridged())
-		s.thin(r.Cluster, r.Target)
+		s.pruneArchive(r.Cluster, r.Target)
 	}
 }
 
-// restoreDrills archives the drills that only a backup knows, as on new nodes. The next drill of
-// their site thins them.
+// restoreDrills archives the drills that only a state backup has, as after a restore on new nodes. The next
+// drill of their site prunes them.
 func (s *State) restoreDrills(from *State) {
 	if !s.has(archivesDrills) {
 		return
 	}
+
+	// If the archive has a drill of the same class, its [Drill.Alike] may count the backup's drill already.
 	type key struct {
-		likeness
+		drillClass
 
 		cluster, site string
 	}
-	counted := map[key]bool{} // such a drill may be part of [Drill.Alike]
+	counted := map[key]bool{}
 	for r := range values(s.archive) {
-		counted[key{likenessOf(&r), r.Cluster, r.Target}] = true
+		counted[key{drillClassOf(&r), r.Cluster, r.Target}] = true
 	}
+
 	for r := range from.DrillsOnRecord("") {
+		_, clusterExists := s.clusters.Get(r.Cluster)
 		_, known := s.RunOnRecord(r.ID)
-		if _, ok := s.clusters.Get(r.Cluster); ok && !known && r.State.Terminal() && !counted[key{likenessOf(&r), r.Cluster, r.Target}] {
+		if clusterExists && !known && r.State.Terminal() && !counted[key{drillClassOf(&r), r.Cluster, r.Target}] {
 			s.putArchived(r.Abridged())
 		}
 	}
 }
 
-// thin bounds the archived drills of one site. One that it drops still counts in [Drill.Alike],
-// until its day goes.
-func (t *archiveTable) thin(cluster, site string) {
-	drills := slices.DeleteFunc(newestOf(t.archiveOf, cluster), func(r *Run) bool { return r.Target != site })
-	chosen, failures := chooseDaily(drills), 0
+// pruneArchive bounds the archived drills of one site. A drill that it drops still counts in the
+// [Drill.Alike] of its class's representative, until the whole day is dropped.
+func (t *archiveTable) pruneArchive(cluster, site string) {
+	drills := slices.DeleteFunc(drillsNewestFirst(t.archiveOf, cluster), func(r *Run) bool { return r.Target != site })
+	representatives := dailyRepresentatives(drills)
+	failures := 0
 	for i, r := range drills {
-		failed := r.State == RunFailed
-		if failed {
+		if r.State == RunFailed {
 			failures++
 		}
-		switch stays := chosen[likenessOf(r)]; {
-		case stays == nil:
+		representative := representatives[drillClassOf(r)]
+		if representative == nil { // its day is too old
 			t.dropArchived(r)
-		case stays.ID == r.ID, i < archivedDrills, failed && failures <= archivedDrills:
-		default:
-			next := new(*stays)
-			next.Drill = new(*stays.Drill)
-			next.Drill.Alike += 1 + r.Drill.Alike
-			chosen[likenessOf(r)] = next
-			t.putArchived(next)
-			t.dropArchived(r)
+			continue
 		}
+		isRecent := i < archivedDrills
+		isRecentFailure := r.State == RunFailed && failures <= archivedDrills
+		if representative.ID == r.ID || isRecent || isRecentFailure {
+			continue
+		}
+
+		// Replace the drill by a count in its representative.
+		next := new(*representative)
+		next.Drill = new(*representative.Drill)
+		next.Drill.Alike += 1 + r.Drill.Alike
+		representatives[drillClassOf(r)] = next
+		t.putArchived(next)
+		t.dropArchived(r)
 	}
 }
 
-// likeness is what drills of a site have in common if one can stand for the others.
-type likeness struct {
+// drillClass groups the drills of a site by day and result. One drill can represent its class in the archive.
+type drillClass struct {
 	day     int64    // in UTC
 	outcome RunState // empty if they have passed
 }
 
-func likenessOf(r *Run) likeness {
-	like := likeness{day: int64(r.RequestedAt.Sub(0) / (24 * time.Hour)), outcome: r.Outcome}
+func drillClassOf(r *Run) drillClass {
+	class := drillClass{day: int64(r.RequestedAt.Sub(0) / (24 * time.Hour)), outcome: r.Outcome}
 	if r.Outcome == RunSuperseded {
-		like.outcome = RunCancelled
+		class.outcome = RunCancelled
 	}
-	return like
+	return class
 }
 
-// chooseDaily returns the drills that stand for the newest days: the first with the most volumes.
-func chooseDaily(drills []*Run) map[likeness]*Run {
-	chosen, days := make(map[likeness]*Run, len(drills)), make(map[int64]bool, archivedDays)
+// dailyRepresentatives returns a drill for each class of the newest [archivedDays] days: the earliest of those
+// with the most volumes. The drills must come newest first.
+func dailyRepresentatives(drills []*Run) map[drillClass]*Run {
+	chosen := make(map[drillClass]*Run, len(drills))
+	keptDays := make(map[int64]bool, archivedDays)
 	for _, r := range drills {
-		like := likenessOf(r)
-		if len(days) < archivedDays {
-			days[like.day] = true
+		class := drillClassOf(r)
+		if len(keptDays) < archivedDays {
+			keptDays[class.day] = true
 		}
-		if best := chosen[like]; days[like.day] && (best == nil || r.Drill.Totals().Tested >= best.Drill.Totals().Tested) {
-			chosen[like] = r
+		if !keptDays[class.day] {
+			continue
+		}
+		if best := chosen[class]; best == nil || r.Drill.Totals().Tested >= best.Drill.Totals().Tested {
+			chosen[class] = r
 		}
 	}
 	return chosen

@@ -22,36 +22,58 @@ type RequestDrill struct {
 	Backups     int          `cbor:"9,keyasint,omitempty" since:"4"` // likewise
 }
 
-func (c RequestDrill) apply(s *State, m Meta) error { return c.open(s, Drill{}, m) }
+func (c RequestDrill) apply(s *State, m Meta) error { return c.openRun(s, Drill{}, m) }
 
-func (c RequestDrill) open(s *State, d Drill, m Meta) error {
+// openRun admits the request, and opens a run with the drill d, which it completes from the request.
+func (c RequestDrill) openRun(s *State, d Drill, m Meta) error {
 	if old, ok := s.RunOnRecord(c.ID); ok && old.Drill != nil && old.Cluster == c.Cluster {
-		return nil
+		return nil // a repeated request
 	}
 	target, err := s.AdmitDrill(c)
 	if err != nil {
 		return err
 	}
+
 	cl, _ := s.clusters.Get(c.Cluster)
-	d.Asked, d.MaxLoss, d.Boot, d.Operator = c.Options, cl.Promise.MaxLoss, c.Boot, c.Operator
-	steps := []Step{builtIn(StepCopy), builtIn(StepForecast)}
-	if c.Boot != nil { // after the forecast, because twins take room at the target
-		steps = append(steps, builtIn(StepBoot))
-	}
+	d.Asked = c.Options
+	d.MaxLoss = cl.Promise.MaxLoss
+	d.Boot = c.Boot
+	d.Operator = c.Operator
 	if c.Backups > 0 {
-		d.Backups, steps = c.Backups, append(steps, builtIn(StepRestore))
-	}
-	steps = append(steps, s.programs(cl.Name, StepDrill)...)
-	if c.Options.Keep > 0 {
-		steps = append(steps, builtIn(StepKeep))
+		d.Backups = c.Backups
 	}
 	s.putRun(&Run{
-		ID: c.ID, Cluster: cl.Name, Kind: RunDrill, State: RunRunning, From: cl.ActiveBackendID, Target: target, Mode: Forced,
-		Reason: c.Reason, RequestedBy: c.RequestedBy, RequestedAt: m.At, RequestedIn: m.Index,
-		Steps: append(steps, builtIn(StepClean)), Drill: &d,
+		ID:          c.ID,
+		Cluster:     cl.Name,
+		Kind:        RunDrill,
+		State:       RunRunning,
+		From:        cl.ActiveBackendID,
+		Target:      target,
+		Mode:        Forced,
+		Reason:      c.Reason,
+		RequestedBy: c.RequestedBy,
+		RequestedAt: m.At,
+		RequestedIn: m.Index,
+		Steps:       c.plannedSteps(s, cl),
+		Drill:       &d,
 	}, m)
 	s.trimDrills(cl)
 	return nil
+}
+
+func (c RequestDrill) plannedSteps(s *State, cl *Cluster) []Step {
+	steps := []Step{builtInStep(StepCopy), builtInStep(StepForecast)}
+	if c.Boot != nil { // after the forecast, because test instances use capacity at the target
+		steps = append(steps, builtInStep(StepBoot))
+	}
+	if c.Backups > 0 {
+		steps = append(steps, builtInStep(StepRestore))
+	}
+	steps = append(steps, s.hookSteps(cl.Name, StepDrill)...)
+	if c.Options.Keep > 0 {
+		steps = append(steps, builtInStep(StepKeep))
+	}
+	return append(steps, builtInStep(StepClean))
 }
 
 // AdmitDrill returns the target of a new drill, or why the state would reject it.
@@ -60,13 +82,14 @@ func (s *State) AdmitDrill(c RequestDrill) (target string, err error) {
 	if !ok {
 		return "", refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
-	if target, err = c.target(s, cl); err != nil {
+	target, err = c.targetSite(s, cl)
+	if err != nil {
 		return "", err
 	}
 	if moving := s.Moving(); moving != nil {
 		return "", moving
 	}
-	return target, cmp.Or(c.check(s), s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.refuseDrill(cl, target))
+	return target, cmp.Or(c.checkOptions(s), s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.refuseDrill(cl, target))
 }
 
 // Standbys returns the sites of a cluster that have replicas, the primary first. The site in use is
@@ -74,34 +97,36 @@ func (s *State) AdmitDrill(c RequestDrill) (target string, err error) {
 func (s *State) Standbys(cl *Cluster) []string {
 	for g := range s.Moves(cl.Name, "") {
 		if g.From != cl.ActiveBackendID && s.has(drillsEachVolume) && len(s.GroupVolumes(g.ID)) > 0 {
-			return s.sitesBut(cl, "")
+			return s.sitesExcept(cl, "")
 		}
 	}
-	return s.sitesBut(cl, cl.ActiveBackendID)
+	return s.sitesExcept(cl, cl.ActiveBackendID)
 }
 
-func (s *State) sitesBut(cl *Cluster, site string) []string {
+func (s *State) sitesExcept(cl *Cluster, site string) []string {
 	return slices.DeleteFunc(s.BackendIDs(cl.Name), func(id string) bool { return id == site })
 }
 
-func (c RequestDrill) target(s *State, cl *Cluster) (string, error) {
-	allowed, usual := s.Standbys(cl), s.sitesBut(cl, cl.ActiveBackendID)
+// targetSite returns the requested site, or the only inactive site if the request names none.
+func (c RequestDrill) targetSite(s *State, cl *Cluster) (string, error) {
+	allowed := s.Standbys(cl)
+	inactive := s.sitesExcept(cl, cl.ActiveBackendID)
 	if g, ok := s.groups.Get(c.Options.Group); ok && s.has(drillsEachVolume) {
-		allowed = s.sitesBut(cl, cl.siteOf(g).backend)
-		usual = allowed
+		allowed = s.sitesExcept(cl, cl.siteOf(g).backend)
+		inactive = allowed
 	}
 	switch {
 	case len(allowed) == 0:
 		return "", refuseField(ErrInvalid, DrillWithoutTarget, "cluster", cl.Name)
-	case c.Target == "" && len(usual) == 1:
-		return usual[0], nil
+	case c.Target == "" && len(inactive) == 1:
+		return inactive[0], nil
 	case !slices.Contains(allowed, c.Target):
 		return "", refuseField(ErrInvalid, DrillTargetInvalid, "backend_id", c.Target, cl.Name).allowing(allowed...)
 	}
 	return c.Target, nil
 }
 
-func (c RequestDrill) check(s *State) error {
+func (c RequestDrill) checkOptions(s *State) error {
 	o := c.Options
 	if g, ok := s.groups.Get(o.Group); o.Group != "" && (!ok || g.Cluster != c.Cluster) {
 		return refuseField(ErrNotFound, DrillGroupUnknown, "group", o.Group, c.Cluster)
@@ -111,11 +136,11 @@ func (c RequestDrill) check(s *State) error {
 
 // refuseDrill returns why no drill to a site can begin now.
 func (s *State) refuseDrill(cl *Cluster, target string) error {
-	if err := cmp.Or(s.refuseUnable(cl.Name, target), s.refuseBeside(cl.Name, target)); err != nil {
+	if err := cmp.Or(s.refuseUnsupportedDrill(cl.Name, target), s.refuseConcurrentDrill(cl.Name, target)); err != nil {
 		return err
 	}
 	if r, ok := s.OpenRun(cl.Name); ok {
-		return r.inTheWay()
+		return r.conflictError()
 	}
 	if _, left := s.oldSite(cl.Name, target); left {
 		return refuseField(ErrConflict, DrillOfAnOldSite, "backend_id", target, cl.Name)
@@ -126,10 +151,10 @@ func (s *State) refuseDrill(cl *Cluster, target string) error {
 	return nil
 }
 
-// refuseUnable returns an error unless the driver of some member can drill a site.
-func (s *State) refuseUnable(cluster, target string) error {
+// refuseUnsupportedDrill returns an error unless the driver of some member can drill a site.
+func (s *State) refuseUnsupportedDrill(cluster, target string) error {
 	for svc := range s.Members(cluster) {
-		if svc.drills(target) {
+		if svc.supportsDrillAt(target) {
 			return nil
 		}
 	}
@@ -144,22 +169,24 @@ func (s *State) trimDrills(cl *Cluster) {
 	}
 	for i, r := range slices.Collect(s.Drills(cl.Name)) {
 		if i >= maxRuns && r.State.Terminal() && !slices.Contains(deciding, r.ID) {
-			s.retireDrill(&r)
+			s.archiveDrill(&r)
 		}
 	}
 }
 
-// cutDrill makes the open drill of a cluster clean up at once. One whose tests have ended keeps its result.
-func (s *State) cutDrill(cluster string, outcome RunState, why *Refusal, m Meta) {
+// interruptDrill makes the open drill of a cluster clean up at once. One whose tests have ended keeps its result.
+func (s *State) interruptDrill(cluster string, outcome RunState, why *Refusal, m Meta) {
 	if r, ok := s.OpenDrill(cluster); ok {
-		s.putRun(r.cut(outcome, why), m)
+		s.putRun(r.interruptedDrill(outcome, why), m)
 	}
 }
 
-func (r *Run) cut(outcome RunState, why *Refusal) *Run {
+// interruptedDrill returns a copy of a drill's run that needs only its clean-up.
+func (r *Run) interruptedDrill(outcome RunState, why *Refusal) *Run {
 	next := new(*r)
 	if r.Outcome == "" && !r.Passed() {
-		next.Outcome, next.Error = outcome, why
+		next.Outcome = outcome
+		next.Error = why
 	}
 	next.Drill = new(*r.Drill)
 	next.Drill.Cut = true
@@ -178,13 +205,13 @@ func (c AbandonDrill) apply(s *State, m Meta) error {
 	switch {
 	case !ok || r.Drill == nil:
 		return refuseField(ErrNotFound, DrillNotFound, "drill", c.ID)
-	case r.step(StepClean).SkippedBy != "":
+	case r.firstStep(StepClean).SkippedBy != "":
 		return nil
-	case !r.step(StepClean).State.active():
+	case !r.firstStep(StepClean).State.active():
 		return refuseField(ErrConflict, DrillNotCleaning, "drill", c.ID)
 	}
 	r = r.edit()
-	r.step(StepClean).SkippedBy = cmp.Or(c.By, "an operator")
+	r.firstStep(StepClean).SkippedBy = cmp.Or(c.By, "an operator")
 	s.putRun(r, m)
 	return nil
 }
@@ -194,17 +221,17 @@ func (c AbandonDrill) apply(s *State, m Meta) error {
 type ReportDrill struct {
 	Task StepTask `cbor:"1,keyasint,omitempty"`
 
-	// Of the step that copies.
+	// From the copy step.
 	Chosen  int             `cbor:"2,keyasint,omitempty"`
 	Volumes []DrilledVolume `cbor:"3,keyasint,omitempty"`
 
-	// Of the forecast.
+	// From the forecast step.
 	StayingVolumes Stragglers `cbor:"4,keyasint,omitzero"`
 	StayingServers Stragglers `cbor:"5,keyasint,omitzero"`
 	UnknownServers Stragglers `cbor:"6,keyasint,omitzero" since:"4"`
 	Warnings       []string   `cbor:"7,keyasint,omitempty" since:"4"`
 
-	// Of the step that boots.
+	// From the boot step.
 	Twin TwinNews `cbor:"8,keyasint,omitzero" since:"4"`
 }
 
@@ -216,21 +243,24 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 		return err
 	}
 	if r.Drill == nil {
-		return c.Task.stale()
+		return c.Task.staleError()
 	}
 	d := new(*r.Drill)
 	switch {
-	case !r.wants(st):
-		return c.Task.stale()
+	case !r.needsStep(st):
+		return c.Task.staleError()
 	case st.Kind == StepCopy:
-		d.Chosen, d.Volumes = c.Chosen, merged(d.Volumes, c.Volumes, func(v DrilledVolume) string { return v.ID })
+		d.Chosen = c.Chosen
+		d.Volumes = mergeByID(d.Volumes, c.Volumes, func(v DrilledVolume) string { return v.ID })
 	case st.Kind == StepForecast:
-		d.StayingVolumes, d.StayingServers = d.StayingVolumes.with(c.StayingVolumes), d.StayingServers.with(c.StayingServers)
-		d.UnknownServers, d.Warnings = d.UnknownServers.with(c.UnknownServers), c.Warnings
+		d.StayingVolumes = d.StayingVolumes.mergedWith(c.StayingVolumes)
+		d.StayingServers = d.StayingServers.mergedWith(c.StayingServers)
+		d.UnknownServers = d.UnknownServers.mergedWith(c.UnknownServers)
+		d.Warnings = c.Warnings
 	case st.Kind == StepBoot:
-		d.Boot = d.Boot.with(c.Twin, m)
+		d.Boot = d.Boot.withNews(c.Twin, m)
 	default:
-		return c.Task.stale()
+		return c.Task.staleError()
 	}
 	if len(d.Volumes) > MaxDrilled {
 		return refuse(ErrTooLarge, DrillTooLarge, len(d.Volumes), MaxDrilled)
@@ -238,13 +268,14 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	r.Drill = d
 	s.putRun(r, m)
 	if st.Kind == StepCopy && s.has(drillsEachVolume) {
-		s.judgeReplicas(r, c.Volumes, m)
+		s.recordSuspects(r, c.Volumes, m)
 	}
 	return nil
 }
 
-// judgeReplicas keeps the findings of a drill with their volumes. A replica that is only old is no suspect.
-func (s *State) judgeReplicas(r *Run, found []DrilledVolume, m Meta) {
+// recordSuspects stores the faults that a drill has found, and clears those of the volumes that have passed.
+// A replica that is only old is no suspect.
+func (s *State) recordSuspects(r *Run, found []DrilledVolume, m Meta) {
 	for _, v := range found {
 		f := &Suspect{VolumeID: v.ID, Site: r.Target, Drill: r.ID, Problem: v.Problem}
 		if earlier, ok := s.suspects.Get(f.key()); ok && s.has(rechecksReplicas) { //mutant:recheck-hides-an-old-finding
@@ -255,8 +286,9 @@ func (s *State) judgeReplicas(r *Run, found []DrilledVolume, m Meta) {
 			f.Differs = earlier.Differs
 			f.FoundIn = m.Index
 		}
+
 		passed := v.Problem == "" || v.Equal
-		of, _ := s.clusterOfVolume(v.ID)
+		cluster, _ := s.clusterOfVolume(v.ID)
 		switch {
 		case passed && earlier.Differs: // the drill's sample may have missed the difference
 			earlier.Drill = ""
@@ -264,22 +296,23 @@ func (s *State) judgeReplicas(r *Run, found []DrilledVolume, m Meta) {
 			s.suspects.Set(f.key(), &earlier)
 		case passed:
 			s.suspects.Delete(f.key())
-		case of == r.Cluster:
+		case cluster == r.Cluster:
 			s.suspects.Set(f.key(), f) //mutant:finding-forgotten
 		}
 	}
 }
 
-func (was Stragglers) with(more Stragglers) Stragglers {
-	named := merged(was.Named, more.Named, func(v Straggler) string { return v.ID })
+func (v Stragglers) mergedWith(more Stragglers) Stragglers {
+	named := mergeByID(v.Named, more.Named, func(each Straggler) string { return each.ID })
 	return Stragglers{Count: more.Count, Named: named[:min(len(named), MaxStragglers)]}
 }
 
-// merged returns a copy of a list that is sorted by id, with more entries or newer ones.
-func merged[T any](sorted, more []T, id func(T) string) []T {
+// mergeByID returns a copy of a list that is sorted by id, with more entries or newer ones.
+func mergeByID[T any](sorted, more []T, id func(T) string) []T {
+	compareIDs := func(a, b T) int { return strings.Compare(id(a), id(b)) }
 	sorted = slices.Clone(sorted)
 	for _, v := range more {
-		if at, known := slices.BinarySearchFunc(sorted, v, func(a, b T) int { return strings.Compare(id(a), id(b)) }); known {
+		if at, known := slices.BinarySearchFunc(sorted, v, compareIDs); known {
 			sorted[at] = v
 		} else {
 			sorted = slices.Insert(sorted, at, v)
@@ -288,8 +321,8 @@ func merged[T any](sorted, more []T, id func(T) string) []T {
 	return sorted
 }
 
-// unmet returns why a copy step that its member calls done has failed.
-func (d *Drill) unmet() *Refusal {
+// failedVolumesError returns an error that names the first failed volume, or nil if all have passed.
+func (d *Drill) failedVolumesError() *Refusal {
 	failed := d.Failed()
 	if len(failed) == 0 {
 		return nil

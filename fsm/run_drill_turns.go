@@ -22,23 +22,23 @@ func (s *State) OpenDrill(cluster string) (Run, bool) {
 	return Run{}, false
 }
 
-// refuseBeside returns an error if an open drill keeps a new one from a site.
-func (s *State) refuseBeside(cluster, target string) error {
+// refuseConcurrentDrill returns an error if an open drill keeps a new one from a site.
+func (s *State) refuseConcurrentDrill(cluster, target string) error {
 	for _, r := range s.OpenDrills(cluster) {
 		if r.Target == target || r.CleanUpError() == nil || !s.has(drillsEachVolume) {
-			return r.inTheWay()
+			return r.conflictError()
 		}
 	}
 	return nil
 }
 
-// awaitsTurn reports whether a step of a drill must not get a member, because of another drill.
-func (s *State) awaitsTurn(r *Run, st *Step) bool {
+// awaitsOtherDrill reports whether a step of a drill must not get a member, because of another drill.
+func (s *State) awaitsOtherDrill(r *Run, st *Step) bool {
 	if r.Drill == nil || st.State != StepDue {
 		return false
 	}
 	for _, other := range s.OpenDrills(r.Cluster) {
-		if other.ID != r.ID && other.step(StepClean).State != StepDue { //mutant:clean-up-beside-another-drill
+		if other.ID != r.ID && other.firstStep(StepClean).State != StepDue { //mutant:clean-up-beside-another-drill
 			return true
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A twin is a server that a drill boots from the copies of another server's volumes. Nova knows each
-// copy as a volume with an id of its own. That id has no record outside the drill. So no list, quota,
-// plan or call for volumes meets it, and it ends with the drill.
+// A twin is a test instance: a server that a drill boots from the copies of another server's volumes. Nova
+// knows each copy as a volume with an id of its own. That id has no record outside the drill. So it
+// appears in no list, quota, plan or driver call for volumes, and it ends with the drill.
 
 // MaxTwins is how many servers a drill may boot.
 const MaxTwins = 32
@@ -65,17 +65,18 @@ func (b *Boot) check(s *State, cluster string) error {
 	return checkSpan("boot.timeout", b.Within, time.Second, DrillLasts)
 }
 
-// unmet returns why a boot step that its member calls done has failed.
-func (b *Boot) unmet() *Refusal {
+// failedTwinsError returns an error that names the first failed twin, or nil if all have passed.
+func (b *Boot) failedTwinsError() *Refusal {
 	failed := slices.DeleteFunc(slices.Clone(b.Twins), b.Passes)
 	if len(failed) == 0 {
 		return nil
 	}
-	return refuse(ErrConflict, DrillTwinsFailed, len(failed), cmp.Or(failed[0].Name, failed[0].Server), failed[0].Problem)
+	first := failed[0]
+	return refuse(ErrConflict, DrillTwinsFailed, len(failed), cmp.Or(first.Name, first.Server), first.Problem)
 }
 
-// edited returns a copy in which the twin of a server is changed.
-func (b *Boot) edited(server string, change func(*Twin)) *Boot {
+// withTwinChanged returns a copy in which the twin of a server is changed.
+func (b *Boot) withTwinChanged(server string, change func(*Twin)) *Boot {
 	next := new(*b)
 	next.Twins = slices.Clone(b.Twins)
 	for i := range next.Twins {
@@ -95,9 +96,10 @@ type TwinNews struct {
 	Problem string `cbor:"5,keyasint,omitempty"`
 }
 
-func (b *Boot) with(news TwinNews, m Meta) *Boot {
-	return b.edited(news.Server, func(t *Twin) {
-		t.Host, t.Problem = cmp.Or(news.Host, t.Host), news.Problem
+func (b *Boot) withNews(news TwinNews, m Meta) *Boot {
+	return b.withTwinChanged(news.Server, func(t *Twin) {
+		t.Host = cmp.Or(news.Host, t.Host)
+		t.Problem = news.Problem
 		if news.Started {
 			t.StartedAt = cmp.Or(t.StartedAt, m.At)
 		}
@@ -127,10 +129,10 @@ func (s *State) TwinCopy(id string) (TwinCopy, bool) {
 	return TwinCopy{}, false
 }
 
-// Closed returns an error if the copy is not made yet, or is about to go.
+// Closed returns an error if the copy does not exist yet, or is about to be removed.
 func (c *TwinCopy) Closed() error {
 	found, _ := c.Run.Drill.Finding(c.Volume)
-	if !found.Copied || c.Run.Drill.Cut || c.Run.step(StepClean).State != StepWaiting { //mutant:twin-begins-after-the-clean-up
+	if !found.Copied || c.Run.Drill.Cut || c.Run.firstStep(StepClean).State != StepWaiting { //mutant:twin-begins-after-the-clean-up
 		return refuseField(ErrConflict, TwinCopyClosed, "volume", c.Volume, c.Run.ID)
 	}
 	return nil
@@ -155,19 +157,22 @@ type ReserveTwin struct {
 }
 
 func (c ReserveTwin) apply(s *State, m Meta) error {
-	of, ok := s.TwinCopy(c.Disk)
+	disk, ok := s.TwinCopy(c.Disk)
 	if !ok {
 		return refuseField(ErrNotFound, TwinCopyTaken, "volume", c.Disk)
 	}
-	if err := of.Closed(); err != nil {
+	if err := disk.Closed(); err != nil {
 		return err
 	}
-	if c.Instance == "" || cmp.Or(of.Twin.ID, c.Instance) != c.Instance { //mutant:copy-for-a-second-server
+	if c.Instance == "" || (disk.Twin.ID != "" && disk.Twin.ID != c.Instance) { //mutant:copy-for-a-second-server
 		return refuseField(ErrConflict, TwinCopyTaken, "volume", c.Disk)
 	}
-	r := &of.Run
+	r := &disk.Run
 	r.Drill = new(*r.Drill)
-	r.Drill.Boot = r.Drill.Boot.edited(of.Twin.Server, func(t *Twin) { t.ID, t.ReservedAt = c.Instance, cmp.Or(t.ReservedAt, m.At) })
+	r.Drill.Boot = r.Drill.Boot.withTwinChanged(disk.Twin.Server, func(t *Twin) {
+		t.ID = c.Instance
+		t.ReservedAt = cmp.Or(t.ReservedAt, m.At)
+	})
 	s.putRun(r, m)
 	return nil
 }

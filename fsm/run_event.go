@@ -20,9 +20,9 @@ type RunEvent struct {
 	Failed   int   `cbor:"5,keyasint,omitempty"` // includes those that are blocked; of a drill: its volumes that have failed
 }
 
-// recordRun records the steps that have ended, and a new state of the run. The watchers of the
+// recordRunEvents records the steps that have ended, and a new state of the run. The watchers of the
 // cluster see both.
-func (s *State) recordRun(r *Run, m Meta) {
+func (s *State) recordRunEvents(r *Run, m Meta) {
 	old, _ := s.Run(r.ID)
 	for i, st := range r.Steps {
 		var before Step
@@ -42,8 +42,9 @@ func (s *State) recordRun(r *Run, m Meta) {
 // eventSince returns the event for a change of the step, or "".
 func (st *Step) eventSince(before *Step) string {
 	ended := st.State == StepDone || st.State == StepFailed || st.State == StepSkipped
+	retriesIsPowerOfTwo := bits.OnesCount64(st.Retries) == 1
 	switch {
-	case st.inBackoff() && bits.OnesCount64(st.Retries) > 1: // endless retries must not displace other events
+	case st.inBackoff() && !retriesIsPowerOfTwo: // endless retries must not displace other events
 		return ""
 	case ended && st.State != before.State:
 		return "step_" + string(st.State)
@@ -54,14 +55,32 @@ func (st *Step) eventSince(before *Step) string {
 }
 
 func (s *State) addRunEvent(r *Run, what string, st *Step, m Meta) {
-	e := &RunEvent{Run: *r, Step: st, Servers: len(r.Servers), Followed: r.Count(ServerFollowed), Failed: r.Count(ServerFailed, ServerBlocked)}
-	e.Run.Steps, e.Run.Servers, e.Run.Fenced, e.Run.Options.LostHosts, e.Run.Options.Leave, e.Run.Options.With = nil, nil, nil, nil, nil, nil
-	e.Run.Auto = nil
+	e := &RunEvent{
+		Run:      r.withoutLists(),
+		Step:     st,
+		Servers:  len(r.Servers),
+		Followed: r.Count(ServerFollowed),
+		Failed:   r.Count(ServerFailed, ServerBlocked),
+	}
 	kind := KindRun
 	if d := r.Drill; d != nil {
-		kind, e.Run.Drill = KindDrill, &Drill{Asked: d.Asked, Scheduled: d.Scheduled, Chosen: d.Chosen}
+		kind = KindDrill
+		e.Run.Drill = &Drill{Asked: d.Asked, Scheduled: d.Scheduled, Chosen: d.Chosen}
 		e.Failed = len(d.Failed())
 	}
 	s.addEvent(Event{Kind: kind, What: what, Cluster: r.Cluster, Run: e}, m)
 	s.touchCluster(r.Cluster, m)
+}
+
+// withoutLists returns a copy of the run that is small enough for an event.
+func (r *Run) withoutLists() Run {
+	short := *r
+	short.Steps = nil
+	short.Servers = nil
+	short.Fenced = nil
+	short.Options.LostHosts = nil
+	short.Options.Leave = nil
+	short.Options.With = nil
+	short.Auto = nil
+	return short
 }

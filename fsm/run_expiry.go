@@ -22,15 +22,15 @@ func (s *State) Expiring(cmd Command) (id string, ok bool) {
 	return id, id != "" && s.has(expiresRequests)
 }
 
-// longestTransit is how old such a command may be when the leader appends it. Its lifetime counts
-// from the append, so it must not wait unnoticed in a socket or in a stalled process.
-const longestTransit = 15 * time.Second
+// maxRequestTransit is how old a command that can expire may be when the leader appends it. Its lifetime
+// counts from the append, so it must not wait unnoticed in a socket or in a stalled process.
+const maxRequestTransit = 15 * time.Second
 
 // RefuseDelayed returns an error if a command that can expire was proposed too long before now, the
 // leader's time. A wrong clock looks the same, so the refusal's value is now, in microseconds. A node
 // whose caller still waits proposes the command again with that time.
 func (s *State) RefuseDelayed(m Meta, cmd Command, now Time) error {
-	if _, expires := s.Expiring(cmd); !expires || now.Sub(m.At).Abs() <= longestTransit { //mutant:delayed-request-appended
+	if _, expires := s.Expiring(cmd); !expires || now.Sub(m.At).Abs() <= maxRequestTransit { //mutant:delayed-request-appended
 		return nil
 	}
 	return refuseField(ErrNoLeader, RequestDelayed, "", int64(now))
@@ -45,7 +45,8 @@ func (s *State) pendingSince(id string) (term uint64) {
 	f, begun := s.failovers.Get(id)
 	r, isRun := s.runs.Get(id)
 	switch {
-	case isRun && r.awaitsRelease(): // the leader judges it again
+	case isRun && r.awaitsRelease(): // it need not expire, because the leader evaluates its policy again
+		return 0
 	case begun && f.Phase == Draining && !isRun:
 		return f.AskedTerm
 	case begun && f.Phase == Draining:
@@ -56,8 +57,8 @@ func (s *State) pendingSince(id string) (term uint64) {
 	return 0
 }
 
-// askAgain makes a stopped run pending again if an operator's command can begin its failover.
-func (s *State) askAgain(r *Run, m Meta) {
+// renewRequest makes a stopped run pending again if an operator's command can begin its failover.
+func (s *State) renewRequest(r *Run, m Meta) {
 	if r.Kind == RunFailover && r.Failover == "" {
 		r.AskedTerm = s.requestTerm(m)
 	}
@@ -101,7 +102,8 @@ func (c ExpireRequest) apply(s *State, m Meta) error {
 		s.abortFailover(f, why, m)
 	}
 	if r, ok := s.Run(c.ID); ok && r.Outcome == "" {
-		r.Outcome, r.Error = RunCancelled, why
+		r.Outcome = RunCancelled
+		r.Error = why
 		s.putRun(&r, m)
 	}
 	return nil

@@ -38,8 +38,8 @@ func (c RevokeGuards) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if !st.isGuardFence() || !r.wants(st) { //mutant:cancelled-run-revokes
-		return c.Task.stale()
+	if !st.isGuardFence() || !r.needsStep(st) { //mutant:cancelled-run-revokes
+		return c.Task.staleError()
 	}
 	coverage := s.GuardCoverageOf(r)
 	if err := coverage.Err(); err != nil { //mutant:revoked-despite-an-unguarded-host

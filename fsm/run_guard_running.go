@@ -34,7 +34,7 @@ func (c RecordRunningServers) apply(s *State, _ Meta) error {
 		return err
 	}
 	if !st.isGuardFence() {
-		return c.Task.stale()
+		return c.Task.staleError()
 	}
 	for _, server := range c.Servers {
 		g, _ := s.Guard(server.Host)

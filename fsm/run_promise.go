@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Promise is what the operators of a cluster vouch for. The zero value promises nothing.
+// Promise is the RPO target and the drill schedule of a cluster. The zero value has neither.
 type Promise struct {
 	MaxLoss time.Duration `cbor:"1,keyasint,omitempty"` // the longest span of writes that a forced failover may lose; 0: any
 	Every   time.Duration `cbor:"2,keyasint,omitempty"` // how often a drill of each target must pass; 0: never
@@ -17,8 +17,8 @@ type Promise struct {
 	SetAt   Time          `cbor:"5,keyasint,omitempty"` // the log sets it
 }
 
-// longestPromise bounds both spans of a promise.
-const longestPromise = 366 * 24 * time.Hour
+// maxPromiseDuration bounds [Promise.MaxLoss] and [Promise.Every].
+const maxPromiseDuration = 366 * 24 * time.Hour
 
 // SetPromise replaces the promise of a cluster.
 type SetPromise struct {
@@ -37,22 +37,28 @@ func (c SetPromise) apply(s *State, m Meta) error {
 		if err := p.check(s, cl); err != nil {
 			return err
 		}
-		next.Promise, next.Promise.SetAt = p, m.At
+		next.Promise = p
+		next.Promise.SetAt = m.At
 	}
 	s.putCluster(next, m)
 	return nil
 }
 
 func (p Promise) check(s *State, cl *Cluster) error {
-	standbys := s.Standbys(cl)
-	switch err := cmp.Or(checkSpan("max_loss", p.MaxLoss, time.Second, longestPromise),
-		checkSpan("drill_every", p.Every, time.Minute, longestPromise), checkSample(p.Sample)); {
-	case err != nil:
+	err := cmp.Or(
+		checkSpan("max_loss", p.MaxLoss, time.Second, maxPromiseDuration),
+		checkSpan("drill_every", p.Every, time.Minute, maxPromiseDuration),
+		checkSample(p.Sample),
+	)
+	if err != nil {
 		return err
+	}
+	standbys := s.Standbys(cl)
+	switch {
 	case len(standbys) == 0:
 		return refuseField(ErrInvalid, DrillWithoutTarget, "cluster", cl.Name)
 	case p.Every != 0:
-		return s.refuseUnable(cl.Name, standbys[0])
+		return s.refuseUnsupportedDrill(cl.Name, standbys[0])
 	case p.Sample != 0:
 		return refuse(ErrInvalid, SampleWithoutDrills)
 	}
@@ -62,7 +68,8 @@ func (p Promise) check(s *State, cl *Cluster) error {
 // checkSpan rejects a duration that is neither zero nor within its bounds.
 func checkSpan(field string, d, least, most time.Duration) error {
 	if d != 0 && (d < least || d > most) {
-		return refuseField(ErrInvalid, RuleInvalid, field, d).allowing(fmt.Sprintf("%gs to %gh", least.Seconds(), most.Hours()))
+		allowed := fmt.Sprintf("%gs to %gh", least.Seconds(), most.Hours())
+		return refuseField(ErrInvalid, RuleInvalid, field, d).allowing(allowed)
 	}
 	return nil
 }
@@ -74,7 +81,7 @@ func checkSample(n int) error {
 	return nil
 }
 
-// Standing is what the drills from the site in use have shown of another site.
+// Standing sums up the drills of one target site, and says when the next one is due.
 type Standing struct {
 	Target   string
 	Passed   string // id of the last drill that has passed with as many volumes as the promise asks
@@ -88,8 +95,8 @@ type Standing struct {
 	RecheckAt Time // when a drill of only the suspects starts by itself; 0: never
 }
 
-// drillAgainAfter is how soon a drill that has not passed is repeated, unless drills are more frequent.
-const drillAgainAfter = time.Hour
+// drillRetryInterval is how soon a drill that has not passed is repeated, unless drills are more frequent.
+const drillRetryInterval = time.Hour
 
 // Standings returns the standing of each of [State.Standbys].
 func (s *State) Standings(cl *Cluster) (all []Standing) {
@@ -99,38 +106,51 @@ func (s *State) Standings(cl *Cluster) (all []Standing) {
 	return all
 }
 
-// Standing returns that of one site.
+// Standing returns the standing of one target site.
 func (s *State) Standing(cl *Cluster, target string) Standing {
-	st, p := Standing{Target: target}, cl.Promise
+	standing := Standing{Target: target}
+	promise := cl.Promise
+
+	// A faulty replica counts until a drill clears it.
 	for f := range s.Suspects(cl.Name, "", target) {
 		if f.Drill != "" && s.Drillable(f.VolumeID) {
-			st.Failed, st.Suspects = f.Drill, append(st.Suspects, f.VolumeID)
+			standing.Failed = f.Drill
+			standing.Suspects = append(standing.Suspects, f.VolumeID)
 		}
 	}
-	drills, since := s.drillsThatCount(cl, target)
-	var tried Time
+
+	// Go through the drills since the last switch, oldest first, so that the newest result remains.
+	drills, switchedAt := s.drillsThatCount(cl, target)
+	var lastTriedAt Time
 	for i, r := range slices.Backward(drills) {
 		if r.Outcome == RunFailed {
-			if suspects, mended := s.mended(&r, drills[:i], p); !mended {
-				st.Failed, st.Suspects = r.ID, append(st.Suspects, suspects...)
+			if suspects, cleared := s.failureCleared(&r, drills[:i], promise); !cleared {
+				standing.Failed = r.ID
+				standing.Suspects = append(standing.Suspects, suspects...)
 			}
 		}
-		if !p.isMetBy(r.Drill.Asked) {
+		if !promise.isMetBy(r.Drill.Asked) {
 			continue
 		}
-		if tried = r.RequestedAt; r.Passed() {
-			st.Passed, st.PassedAt = r.ID, r.RequestedAt
+		lastTriedAt = r.RequestedAt
+		if r.Passed() {
+			standing.Passed = r.ID
+			standing.PassedAt = r.RequestedAt
 		}
 	}
-	st.Suspects = union(st.Suspects, nil)
-	if len(st.Suspects) > 0 && len(drills) > 0 {
-		st.RecheckAt = s.recheckTime(cl.Name, target, drills[0].RequestedAt)
+	standing.Suspects = union(standing.Suspects, nil) // sorts, and removes duplicates
+
+	// Schedule the next drills.
+	if len(standing.Suspects) > 0 && len(drills) > 0 {
+		standing.RecheckAt = s.recheckTime(cl.Name, target, drills[0].RequestedAt)
 	}
-	if p.Every != 0 {
-		due := max(st.PassedAt.add(p.Every), p.SetAt, cl.SwitchedAt, since)
-		st.DueAt, st.OverdueAt = max(due, tried.add(min(p.Every, drillAgainAfter))), due.add(min(p.Every, DrillLasts))
+	if promise.Every != 0 {
+		due := max(standing.PassedAt.add(promise.Every), promise.SetAt, cl.SwitchedAt, switchedAt)
+		earliestRetry := lastTriedAt.add(min(promise.Every, drillRetryInterval))
+		standing.DueAt = max(due, earliestRetry)
+		standing.OverdueAt = due.add(min(promise.Every, DrillLasts))
 	}
-	return st
+	return standing
 }
 
 // drillsThatCount returns the drills of a site since the last switch of the cluster or of a group,
@@ -144,17 +164,23 @@ func (s *State) drillsThatCount(cl *Cluster, target string) (drills []Run, since
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Collect(s.Drills(cl.Name)), func(r Run) bool {
-		return r.Target != target || r.From != cl.ActiveBackendID || since != 0 && r.RequestedAt < since
-	}), since
+	drills = slices.DeleteFunc(slices.Collect(s.Drills(cl.Name)), func(r Run) bool {
+		beforeSwitch := since != 0 && r.RequestedAt < since
+		return r.Target != target || r.From != cl.ActiveBackendID || beforeSwitch
+	})
+	return drills, since
 }
 
-// mended reports whether later drills have made up for one that has failed, and returns the volumes
-// that have yet to pass. If no volume was at fault, it takes a drill of as many.
-func (s *State) mended(failed *Run, later []Run, p Promise) (suspects []string, ok bool) {
+// failureCleared reports whether later drills have made up for one that has failed. It also returns the
+// failed volumes that have yet to pass.
+func (s *State) failureCleared(failed *Run, later []Run, p Promise) (suspects []string, cleared bool) {
+	// Each volume that failed must pass a later drill.
 	faulty := failed.Drill.Failed()
 	for _, v := range faulty {
-		passes := func(r Run) bool { found, tested := r.Drill.Finding(v.ID); return tested && found.Problem == "" }
+		passes := func(r Run) bool {
+			found, tested := r.Drill.Finding(v.ID)
+			return tested && found.Problem == ""
+		}
 		if s.Drillable(v.ID) && !slices.ContainsFunc(later, passes) { //mutant:sample-hides-a-failed-volume
 			suspects = append(suspects, v.ID)
 		}
@@ -162,10 +188,12 @@ func (s *State) mended(failed *Run, later []Run, p Promise) (suspects []string, 
 	if len(faulty) > 0 {
 		return suspects, len(suspects) == 0
 	}
+
+	// No volume was at fault. A drill must pass that has the same scope, or the scope of the promise.
 	return nil, slices.ContainsFunc(later, func(r Run) bool {
-		same := r.Drill.Asked
-		same.Keep = failed.Drill.Asked.Keep
-		return r.Passed() && (same == failed.Drill.Asked || p.isMetBy(same))
+		scope := r.Drill.Asked
+		scope.Keep = failed.Drill.Asked.Keep // the comparison ignores it
+		return r.Passed() && (scope == failed.Drill.Asked || p.isMetBy(scope))
 	})
 }
 
@@ -195,18 +223,20 @@ func (c ScheduleDrill) apply(s *State, m Meta) error {
 	if !drillDue && !recheckDue { //mutant:member-drills-at-will
 		return overtaken()
 	}
-	request := RequestDrill{ID: c.ID, Cluster: cl.Name, Target: c.Target, Options: DrillOptions{Sample: cl.Promise.Sample}}
+
+	request := RequestDrill{ID: c.ID, Cluster: cl.Name, Target: c.Target}
+	request.Options.Sample = cl.Promise.Sample
 	if s.VolumesIn(cl.Name) > MaxDrilled {
 		request.Options.Sample = cmp.Or(cl.Promise.Sample, MaxDrilled)
 	}
 	if !drillDue {
 		request.Options.Sample = min(len(standing.Suspects), MaxDrilled) // a sample begins with the suspects
 	}
-	return request.open(s, Drill{Scheduled: true}, m)
+	return request.openRun(s, Drill{Scheduled: true}, m)
 }
 
 // ReportPromise says whether a site keeps the promise of its cluster. Repeating it is harmless. Only
-// a change is an event, so webhooks hear of each once.
+// a change is an event, so webhooks get each change once.
 type ReportPromise struct {
 	Host      string `cbor:"1,keyasint,omitempty"` // the member that reports
 	BackendID string `cbor:"2,keyasint,omitempty"`
@@ -243,18 +273,24 @@ func (c ReportPromise) apply(s *State, m Meta) error {
 	if cl.Breached(c.BackendID, c.Breach) == c.Broken {
 		return nil
 	}
-	line, what := childKey(string(c.Breach), c.BackendID), EventKept
+
+	// [Cluster.Breaches] has a line for each breach at each site. Remove this one, and add it if it applies.
+	line := childKey(string(c.Breach), c.BackendID)
 	lines := slices.DeleteFunc(strings.Split(cl.Breaches, "\n"), func(l string) bool { return l == line || l == "" })
+	what := EventKept
 	if c.Broken {
 		if !slices.Contains(s.Standbys(cl), c.BackendID) || !slices.Contains(Breaches(), c.Breach) {
 			return overtaken()
 		}
-		lines, what = append(lines, line), EventBroken
+		lines = append(lines, line)
+		what = EventBroken
 	}
 	next := new(*cl)
 	next.Breaches = strings.Join(lines, "\n")
 	s.putCluster(next, m)
-	s.addEvent(Event{Kind: KindPromise, What: what, Cluster: cl.Name, BackendID: c.BackendID, Reason: c.Reason, Breach: c.Breach}, m)
+	s.addEvent(Event{
+		Kind: KindPromise, What: what, Cluster: cl.Name, BackendID: c.BackendID, Reason: c.Reason, Breach: c.Breach,
+	}, m)
 	return nil
 }
 

@@ -68,8 +68,8 @@ type Run struct {
 	Fenced      []string    `cbor:"15,keyasint,omitempty" json:"fenced,omitempty"`  // compute hosts that a successful fence step has named
 	Halted      bool        `cbor:"16,keyasint,omitempty" json:"halted,omitempty"`  // servers may have been stopped for a switch that has not happened
 
-	// Outcome is set once the run cannot be done any more. It becomes the state when no member
-	// works for the run, and halted servers run again.
+	// Outcome is set once the run cannot succeed any more. It becomes the state when no member
+	// works for the run, and the servers that it has stopped run again.
 	Outcome     RunState `cbor:"17,keyasint,omitempty" json:"outcome,omitempty"`
 	Error       *Refusal `cbor:"18,keyasint,omitempty" json:"error,omitempty"` // the reason for Outcome, unless an operator has cancelled
 	CancelledBy string   `cbor:"19,keyasint,omitempty" json:"cancelled_by,omitempty"`
@@ -103,6 +103,7 @@ func (r *Run) Frozen() (Run, bool) {
 // DeadHosts returns the compute hosts that may be evacuated, sorted. Only [RunOptions.HostsOff] adds others.
 func (r *Run) DeadHosts() []string { return union(r.Options.LostHosts, r.Fenced) }
 
+// union returns the elements of both lists, sorted and without duplicates.
 func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
@@ -181,18 +182,19 @@ func (s *State) OpenRun(cluster string) (Run, bool) {
 func (s *State) putRun(r *Run, m Meta) {
 	r.Index = m.Index
 	s.renewServersExpiry(r, m)
-	s.recordRun(r, m)
+	s.recordRunEvents(r, m)
 	s.restoreRun(r)
 }
 
 // trimRuns drops the ended runs of a cluster that are not among its newest.
 func (s *State) trimRuns(cluster string) {
-	newer := 0
+	seen := 0
 	for _, r := range slices.Collect(s.Runs(0)) {
 		if r.Cluster != cluster || r.Drill != nil {
 			continue
 		}
-		if newer++; newer > maxRuns && r.State.Terminal() {
+		seen++
+		if seen > maxRuns && r.State.Terminal() {
 			s.dropRun(&r)
 		}
 	}
@@ -204,7 +206,7 @@ func (s *State) forgetRuns(cluster string) {
 			s.dropRun(&r)
 		}
 	}
-	for _, r := range newestOf(s.archiveOf, cluster) {
+	for _, r := range drillsNewestFirst(s.archiveOf, cluster) {
 		s.dropArchived(r)
 	}
 }

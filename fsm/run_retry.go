@@ -7,9 +7,20 @@ import (
 	"time"
 )
 
-// No operator watches the run of an auto-failover policy, so the leader retries its failed steps. During
-// the backoff the step is [StepFailed], and holds up other steps like any failed step, but its run stays
-// [RunRunning]. An operator can still retry at once, skip the step, or cancel the run.
+// A step that its run still needs is tried again in four cases:
+//
+//  1. Its attempt is lost: the member was interrupted, lost its lease, or did not claim the step in time.
+//     The leader assigns the step again at once, see [stepTransitions]. The step fails after
+//     [maxStepAttempts] attempts, or if no member can run it.
+//  2. It keeps or cleans up the copies of a drill. Such a step never fails: it repeats until it is done,
+//     with a backoff of up to [maxRepeatBackoff].
+//  3. It has failed, and [Run.mayRetry] allows an automatic retry. Such retries have no limit. During the
+//     backoff the step is [StepFailed], and blocks other steps like any failed step, but its run stays
+//     [RunRunning]. An operator can still retry at once, skip the step, or cancel the run.
+//  4. It has failed, its run has stopped, and an operator sends [RetryRun].
+//
+// Case 4 does not apply to drills, which never stop, or to the failover step. If that step fails
+// without an automatic retry, the whole run fails.
 
 const (
 	// The backoff doubles with each failure. Its limit bounds how long a recovery idles after a fault has ended.
@@ -22,6 +33,7 @@ func (st *Step) Retrying() bool { return st.Retries > 0 && st.unfinished() }
 
 func (st *Step) unfinished() bool { return !st.State.passed() && st.State != StepCancelled }
 
+// inBackoff reports whether the step has failed, and waits for an automatic retry.
 func (st *Step) inBackoff() bool { return st.Retries > 0 && st.State == StepFailed }
 
 // backoffOver reports whether the leader of a term has waited for the whole backoff, by its own clock.
@@ -33,7 +45,7 @@ func (st *Step) backoffOver(term uint64, now Time) bool {
 // WaitingStep returns the first step that waits for a fault to end. [Step.Fault] names the fault.
 func (r *Run) WaitingStep() (Step, bool) {
 	for _, st := range r.Steps {
-		if st.Fault != nil && r.wants(&st) {
+		if st.Fault != nil && r.needsStep(&st) {
 			return st, true
 		}
 	}
@@ -42,8 +54,8 @@ func (r *Run) WaitingStep() (Step, bool) {
 
 // failStep records a failure, and schedules a retry if that is safe and may help.
 func (s *State) failStep(r *Run, st *Step, why *Refusal, m Meta) {
-	st.enter(StepFailed, why, m)
-	if !s.has(retriesSteps) || !r.wants(st) || !r.mayRetry(st, why) {
+	st.setState(StepFailed, why, m)
+	if !s.has(retriesSteps) || !r.needsStep(st) || !r.mayRetry(st, why) {
 		st.Retries = 0
 		st.Fault = nil
 		return
@@ -53,16 +65,23 @@ func (s *State) failStep(r *Run, st *Step, why *Refusal, m Meta) {
 	r.AskedTerm = 0 // the request has had an effect, so it cannot expire
 }
 
+// mayRetry reports whether a failed step is retried without an operator.
 func (r *Run) mayRetry(st *Step, why *Refusal) bool {
-	switch {
-	case st.Repeatable:
+	if st.Repeatable { // an "after" hook that is configured as safe to repeat, in any run
 		return true
-	case r.Auto == nil:
+	}
+	if r.Auto == nil { // an operator has opened the run and decides, or it is a drill
 		return false
-	case st.Kind == StepAfter: // running it for the first time is not a repetition
-		return st.BegunTerm == 0
+	}
+
+	// No operator watches the run of an auto-failover policy. It retries every step, with two exceptions.
+	switch {
+	case st.Kind == StepAfter: // the hook may not be safe to repeat
+		neverClaimed := st.BegunTerm == 0
+		return neverClaimed
 	case st.Kind == StepMove && why.Reason == ServersBehind: // blocked servers need an operator
-		return slices.ContainsFunc(r.Servers, func(v RunServer) bool { return !v.State.Settled() && v.State != ServerBlocked })
+		mayStillMove := func(v RunServer) bool { return !v.State.Settled() && v.State != ServerBlocked }
+		return slices.ContainsFunc(r.Servers, mayStillMove)
 	}
 	return true
 }
@@ -75,32 +94,21 @@ func (s *State) markBegun(st *Step, m Meta) {
 	}
 }
 
-// planRetry returns the command that starts or ends the backoff of a step, if one is due.
-func (r *Run) planRetry(i int, o Observation) Command {
-	st := &r.Steps[i]
-	stillWaiting := st.SeenTerm == o.Term && !st.backoffOver(o.Term, o.Now)
-	if stillWaiting || !r.wants(st) {
-		return nil
-	}
-	return AssignStep{Task: r.task(i), State: StepFailed, Term: o.Term, Now: o.Now}
-}
-
 // applyRetry starts the backoff of a failed step on this leader's clock, or ends it.
 func (c AssignStep) applyRetry(s *State, m Meta) error {
 	r, ok := s.runs.Get(c.Task.Run)
-	if !ok || c.Task.Step < 0 || c.Task.Step >= len(r.Steps) || r.task(c.Task.Step) != c.Task {
-		return c.Task.stale()
+	if !ok || c.Task.Step < 0 || c.Task.Step >= len(r.Steps) || r.stepTask(c.Task.Step) != c.Task {
+		return c.Task.staleError()
 	}
 	r = r.edit()
 	st := &r.Steps[c.Task.Step]
 	switch {
-	case c.Term != m.Term || !st.inBackoff() || !r.wants(st):
+	case c.Term != m.Term || !st.inBackoff() || !r.needsStep(st):
 		return overtaken()
 	case st.backoffOver(c.Term, c.Now):
 		r.restartStep(st, m)
 	default:
-		st.SeenTerm = c.Term
-		st.SeenAt = c.Now
+		st.startTimer(c.Term, c.Now)
 	}
 	s.putRun(r, m)
 	return nil
@@ -108,7 +116,7 @@ func (c AssignStep) applyRetry(s *State, m Meta) error {
 
 // restartStep makes a step wait for its turn again. Failed servers keep their problem, which still applies.
 func (r *Run) restartStep(st *Step, m Meta) {
-	st.enter(StepWaiting, nil, m)
+	st.setState(StepWaiting, nil, m)
 	st.Tries = 0
 	if st.Kind == StepFence {
 		r.revokeFenceApproval()
@@ -162,6 +170,6 @@ func (s *State) RunOfFailover(id string) (Run, bool) {
 
 // RetriesFailover reports whether the run's failover has failed, and the run has not given it up.
 func (r *Run) RetriesFailover() bool {
-	st := r.step(StepFailover)
-	return st != nil && st.Retrying() && r.wants(st)
+	st := r.firstStep(StepFailover)
+	return st != nil && st.Retrying() && r.needsStep(st)
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// ServerWay is how a server gets new connections to its volumes.
+// ServerWay is the method by which a server gets new connections to its volumes.
 type ServerWay string
 
-// The ways.
+// The methods.
 const (
 	WayEvacuate ServerWay = "evacuate"
 	WayShelve   ServerWay = "shelve"  // and unshelve
@@ -66,7 +66,8 @@ type RunServer struct {
 
 	// LostZone is the zone out of which it is being evacuated. See [State.ShownZone].
 	LostZone string `cbor:"15,keyasint,omitempty" json:"lost_zone,omitempty" since:"4"`
-	// VolumeRoot says that it boots from a volume, although Nova shows an image. A failed move loses the attachment that tells.
+	// VolumeRoot says that it boots from a volume, although Nova shows an image.
+	// A failed move loses the attachment that shows this.
 	VolumeRoot bool `cbor:"16,keyasint,omitempty" json:"volume_root,omitempty" since:"4"`
 }
 
@@ -92,10 +93,12 @@ func (r *Run) Count(states ...ServerState) (n int) {
 	return n
 }
 
-// again returns the server for another try. What was sent for it stays known.
-func (v RunServer) again() RunServer {
+// resetForRetry makes a failed or blocked server wait again. It keeps the last action that was sent to Nova.
+func (v RunServer) resetForRetry() RunServer {
 	if v.State == ServerFailed || v.State == ServerBlocked {
-		v.State, v.Problem, v.EndedAt = ServerWaiting, "", 0
+		v.State = ServerWaiting
+		v.Problem = ""
+		v.EndedAt = 0
 	}
 	return v
 }
@@ -107,8 +110,8 @@ type ReportServers struct {
 	Task    StepTask    `cbor:"1,keyasint,omitempty"`
 	Servers []RunServer `cbor:"2,keyasint,omitempty"`
 
-	// For names another run whose servers a move has taken along. Unless that [State.Shares] them,
-	// the report has no effect, which the member must check before it acts.
+	// For names another run whose servers this move step also moves. The report has no effect unless
+	// [State.Shares] holds for that run, which the member must check before it acts.
 	For string `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4"`
 
 	// Fault says what the step waits for, or is empty. Each report without For replaces [Step.Fault].
@@ -122,9 +125,11 @@ func (c ReportServers) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if !st.Kind.needsNova() || !r.wants(st) {
-		return c.Task.stale()
+	if !st.Kind.needsNova() || !r.needsStep(st) {
+		return c.Task.staleError()
 	}
+
+	// Choose the run that gets the records.
 	if c.For != "" {
 		if st.Kind != StepMove || !s.Shares(c.For) { //mutant:ended-run-gets-a-report
 			return nil
@@ -134,28 +139,31 @@ func (c ReportServers) apply(s *State, m Meta) error {
 	} else {
 		st.reportFault(c.Fault)
 	}
+
+	// Merge them into its sorted list.
 	r.Servers = slices.Clone(r.Servers)
 	for _, v := range c.Servers {
 		at, known := r.findServer(v.ID)
-		switch {
-		case known:
-		case len(r.Servers) >= MaxServers:
-			return refuse(ErrTooLarge, ServersTooMany, MaxServers)
-		default:
+		if !known {
+			if len(r.Servers) >= MaxServers {
+				return refuse(ErrTooLarge, ServersTooMany, MaxServers)
+			}
 			r.Servers = slices.Insert(r.Servers, at, RunServer{})
 		}
 		v.Running = v.Running || s.ranBeforeFence(&v) //mutant:fenced-server-recovers-stopped
-		r.Servers[at] = v.over(r.Servers[at], st.Kind, m)
+		r.Servers[at] = v.mergedWith(r.Servers[at], st.Kind, m)
 	}
 	s.putRun(r, m)
 	return nil
 }
 
-// over returns the record that a step's report makes of the old one.
-func (v RunServer) over(old RunServer, by StepKind, m Meta) RunServer {
+// mergedWith returns the reported record, with the fields of the old record that the report must not lose.
+func (v RunServer) mergedWith(old RunServer, by StepKind, m Meta) RunServer {
 	v.Running = v.Running || old.Running
 	if by == StepList && old.Sent != "" {
-		v.Sent, v.SentAt, v.Mark = old.Sent, old.SentAt, old.Mark
+		v.Sent = old.Sent
+		v.SentAt = old.SentAt
+		v.Mark = old.Mark
 	}
 	switch {
 	case !v.State.Terminal():
@@ -168,13 +176,13 @@ func (v RunServer) over(old RunServer, by StepKind, m Meta) RunServer {
 	return v
 }
 
-// unmet returns why a step that its member calls done has failed: it has left servers behind.
-func (r *Run) unmet(kind StepKind) *Refusal {
+// incompleteStepError returns why a step has failed although its member reports success, or nil.
+func (r *Run) incompleteStepError(kind StepKind) *Refusal {
 	if kind == StepCopy {
-		return r.Drill.unmet()
+		return r.Drill.failedVolumesError()
 	}
 	if kind == StepBoot {
-		return r.Drill.Boot.unmet()
+		return r.Drill.Boot.failedTwinsError()
 	}
 	var behind []string
 	for _, v := range r.Servers {

@@ -5,43 +5,43 @@ import "slices"
 // StepKind says what a step does.
 type StepKind string
 
-// The kinds of steps. The first three are operators' programs.
+// The kinds of steps. The first three are hooks: programs that operators have configured.
 const (
 	StepBefore   StepKind = "before"   // before a planned failover
 	StepFence    StepKind = "fence"    // beside a forced failover, or before an automatic one
 	StepAfter    StepKind = "after"    // after either
 	StepList     StepKind = "list"     // commits the list of servers
 	StepStop     StepKind = "stop"     // stops them before a planned failover
-	StepMove     StepKind = "move"     // makes them follow
+	StepMove     StepKind = "move"     // reconnects them to their volumes at the target
 	StepStart    StepKind = "start"    // starts them where they were, if the failover did not happen
 	StepFailover StepKind = "failover" // needs no member of its own
 	StepEnable   StepKind = "enable"   // enables the cluster; needs no member
 
 	// The steps of a drill, in their order.
 	StepCopy     StepKind = "copy"     // makes copies at the target, and compares them
-	StepForecast StepKind = "forecast" // names what would stay behind
-	StepBoot     StepKind = "boot"     // starts twins of servers from the copies
+	StepForecast StepKind = "forecast" // lists what a failover would leave behind
+	StepBoot     StepKind = "boot"     // starts test instances from the copies
 	StepRestore  StepKind = "restore"  // reads backups to their end, and checks them
-	StepDrill    StepKind = "drill"    // an operator's program, which gets the copies
+	StepDrill    StepKind = "drill"    // a hook, which gets the copies
 	StepKeep     StepKind = "keep"     // waits for a manual test
-	StepClean    StepKind = "clean"    // removes the twins and the copies
+	StepClean    StepKind = "clean"    // removes the test instances and the copies
 )
 
-// Program reports whether steps of this kind are operators' programs.
+// Program reports whether steps of this kind are hooks.
 func (k StepKind) Program() bool {
 	return k == StepBefore || k == StepFence || k == StepAfter || k == StepDrill
 }
 
 // OfDrill reports whether steps of this kind belong to drills.
-func (k StepKind) OfDrill() bool { return k.tests() || k.patient() || k == StepForecast }
+func (k StepKind) OfDrill() bool { return k.isDrillTest() || k.repeatsUntilDone() || k == StepForecast }
 
-// tests reports whether a drill fails with a step of this kind.
-func (k StepKind) tests() bool {
+// isDrillTest reports whether the failure of a step of this kind fails its drill.
+func (k StepKind) isDrillTest() bool {
 	return k == StepCopy || k == StepBoot || k == StepRestore || k == StepDrill
 }
 
-// patient reports whether a step of this kind never fails, but is repeated until it succeeds.
-func (k StepKind) patient() bool { return k == StepKeep || k == StepClean }
+// repeatsUntilDone reports whether a step of this kind never fails, but is repeated until it succeeds.
+func (k StepKind) repeatsUntilDone() bool { return k == StepKeep || k == StepClean }
 
 func (k StepKind) needsNova() bool {
 	return k == StepList || k == StepStop || k == StepMove || k == StepStart
@@ -62,8 +62,10 @@ const (
 	StepCancelled StepState = "cancelled" // its run has ended without it
 )
 
+// active reports whether the step has begun and has not ended.
 func (v StepState) active() bool { return v == StepDue || v == StepAssigned || v == StepRunning }
 
+// passed reports whether the run may continue as if the step had succeeded.
 func (v StepState) passed() bool { return v == StepDone || v == StepSkipped }
 
 // Step is one step of a run.
@@ -83,8 +85,8 @@ type Step struct {
 	ChangedAt  Time          `cbor:"13,keyasint,omitempty" json:"changed_at,omitempty"` // when it entered its state
 	FinishedAt Time          `cbor:"14,keyasint,omitempty" json:"finished_at,omitempty"`
 
-	// SeenAt is when the leader of SeenTerm began to wait for a member or its claim. It is on that
-	// leader's own clock, and cannot be compared with any other time.
+	// SeenAt is when the leader of SeenTerm began to wait for a member, for its claim, or for the end of a
+	// backoff. It is on that leader's own clock, and cannot be compared with any other time.
 	SeenAt   Time   `cbor:"15,keyasint,omitempty" json:"-"`
 	SeenTerm uint64 `cbor:"16,keyasint,omitempty" json:"-"`
 
@@ -92,7 +94,7 @@ type Step struct {
 	Repeatable bool `cbor:"17,keyasint,omitempty" json:"repeatable,omitempty" since:"5"`
 	// Retries counts the automatic retries, including one that is scheduled. A failure without a retry resets it.
 	Retries uint64 `cbor:"18,keyasint,omitempty" json:"retries,omitempty" since:"5"`
-	// Fault is what the step waits out without an operator. It is nil once the step has ended for good.
+	// Fault is a problem whose end the step awaits without an operator. It is nil once the step has ended for good.
 	Fault *Refusal `cbor:"19,keyasint,omitempty" json:"fault,omitempty" since:"5"`
 
 	// BegunAt is when the step was last claimed or skipped, on the clock of the leader of BegunTerm. For the
@@ -125,39 +127,53 @@ type StepAttempt struct {
 // maxStepAttempts is how many attempts a step remembers, and how many may be lost before it fails.
 const maxStepAttempts = 16
 
-func builtIn(kind StepKind) Step { return Step{Name: string(kind), Kind: kind, State: StepWaiting} }
+func builtInStep(kind StepKind) Step { return Step{Name: string(kind), Kind: kind, State: StepWaiting} }
 
-// enter changes the state of a step, and ends its open attempt unless that begins to run.
-func (st *Step) enter(state StepState, why *Refusal, m Meta) {
-	st.State, st.Error, st.ChangedAt, st.FinishedAt = state, why, m.At, 0
-	st.SeenTerm, st.SeenAt = 0, 0
+// setState changes the state of a step, clears the leader's timer, and updates the open attempt.
+func (st *Step) setState(state StepState, why *Refusal, m Meta) {
+	st.State = state
+	st.Error = why
+	st.SeenTerm = 0
+	st.SeenAt = 0
 	if !st.unfinished() {
 		st.Fault = nil
 	}
+
+	st.ChangedAt = m.At
 	if st.StartedAt == 0 && state.active() {
 		st.StartedAt = m.At
 	}
+	st.FinishedAt = 0
 	if state != StepWaiting && !state.active() {
 		st.FinishedAt = m.At
 	}
+
+	st.updateOpenAttempt(m)
+}
+
+// updateOpenAttempt records the step's new state in its last attempt, unless that has ended.
+func (st *Step) updateOpenAttempt(m Meta) {
 	last := len(st.Attempts) - 1
 	if last < 0 || st.Attempts[last].End != "" {
 		return
 	}
-	st.Attempts = slices.Clone(st.Attempts)
-	a := &st.Attempts[last]
-	switch state {
+	st.Attempts = slices.Clone(st.Attempts) // copies of the state share the old list
+	attempt := &st.Attempts[last]
+	switch st.State {
 	case StepRunning:
-		a.ClaimedAt = m.At
+		attempt.ClaimedAt = m.At
 	case StepDone, StepFailed:
-		a.End, a.EndedAt, a.Error = StepEnd(state), m.At, why
+		attempt.End = StepEnd(st.State)
+		attempt.EndedAt = m.At
+		attempt.Error = st.Error
 	case StepWaiting, StepDue, StepAssigned, StepSkipped, StepCancelled:
-		a.End, a.EndedAt = StepEndLost, m.At
+		attempt.End = StepEndLost
+		attempt.EndedAt = m.At
 	}
 }
 
-// busy reports whether a member may be working on the step.
-func (st *Step) busy() bool { return st.State == StepRunning && st.Kind != StepFailover }
+// runsOnMember reports whether a member may be working on the step.
+func (st *Step) runsOnMember() bool { return st.State == StepRunning && st.Kind != StepFailover }
 
 // StepTask names one attempt at a step. It stays the same while the attempt lasts.
 type StepTask struct {
@@ -169,9 +185,9 @@ type StepTask struct {
 	Name    string   `cbor:"6,keyasint,omitempty"`
 }
 
-func (t StepTask) stale() error { return refuse(ErrStale, StepMovedOn, t.Name, t.Run) }
+func (t StepTask) staleError() error { return refuse(ErrStale, StepMovedOn, t.Name, t.Run) }
 
-func (r *Run) task(i int) StepTask {
+func (r *Run) stepTask(i int) StepTask {
 	st := &r.Steps[i]
 	return StepTask{Run: r.ID, Step: i, Attempt: st.Attempt, Host: st.Host, Kind: st.Kind, Name: st.Name}
 }
@@ -187,23 +203,25 @@ type OwedStep struct {
 func (s *State) StepsOf(host string) (owed []OwedStep) {
 	for r := range values(s.liveRuns) {
 		for i := range r.Steps {
-			if st := &r.Steps[i]; st.Host == host && (st.State == StepAssigned || st.busy()) {
-				owed = append(owed, OwedStep{Task: r.task(i), Claimed: st.busy(), Unwanted: !r.wants(st)})
+			st := &r.Steps[i]
+			claimed := st.runsOnMember()
+			if st.Host == host && (st.State == StepAssigned || claimed) {
+				owed = append(owed, OwedStep{Task: r.stepTask(i), Claimed: claimed, Unwanted: !r.needsStep(st)})
 			}
 		}
 	}
 	return owed
 }
 
-// editStep returns a copy of a run and its step, if that is still in the attempt and in one of the
-// states. This makes every report and every decision a compare-and-set.
+// editStep returns a copy of a run and its step, provided that the task is the step's latest attempt and the step
+// is in one of the states. This makes every report and every decision a compare-and-set.
 func (s *State) editStep(t StepTask, states ...StepState) (*Run, *Step, error) {
 	r, ok := s.runs.Get(t.Run)
 	if !ok || t.Step < 0 || t.Step >= len(r.Steps) || t.Kind == StepFailover {
-		return nil, nil, t.stale()
+		return nil, nil, t.staleError()
 	}
-	if r.task(t.Step) != t || !slices.Contains(states, r.Steps[t.Step].State) { //mutant:step-report-of-an-old-attempt
-		return nil, nil, t.stale()
+	if r.stepTask(t.Step) != t || !slices.Contains(states, r.Steps[t.Step].State) { //mutant:step-report-of-an-old-attempt
+		return nil, nil, t.staleError()
 	}
 	r = r.edit()
 	return r, &r.Steps[t.Step], nil
@@ -223,11 +241,13 @@ func (c ClaimStep) apply(s *State, m Meta) error {
 		return err
 	}
 	if r.awaitsFenceApproval(m) {
-		return c.Task.stale()
+		return c.Task.staleError()
 	}
-	st.enter(StepRunning, nil, m)
+	st.setState(StepRunning, nil, m)
 	s.markBegun(st, m)
-	r.Halted = r.Halted || st.Kind == StepStop
+	if st.Kind == StepStop {
+		r.Halted = true
+	}
 	s.putRun(r, m)
 	return nil
 }
@@ -249,20 +269,27 @@ func (c EndStep) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	switch unmet := r.unmet(st.Kind); {
-	case c.Interrupted, c.Failed && !r.wants(st), r.Drill == nil && st.SkippedBy != "":
-		st.enter(StepDue, nil, m)
-	case c.Failed && st.Kind.patient(): //mutant:failed-clean-up-is-final
-		st.enter(StepFailed, refuse(ErrConflict, StepError, c.Message), m) // for the record of the attempt
-		st.enter(StepDue, st.Error, m)
+
+	incomplete := r.incompleteStepError(st.Kind)
+	failureIsIrrelevant := c.Failed && !r.needsStep(st)
+	skippedMeanwhile := r.Drill == nil && st.SkippedBy != ""
+	switch {
+	case c.Interrupted, failureIsIrrelevant, skippedMeanwhile:
+		// The attempt counts as lost. The step is assigned again, cancelled or skipped.
+		st.setState(StepDue, nil, m)
+	case c.Failed && st.Kind.repeatsUntilDone(): //mutant:failed-clean-up-is-final
+		// Only the attempt fails. The step is due again, and the error makes the leader start a backoff.
+		st.setState(StepFailed, refuse(ErrConflict, StepError, c.Message), m)
+		st.setState(StepDue, st.Error, m)
 	case c.Failed:
 		s.failStep(r, st, refuse(ErrConflict, StepError, c.Message), m)
-	case unmet != nil:
-		s.failStep(r, st, unmet, m)
+	case incomplete != nil:
+		s.failStep(r, st, incomplete, m)
 	default:
-		st.enter(StepDone, nil, m)
+		st.setState(StepDone, nil, m)
 		st.Message = c.Message
 	}
+
 	if st.Kind == StepFence && st.State == StepDone { //mutant:failed-fence-names-dead-hosts
 		r.Fenced = union(r.Fenced, c.Fenced)
 	}

@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// StepOffer is a program in a member's configuration. The log knows only its name.
+// StepOffer is a hook in a member's configuration. The log knows only its name.
 type StepOffer struct {
 	Name    string   `cbor:"1,keyasint,omitempty"`
 	Kind    StepKind `cbor:"2,keyasint,omitempty"`
@@ -37,8 +37,8 @@ func (o Offer) Runs(st *Step) bool {
 	return slices.ContainsFunc(o.Steps, func(offer StepOffer) bool { return offer.Describes(st) && !offer.Missing })
 }
 
-// runsStep reports whether a member has what a step needs.
-func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
+// canRunStep reports whether a member has what a step needs.
+func (s *State) canRunStep(svc *Service, r *Run, st *Step) bool {
 	if st.Kind == StepKeep || st.Kind == StepForecast {
 		return true
 	}
@@ -48,8 +48,9 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 	if st.Kind == StepRestore {
 		return s.SpeaksFor(svc.Host, r.Target)
 	}
-	if st.Kind == StepBoot || st.Kind == StepClean && r.Drill.Boot != nil {
-		return svc.Offer.Nova && svc.drills(r.Target) // also behind a closed gate: a failover needs the room of the twins
+	handlesTestInstances := st.Kind == StepBoot || (st.Kind == StepClean && r.Drill.Boot != nil)
+	if handlesTestInstances { // also behind a closed gate, because a failover needs the capacity that they use
+		return svc.Offer.Nova && svc.supportsDrillAt(r.Target)
 	}
 	if r.Drill != nil && !s.canDrill(svc, r.Target) {
 		return false
@@ -57,19 +58,19 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 	return st.Kind == StepCopy || st.Kind == StepClean || svc.Offer.Runs(st)
 }
 
-// SpeaksFor reports whether a member stands at a site, or no member of its cluster does.
+// SpeaksFor reports whether a member may act for a site: its node is there, or no member of its cluster is.
 func (s *State) SpeaksFor(host, site string) bool {
 	svc, _ := s.Service(host)
-	others := false
+	siteHasMember := false
 	for member := range s.Members(svc.ClusterName()) {
 		if node, _ := s.Node(member.Node); node.Site == site {
 			if member.Host == svc.Host {
 				return true
 			}
-			others = true
+			siteHasMember = true
 		}
 	}
-	return !others
+	return !siteHasMember
 }
 
 // AnnounceSteps replaces [Service.Offer]. Runs that are open keep their steps.
@@ -91,7 +92,8 @@ func (c AnnounceSteps) apply(s *State, m Meta) error {
 			return err
 		}
 		if !st.Kind.Program() {
-			return refuseField(ErrInvalid, RuleInvalid, "when", st.Kind).allowing(string(StepBefore), string(StepFence), string(StepAfter), string(StepDrill))
+			return refuseField(ErrInvalid, RuleInvalid, "when", st.Kind).
+				allowing(string(StepBefore), string(StepFence), string(StepAfter), string(StepDrill))
 		}
 		svc.Offer.Steps = append(svc.Offer.Steps, st)
 	}
@@ -109,14 +111,14 @@ func (s *State) HasNova(cluster string) bool {
 	return false
 }
 
-// MissingStep is a program that some members have in their configuration, and cannot execute.
+// MissingStep is a hook that some members have in their configuration, and cannot execute.
 type MissingStep struct {
 	StepOffer
 
 	Nodes []string
 }
 
-// MissingSteps returns those of a cluster. One node is enough, because it may be the only one to survive.
+// MissingSteps returns the hooks of a cluster that any node cannot execute. That node may be the only one to survive.
 func (s *State) MissingSteps(cluster string) (all []MissingStep) {
 	for svc := range s.Members(cluster) {
 		for _, o := range svc.Offer.Steps {
@@ -130,22 +132,23 @@ func (s *State) MissingSteps(cluster string) (all []MissingStep) {
 	return all
 }
 
-// programs returns the steps of one kind that any member has. A step that earlier members lack
-// goes before the next one that its own member has. A step is repeatable if all its members say so.
-func (s *State) programs(cluster string, kind StepKind) (steps []Step) {
+// hookSteps returns a step for each hook of one kind that any member has. A hook that earlier members lack
+// is inserted before the hook that follows it on its own member. A step is repeatable if all its members say so.
+func (s *State) hookSteps(cluster string, kind StepKind) (steps []Step) {
 	for svc := range s.Members(cluster) {
-		at := len(steps)
-		for _, o := range slices.Backward(svc.Offer.Steps) {
-			if o.Kind != kind {
+		insertAt := len(steps)
+		for _, hook := range slices.Backward(svc.Offer.Steps) {
+			if hook.Kind != kind {
 				continue
 			}
-			if known := slices.IndexFunc(steps, func(st Step) bool { return st.Name == o.Name }); known >= 0 {
-				at = known
-				steps[at].Repeatable = steps[at].Repeatable && o.Repeatable
-			} else {
-				step := Step{Name: o.Name, Kind: kind, State: StepWaiting, Repeatable: o.Repeatable && kind == StepAfter}
-				steps = slices.Insert(steps, at, step)
+			if i := slices.IndexFunc(steps, func(st Step) bool { return st.Name == hook.Name }); i >= 0 {
+				steps[i].Repeatable = steps[i].Repeatable && hook.Repeatable
+				insertAt = i
+				continue
 			}
+			step := Step{Name: hook.Name, Kind: kind, State: StepWaiting}
+			step.Repeatable = hook.Repeatable && kind == StepAfter
+			steps = slices.Insert(steps, insertAt, step)
 		}
 	}
 	return steps

@@ -17,7 +17,8 @@ func (s *State) Homes(cluster string) map[string]string {
 	homes := map[string]string{}
 	left, ok := s.departure(cluster, DefaultBackendID)
 	for r := range s.Runs(0) { // the oldest has the last word
-		if !ok || r.Cluster != cluster || r.Target != left.Target || r.Failover != left.ID && r.Index < left.ClaimIndex {
+		beforeDeparture := r.Failover != left.ID && r.Index < left.ClaimIndex
+		if !ok || r.Cluster != cluster || r.Target != left.Target || beforeDeparture {
 			continue
 		}
 		for _, v := range r.Servers {

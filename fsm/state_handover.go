@@ -71,6 +71,6 @@ func (s *State) planMove(cl *Cluster, o Observation) Command {
 
 // owesWork reports whether a member owes anything that [MoveOperations] moves.
 func (s *State) owesWork(cl *Cluster, host string) bool {
-	_, checks := s.checkOf(host)
+	_, checks := s.owedCheckOf(host)
 	return checks || s.owesFreeze(cl, host) || s.owesAny(host) || len(s.OwedSites(host)) > 0
 }

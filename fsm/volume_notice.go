@@ -70,7 +70,8 @@ func (s *State) notice(kind, id string) (n Notice) {
 		n.QoS, ok = pointTo(s.QoS(id))
 	case ofBackup:
 		n.Backup, ok = pointTo(s.VisibleBackup(id))
-		n.Backup.Remains, n.Increments = "", s.VisibleIncrements(id)
+		n.Backup.Remains = ""
+		n.Increments = s.VisibleIncrements(id)
 	}
 	if !ok {
 		return Notice{}

@@ -81,7 +81,8 @@ func (v *Verification) Of(volume *fsm.Volume) VerifiedReplica {
 func (v *Verification) worst(volume string, replicas []fsm.VerificationStatus) (worst VerifiedReplica) {
 	for i := range replicas {
 		r := v.judge(volume, &replicas[i])
-		if r.Result.rank() > worst.Result.rank() || r.Result == worst.Result && r.VerifiedAt < worst.VerifiedAt {
+		sameButOlder := r.Result == worst.Result && r.VerifiedAt < worst.VerifiedAt
+		if r.Result.rank() > worst.Result.rank() || sameButOlder {
 			worst = r
 		}
 	}

@@ -105,7 +105,7 @@ func (s subject) unreadableAtTarget() map[string]bool {
 
 // missed reports whether a volume was left behind at another site than the target.
 func (s subject) missed(v *fsm.Volume) bool {
-	if !v.Missed() || s.Mode == fsm.Forced && v.PendingAt == s.To {
+	if !v.Missed() || (s.Mode == fsm.Forced && v.PendingAt == s.To) {
 		return false
 	}
 	site, lost := s.state.LostAt(v.ID)

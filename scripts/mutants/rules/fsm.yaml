@@ -38,7 +38,7 @@
   rule: a refused request, and a request for the site in use, end no failover
   new: |
     s.finishPreviousFailover(cl, c.ID, m)
-    c.open(s, cl, m)
+    c.begin(s, cl, m)
   tests: [./fsm RequestForTheSiteInUse]
 
 - name: refusal-advises-a-refused-abort
@@ -392,13 +392,13 @@
 - name: adopted-within-the-epoch
   guarantee: G2
   rule: a cluster is adopted with an epoch above every token of its storage
-  new: 'cl.Epoch, cl.Claim, cl.Claims = max(seen, cl.Epoch), m.Index, ""'
+  new: 'cl.beginEpoch(max(seen, cl.Epoch), m)'
   tests: ['./fsm StorageIsAhead|StorageAhead']
 
 - name: adopted-unseen
   guarantee: trust
   rule: the log adopts only the storage state that the operator was shown
-  new: 'if active.BackendID != c.ActiveBackendID {'
+  new: 'if (tokenDiffers && false) || active.BackendID != c.ActiveBackendID {'
   tests: ['./fsm Ahead|Adopt']
 
 - name: claims-not-remembered
@@ -427,7 +427,7 @@
 - name: last-service-of-volumes-removed
   guarantee: G2
   rule: the last service of a cluster with volumes is not removed
-  new: 'case other && s.keeps(svc.ClusterName()) != nil:'
+  new: 'case !isLastMember && s.refuseIfHasData(svc.ClusterName()) != nil:'
   tests: [./fsm IsRemovedOnce]
 
 - name: cluster-removed-with-services
@@ -439,7 +439,7 @@
 - name: cluster-removed-with-volumes
   guarantee: G2
   rule: a cluster that has volumes or groups is not removed
-  new: 'if kept := s.keeps(c.Cluster); kept != nil && c.Cluster == "" {'
+  new: 'if err := s.refuseIfHasData(c.Cluster); err != nil && c.Cluster == "" {'
   tests: [./fsm IsRemovedOnce]
 
 - name: managed-volume-adopted
@@ -1204,7 +1204,7 @@
 - name: import-opened-unchecked
   guarantee: data
   rule: an import is opened only after the storage was checked
-  new: 'case s.unchecked() != "" && !c.Accept:'
+  new: 'case s.uncheckedCluster() != "" && !c.Accept:'
   tests: [./fsm TestImportOpensOnly]
 
 - name: step-report-of-an-old-attempt
@@ -1414,7 +1414,7 @@
 - name: closed-site-stays-adopted
   guarantee: trust
   rule: a cluster whose adopted site returns closed is held
-  new: 'if false && moving {'
+  new: 'if false && wasAdopted && noFailoverSince {'
   tests: [./fsm AdoptedSiteThatReturnsClosed]
 
 - name: twin-begins-after-the-clean-up
@@ -1648,7 +1648,7 @@
 - name: restore-undoes-a-migration
   guarantee: G21
   rule: a restore keeps the storage that a volume has now
-  new: '_ = is.home()'
+  new: '_ = present.home()'
   tests: [./fsm G21_]
 
 - name: key-of-a-snapshot-deleted

@@ -103,7 +103,7 @@
 - name: two-runs-move-one-server
   guarantee: G18
   rule: one run at a time moves the servers of a site
-  new: 'return r.inTurn(i)'
+  new: 'return true'
   tests: [./api/servers G18_OneRun]
 
 - name: ended-run-gets-a-report
