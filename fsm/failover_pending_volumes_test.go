@@ -161,14 +161,14 @@ func TestCompletionRecoversServersWithTheFenceOfItsFailover(t *testing.T) {
 	l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerBlocked})
 	l.runsStep("dns")
 	l.runsStep("move")
-	l.runIs("stopped, move failed")
+	l.runIs(fsm.RunStopped, stepIn("move", fsm.StepFailed))
 
 	l.do(withServers("f2", "site-b", fsm.Forced))
 	l.assignSteps()
-	l.runIs("running, failover running")
+	l.runIs(fsm.RunRunning, stepIn("failover", fsm.StepRunning))
 	l.promotesWith("f2", fsm.OldSiteUnreachable)
 	l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerWaiting})
 	l.runsStep("move", fsm.RunServer{ID: "a", State: fsm.ServerFollowed})
-	l.runIs("done") // without a hook
+	l.runIs(fsm.RunDone) // without a hook
 	equal(t, "the fenced hosts", fmt.Sprint(l.lastRun().Fenced), "[by-power]")
 }

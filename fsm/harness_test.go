@@ -366,6 +366,13 @@ func equal[T comparable](tb testing.TB, what string, got, want T) {
 	}
 }
 
+func equalList[T comparable](tb testing.TB, what string, got []T, want ...T) {
+	tb.Helper()
+	if !slices.Equal(got, want) {
+		tb.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
 // doTask does the task of a member whose driver has just started.
 func (l *log) doTask(host string) {
 	l.tb.Helper()

@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 
@@ -14,8 +13,14 @@ const migratedID = "0b1c2d3e-0000-4000-8000-000000000001"
 // the cluster is.
 func cinderAt(cluster, site string) []fsm.Record {
 	volume := func(v fsm.Volume) fsm.Record {
-		v.Host, v.Cluster, v.ProjectID, v.Size, v.VolumeType = "cinder@files", cluster, "c", 2, "cinder"
-		v.CreatedAt, v.UpdatedAt, v.Replicated = second, 2*second, v.BackendID == ""
+		v.Host = "cinder@files"
+		v.Cluster = cluster
+		v.ProjectID = "c"
+		v.Size = 2
+		v.VolumeType = "cinder"
+		v.CreatedAt = second
+		v.UpdatedAt = 2 * second
+		v.Replicated = v.BackendID == ""
 		return fsm.Record{Volume: &v}
 	}
 	all := []fsm.Record{
@@ -61,7 +66,8 @@ func (l *log) imports(records []fsm.Record) {
 func (l *log) checks(host string, found ...fsm.Finding) fsm.OpenImport {
 	l.tb.Helper()
 	b, _ := l.s.OwedCheck(host, 100)
-	b.Report.Findings, b.Report.OldSite = found, fsm.OldSiteUnreachable
+	b.Report.Findings = found
+	b.Report.OldSite = fsm.OldSiteUnreachable
 	l.do(b.Report)
 	return fsm.OpenImport{Round: l.s.Move().Round}
 }
@@ -98,7 +104,8 @@ func (l *log) shut(resting bool) {
 
 func TestImportOpensOnlyWhenWholeAndChecked(t *testing.T) {
 	t.Parallel()
-	l, records := awaiting(t), cinderAt(dev, "default")
+	l := awaiting(t)
+	records := cinderAt(dev, "default")
 	l.do(fsm.ImportRecords{Put: cinderAt(dev, "site-b")})
 	l.shut(true)
 	l.refused(fsm.FinishImport{Tally: fsm.TallyOf(records)}, fsm.ErrConflict)
@@ -118,7 +125,7 @@ func TestImportOpensOnlyWhenWholeAndChecked(t *testing.T) {
 	equal(t, "usage above the quota", l.s.Usage("c"), fsm.Usage{Volumes: 3, Snapshots: 1, Gigabytes: 8, Groups: 1})
 	equal(t, "default type", l.s.DefaultTypeOf("any"), "c-type")
 	l.volume("a-new", true)
-	equal(t, "list", fmt.Sprint(listedVolumes(l.s)), "[a-new c-used c-plain c-gift]")
+	equalList(t, "list", listedVolumes(l.s), "a-new", "c-used", "c-plain", "c-gift")
 	l.refused(fsm.ManageVolume{Volume: fsm.Volume{ID: "m", Host: n1, Reference: "own-" + migratedID}}, fsm.ErrConflict)
 }
 
@@ -159,7 +166,8 @@ func (l *log) connected(want bool) {
 	a, _ := l.s.Attachment("c-a")
 	_, stale := l.s.Stale(&a)
 	_, kept := l.s.Exported(&a)
-	equal(l.tb, "current and kept", [2]bool{!stale, kept}, [2]bool{want, want})
+	equal(l.tb, "current", !stale, want)
+	equal(l.tb, "kept", kept, want)
 }
 
 func TestImportOfAFailedOverCinderFailsBack(t *testing.T) {
@@ -200,18 +208,23 @@ func TestImportCheckOutlivesItsMember(t *testing.T) {
 	l.refused(first.Report, fsm.ErrStale)
 	late, _ := l.s.OwedCheck(n1, 100)
 	o := l.sees()
-	o.Live[n1], o.LeaseExpired[n1] = false, true
+	o.Live[n1] = false
+	o.LeaseExpired[n1] = true
 	l.do(l.s.Plan(o)...)
 	l.refused(late.Report, fsm.ErrStale)
 	failed, _ := l.s.OwedCheck(n2, 100)
 	failed.Report.Error = "no route"
 	l.do(failed.Report)
 	rest, _ := l.s.OwedCheck(n3, 100)
-	equal(t, "volumes and snapshots left", fmt.Sprint(len(rest.Volumes), len(rest.Snapshots)), "1 1")
+	equal(t, "volumes left", len(rest.Volumes), 1)
+	equal(t, "snapshots left", len(rest.Snapshots), 1)
 	rest.Report.Unchecked = "replicas; sizes"
 	l.do(rest.Report)
 	check := slices.Collect(l.s.ImportChecks())[0]
-	equal(t, "check", fmt.Sprint(check.Checked, check.Total, check.OutOfReach, check.Done), "3 3 1 true")
+	equal(t, "checked", check.Checked, 3)
+	equal(t, "total", check.Total, 3)
+	equal(t, "out of reach", check.OutOfReach, 1)
+	equal(t, "done", check.Done, true)
 	equal(t, "not checked", check.Unchecked, "sizes; replicas")
 }
 
@@ -226,7 +239,8 @@ func TestImportedVolumeWithAFindingNeverFollows(t *testing.T) {
 	open.Accept = true
 	l.do(open)
 	sn, _ := l.s.Snapshot("c-s")
-	equal(t, "missing", l.vol("c-gift").Status+" "+sn.Status, "error error")
+	equal(t, "the missing volume", l.vol("c-gift").Status, fsm.StatusError)
+	equal(t, "the missing snapshot", sn.Status, fsm.StatusError)
 	equal(t, "volumes that would stay", len(slices.Collect(l.s.LeftBehind(dev, "site-b"))), 3)
 	l.connected(true)
 }
@@ -298,7 +312,8 @@ func TestExportPausesUntilItIsCancelled(t *testing.T) {
 	l.do(fsm.FinishFailover{Failover: "f1", Attempt: 1, Term: l.term}, fsm.BeginExport{})
 	l.shut(false)
 	used := slices.Collect(l.s.Records(fsm.RecordKey{Kind: fsm.RecordVolume, ID: "c-plain"}))[0]
-	equal(t, "an unsettled result", used.Volume.BackendID+" "+string(used.Shown.Status), "default error")
+	equal(t, "site of a volume with an unsettled result", used.Volume.BackendID, "default")
+	equal(t, "its status", used.Shown.Status, fsm.StatusError)
 	end := fsm.EndExport{Index: l.s.Move().Index}
 	l.do(end, end)
 	l.shut(true)

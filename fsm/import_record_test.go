@@ -15,7 +15,8 @@ import (
 func anyCinder(rng *rand.Rand, n int) []fsm.Record {
 	all := cinderAt(dev, "default")
 	for _, i := range rng.Perm(n + n/4)[:n] {
-		id, at := fmt.Sprint("v", i), fsm.Time(i%3)*second
+		id := fmt.Sprint("v", i)
+		at := fsm.Time(i%3) * second
 		all = append(all,
 			fsm.Record{Volume: &fsm.Volume{
 				ID: id, Host: n1, Cluster: dev, ProjectID: "c", Size: 1, Status: fsm.StatusInUse, CreatedAt: at,
@@ -30,12 +31,14 @@ func anyCinder(rng *rand.Rand, n int) []fsm.Record {
 
 // difference returns a command for each record in which the state differs.
 func difference(s *fsm.State, want []fsm.Record) (cmds []fsm.Command) {
-	has, wanted := map[fsm.Hash]bool{}, map[fsm.RecordKey]bool{}
+	has := map[fsm.Hash]bool{}
+	wanted := map[fsm.RecordKey]bool{}
 	for _, r := range want {
 		wanted[r.Key()] = true
 	}
 	for r := range s.Records(fsm.RecordKey{}) {
-		if has[r.Hash()] = true; !wanted[r.Key()] {
+		has[r.Hash()] = true
+		if !wanted[r.Key()] {
 			cmds = append(cmds, fsm.ImportRecords{Drop: []fsm.RecordKey{r.Key()}})
 		}
 	}
@@ -56,7 +59,9 @@ func indexed(s *fsm.State) string {
 func TestImportDependsOnlyOnItsLastPass(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(8) {
-		rng, l, direct := rand.New(rand.NewPCG(seed, 0)), awaiting(t), awaiting(t)
+		rng := rand.New(rand.NewPCG(seed, 0))
+		l := awaiting(t)
+		direct := awaiting(t)
 		var records []fsm.Record
 		for pass := range 4 {
 			records = anyCinder(rng, 8)
@@ -81,7 +86,8 @@ func TestImportDependsOnlyOnItsLastPass(t *testing.T) {
 
 func TestSecretsCountForAHashAndNotForATally(t *testing.T) {
 	t.Parallel()
-	plain, changed := cinderAt(dev, "default"), 0
+	plain := cinderAt(dev, "default")
+	changed := 0
 	sealed := make([]fsm.Record, len(plain))
 	for i, r := range plain {
 		if sealed[i], _ = r.WithSecrets(func(string) (string, error) { return "sealed", nil }); sealed[i].Hash() != r.Hash() {

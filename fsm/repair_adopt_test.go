@@ -89,8 +89,12 @@ func TestTokenOfAClaimIsNotAhead(t *testing.T) {
 		"after the attempt ended":  func(l *log) { l.do(l.ended("f1")) },
 		"after the leader gave up": func(l *log) { l.do(l.ended("f1"), l.giveUp("f1")) },
 		"after a refusal":          func(l *log) { l.do(l.driverRefuses("f1", fsm.UnableToFailOver)) },
-		"after another attempt":    func(l *log) { l.do(l.ended("f1")); l.assign("f1", n2); l.claim("f1") },
-		"after the commit":         func(l *log) { l.do(l.completed("f1", 0)) },
+		"after another attempt": func(l *log) {
+			l.do(l.ended("f1"))
+			l.assign("f1", n2)
+			l.claim("f1")
+		},
+		"after the commit": func(l *log) { l.do(l.completed("f1", 0)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -207,9 +211,9 @@ func TestSiteThatAnAdoptionDidNotSeeIsAhead(t *testing.T) {
 		epoch, claim uint64
 		ahead        bool
 	}{
-		"opened once more, long ago":     {2, 3, true},
-		"opened once more, a moment ago": {2, 1000, true},
-		"left before":                    {1, 3, false},
+		"opened once more, long ago":     {epoch: 2, claim: 3, ahead: true},
+		"opened once more, a moment ago": {epoch: 2, claim: 1000, ahead: true},
+		"left before":                    {epoch: 1, claim: 3, ahead: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

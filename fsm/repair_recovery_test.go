@@ -71,11 +71,15 @@ func TestRecoveryFencesTheDeploymentLeftBehind(t *testing.T) {
 	t.Parallel()
 	for name, before := range map[string]func(l *log){
 		"before the first failover": func(*log) {},
-		"after a failover":          func(l *log) { l.promotes(); l.do(l.completed("f1", 0)) },
+		"after a failover": func(l *log) {
+			l.promotes()
+			l.do(l.completed("f1", 0))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			left, recovered := newDeployment(t), newDeployment(t)
+			left := newDeployment(t)
+			recovered := newDeployment(t)
 			before(left)
 			before(recovered)
 			was, _ := left.s.Todo(n1, 0)
@@ -84,7 +88,8 @@ func TestRecoveryFencesTheDeploymentLeftBehind(t *testing.T) {
 				task, _ := recovered.s.Todo(n1, 0)
 				return task
 			}
-			first, second := recover(), recover()
+			first := recover()
+			second := recover()
 			equal(t, "the epoch stays", first.Epoch == was.Epoch && second.Epoch == was.Epoch, true)
 			equal(t, "the tokens grow", was.Claim < first.Claim && first.Claim < second.Claim, true)
 			for _, seen := range []fsm.Task{was, first, second} {

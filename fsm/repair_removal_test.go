@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -25,15 +24,24 @@ func TestServiceIsRemovedOnceNothingDependsOnIt(t *testing.T) {
 		code   fsm.Code
 		says   string
 	}{
-		"unfinished operations of the last member": {func(l *log) { l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: lone}}) }, lone, fsm.ErrConflict, "owes volume operations"},
-		"volumes of the last member": {func(l *log) {
-			l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: lone}})
-			l.finishOps(lone)
-		}, lone, fsm.ErrConflict, "1 volume"},
-		"a driver that cannot be ended":    {func(l *log) { l.do(fsm.ReportStuck{Host: n1, Stuck: true}) }, n1, fsm.ErrConflict, "cannot be ended"},
-		"an unfinished failover":           {(*log).asks, n1, fsm.ErrFailingOver, "f1"},
-		"volumes that other members serve": {func(l *log) { l.volume("v", true) }, n1, "", ""},
-		"nothing":                          {nil, lone, "", ""},
+		"unfinished operations of the last member": {
+			before: func(l *log) { l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: lone}}) },
+			host:   lone, code: fsm.ErrConflict, says: "owes volume operations",
+		},
+		"volumes of the last member": {
+			before: func(l *log) {
+				l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: lone}})
+				l.finishOps(lone)
+			},
+			host: lone, code: fsm.ErrConflict, says: "1 volume",
+		},
+		"a driver that cannot be ended": {
+			before: func(l *log) { l.do(fsm.ReportStuck{Host: n1, Stuck: true}) },
+			host:   n1, code: fsm.ErrConflict, says: "cannot be ended",
+		},
+		"an unfinished failover":           {before: (*log).asks, host: n1, code: fsm.ErrFailingOver, says: "f1"},
+		"volumes that other members serve": {before: func(l *log) { l.volume("v", true) }, host: n1},
+		"nothing":                          {host: lone},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -104,7 +112,7 @@ func TestClusterIsRemovedOnceNothingDependsOnIt(t *testing.T) {
 	}
 	l.refused(fsm.RemoveCluster{Cluster: dev}, fsm.ErrNotFound)
 	l.do(fsm.RegisterService{Host: n1, Node: "node1", Cluster: dev})
-	equal(t, "epoch of a new cluster of the same name", fmt.Sprint(l.cluster(dev).Epoch), "1")
+	equal(t, "epoch of a new cluster of the same name", l.cluster(dev).Epoch, 1)
 }
 
 // passing creates a cluster with one service, adopts its storage, and removes the service

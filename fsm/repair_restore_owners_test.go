@@ -22,7 +22,7 @@ func TestOwnerOutlivesItsRecord(t *testing.T) {
 		l.s = restored(t, l.s)
 		for _, file := range [][]byte{second, first} {
 			l.do(l.upload(file))
-			equal(t, "owners after "+name, l.owners(), "last last")
+			equal(t, "owners after "+name, l.owners(), owners{volume: "last", snapshot: "last"})
 			(&history{T: t, s: l.s}).checkUsage()
 		}
 	}
@@ -68,7 +68,10 @@ func TestOwnerInCinderOverrulesThatOfAnEarlierDeployment(t *testing.T) {
 	for _, c := range []struct {
 		since fsm.Time
 		want  string
-	}{{l.now - hour, l.vol("c-plain").ProjectID}, {l.now + hour, "found"}} {
+	}{
+		{since: l.now - hour, want: l.vol("c-plain").ProjectID},
+		{since: l.now + hour, want: "found"},
+	} {
 		l.do(l.upload(backup(t, l.s)))
 		l.survey(fsm.ReportFound{Owners: []fsm.Owner{{ID: "c-plain", ProjectID: "found", Since: c.since}}})
 		equal(t, "owner", l.vol("c-plain").ProjectID, c.want)

@@ -91,7 +91,8 @@ func TestRestoreBringsBackWhatUsersHadMade(t *testing.T) {
 	node, _ := l.s.Node("node1")
 	equal(t, "directory", node.Directory.Start, 7)
 	last, _ := l.s.Recovered()
-	equal(t, "by", last.By+": "+last.Reason, "op: a script deleted all")
+	equal(t, "by", last.By, "op")
+	equal(t, "reason", last.Reason, "a script deleted all")
 	equal(t, "no node is left behind", l.s.Lineage(), 0)
 	equal(t, "the state after a snapshot", digest(t, read(t, snapshotOf(t, l.s))), digest(t, l.s))
 	l.tell()
@@ -157,8 +158,11 @@ func TestRestoreClosesEveryGateAndRaisesTheToken(t *testing.T) {
 func TestRestoreOfAnOutdatedBackupNeedsAnAdoption(t *testing.T) {
 	t.Parallel()
 	for name, since := range map[string]func(l *log){
-		"failed over":                func(l *log) { l.failsOver("f1", "site-b") },
-		"failed over and back":       func(l *log) { l.failsOver("f1", "site-b"); l.failsOver("f2", "default") },
+		"failed over": func(l *log) { l.failsOver("f1", "site-b") },
+		"failed over and back": func(l *log) {
+			l.failsOver("f1", "site-b")
+			l.failsOver("f2", "default")
+		},
 		"failed over a single group": func(l *log) { l.groupFailsOver("f1", "site-b") },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -341,7 +345,11 @@ func TestAdoptionAfterARestoreShowsCurrentCounts(t *testing.T) {
 func (l *log) survey(found fsm.ReportFound) {
 	l.tb.Helper()
 	cl := l.cluster(dev)
-	if found.Host, found.Epoch, found.Survey, found.Done = n1, cl.Epoch, cl.Survey.AskedIn, true; found.Survey != 0 {
+	found.Host = n1
+	found.Epoch = cl.Epoch
+	found.Survey = cl.Survey.AskedIn
+	found.Done = true
+	if found.Survey != 0 {
 		l.do(found)
 	}
 }

@@ -45,7 +45,7 @@ func TestARunAcceptsFurtherLostHostsAndRetriesItsBlockedServers(t *testing.T) {
 	if got := r.DeadHosts(); !slices.Equal(got, []string{"c1", "c2"}) {
 		t.Errorf("the lost hosts are %q", got)
 	}
-	l.runIs("running, move running")
+	l.runIs(fsm.RunRunning, stepIn("move", fsm.StepRunning))
 }
 
 func TestAmendingARunIsRefusedWithoutAChange(t *testing.T) {

@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -26,7 +25,9 @@ func TestG22_AnOperatorDoesNotWaitForAPolicy(t *testing.T) {
 	equal(t, "the stage", l.s.AutoStage("p"), fsm.AutoOpened)
 	l.do(fsm.RequestFailover{ID: "f", Cluster: "node1@auto", Mode: fsm.Forced})
 	run, _ := l.s.Run("auto")
-	equal(t, "the end", fmt.Sprintf("%s %s %q", l.failover("f").Phase, run.State, l.s.AutoStage("p")), `draining superseded ""`)
+	equal(t, "the operator's failover", l.failover("f").Phase, fsm.Draining)
+	equal(t, "the policy's run", run.State, fsm.RunSuperseded)
+	equal(t, "the stage afterwards", l.s.AutoStage("p"), fsm.AutoIdle)
 	p, _ := l.s.AutoPolicy("p")
 	equal(t, "disarmed", p.Disarmed, true)
 }

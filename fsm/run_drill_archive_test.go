@@ -28,12 +28,15 @@ func (l *log) drillsVolumes(n int, problem string) string {
 	return id
 }
 
+type drillCount struct{ reports, drills int }
+
 // onRecord counts the reports, and the drills that they stand for.
-func (l *log) onRecord() (reports, drills int) {
+func (l *log) onRecord() (count drillCount) {
 	for r := range l.s.DrillsOnRecord("") {
-		reports, drills = reports+1, drills+1+r.Drill.Alike
+		count.reports++
+		count.drills += 1 + r.Drill.Alike
 	}
-	return reports, drills
+	return count
 }
 
 func TestDrillsOfTwoYearsStayInBoundedSpace(t *testing.T) {
@@ -42,8 +45,10 @@ func TestDrillsOfTwoYearsStayInBoundedSpace(t *testing.T) {
 		day            []string // the problem of each drill
 		reports, bytes int
 	}{
-		"daily":                       {[]string{""}, 766, 350_000},
-		"more often, and half failed": {[]string{"", "its copy differs from it", "", "its copy differs from it"}, 1704, 1_500_000},
+		"daily": {day: []string{""}, reports: 766, bytes: 350_000},
+		"more often, and half failed": {
+			day: []string{"", "its copy differs from it", "", "its copy differs from it"}, reports: 1704, bytes: 1_500_000,
+		},
 	} {
 		if testing.Short() && len(c.day) > 1 {
 			continue
@@ -63,9 +68,9 @@ func TestDrillsOfTwoYearsStayInBoundedSpace(t *testing.T) {
 			l.now += 24 * hour
 		}
 		l.s = restored(t, l.s)
-		reports, drills := l.onRecord()
-		t.Logf("%s: %d reports of %d drills take %d bytes", name, reports, drills, size())
-		if reports > c.reports || drills != 16+750*len(c.day) || size() > c.bytes {
+		got := l.onRecord()
+		t.Logf("%s: %d reports of %d drills take %d bytes", name, got.reports, got.drills, size())
+		if got.reports > c.reports || got.drills != 16+750*len(c.day) || size() > c.bytes {
 			t.Errorf("%s: want all drills of 750 days, in at most %d reports and %d bytes", name, c.reports, c.bytes)
 		}
 	}
@@ -74,7 +79,8 @@ func TestDrillsOfTwoYearsStayInBoundedSpace(t *testing.T) {
 func TestManySmallDrillsDisplaceNoLargeOrFailedOne(t *testing.T) {
 	t.Parallel()
 	l := drillable(t)
-	small, large := l.drillsVolumes(1, ""), l.drillsVolumes(50, "")
+	small := l.drillsVolumes(1, "")
+	large := l.drillsVolumes(50, "")
 	l.drillsVolumes(9, "damaged")
 	failed := l.drillsVolumes(8, "damaged")
 	whole, _ := l.s.Run(failed)
@@ -83,13 +89,17 @@ func TestManySmallDrillsDisplaceNoLargeOrFailedOne(t *testing.T) {
 		l.drillsVolumes(1, "")
 	}
 	l.do(l.upload(file), askDrill(large, fsm.DrillOptions{})) // neither adds a drill
-	equal(t, "reports and drills", fmt.Sprint(l.onRecord()), "269 404")
+	equal(t, "on record", l.onRecord(), drillCount{reports: 269, drills: 404})
 	_, kept := l.s.RunOnRecord(small)
 	equal(t, "the small one is kept", kept, false)
 	r, _ := l.s.RunOnRecord(large)
-	equal(t, "the large one", fmt.Sprint(r.Passed(), r.Drill.Totals(), len(r.Drill.Volumes)), "true {50 0 49ns} 0")
+	equal(t, "the large one has passed", r.Passed(), true)
+	equal(t, "its totals", r.Drill.Totals(), fsm.DrillTotals{Tested: 50, Failed: 0, Oldest: 49 * time.Nanosecond})
+	equal(t, "volumes that it lists", len(r.Drill.Volumes), 0)
 	r, _ = restored(t, l.s).RunOnRecord(failed)
-	equal(t, "the failed one", fmt.Sprint(r.Passed(), r.Drill.Totals(), len(r.Drill.Volumes)), "false {8 8 7ns} 5")
+	equal(t, "the failed one has passed", r.Passed(), false)
+	equal(t, "its totals", r.Drill.Totals(), fsm.DrillTotals{Tested: 8, Failed: 8, Oldest: 7 * time.Nanosecond})
+	equal(t, "volumes that it lists", len(r.Drill.Volumes), 5)
 	atItsEnd, _ := json.Marshal(whole.Abridged())
 	now, _ := json.Marshal(r.Abridged())
 	equal(t, "its record", string(now), string(atItsEnd))
@@ -97,7 +107,8 @@ func TestManySmallDrillsDisplaceNoLargeOrFailedOne(t *testing.T) {
 
 func TestRestoreOnNewNodesBringsTheDrillsBack(t *testing.T) {
 	t.Parallel()
-	old, l := drillable(t), drillable(t)
+	old := drillable(t)
+	l := drillable(t)
 	var want, got []string
 	l.now += 24 * hour
 	for _, of := range []*log{old, l} { // at the same log indexes
@@ -109,11 +120,12 @@ func TestRestoreOnNewNodesBringsTheDrillsBack(t *testing.T) {
 	before := ""
 	for range len(want) + 1 { // in pages of one
 		for r := range l.s.DrillsOnRecord(before) {
-			got, before = slices.Insert(got, 0, r.ID), r.Position()
+			got = slices.Insert(got, 0, r.ID)
+			before = r.Position()
 			break
 		}
 	}
-	equal(t, "drills", fmt.Sprint(got), fmt.Sprint(want))
+	equalList(t, "drills", got, want...)
 }
 
 func TestFormat3ArchivesNoDrill(t *testing.T) {
@@ -127,5 +139,5 @@ func TestFormat3ArchivesNoDrill(t *testing.T) {
 		l.drillsVolumes(1, "")
 	}
 	l.do(l.upload(file))
-	equal(t, "reports and drills", fmt.Sprint(l.onRecord()), "16 16")
+	equal(t, "on record", l.onRecord(), drillCount{reports: 16, drills: 16})
 }

@@ -70,7 +70,7 @@ func TestGroupAtAnotherSiteIsDrilledAtTheSiteInUse(t *testing.T) {
 	l.refused(askDrill("d", fsm.DrillOptions{Group: "g1"}), fsm.ErrInvalid)
 	l.do(fsm.ScheduleDrill{Host: n1, ID: "d", Target: "default"})
 	volumes, _ := l.s.DrillScope(dev, "default", fsm.DrillOptions{})
-	equal(t, "volumes", fmt.Sprint(volumes), "[v]")
+	equalList(t, "volumes", volumes, "v")
 	l.endsDrill("it differs")
 	l.do(fsm.ReportPromise{Host: n1, BackendID: "default", Breach: fsm.BreachFailed, Broken: true})
 	equal(t, "failed", l.standing().Failed, "d")
@@ -79,15 +79,15 @@ func TestGroupAtAnotherSiteIsDrilledAtTheSiteInUse(t *testing.T) {
 func TestG19_DrillThatCannotCleanUpTakesTurnsWithOthers(t *testing.T) {
 	t.Parallel()
 	l := drillable(t)
-	owed := func() string {
+	type owedStep struct{ drill, step string }
+	owed := func() (steps []owedStep) {
 		l.assignSteps()
 		l.now += hour / 6 // longer than any pause
 		l.assignSteps()
-		var steps []string
 		for _, s := range slices.Concat(l.s.StepsOf(n1), l.s.StepsOf(n2)) {
-			steps = append(steps, s.Task.Run+"/"+s.Task.Name)
+			steps = append(steps, owedStep{drill: s.Task.Run, step: s.Task.Name})
 		}
-		return fmt.Sprint(steps)
+		return steps
 	}
 	l.do(askDrill("lost", fsm.DrillOptions{}))
 	l.copiesFor("the site is absent")
@@ -97,9 +97,9 @@ func TestG19_DrillThatCannotCleanUpTakesTurnsWithOthers(t *testing.T) {
 	owed()
 	cleaning := l.claimStep("clean")
 	l.do(fsm.RequestDrill{ID: "other", Cluster: dev, Target: "site-c"})
-	equal(t, "beside a running clean-up", owed(), "[lost/clean]")
+	equalList(t, "beside a running clean-up", owed(), owedStep{drill: "lost", step: "clean"})
 	l.do(fsm.EndStep{Task: cleaning, Failed: true})
-	equal(t, "after it", owed(), "[other/copy]")
+	equalList(t, "after it", owed(), owedStep{drill: "other", step: "copy"})
 	l.copiesFor("")
 	l.runsStep("forecast")
 	for range 2 {

@@ -1,9 +1,7 @@
 package fsm_test
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,9 +29,9 @@ func drillable(t *testing.T) *log {
 
 func (l *log) lastDrill() fsm.Run { return slices.Collect(l.s.Drills(dev))[0] }
 
-func (l *log) drillIs(want string) {
+func (l *log) drillIs(state fsm.RunState, steps ...stepInState) {
 	l.tb.Helper()
-	equal(l.tb, "drill", stepsOf(l.lastDrill()), want)
+	l.checkRun(l.lastDrill(), state, steps)
 }
 
 // copiesFor runs the step that copies. The volume v has the given problem.
@@ -82,7 +80,7 @@ func TestDrillTakesItsStepsInOrderAndClosesNoGate(t *testing.T) {
 	equal(t, "kept for", new(l.lastDrill()).KeptUntil().Sub(l.now).Round(time.Minute), time.Hour)
 	l.do(fsm.EndStep{Task: keep})
 	l.runsStep("clean")
-	l.drillIs("done")
+	l.drillIs(fsm.RunDone)
 	equal(t, "epoch", l.cluster(dev).Epoch, before)
 	var told []string
 	for e := range l.s.Events(0) {
@@ -90,7 +88,8 @@ func TestDrillTakesItsStepsInOrderAndClosesNoGate(t *testing.T) {
 			told = append(told, e.What)
 		}
 	}
-	equal(t, "events", strings.Join(told, " "), "running"+strings.Repeat(" "+fsm.EventStepDone, 5)+" done")
+	fiveSteps := slices.Repeat([]string{fsm.EventStepDone}, 5)
+	equalList(t, "events", told, slices.Concat([]string{"running"}, fiveSteps, []string{"done"})...)
 }
 
 func TestDrillIsRefused(t *testing.T) {
@@ -127,11 +126,16 @@ func TestFailedDrillNamesTheVolumeAndKeepsTheCopies(t *testing.T) {
 	l.do(fsm.AnnounceSteps{Host: n1, Offer: bootOffer}, askDrill("d", fsm.DrillOptions{Keep: time.Hour}))
 	l.copiesFor("its copy differs from it")
 	l.runsStep("forecast")
-	l.drillIs("running, copy failed, keep due")
+	l.drillIs(fsm.RunRunning, stepIn("copy", fsm.StepFailed), stepIn("keep", fsm.StepDue))
 	l.do(fsm.CancelRun{ID: "d"})
 	l.runsStep("clean")
-	l.drillIs("failed, copy failed")
-	equal(t, "error", fmt.Sprint(l.lastDrill().Error.Args), "[1 v its copy differs from it]")
+	l.drillIs(fsm.RunFailed, stepIn("copy", fsm.StepFailed))
+	const (
+		failedVolumes = "1"
+		firstVolume   = "v"
+		itsProblem    = "its copy differs from it"
+	)
+	equalList(t, "arguments of the error", l.lastDrill().Error.Args, failedVolumes, firstVolume, itsProblem)
 }
 
 func TestG19_CleanUpIsOwedUntilItSucceeds(t *testing.T) {
@@ -141,23 +145,23 @@ func TestG19_CleanUpIsOwedUntilItSucceeds(t *testing.T) {
 	task := l.claimStep("copy")
 	l.do(fsm.CancelRun{ID: "d"})
 	l.assignSteps()
-	l.drillIs("running, copy running") // it may still make a copy
+	l.drillIs(fsm.RunRunning, stepIn("copy", fsm.StepRunning)) // it may still make a copy
 	l.refused(fsm.ReportDrill{Task: task}, fsm.ErrStale)
 	l.refused(fsm.AbandonDrill{ID: "d"}, fsm.ErrConflict)
 	l.do(fsm.EndStep{Task: task, Failed: true})
 	for range 30 {
 		l.failsStep("clean")
 		l.assignSteps()
-		l.drillIs("running, clean due")
+		l.drillIs(fsm.RunRunning, stepIn("clean", fsm.StepDue))
 		l.now += 600 * second
 	}
 	equal(t, "why", new(l.lastDrill()).CleanUpError().Args[0], "exit status 1")
 	l.refused(fsm.SkipStep{ID: "d"}, fsm.ErrConflict)
 	l.now += 3600 * second
 	l.assignSteps(n1, n2)
-	l.drillIs("running, clean due")
+	l.drillIs(fsm.RunRunning, stepIn("clean", fsm.StepDue))
 	l.runsStep("clean")
-	l.drillIs("cancelled")
+	l.drillIs(fsm.RunCancelled)
 }
 
 func TestOperatorCanGiveUpTheCleanUp(t *testing.T) {
@@ -168,7 +172,7 @@ func TestOperatorCanGiveUpTheCleanUp(t *testing.T) {
 	l.runsStep("forecast")
 	l.failsStep("clean")
 	l.do(fsm.AbandonDrill{ID: "d", By: "op"}, fsm.AbandonDrill{ID: "d"})
-	l.drillIs("done, clean skipped")
+	l.drillIs(fsm.RunDone, stepIn("clean", fsm.StepSkipped))
 	l.do(askDrill("next", fsm.DrillOptions{}))
 }
 
@@ -179,13 +183,13 @@ func TestG19_FailoverEndsADrillAndDoesNotWait(t *testing.T) {
 	task := l.claimStep("copy")
 	l.do(withServers("f", "site-b", fsm.Forced))
 	equal(t, "outcome", l.lastDrill().Outcome, fsm.RunSuperseded)
-	l.runIs("running, failover running, power due, list due")
+	l.runIs(fsm.RunRunning, stepIn("failover", fsm.StepRunning), stepIn("power", fsm.StepDue), stepIn("list", fsm.StepDue))
 	l.do(fsm.EndStep{Task: task, Interrupted: true})
 	l.assignSteps()
-	l.drillIs("running, clean due") // the gates are closed
+	l.drillIs(fsm.RunRunning, stepIn("clean", fsm.StepDue)) // the gates are closed
 	l.runSwitches()
 	l.runsStep("clean")
-	l.drillIs("superseded")
+	l.drillIs(fsm.RunSuperseded)
 }
 
 func TestG19_RestoredDrillCleansUp(t *testing.T) {
@@ -195,7 +199,7 @@ func TestG19_RestoredDrillCleansUp(t *testing.T) {
 	l.copiesFor("")
 	l.index++
 	l.s, _ = fsm.Recover(restored(t, l.s), fsm.Recovery{Node: "node1", Index: l.index, At: l.now}, fsm.Directory{})
-	l.drillIs("running, clean due")
+	l.drillIs(fsm.RunRunning, stepIn("clean", fsm.StepDue))
 }
 
 func TestDrillWithoutAMemberFailsAndStillCleansUp(t *testing.T) {
@@ -208,7 +212,7 @@ func TestDrillWithoutAMemberFailsAndStillCleansUp(t *testing.T) {
 	equal(t, "reason", l.lastDrill().Error.Reason, fsm.DrillWithoutMember)
 	l.runsStep("forecast")
 	l.assignSteps(n1, n2)
-	l.drillIs("running, copy failed, clean due") // n3 cannot drill
+	l.drillIs(fsm.RunRunning, stepIn("copy", fsm.StepFailed), stepIn("clean", fsm.StepDue)) // n3 cannot drill
 }
 
 func TestDrillScope(t *testing.T) {
@@ -221,8 +225,18 @@ func TestDrillScope(t *testing.T) {
 	l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "theirs", ProjectID: "q", Size: 1, Host: n1, Replicated: true}})
 	l.finishOps(n1)
 	l.do(fsm.DeleteVolume{ID: "going", Host: n1}, fsm.CreateVolume{Volume: fsm.Volume{ID: "coming", Size: 1, Host: n1, Replicated: true}})
-	for o, want := range map[fsm.DrillOptions]string{{}: "[grouped mirrored theirs] [plain]", {Project: "q"}: "[theirs] []", {Group: "g"}: "[grouped] []"} {
-		replicated, staying := l.s.DrillScope(dev, "site-b", o)
-		equal(t, fmt.Sprint(o), fmt.Sprint(slices.Sorted(slices.Values(replicated)), staying), want)
+	for _, tc := range []struct {
+		options             fsm.DrillOptions
+		replicated, staying []string
+	}{
+		{replicated: []string{"grouped", "mirrored", "theirs"}, staying: []string{"plain"}},
+		{options: fsm.DrillOptions{Project: "q"}, replicated: []string{"theirs"}},
+		{options: fsm.DrillOptions{Group: "g"}, replicated: []string{"grouped"}},
+	} {
+		replicated, staying := l.s.DrillScope(dev, "site-b", tc.options)
+		slices.Sort(replicated)
+		if !slices.Equal(replicated, tc.replicated) || !slices.Equal(staying, tc.staying) {
+			t.Errorf("got replicated %v and staying %v, want %+v", replicated, staying, tc)
+		}
 	}
 }

@@ -48,7 +48,8 @@ func TestG19_TwinsGoAtOnceAfterAFailoverOrARestore(t *testing.T) {
 	t.Parallel()
 	for _, restores := range []bool{false, true} {
 		l := drillable(t)
-		earlier, task := backup(t, l.s), l.booting()
+		earlier := backup(t, l.s)
+		task := l.booting()
 		l.do(reserveTwin)
 		if restores {
 			l.do(l.upload(earlier))

@@ -7,7 +7,10 @@ import (
 )
 
 // outage lets ten minutes pass, and elects another leader.
-func (l *log) outage() { l.now, l.term = l.now+600*second, l.term+1 }
+func (l *log) outage() {
+	l.now += 600 * second
+	l.term++
+}
 
 // plansLate commits the decisions of a leader that has applied the request f1 late. It reports
 // whether the leader let the request expire.
@@ -28,14 +31,38 @@ func TestG20_OnlyAFailoverThatWasCommittedLateExpires(t *testing.T) {
 		then    func(l *log)
 		expires bool
 	}{
-		"a later leader commits it":                {(*log).outage, true},
-		"and members drain before its decision":    {func(l *log) { l.outage(); l.drain("f1") }, true},
-		"and that leader is lost too":              {func(l *log) { l.outage(); l.drain("f1"); l.term++ }, true},
-		"its own leader commits it late":           {func(l *log) { l.now += 600 * second; l.drain("f1") }, true},
-		"a member drained before the outage":       {func(l *log) { drains(l); l.outage() }, false},
-		"that member's clock is an hour ahead":     {func(l *log) { l.now += 3600 * second; drains(l); l.outage() }, false},
-		"a member drained under the second leader": {func(l *log) { l.term++; drains(l); l.outage() }, false},
-		"it has an executor":                       {func(l *log) { l.assign("f1", n1); l.outage() }, false},
+		"a later leader commits it": {expires: true, then: (*log).outage},
+		"and members drain before its decision": {expires: true, then: func(l *log) {
+			l.outage()
+			l.drain("f1")
+		}},
+		"and that leader is lost too": {expires: true, then: func(l *log) {
+			l.outage()
+			l.drain("f1")
+			l.term++
+		}},
+		"its own leader commits it late": {expires: true, then: func(l *log) {
+			l.now += 600 * second
+			l.drain("f1")
+		}},
+		"a member drained before the outage": {expires: false, then: func(l *log) {
+			drains(l)
+			l.outage()
+		}},
+		"that member's clock is an hour ahead": {expires: false, then: func(l *log) {
+			l.now += 3600 * second
+			drains(l)
+			l.outage()
+		}},
+		"a member drained under the second leader": {expires: false, then: func(l *log) {
+			l.term++
+			drains(l)
+			l.outage()
+		}},
+		"it has an executor": {expires: false, then: func(l *log) {
+			l.assign("f1", n1)
+			l.outage()
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -57,14 +84,23 @@ func TestG20_OnlyAFailoverThatWasCommittedLateExpires(t *testing.T) {
 func TestG20_LateRunTakesNoStep(t *testing.T) {
 	t.Parallel()
 	offers := func(l *log) { l.do(fsm.AnnounceSteps{Host: n1, Offer: fullOffer}) }
-	stopped := func(l *log) { l.do(withServers("f1", "site-b", fsm.Planned)); l.failsStep("flush") }
+	stopped := func(l *log) {
+		l.do(withServers("f1", "site-b", fsm.Planned))
+		l.failsStep("flush")
+	}
 	for name, ask := range map[string]func(l *log){
 		"forced":             func(l *log) { l.do(withServers("f1", "site-b", fsm.Forced)) },
 		"planned":            func(l *log) { l.do(withServers("f1", "site-b", fsm.Planned)) },
 		"to the site in use": func(l *log) { l.do(withServers("f1", "default", fsm.Forced)) },
 		"follow":             func(l *log) { l.do(fsm.FollowServers{ID: "f1", Cluster: dev}) },
-		"retry":              func(l *log) { stopped(l); l.do(fsm.RetryRun{ID: "f1"}) },
-		"skip":               func(l *log) { stopped(l); l.do(fsm.SkipStep{ID: "f1"}) },
+		"retry": func(l *log) {
+			stopped(l)
+			l.do(fsm.RetryRun{ID: "f1"})
+		},
+		"skip": func(l *log) {
+			stopped(l)
+			l.do(fsm.SkipStep{ID: "f1"})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -103,20 +139,23 @@ func TestLostLeaseIsNoFailedAttempt(t *testing.T) {
 		lose     func(l *log) fsm.Observation
 		attempts uint64
 	}{
-		"the executor reports it": {4, func(l *log) fsm.Observation { l.do(l.lapsed("f1")); return l.sees() }, 72},
-		"before the call began": {4, func(l *log) fsm.Observation {
+		"the executor reports it": {format: 4, attempts: 72, lose: func(l *log) fsm.Observation {
+			l.do(l.lapsed("f1"))
+			return l.sees()
+		}},
+		"before the call began": {format: 4, attempts: 72, lose: func(l *log) fsm.Observation {
 			end := l.lapsed("f1")
 			end.NotBegun = true
 			l.do(end)
 			return gone(l.sees(), n2, n3)
-		}, 72},
-		"the executor is gone": {4, func(l *log) fsm.Observation { return gone(l.sees(), l.failover("f1").Executor) }, 72},
-		"the call had used up its time": {4, func(l *log) fsm.Observation {
+		}},
+		"the executor is gone": {format: 4, attempts: 72, lose: func(l *log) fsm.Observation { return gone(l.sees(), l.failover("f1").Executor) }},
+		"the call had used up its time": {format: 4, attempts: 8, lose: func(l *log) fsm.Observation {
 			l.now += fsm.Time(limits.Promote.Microseconds())
 			l.do(l.lapsed("f1"))
 			return l.sees()
-		}, 8},
-		"an earlier release must read the log": {3, func(l *log) fsm.Observation { return gone(l.sees(), l.failover("f1").Executor) }, 8},
+		}},
+		"an earlier release must read the log": {format: 3, attempts: 8, lose: func(l *log) fsm.Observation { return gone(l.sees(), l.failover("f1").Executor) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

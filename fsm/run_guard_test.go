@@ -38,9 +38,9 @@ func (l *log) guardReport(host string) fsm.ReportGuard {
 	return fsm.ReportGuard{Host: host, Version: g.Version, Enforcing: true, Exempt: l.s.ExemptVolumes()[host]}
 }
 
-func (l *log) writersAre(want string) {
+func (l *log) writersAre(want ...fsm.WriterHost) {
 	l.tb.Helper()
-	equal(l.tb, "writers", fmt.Sprint(l.s.GuardCoverage([]string{dev}, "default").Writers), want)
+	equalList(l.tb, "writers", l.s.GuardCoverage([]string{dev}, "default").Writers, want...)
 }
 
 // fencesByGuards applies every command of guards that a format has, in a cluster of its own.
@@ -89,7 +89,12 @@ func TestG24_TheFenceCountsOnlyIfEveryWriterIsGuarded(t *testing.T) {
 	l.do(fsm.AddGuard{Host: "c4", Site: "default"})
 	l.do(l.guardReport("c4"))
 	l.restart()
-	l.writersAre("[{c1 } {c2 no-guard} {c3 other-site} {c4 not-enforcing}]")
+	l.writersAre(
+		fsm.WriterHost{Host: "c1"},
+		fsm.WriterHost{Host: "c2", Gap: fsm.GapNoGuard},
+		fsm.WriterHost{Host: "c3", Gap: fsm.GapOtherSite},
+		fsm.WriterHost{Host: "c4", Gap: fsm.GapNotEnforcing},
+	)
 	l.refused(fsm.RevokeGuards{Task: task}, fsm.ErrConflict)
 	equal(t, "the steps of a manual failover", len(l.s.PlannedSteps(forced)), 0)
 }
@@ -104,9 +109,9 @@ func TestG24_AReleasedGuardCountsOnlyAfterANewConfirmation(t *testing.T) {
 	l.refused(fsm.AddGuard{Host: "c1", Site: "default", TokenHash: "other"}, fsm.ErrConflict)
 	l.do(fsm.SetGuardMode{Host: "c1", Enforce: true})
 	l.refused(late, fsm.ErrStale)
-	l.writersAre("[{c1 not-enforcing}]")
+	l.writersAre(fsm.WriterHost{Host: "c1", Gap: fsm.GapNotEnforcing})
 	l.do(l.guardReport("c1"))
-	l.writersAre("[{c1 }]")
+	l.writersAre(fsm.WriterHost{Host: "c1"})
 }
 
 func TestG24_AnExemptionLastsUntilTheGuardConfirmsItsEnd(t *testing.T) {
@@ -115,13 +120,13 @@ func TestG24_AnExemptionLastsUntilTheGuardConfirmsItsEnd(t *testing.T) {
 	l.volume("plain", false)
 	l.attachesAt("c1", "plain")
 	l.do(l.guardReport("c1"))
-	l.writersAre("[{c1 }]")
+	l.writersAre(fsm.WriterHost{Host: "c1"})
 	l.do(fsm.CorrectReplication{ID: "plain", Replicated: true})
 	for range 2 { // one report gives the new order, and the next confirms it
-		l.writersAre("[{c1 exempt-volume}]")
+		l.writersAre(fsm.WriterHost{Host: "c1", Gap: fsm.GapExemptVolume})
 		l.do(l.guardReport("c1"))
 	}
-	l.writersAre("[{c1 }]")
+	l.writersAre(fsm.WriterHost{Host: "c1"})
 }
 
 func TestG24_AHostStaysFencedUntilItsGuestsAndTheRunHaveEnded(t *testing.T) {
@@ -186,7 +191,7 @@ func TestG24_AProblemWithAnOrderIsShownAndConfirmsNothing(t *testing.T) {
 	l.do(l.guardReport("c1"))
 	report.Enforcing = false
 	l.do(report)
-	l.writersAre("[{c1 not-enforcing}]")
+	l.writersAre(fsm.WriterHost{Host: "c1", Gap: fsm.GapNotEnforcing})
 	l.do(fsm.SetGuardMode{Host: "c1"})
 	l.refused(report, fsm.ErrStale)
 }
@@ -203,12 +208,12 @@ func TestG24_AGuestMayUseOnlyVolumesThatAreConnectedToItsHost(t *testing.T) {
 		host, server, volume string
 		want                 bool
 	}{
-		{"c1", "db", "attached", true},
-		{"c1", "db", "of another storage service", true},
-		{"c2", "db", "attached", false},
-		{"c1", "web", "attached", false},
-		{"c1", "db", "reserved", false},
-		{"c1", "db", "detached", false},
+		{host: "c1", server: "db", volume: "attached", want: true},
+		{host: "c1", server: "db", volume: "of another storage service", want: true},
+		{host: "c2", server: "db", volume: "attached", want: false},
+		{host: "c1", server: "web", volume: "attached", want: false},
+		{host: "c1", server: "db", volume: "reserved", want: false},
+		{host: "c1", server: "db", volume: "detached", want: false},
 	} {
 		equal(t, fmt.Sprintf("%+v", tc), l.s.MayUseVolume(tc.host, tc.server, tc.volume), tc.want)
 	}

@@ -48,23 +48,24 @@ func TestOnlyADrillOfTheSameVolumesMendsAFailedOne(t *testing.T) {
 	t.Parallel()
 	l := promised(t)
 	for i, c := range []struct {
-		o              fsm.DrillOptions
+		options        fsm.DrillOptions
 		problem        string
 		passed, failed string
 	}{
-		{fsm.DrillOptions{Sample: 4}, "", "", ""},
-		{fsm.DrillOptions{Project: "p"}, "no route", "", "d1"},
-		{fsm.DrillOptions{Project: "q"}, "", "", "d1"},
-		{fsm.DrillOptions{Project: "p"}, "", "", ""},
-		{fsm.DrillOptions{Sample: 5}, "", "d4", ""},
-		{fsm.DrillOptions{}, "no route", "d4", "d5"},
-		{fsm.DrillOptions{}, "", "d6", ""},
+		{options: fsm.DrillOptions{Sample: 4}},
+		{options: fsm.DrillOptions{Project: "p"}, problem: "no route", failed: "d1"},
+		{options: fsm.DrillOptions{Project: "q"}, failed: "d1"},
+		{options: fsm.DrillOptions{Project: "p"}},
+		{options: fsm.DrillOptions{Sample: 5}, passed: "d4"},
+		{problem: "no route", passed: "d4", failed: "d5"},
+		{passed: "d6"},
 	} {
-		l.do(askDrill(fmt.Sprint("d", i), c.o))
+		l.do(askDrill(fmt.Sprint("d", i), c.options))
 		l.do(fsm.EndStep{Task: l.claimStep("copy"), Failed: c.problem != "", Message: c.problem})
 		l.runsStep("forecast")
 		l.runsStep("clean")
-		equal(t, fmt.Sprint("after d", i), l.standing().Passed+" "+l.standing().Failed, c.passed+" "+c.failed)
+		equal(t, fmt.Sprint("passed drill after d", i), l.standing().Passed, c.passed)
+		equal(t, fmt.Sprint("failed drill after d", i), l.standing().Failed, c.failed)
 	}
 	for i := range 40 {
 		l.do(askDrill(fmt.Sprint("small", i), fsm.DrillOptions{Sample: 1}))
@@ -79,7 +80,10 @@ func TestOnlyADrillOfTheSameVolumesMendsAFailedOne(t *testing.T) {
 func TestFailedVolumeCountsUntilItPassesOrIsGone(t *testing.T) {
 	t.Parallel()
 	for _, mend := range []func(*log){
-		func(l *log) { l.do(askDrill("again", fsm.DrillOptions{Sample: 1})); l.endsDrill("") },
+		func(l *log) {
+			l.do(askDrill("again", fsm.DrillOptions{Sample: 1}))
+			l.endsDrill("")
+		},
 		func(l *log) { l.do(fsm.DeleteVolume{ID: "v", Host: n1}) },
 	} {
 		l := promised(t)
@@ -92,7 +96,8 @@ func TestFailedVolumeCountsUntilItPassesOrIsGone(t *testing.T) {
 			l.runsStep("forecast")
 			l.runsStep("clean")
 		}
-		equal(t, "failed", fmt.Sprint(l.standing().Failed, l.standing().Suspects), "bad[v]")
+		equal(t, "failed drill", l.standing().Failed, "bad")
+		equalList(t, "suspects", l.standing().Suspects, "v")
 		mend(l)
 		equal(t, "failed at the end", l.standing().Failed, "")
 	}
@@ -111,7 +116,8 @@ func TestFailedVolumeCountsBeforeAnUpgradeIsFinalized(t *testing.T) {
 	l.runsStep("copy")
 	l.runsStep("forecast")
 	l.runsStep("clean")
-	equal(t, "failed", fmt.Sprint(l.standing().Failed, l.standing().Suspects), "bad[v]")
+	equal(t, "failed drill", l.standing().Failed, "bad")
+	equalList(t, "suspects", l.standing().Suspects, "v")
 }
 
 func TestEachChangeOfABreachIsToldOnce(t *testing.T) {

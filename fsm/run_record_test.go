@@ -3,7 +3,6 @@ package fsm_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -41,20 +40,31 @@ func (l *log) lastRun() fsm.Run {
 	return r
 }
 
-// runIs checks the state of the last run, and its steps that are neither waiting nor over.
-func (l *log) runIs(want string) {
-	l.tb.Helper()
-	equal(l.tb, "run", stepsOf(l.lastRun()), want)
+type stepInState struct {
+	name  string
+	state fsm.StepState
 }
 
-func stepsOf(r fsm.Run) string {
-	got := []string{string(r.State)}
+func stepIn(name string, state fsm.StepState) stepInState {
+	return stepInState{name: name, state: state}
+}
+
+// runIs checks the state of the last run, and all its steps that are not waiting, done or cancelled.
+func (l *log) runIs(state fsm.RunState, steps ...stepInState) {
+	l.tb.Helper()
+	l.checkRun(l.lastRun(), state, steps)
+}
+
+func (l *log) checkRun(r fsm.Run, state fsm.RunState, steps []stepInState) {
+	l.tb.Helper()
+	var got []stepInState
 	for _, st := range r.Steps {
 		if st.State != fsm.StepWaiting && st.State != fsm.StepDone && st.State != fsm.StepCancelled {
-			got = append(got, st.Name+" "+string(st.State))
+			got = append(got, stepIn(st.Name, st.State))
 		}
 	}
-	return strings.Join(got, ", ")
+	equal(l.tb, "state of the run", r.State, state)
+	equalList(l.tb, "its steps", got, steps...)
 }
 
 // assignSteps commits the leader's decisions about steps while some members are gone.
@@ -64,9 +74,13 @@ func (l *log) assignSteps(gone ...string) {
 		o := l.sees()
 		o.Now -= noon // a real leader counts from its boot
 		for _, host := range gone {
-			o.Live[host], o.LeaseExpired[host] = false, true
+			o.Live[host] = false
+			o.LeaseExpired[host] = true
 		}
-		l.do(slices.DeleteFunc(l.s.Plan(o), func(c fsm.Command) bool { _, ok := c.(fsm.AssignStep); return !ok })...)
+		l.do(slices.DeleteFunc(l.s.Plan(o), func(c fsm.Command) bool {
+			_, ok := c.(fsm.AssignStep)
+			return !ok
+		})...)
 	}
 }
 
@@ -123,7 +137,7 @@ func (l *log) follows() {
 func TestPlannedRunTakesItsStepsInOrder(t *testing.T) {
 	t.Parallel()
 	l, stop := halted(t)
-	l.runIs("running, stop running")
+	l.runIs(fsm.RunRunning, stepIn("stop", fsm.StepRunning))
 	l.do(withServers("f1", "site-b", fsm.Planned)) // a repeat
 	l.refused(withServers("f1", "site-c", fsm.Planned), fsm.ErrConflict)
 	l.refused(withServers("f2", "site-b", fsm.Planned), fsm.ErrConflict)
@@ -145,20 +159,20 @@ func TestPlannedRunTakesItsStepsInOrder(t *testing.T) {
 			told = append(told, e.What)
 		}
 	}
-	equal(t, "events", strings.Join(told, " "), "running flush list stop failover dns move enable done")
+	equalList(t, "events", told, "running", "flush", "list", "stop", "failover", "dns", "move", "enable", "done")
 }
 
 func TestPlannedRunStopsBeforeItsFailover(t *testing.T) {
 	t.Parallel()
 	l := inRun(t, fsm.Planned)
 	l.failsStep("flush")
-	l.runIs("stopped, flush failed")
+	l.runIs(fsm.RunStopped, stepIn("flush", fsm.StepFailed))
 	l.do(fsm.SkipStep{ID: "f1"})
 	l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerBlocked})
-	l.runIs("stopped, flush skipped, list failed")
+	l.runIs(fsm.RunStopped, stepIn("flush", fsm.StepSkipped), stepIn("list", fsm.StepFailed))
 	l.refused(fsm.SkipStep{ID: "f1"}, fsm.ErrConflict)
 	l.do(fsm.AbortFailover{ID: "f1"})
-	l.runIs("cancelled, flush skipped, list failed")
+	l.runIs(fsm.RunCancelled, stepIn("flush", fsm.StepSkipped), stepIn("list", fsm.StepFailed))
 	equal(t, "failover", l.cluster(dev).Failover, "")
 }
 
@@ -166,21 +180,21 @@ func TestServersStartWhereTheyWereWithoutASwitch(t *testing.T) {
 	t.Parallel()
 	l, stop := halted(t)
 	l.do(fsm.CancelRun{ID: "f1"}, fsm.CancelRun{ID: "f1"})
-	l.runIs("running, stop running")
+	l.runIs(fsm.RunRunning, stepIn("stop", fsm.StepRunning))
 	l.do(fsm.EndStep{Task: stop})
 	l.runsStep("start")
-	l.runIs("cancelled")
+	l.runIs(fsm.RunCancelled)
 
 	l, stop = halted(t)
 	l.replicationGroup("g1")
 	l.do(askGroup("other", "g1", "site-b"), fsm.EndStep{Task: stop})
 	l.runsStep("start")
-	l.runIs("failed, failover failed")
+	l.runIs(fsm.RunFailed, stepIn("failover", fsm.StepFailed))
 
 	l, stop = halted(t)
 	l.do(fsm.EndStep{Task: stop})
 	l.do(l.giveUp("f1"))
-	l.runIs("running, failover failed, start due")
+	l.runIs(fsm.RunRunning, stepIn("failover", fsm.StepFailed), stepIn("start", fsm.StepDue))
 }
 
 func TestServersStayOffWhileTheSiteIsInDoubt(t *testing.T) {
@@ -190,9 +204,9 @@ func TestServersStayOffWhileTheSiteIsInDoubt(t *testing.T) {
 	l.assign("f1", n1)
 	l.claim("f1")
 	l.do(l.giveUp("f1"))
-	l.runIs("stopped, failover failed, start failed")
+	l.runIs(fsm.RunStopped, stepIn("failover", fsm.StepFailed), stepIn("start", fsm.StepFailed))
 	l.ask("f2", "default")
-	l.runIs("running, failover running, list due") // no fence, because that site is the target
+	l.runIs(fsm.RunRunning, stepIn("failover", fsm.StepRunning), stepIn("list", fsm.StepDue)) // no fence, because that site is the target
 }
 
 func TestG18_ForcedFailoverBeginsAtOnceAndItsStepsWaitForTheOldRun(t *testing.T) {
@@ -201,7 +215,7 @@ func TestG18_ForcedFailoverBeginsAtOnceAndItsStepsWaitForTheOldRun(t *testing.T)
 	l.ask("f2", "site-b")
 	equal(t, "phase", l.failover("f2").Phase, fsm.Draining)
 	l.runSwitches()
-	l.runIs("running")
+	l.runIs(fsm.RunRunning)
 	equal(t, "unwanted", l.s.StepsOf(stop.Host)[0].Unwanted, true)
 	l.refused(fsm.ReportServers{Task: stop}, fsm.ErrStale)
 	l.assignSteps(stop.Host)
@@ -213,29 +227,29 @@ func TestG18_ForcedFailoverBeginsAtOnceAndItsStepsWaitForTheOldRun(t *testing.T)
 
 func TestG18_OnlyASuccessfulFenceNamesDeadHosts(t *testing.T) {
 	t.Parallel()
-	for wait, inherited := range map[fsm.Time]string{0: "[by-power]", 3600 * second: "[]"} {
+	for wait, inherited := range map[fsm.Time][]string{0: {"by-power"}, 3600 * second: nil} {
 		l := inRun(t, fsm.Forced)
-		l.runIs("running, failover running, power due, list due")
+		l.runIs(fsm.RunRunning, stepIn("failover", fsm.StepRunning), stepIn("power", fsm.StepDue), stepIn("list", fsm.StepDue))
 		l.failsStep("power")
 		l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerWaiting})
 		l.runSwitches()
 		l.ask("again", "site-b") // it changes nothing
 		l.runsStep("dns")
 		l.runsStep("move", fsm.RunServer{ID: "a", State: fsm.ServerBlocked})
-		l.runIs("stopped, power failed, move failed")
+		l.runIs(fsm.RunStopped, stepIn("power", fsm.StepFailed), stepIn("move", fsm.StepFailed))
 		equal(t, "disabled", l.cluster(dev).Disabled, false)
 		l.do(fsm.RetryRun{ID: "f1"})
-		l.runIs("running, power due")
+		l.runIs(fsm.RunRunning, stepIn("power", fsm.StepDue))
 		equal(t, "server", l.lastRun().Servers[0].State, fsm.ServerWaiting)
 		l.runsStep("power")
-		equal(t, "dead", fmt.Sprint(new(l.lastRun()).DeadHosts()), "[by-power]")
+		equalList(t, "dead", new(l.lastRun()).DeadHosts(), "by-power")
 		l.runsStep("move")
 		l.now += wait
 		l.do(fsm.FollowServers{ID: "r", Cluster: dev})
-		equal(t, "dead in the next run", fmt.Sprint(new(l.lastRun()).DeadHosts()), inherited)
+		equalList(t, "dead in the next run", new(l.lastRun()).DeadHosts(), inherited...)
 		l.failsStep("list")
 		l.do(withServers("repeated", "site-b", fsm.Forced))
-		equal(t, "dead after a repeated request", fmt.Sprint(new(l.lastRun()).DeadHosts()), inherited)
+		equalList(t, "dead after a repeated request", new(l.lastRun()).DeadHosts(), inherited...)
 	}
 }
 
@@ -261,21 +275,21 @@ func TestStepDoesNotWaitForEver(t *testing.T) {
 	t.Parallel()
 	l := inRun(t, fsm.Planned)
 	l.assignSteps(n1, n2)
-	l.runIs("running, flush due")
+	l.runIs(fsm.RunRunning, stepIn("flush", fsm.StepDue))
 	l.now += 180 * second
 	l.term++ // a new leader waits anew
 	l.assignSteps(n1, n2)
-	l.runIs("running, flush due")
+	l.runIs(fsm.RunRunning, stepIn("flush", fsm.StepDue))
 	l.now += 180 * second
 	l.assignSteps(n1, n2)
-	l.runIs("stopped, flush failed")
+	l.runIs(fsm.RunStopped, stepIn("flush", fsm.StepFailed))
 	for range 2 {
 		l.do(fsm.RetryRun{ID: "f1"})
 		for range 16 {
 			l.do(fsm.EndStep{Task: l.claimStep("flush"), Interrupted: true})
 		}
 		l.assignSteps()
-		l.runIs("stopped, flush failed")
+		l.runIs(fsm.RunStopped, stepIn("flush", fsm.StepFailed))
 	}
 	equal(t, "attempts kept", len(l.lastRun().Steps[0].Attempts), 16)
 }
@@ -296,20 +310,20 @@ func TestG18_NoStepGoesOnFromAnOutdatedState(t *testing.T) {
 		l, stop := halted(t)
 		outdate(l)
 		l.do(fsm.EndStep{Task: stop})
-		l.runIs("cancelled")
+		l.runIs(fsm.RunCancelled)
 	}
 }
 
 func TestLaterFailoverDoesNotStartServersOfLongAgo(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
-		hours fsm.Time
-		next  fsm.Command
-		want  int
+		hours     fsm.Time
+		next      fsm.Command
+		inherited int
 	}{
-		{1, withServers("f2", "default", fsm.Planned), 1},
-		{25, withServers("f2", "default", fsm.Planned), 0},
-		{25, fsm.FollowServers{ID: "r", Cluster: dev}, 1},
+		{hours: 1, next: withServers("f2", "default", fsm.Planned), inherited: 1},
+		{hours: 25, next: withServers("f2", "default", fsm.Planned), inherited: 0},
+		{hours: 25, next: fsm.FollowServers{ID: "r", Cluster: dev}, inherited: 1},
 	} {
 		l, stop := halted(t)
 		l.do(fsm.EndStep{Task: stop})
@@ -317,7 +331,7 @@ func TestLaterFailoverDoesNotStartServersOfLongAgo(t *testing.T) {
 		l.do(fsm.CancelRun{ID: "f1"})
 		l.now += tc.hours * 3600 * second
 		l.do(tc.next)
-		equal(t, fmt.Sprintf("servers of %T after %d hours", tc.next, tc.hours), len(l.lastRun().Servers), tc.want)
+		equal(t, fmt.Sprintf("servers of %T after %d hours", tc.next, tc.hours), len(l.lastRun().Servers), tc.inherited)
 	}
 }
 

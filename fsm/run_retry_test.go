@@ -79,10 +79,10 @@ func TestG22_EachRetryOfAFenceNeedsANewEvaluation(t *testing.T) {
 			l.failsStep(hook)
 			l.restart()
 			l.waitSeconds(backoff - 1)
-			l.runIs("running, " + hook + " failed")
+			l.runIs(fsm.RunRunning, stepIn(hook, fsm.StepFailed))
 			l.waitSeconds(1)
 			equal(t, "the waiting step", l.waitingStep(), hook)
-			l.runIs("running, " + hook + " due")
+			l.runIs(fsm.RunRunning, stepIn(hook, fsm.StepDue))
 			l.confirmOutage()
 		}
 		l.runsStep(hook)
@@ -96,7 +96,7 @@ func TestFormat4RetriesNoStep(t *testing.T) {
 	l := newUnattended(t, 4)
 	l.failsStep("power")
 	l.waitSeconds(60)
-	l.runIs("stopped, power failed")
+	l.runIs(fsm.RunStopped, stepIn("power", fsm.StepFailed))
 }
 
 func TestG18_ASkipWaitsForTheEndOfARunningRetry(t *testing.T) {
@@ -106,29 +106,32 @@ func TestG18_ASkipWaitsForTheEndOfARunningRetry(t *testing.T) {
 	l.do(fsm.RetryRun{ID: "auto", By: "op"})
 	task := l.claimStep("power")
 	l.do(fsm.SkipStep{ID: "auto", By: "op"})
-	l.runIs("running, power running")
+	l.runIs(fsm.RunRunning, stepIn("power", fsm.StepRunning))
 	equal(t, "unwanted", l.s.StepsOf(n1)[0].Unwanted, true)
 	l.do(fsm.EndStep{Task: task, Interrupted: true})
 	l.confirmOutage()
-	l.runIs("running, power skipped, failover running, list due")
+	l.runIs(fsm.RunRunning, stepIn("power", fsm.StepSkipped), stepIn("failover", fsm.StepRunning), stepIn("list", fsm.StepDue))
 }
 
 func TestG22_TheAgeOfAFenceComparesNoTwoClocks(t *testing.T) {
 	t.Parallel()
 	const hour = 3600 * second
 	for _, skew := range []fsm.Time{-hour, 0, hour} {
-		for age, want := range map[fsm.Time]string{0: "running, failover running, list due", hour: "running, power due"} {
+		for age, want := range map[fsm.Time][]stepInState{
+			0:    {stepIn("failover", fsm.StepRunning), stepIn("list", fsm.StepDue)},
+			hour: {stepIn("power", fsm.StepDue)},
+		} {
 			l := newUnattended(t, fsm.Format)
 			l.runsStep("power")
 			l.term++
 			l.skew = skew
 			l.now += age + skew
 			l.confirmOutage()
-			l.runIs(want)
+			l.runIs(fsm.RunRunning, want...)
 			if age > 0 {
 				l.confirmOutage()
 				l.beginFailover()
-				l.runIs("running, failover running")
+				l.runIs(fsm.RunRunning, stepIn("failover", fsm.StepRunning))
 			}
 		}
 	}
@@ -146,14 +149,17 @@ func TestAPolicyRetriesAFailedPromotion(t *testing.T) {
 	equal(t, "the failover's run", owner.ID, "auto")
 	l.runSwitches()
 	l.runsStep("move")
-	l.runIs("done")
+	l.runIs(fsm.RunDone)
 }
 
 func TestG22_TheRetriesOfAPromotionEnd(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*unattended){
 		"cancel": func(l *unattended) { l.do(fsm.CancelRun{ID: "auto", By: "op"}) },
-		"abort":  func(l *unattended) { l.waitSeconds(2); l.do(fsm.AbortFailover{ID: l.lastRun().Failover}) },
+		"abort": func(l *unattended) {
+			l.waitSeconds(2)
+			l.do(fsm.AbortFailover{ID: l.lastRun().Failover})
+		},
 		"old fence of a paused policy": func(l *unattended) {
 			l.do(fsm.ArmAuto{Name: "p", Pause: time.Hour})
 			l.waitSeconds(31 * 60)
@@ -183,26 +189,29 @@ func TestG22_APromotionIsRetriedForHoursBehindNewFences(t *testing.T) {
 		l.restart()
 		l.confirmOutage()
 		l.waitSeconds(1)
-		l.runIs("running, power due")
+		l.runIs(fsm.RunRunning, stepIn("power", fsm.StepDue))
 		equal(t, "the waiting step", l.waitingStep(), "power")
 		l.confirmOutage()
 		l.beginFailover()
 	}
 	l.runSwitches()
 	l.runsStep("move")
-	l.runIs("done")
+	l.runIs(fsm.RunDone)
 }
 
 func TestG22_ANewLeaderChecksTheFenceBeforeItRetriesAPromotion(t *testing.T) {
 	t.Parallel()
-	for age, want := range map[fsm.Time]string{2: "running, failover running, list due", 3600: "running, power due"} {
+	for age, want := range map[fsm.Time][]stepInState{
+		2:    {stepIn("failover", fsm.StepRunning), stepIn("list", fsm.StepDue)},
+		3600: {stepIn("power", fsm.StepDue)},
+	} {
 		l := newUnattended(t, fsm.Format)
 		l.beginFailover()
 		l.failPromotion()
 		l.term++
 		l.waitSeconds(age)
 		l.confirmOutage()
-		l.runIs(want)
+		l.runIs(fsm.RunRunning, want...)
 	}
 }
 
@@ -252,7 +261,7 @@ func TestOnlyARepeatableHookIsRetried(t *testing.T) {
 	l.runsStep("dns")
 	l.failsStep("mail")
 	l.waitSeconds(60)
-	l.runIs("stopped, mail failed")
+	l.runIs(fsm.RunStopped, stepIn("mail", fsm.StepFailed))
 }
 
 func TestAPolicyRetriesFailedServersAndStopsForBlockedOnes(t *testing.T) {
@@ -264,6 +273,6 @@ func TestAPolicyRetriesFailedServersAndStopsForBlockedOnes(t *testing.T) {
 	l.waitSeconds(2)
 	equal(t, "the failed server", l.lastRun().Servers[0].State, fsm.ServerWaiting)
 	l.runsStep("move", fsm.RunServer{ID: "a", State: fsm.ServerFollowed})
-	l.runIs("stopped, move failed")
+	l.runIs(fsm.RunStopped, stepIn("move", fsm.StepFailed))
 	equal(t, "the waiting step", l.waitingStep(), "")
 }

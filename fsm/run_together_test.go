@@ -23,8 +23,11 @@ func TestG5_PartnersWakeWhenAnotherClusterBeginsTheirFailover(t *testing.T) {
 		equal(t, "the failover of "+cluster+" begins", after && !before, true)
 		equal(t, "the members of "+cluster+" wake", !only || woken == cluster, true)
 	}
-	first, second := withServers("f1", "site-b", fsm.Planned), withServers("f2", "site-b", fsm.Planned)
-	second.Cluster, first.Run.With, second.Run.With = lone, []string{lone}, []string{dev}
+	first := withServers("f1", "site-b", fsm.Planned)
+	second := withServers("f2", "site-b", fsm.Planned)
+	second.Cluster = lone
+	first.Run.With = []string{lone}
+	second.Run.With = []string{dev}
 	l.do(fsm.AnnounceSteps{Host: n1, Offer: fsm.Offer{Nova: true}}, fsm.AnnounceSteps{Host: lone, Offer: fsm.Offer{Nova: true}}, first, second)
 	l.do(step(n1), step(lone)) // both list the server
 	l.do(step(n1))             // the first has stopped it

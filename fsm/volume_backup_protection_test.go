@@ -240,9 +240,13 @@ func TestOrphanedBackupsExpireAfterTheHistoryOfTheirSchedule(t *testing.T) {
 func TestG17_BackupsStayIfNoUserHasGivenUpTheirVolume(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(l *log, before []byte){
-		"unmanaged":          func(l *log, _ []byte) { l.done(fsm.UnmanageVolume{ID: "v"}) },
-		"lost in a restore":  func(l *log, before []byte) { l.do(l.upload(before)) },
-		"transferred, twice": func(l *log, _ []byte) { l.transferV("farm"); l.transferV(""); l.done(fsm.UnmanageVolume{ID: "v"}) },
+		"unmanaged":         func(l *log, _ []byte) { l.done(fsm.UnmanageVolume{ID: "v"}) },
+		"lost in a restore": func(l *log, before []byte) { l.do(l.upload(before)) },
+		"transferred, twice": func(l *log, _ []byte) {
+			l.transferV("farm")
+			l.transferV("")
+			l.done(fsm.UnmanageVolume{ID: "v"})
+		},
 		"forgotten with its site": func(l *log, _ []byte) {
 			l.failsOver("f", "site-b", fsm.VolumeResult{VolumeID: "v", Failed: true})
 			l.do(fsm.ForgetVolume{ID: "v", Site: "default"})

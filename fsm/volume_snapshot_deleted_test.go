@@ -61,7 +61,8 @@ func TestASnapshotDeletionIsRepeatedOnceAtEachSite(t *testing.T) {
 	l.failsOver("to-c", "site-c")
 	l.refused(late, fsm.ErrStale)
 	foreign := late
-	foreign.Host, foreign.Epoch = lone, l.cluster(lone).Epoch
+	foreign.Host = lone
+	foreign.Epoch = l.cluster(lone).Epoch
 	l.do(foreign)
 	equal(t, "at site-c", returned(l.s), "new old")
 	l.do(deletedAgain(l.s, n1))

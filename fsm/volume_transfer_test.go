@@ -26,10 +26,12 @@ func takenBy(project string) fsm.AcceptTransfer {
 	return fsm.AcceptTransfer{ID: "t", ProjectID: project}
 }
 
+type owners struct{ volume, snapshot string }
+
 // owners returns the projects of v and s.
-func (l *log) owners() string {
+func (l *log) owners() owners {
 	sn, _ := l.s.Snapshot("s")
-	return l.vol("v").ProjectID + " " + sn.ProjectID
+	return owners{volume: l.vol("v").ProjectID, snapshot: sn.ProjectID}
 }
 
 func TestTransferMovesUsageWithinTheQuota(t *testing.T) {
@@ -43,7 +45,7 @@ func TestTransferMovesUsageWithinTheQuota(t *testing.T) {
 	}
 	l.s = restored(t, l.s)
 	l.do(takenBy("new"))
-	equal(t, "owners", l.owners(), "new new")
+	equal(t, "owners", l.owners(), owners{volume: "new", snapshot: "new"})
 	equal(t, "usage of the old project", l.s.Usage("old"), fsm.Usage{})
 	equal(t, "usage of the new one", l.s.UsageOfType("new", fsm.DefaultTypeName), fsm.Usage{Volumes: 1, Snapshots: 1, Gigabytes: 4})
 	l.refused(offerOf("old"), fsm.ErrNotFound)
@@ -56,7 +58,7 @@ func TestTransferLeavesTheSnapshotsOfOthers(t *testing.T) {
 	bare := offerOf("old")
 	bare.Transfer.NoSnapshots = true
 	l.do(bare, takenBy("new"), offerOf("new"), takenBy("third"))
-	equal(t, "owners", l.owners(), "third old")
+	equal(t, "owners", l.owners(), owners{volume: "third", snapshot: "old"})
 }
 
 func TestTransferEndsWithItsStatus(t *testing.T) {
@@ -100,7 +102,7 @@ func TestTransferIsNotUndoneByARestore(t *testing.T) {
 	l.do(takenBy("new"))
 	for _, file := range [][]byte{attached, free, offered} {
 		l.do(l.upload(file))
-		equal(t, "owners", l.owners(), "new new")
+		equal(t, "owners", l.owners(), owners{volume: "new", snapshot: "new"})
 		equal(t, "status", l.vol("v").Status, fsm.StatusAvailable)
 		equal(t, "usage of the old project", l.s.Usage("old"), fsm.Usage{})
 		_, back := l.s.Attachment("a")
