@@ -85,7 +85,7 @@ func queries(t *testing.T) (all []query) {
 func TestAlertsLeadToARunbook(t *testing.T) {
 	t.Parallel()
 	for _, a := range alerts(t) {
-		if !slices.Contains([]string{"critical", "warning", "info"}, a.Labels["severity"]) || a.Annotations["summary"] == "" {
+		if !slices.Contains([]string{"critical", "warning"}, a.Labels["severity"]) || a.Annotations["summary"] == "" {
 			t.Errorf("%s lacks a severity or a summary", a.Alert)
 		}
 		path, ok := strings.CutPrefix(a.Annotations["runbook_url"], "https://github.com/lockstep-storage/lockstep/blob/main/docs/")
@@ -96,6 +96,44 @@ func TestAlertsLeadToARunbook(t *testing.T) {
 		}
 		if !slices.Contains(anchor.Headings(read(t, filepath.Join(docs, page))), section) {
 			t.Errorf("%s: %s has no section %q", a.Alert, page, section)
+		}
+	}
+}
+
+// A person who is paged for everything ignores the pages.
+func TestFewAlertsPageAndTheManualListsThem(t *testing.T) {
+	t.Parallel()
+	const most = 12
+	var paging, listed []string
+	for _, a := range alerts(t) {
+		if a.Labels["severity"] == "critical" {
+			paging = append(paging, a.Alert)
+		}
+	}
+	for _, row := range regexp.MustCompile("(?m)^\\| `(Lockstep\\w+)`").FindAllStringSubmatch(read(t, docs+"monitoring.md"), -1) {
+		listed = append(listed, row[1])
+	}
+	slices.Sort(paging)
+	slices.Sort(listed)
+	if len(paging) > most || !slices.Equal(paging, listed) {
+		t.Errorf("critical alerts: %v\nwant at most %d, and those of monitoring.md: %v", paging, most, listed)
+	}
+}
+
+// Operators route and silence alerts by their names.
+func TestReleasedAlertsKeepTheirNames(t *testing.T) {
+	t.Parallel()
+	const released = `AuditIncomplete AutoDue AutoRefused AutoUnready CertificateEnds CertificateExpires ClusterDisabled ClusterHeld DiskFills
+		DiskHangs DrillFailed DrillNotCleanedUp DrillOverdue DriverStuck Errors FailoverFailed FailoverSlow GroupLagHigh
+		GroupUnprotected GuardFaulty LagHigh LagUnknown LoginsRejected MembersNotCurrent MoveUnfinished NoBackups NoLeader
+		NoVoterToSpare NodeDown NodeNotReady NotificationsFailing NotificationsLost OldSiteOpen OldSiteWaits OutboxFilling
+		PromiseBroken ReloadFailed ReplicationMisconfigured RunSlow RunStopped RunWaiting ServersBlocked ServersUnchecked
+		ServersUnknown SiteNotSpared SnapshotOld StorageAhead SwitchedByHand TargetNotReady VolumeBackupFailed
+		VolumeBackupOverdue WebhookFailing`
+	all := alerts(t)
+	for name := range strings.FieldsSeq(released) {
+		if !slices.ContainsFunc(all, func(a alert) bool { return a.Alert == "Lockstep"+name }) {
+			t.Errorf("the alert Lockstep%s is gone", name)
 		}
 	}
 }

@@ -1,5 +1,6 @@
 # Alerts on the metrics of Lockstep, for rule_files of Prometheus.
 # Give the nodes of each deployment a job of their own, whose name begins with lockstep.
+# Page a person for the severity critical. docs/monitoring.md lists those alerts.
 groups:
   - name: lockstep-nodes
     rules:
@@ -43,7 +44,7 @@ groups:
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#states-of-a-member
       - alert: LockstepDiskHangs
         expr: lockstep_disk_stalled == 1
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The disk of node {{ $labels.instance }} does not answer."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#when-an-agent-does-not-start-or-ends-by-itself
@@ -67,6 +68,16 @@ groups:
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#logs
   - name: lockstep-clusters
     rules:
+      - alert: LockstepClusterDown
+        expr: |
+          max by (job, cluster) (lockstep_cluster_members{state="current"}) == 0
+          or
+          max by (job, cluster) (lockstep_site_state{state="lost"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} is down: its active site is lost, or no member works. lockstep status says what to do."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-site-is-gone
       - alert: LockstepClusterHeld
         expr: max by (job, cluster) (lockstep_cluster_held) == 1
         labels: {severity: critical}
@@ -75,14 +86,14 @@ groups:
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-cluster-is-held
       - alert: LockstepStorageAhead
         expr: max by (job, cluster) (lockstep_cluster_ahead) == 1
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The storage of cluster {{ $labels.cluster }} is ahead of the Raft log. The cluster refuses failovers."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#the-storage-is-ahead
       - alert: LockstepDriverStuck
         expr: lockstep_driver_stuck == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Driver processes of {{ $labels.host }} cannot be killed. Failovers are blocked until the node is powered off."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-driver-is-stuck
@@ -96,7 +107,7 @@ groups:
       - alert: LockstepClusterDisabled
         expr: max by (job, cluster) (lockstep_cluster_disabled) == 1
         for: 1h
-        labels: {severity: info}
+        labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.cluster }} takes no new volumes. After a failover, lockstep cluster enable allows them."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
@@ -119,7 +130,7 @@ groups:
           max by (job) (lockstep_failovers{phase="failed"})
           >
           max by (job) (lockstep_failovers{phase="failed"} offset 10m)
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "A failover has failed. lockstep history failovers list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
@@ -148,7 +159,7 @@ groups:
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
       - alert: LockstepSwitchedByHand
         expr: max by (job, cluster) (lockstep_cluster_stray_volumes) > 0
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Volumes of cluster {{ $labels.cluster }} were promoted or demoted manually, and cannot be attached. Run lockstep cluster settle."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
@@ -256,13 +267,13 @@ groups:
     rules:
       - alert: LockstepAutoRefused
         expr: 'max by (job, cluster) (lockstep_auto_state{state="refused"}) == 1'
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The active site of cluster {{ $labels.cluster }} is unreachable, but the auto-failover policy is not failing over."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
       - alert: LockstepAutoDue
         expr: 'max by (job, cluster) (lockstep_auto_state{state="due"}) == 1'
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The auto-failover policy of cluster {{ $labels.cluster }} advises a failover."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
@@ -283,7 +294,7 @@ groups:
       - alert: LockstepDrillFailed
         expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_failed"}) == 1'
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "A drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has failed. lockstep history drills list names it."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
@@ -306,7 +317,7 @@ groups:
       - alert: LockstepReplicaDiffers
         expr: 'max by (job, cluster) (lockstep_verification_volumes{result="differs"}) > 0'
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "A replica in cluster {{ $labels.cluster }} differs from its volume, and is not repaired. Run lockstep cluster verification show."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
@@ -428,13 +439,13 @@ groups:
       - alert: LockstepOutboxFilling
         expr: max by (job) (lockstep_notifications_outbox_ratio) > 0.5
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The notification outbox is more than half full."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
       - alert: LockstepNotificationsLost
         expr: max by (job) (increase(lockstep_notifications_lost_total[1h])) > 0
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The outbox is full, and notifications are lost."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent

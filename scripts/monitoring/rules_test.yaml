@@ -79,7 +79,7 @@ tests:
       - eval_time: 11m
         alertname: LockstepDiskHangs
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776"}
+          - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "The disk of node node1:9776 does not answer."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#when-an-agent-does-not-start-or-ends-by-itself
@@ -112,6 +112,33 @@ tests:
             exp_annotations:
               summary: "10% of the requests fail."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#logs
+  - name: LockstepClusterDown without a member
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_cluster_members{cluster="prod@files", state="current", instance="node1:9776", job="lockstep"}', values: '2+0x10 0+0x80'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: LockstepClusterDown}
+      - eval_time: 12m
+        alertname: LockstepClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
+            exp_annotations:
+              summary: "Cluster prod@files is down: its active site is lost, or no member works. lockstep status says what to do."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-site-is-gone
+  - name: LockstepClusterDown with a lost site
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_cluster_members{cluster="prod@files", state="current", instance="node1:9776", job="lockstep"}', values: '2+0x90'}
+      - {series: 'lockstep_site_state{cluster="prod@files", backend_id="default", state="lost", instance="node1:9776", job="lockstep"}', values: '_x11 1+0x79'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: LockstepClusterDown}
+      - eval_time: 12m
+        alertname: LockstepClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
+            exp_annotations:
+              summary: "Cluster prod@files is down: its active site is lost, or no member works. lockstep status says what to do."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-site-is-gone
   - name: LockstepClusterHeld
     interval: 1m
     input_series:
@@ -134,7 +161,7 @@ tests:
       - eval_time: 11m
         alertname: LockstepStorageAhead
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
+          - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files"}
             exp_annotations:
               summary: "The storage of cluster prod@files is ahead of the Raft log. The cluster refuses failovers."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#the-storage-is-ahead
@@ -147,7 +174,7 @@ tests:
       - eval_time: 13m
         alertname: LockstepDriverStuck
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776", host: "node1@files"}
+          - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776", host: "node1@files"}
             exp_annotations:
               summary: "Driver processes of node1@files cannot be killed. Failovers are blocked until the node is powered off."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-driver-is-stuck
@@ -174,7 +201,7 @@ tests:
       - eval_time: 80m
         alertname: LockstepClusterDisabled
         exp_alerts:
-          - exp_labels: {severity: info, job: lockstep, cluster: "prod@files"}
+          - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files"}
             exp_annotations:
               summary: "Cluster prod@files takes no new volumes. After a failover, lockstep cluster enable allows them."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
@@ -215,7 +242,7 @@ tests:
       - eval_time: 12m
         alertname: LockstepFailoverFailed
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep}
+          - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "A failover has failed. lockstep history failovers list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
@@ -471,7 +498,7 @@ tests:
       - eval_time: 17m
         alertname: LockstepOutboxFilling
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep}
+          - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "The notification outbox is more than half full."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
@@ -484,7 +511,7 @@ tests:
       - eval_time: 12m
         alertname: LockstepNotificationsLost
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep}
+          - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "The outbox is full, and notifications are lost."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
@@ -615,7 +642,7 @@ tests:
       - eval_time: 11m
         alertname: LockstepSwitchedByHand
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "Volumes of cluster prod@files were promoted or demoted manually, and cannot be attached. Run lockstep cluster settle."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
@@ -629,7 +656,7 @@ tests:
       - eval_time: 17m
         alertname: LockstepReplicaDiffers
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "A replica in cluster prod@files differs from its volume, and is not repaired. Run lockstep cluster verification show."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-replica-differs-from-its-volume
@@ -751,7 +778,7 @@ tests:
       - eval_time: 11m
         alertname: LockstepAutoRefused
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "The active site of cluster prod@files is unreachable, but the auto-failover policy is not failing over."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
@@ -765,7 +792,7 @@ tests:
       - eval_time: 11m
         alertname: LockstepAutoDue
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
               summary: "The auto-failover policy of cluster prod@files advises a failover."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/auto.md#when-it-alerts
@@ -805,7 +832,7 @@ tests:
       - eval_time: 13m
         alertname: LockstepDrillFailed
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, backend_id: site-b}
             exp_annotations:
               summary: "A drill of cluster prod@files at site-b has failed. lockstep history drills list names it."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#rpo-target-or-drill-schedule-missed
