@@ -28,6 +28,12 @@ func (t *VolumeType) Replicated() bool { return t.is("replication_enabled") }
 // Multiattach reports whether several servers can use a volume of the type at a time.
 func (t *VolumeType) Multiattach() bool { return t.is("multiattach") }
 
+// SpecUnprotected is the extra spec by which a volume type opts out of protection. It changes only reports.
+const SpecUnprotected = "lockstep:unprotected"
+
+// OptsOut reports whether the type's unreplicated volumes are unprotected on purpose.
+func (t *VolumeType) OptsOut() bool { return t.is(SpecUnprotected) }
+
 // is reports whether an extra spec requests a capability.
 func (t *VolumeType) is(key string) bool {
 	at, ok := findPair(t.ExtraSpecs, key)
@@ -147,9 +153,20 @@ func (c SetExtraSpecs) apply(s *State, m Meta) error {
 	return nil
 }
 
+// AffectsVolumes reports whether the command changes more than [SpecUnprotected], which a type in use may change.
+func (c SetExtraSpecs) AffectsVolumes() bool {
+	if len(c.Set) == 0 {
+		return c.Drop != SpecUnprotected
+	}
+	return c.Drop != "" || slices.ContainsFunc(c.Set, func(spec KeyValue) bool { return spec.Key != SpecUnprotected })
+}
+
 // screen rejects a change of a type that a volume has got since the request was checked. The
 // volume would lack what its type promises.
 func (c SetExtraSpecs) screen(s *State) error {
+	if !c.AffectsVolumes() {
+		return nil
+	}
 	if t, ok := s.volumeTypes.Get(c.ID); ok && s.TypeUsed(t.Name) { //mutant:specs-of-a-used-type-changed
 		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
 	}

@@ -41,6 +41,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.DriverSilent:     "the driver does not report the replication lag of SITE",
 		preflight.SomeReplicas:     "some replicas at SITE are not replicating, and the driver does not say which",
 		preflight.Unsynced:         "created or changed since the last sync to SITE",
+		preflight.OptedOut:         "the volume's type opts out of protection",
 		preflight.NoData:           "the volume has no data on the storage, for example because it is still being created",
 	}[e.Cause]
 	detail = cmp.Or(Error(e.Obstacle), e.Report)

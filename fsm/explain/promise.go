@@ -28,6 +28,15 @@ func Breach(p preflight.Compliance, b fsm.Breach) string {
 	return fmt.Sprintf("%s is %s behind, more than the RPO target of %s", p.Target, Lag(p.Lag), Span(p.MaxLoss))
 }
 
+// DrillCoverage says how many of today's volumes a drill has tested.
+func DrillCoverage(c preflight.DrillCoverage) string {
+	text := fmt.Sprintf("%d of %s tested", c.Tested, Count(c.Replicated, "volume"))
+	if c.Newer > 0 {
+		text += fmt.Sprintf(", %d created since", c.Newer)
+	}
+	return text
+}
+
 // MissingStep says where a program cannot start.
 func MissingStep(st fsm.MissingStep) string {
 	return fmt.Sprintf("the %s hook %s cannot start on %s", st.Kind, st.Name, strings.Join(st.Nodes, ", "))
@@ -56,7 +65,7 @@ func promise(p preflight.Compliance) Words {
 	switch {
 	case len(parts) > 0:
 	case p.Passed != "":
-		parts = []string{"the volumes passed a drill on " + day(p.PassedAt)}
+		parts = []string{"a drill passed on " + day(p.PassedAt) + ": " + DrillCoverage(p.Coverage)}
 	default:
 		parts = []string{"neither the RPO target nor the drill schedule is missed, but no drill of all volumes has passed yet"}
 	}

@@ -21,9 +21,12 @@ type Compliance struct {
 	// Awaited says that the site does not answer, or is not known to follow since a switch. A drill
 	// would fail without a fault of the replicas, and might not clean up.
 	Awaited bool
+
+	// Coverage is that of the drill Passed. Only a [Plan] sets it.
+	Coverage DrillCoverage
 }
 
-func (p Compliance) warns() bool       { return len(p.Breaches) > 0 }
+func (p Compliance) warns() bool       { return len(p.Breaches) > 0 || p.Coverage.Outdated() }
 func (Compliance) fingerprint() string { return "" }
 
 // CheckCompliance checks each site of a cluster that has replicas. Of the evidence it needs the time and
@@ -100,9 +103,13 @@ func (s subject) checkCompliance() Finding {
 	}
 	cl := s.cluster()
 	for _, p := range CheckCompliance(s.state, &cl, s.Evidence) {
-		if p.Target == s.To {
-			return p
+		if p.Target != s.To {
+			continue
 		}
+		if drill, ok := s.state.Run(p.Passed); ok {
+			p.Coverage = CoverageOf(s.state, &drill)
+		}
+		return p
 	}
 	return Compliance{} // an empty group returns to the active site
 }

@@ -47,6 +47,26 @@ const (
 // NoData is the cause of a volume that is not on the storage yet, or never was.
 const NoData Cause = "no_data"
 
+// OptedOut is the cause of an unreplicated volume whose type has [fsm.SpecUnprotected].
+const OptedOut Cause = "opted_out"
+
+// OptOuts holds the names of the volume types that opt out of protection.
+type OptOuts map[string]bool
+
+// OptOutsOf returns those of a state.
+func OptOutsOf(state *fsm.State) OptOuts {
+	types := OptOuts{}
+	for t := range state.VolumeTypes() {
+		if t.OptsOut() {
+			types[t.Name] = true
+		}
+	}
+	return types
+}
+
+// Has reports whether a volume is unprotected on purpose. A replicated one never is.
+func (o OptOuts) Has(v *fsm.Volume) bool { return !v.Replicated && o[v.VolumeType] }
+
 // Doubtful reports whether a volume with this cause may be protected after all.
 func (c Cause) Doubtful() bool {
 	return slices.Contains([]Cause{NoLeader, NotMeasured, DriverSilent, SomeReplicas, ReplicasMissing, Unsynced, Syncing}, c)
@@ -89,6 +109,7 @@ type Cover struct {
 	sites   []coverTarget
 	strays  map[string]bool // by volume
 	faults  []SetupFault
+	optOuts OptOuts
 }
 
 // coverTarget is what holds for all volumes that would fail over to a site.
@@ -103,7 +124,7 @@ type coverTarget struct {
 
 // NewCover takes the arguments of [Survey].
 func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
-	c := &Cover{state: state, cluster: *cl, strays: map[string]bool{}, faults: e.SetupFaults()}
+	c := &Cover{state: state, cluster: *cl, strays: map[string]bool{}, faults: e.SetupFaults(), optOuts: OptOutsOf(state)}
 	for _, o := range Survey(state, private, cl, e) {
 		c.sites = append(c.sites, newCoverTarget(o, cl))
 	}
@@ -186,6 +207,8 @@ func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 		site, _ := c.state.LostAt(v.ID)
 		e.Cause = LeftBehind
 		e.Site = cmp.Or(site, v.Site)
+	case c.optOuts.Has(v):
+		e.Cause = OptedOut
 	case len(c.sites) == 1:
 		e.Cause = NoTarget
 	case !v.Replicated:

@@ -34,6 +34,11 @@ type outlook struct {
 func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	state := a.Log.Applied()
 	replicated, staying := state.DrillScope(a.run.Cluster, a.run.Target, a.run.Drill.Asked)
+	optOuts := preflight.OptOutsOf(state)
+	staying = slices.DeleteFunc(staying, func(id string) bool {
+		v, _ := state.Volume(id)
+		return optOuts.Has(&v)
+	})
 	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}, warnings: missingSteps(state, a.run.Cluster)}
 	a.addKeys(ctx, state, &o, replicated)
 	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
