@@ -175,6 +175,13 @@ type Config struct {
 	// It is negative for a minute without a measurement. Nil means nothing.
 	Lags func(cluster string, until time.Time) map[string][]time.Duration
 
+	// HourlyLags is like Lags for each hour of 30 days.
+	HourlyLags func(cluster string, until time.Time) map[string][]time.Duration
+
+	// LastServerPlan returns what a periodic check has last found about the instances in a forced failover of a
+	// cluster to a target. It must not wait for Nova. The plan is empty if nothing is known, as with nil.
+	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan
+
 	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
 	RenewCertificate func(certificate []byte) error
 
@@ -306,7 +313,7 @@ func (s *Server) addSurfaces() error {
 		GuardIsDown: s.cfg.GuardIsDown,
 		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
-		BackupCatalogs: s.cfg.BackupCatalogs,
+		BackupCatalogs: s.cfg.BackupCatalogs, HourlyLags: s.cfg.HourlyLags, Measured: s.measured, LastServerPlan: s.cfg.LastServerPlan,
 	}); err != nil {
 		return err
 	}
@@ -372,6 +379,12 @@ func (cfg *Config) setDriverDefaults() {
 	}
 	if cfg.Lags == nil {
 		cfg.Lags = func(string, time.Time) map[string][]time.Duration { return nil }
+	}
+	if cfg.HourlyLags == nil {
+		cfg.HourlyLags = func(string, time.Time) map[string][]time.Duration { return nil }
+	}
+	if cfg.LastServerPlan == nil {
+		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return servers.Plan{} }
 	}
 	if cfg.Replication == nil {
 		cfg.Replication = func(string) []Replication { return nil }
@@ -458,6 +471,12 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			silent.note(c, state)
 		},
 	}
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	whileServing, stopCounting := context.WithCancel(ctx)
+	defer stopCounting()
+	counting.Go(func() { s.v1.Run(whileServing) })
+
 	var serveErr error
 	ended := make(chan struct{})
 	go func() {

@@ -45,6 +45,12 @@ type AutoPolicy struct {
 	UndrilledClusters []string `json:"undrilled_clusters,omitempty"` // they fail over without a drill, by consent
 
 	WaitsFor string `json:"waits_for,omitempty"` // the step that its run retries, and the fault
+
+	// TimeoutIn is the rest of the detection timeout in the state waiting. The policy does not act earlier.
+	TimeoutIn string `json:"timeout_in,omitempty"`
+
+	// Failover is set from the policy's failover until it is armed again. Of several, it is the one with the greatest loss.
+	Failover *FailoverSummary `json:"failover,omitempty"`
 }
 
 // AutoVerdict is what the leader has found. It is recorded when the result of a check changes.

@@ -240,6 +240,11 @@ type Cluster struct {
 	Journals         []Journals         `json:"journals,omitempty"`
 
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
+
+	// These two come only with Outlook, and not from nodes before 0.6.0. Coverage is also nil without a leader,
+	// and while a large deployment counts anew after a change.
+	Coverage     *Coverage        `json:"coverage,omitempty"`
+	LastFinished *FailoverSummary `json:"last_finished,omitempty"` // the newest failover of the whole cluster that has ended
 }
 
 // Replication is a member's last measurement of one replication target.

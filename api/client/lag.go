@@ -6,23 +6,47 @@ import (
 	"time"
 )
 
-// LagHistory says how far the sites of a cluster were behind in each minute of the last day.
+// LagHistory says how far the sites of a cluster were behind in each minute of the last day, or in each hour of
+// the last 30 days.
 type LagHistory struct {
-	Until   time.Time `json:"until"`              // start of the newest minute, which has not ended
+	Until   time.Time `json:"until"`              // start of the newest minute or hour, which has not ended
 	MaxLoss string    `json:"max_loss,omitempty"` // as promised now
 	Sites   []SiteLag `json:"sites"`              // the targets, and the site in use if it was one
+
+	Step   string     `json:"step,omitempty"`   // 1m or 1h; nodes before 0.6.0 omit it, and know only minutes
+	Events []LagEvent `json:"events,omitempty"` // the newest failovers and drills of the period
 }
+
+// LagEvent is a failover that has switched the cluster, or a drill that has passed or failed.
+type LagEvent struct {
+	Kind string    `json:"kind"` // one of the Lag constants
+	ID   string    `json:"id"`
+	At   time.Time `json:"at"`
+}
+
+// Kinds of a [LagEvent].
+const (
+	LagFailover    = "failover"
+	LagSwitchover  = "switchover"
+	LagDrillPassed = "drill_passed"
+	LagDrillFailed = "drill_failed"
+)
 
 // SiteLag is the history of one site.
 type SiteLag struct {
 	BackendID string `json:"backend_id"`
 
-	// Seconds is the longest lag in each minute since the first measured one, the newest last. It is
-	// nil for a minute without a measurement.
+	// Seconds is the longest lag in each step since the first measured one, the newest last. It is
+	// nil for a step without a measurement.
 	Seconds []*float64 `json:"seconds"`
 }
 
-// LagHistory returns what the answering node remembers of a cluster's lag.
+// LagHistory returns what the answering node remembers of a cluster's lag in the last day.
 func (c *Client) LagHistory(ctx context.Context, cluster string) (LagHistory, error) {
 	return ask[LagHistory](ctx, c, request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/lag"})
+}
+
+// HourlyLagHistory is like [Client.LagHistory] for the last 30 days.
+func (c *Client) HourlyLagHistory(ctx context.Context, cluster string) (LagHistory, error) {
+	return ask[LagHistory](ctx, c, request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/lag", query: given("step", "1h")})
 }

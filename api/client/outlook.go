@@ -14,6 +14,9 @@ type Outlook struct {
 	Forced    Prospect `json:"forced"`
 	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
 
+	// Location is the physical site of the storage, as in [Peer].Site. It is empty if that is ambiguous.
+	Location string `json:"location,omitempty"`
+
 	Drillable bool `json:"drillable,omitempty"` // a drill of the site would be admitted now, and has volumes to copy
 
 	// Readiness is zero for the active site, and in the answer of a node before 0.5.0.

@@ -16,6 +16,7 @@ const (
 	Unprotected       = "unprotected" // it would not, or only the replica is left
 	ProtectionUnknown = "unknown"     // it was not checked, or cannot be
 	NothingToProtect  = "empty"       // the volume's creation has not succeeded
+	ProtectionExempt  = "exempt"      // the type of the volume, or of each volume of the server, opts out
 )
 
 // Protection says which volumes and servers are not protected, and why.
@@ -40,6 +41,7 @@ type ProtectionCount struct {
 	Unprotected int `json:"unprotected"`
 	Unknown     int `json:"unknown"`
 	Empty       int `json:"empty,omitempty"`
+	Exempt      int `json:"exempt,omitempty"`
 }
 
 // Cause is one reason why a volume or a server does not count as protected.
@@ -106,9 +108,12 @@ type VolumeProtection struct {
 	// empty without a replica. VerifiedAt is when that replica was last found equal in every allocated byte.
 	Verification string    `json:"verification,omitempty"`
 	VerifiedAt   time.Time `json:"verified_at,omitzero"`
+
+	CreatedAt time.Time `json:"created_at,omitzero"`
+	DrilledAt time.Time `json:"drilled_at,omitzero"` // of the last drill that it has passed since the last switch
 }
 
-// VolumeProtections is a page of volumes, newest first.
+// VolumeProtections is a page of volumes, in the order of [ProtectionQuery].Sort.
 type VolumeProtections struct {
 	Volumes     []VolumeProtection `json:"volumes"`
 	NextVolumes string             `json:"next_volumes"`       // marker for [Client.VolumeProtections]; empty on the last page
@@ -133,11 +138,22 @@ type ProtectionQuery struct {
 	All    bool   // also list the protected and the empty ones
 	Limit  int    // of each list; 0: as many as the node allows
 	Marker string
+
+	Volume string // list only the volume with this id
+	Sort   string // of the volumes: a Sort constant, which a leading "-" reverses; empty: newest first
 }
+
+// Orders of [VolumeProtections].
+const (
+	SortByRisk = "risk" // the worst verdict first, and then as by lag
+	SortByLag  = "lag"  // unknown lags first, and then the longest
+	SortByName = "name"
+	SortBySize = "size" // the largest first
+)
 
 // Values returns the query as the parameters of a URL.
 func (q ProtectionQuery) Values() url.Values {
-	query := given("cluster", q.Cluster, "project_id", q.Project, "cause", q.Cause, "search", q.Search, "marker", q.Marker)
+	query := given("cluster", q.Cluster, "project_id", q.Project, "cause", q.Cause, "search", q.Search, "marker", q.Marker, "volume_id", q.Volume, "sort", q.Sort)
 	if q.All {
 		query.Set("all", "true")
 	}

@@ -28,6 +28,9 @@ const (
 	SpecYes        = "<is> True"
 )
 
+// SpecUnprotected, with the value [SpecYes], makes a type's unreplicated volumes [ProtectionExempt].
+const SpecUnprotected = "lockstep:unprotected"
+
 // CreateVolumeType creates a volume type.
 func (c *Client) CreateVolumeType(ctx context.Context, r VolumeTypeRequest) (VolumeType, error) {
 	return askField[VolumeType](ctx, c, "volume_type", request{

@@ -49,6 +49,8 @@ components:
         run?: {is: text, description: The last run that it has opened.}
         fence?: {enum: [failed, in_doubt], description: "Why that run waits for an operator. With `in_doubt`, the site does not count as silent any more."}
         waits_for?: {is: text, description: "The step that this run retries, and the fault."}
+        timeout_in?: {is: duration, description: "In the state `waiting`: the rest of the detection timeout."}
+        failover?: {is: failover_summary, description: "From its failover until it is armed again. Of several, the one with the greatest loss."}
         command: {is: text, description: Does its failover by hand.}
         state: {enum: ["off", unknown, ready, unready, paused, disarmed, waiting, refused, due, acting]}
         why?: text

@@ -400,6 +400,7 @@ components:
             state: {type: string, enum: [ready, not_ready, unknown]}
             code?: {is: text, description: "The first condition that stands in the way, such as `stuck_member`. Later releases add codes."}
             message?: {is: text, description: That condition in words.}
+        location?: {is: text, description: The physical site of the storage. Absent if that is ambiguous.}
         drillable?: {is: boolean, description: "A drill of the site would be admitted now, and has volumes to copy."}
         loss?:
           description: What a forced failover would lose. Absent unless one can work.
@@ -448,6 +449,8 @@ components:
         site_hosts?: {is: boolean, description: Its sites have compute hosts of their own.}
         previous_site?: {is: text, description: The site that it has left last. Only with Nova.}
         stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
+        coverage?: coverage
+        last_finished?: {is: failover_summary, description: "The newest failover of the whole cluster that has ended. Only with `outlook=true`."}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
         outlook?: {is: [site_outlook], description: "One for each site, the primary first. Only with `outlook=true`."}
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}

@@ -91,6 +91,9 @@ components:
     protection_search: {in: query, name: search, description: List only those with this text in their name or ID., schema: {type: string}}
     protection_all: {in: query, name: all, description: Also list the protected and the empty ones., schema: {type: string, enum: ["true", "false"]}}
     protection_limit: {in: query, name: limit, description: "Rows of each list. 0 means the most: 1000 volumes and 10000 servers.", schema: {type: integer, minimum: 0}}
+    protection_volume: {in: query, name: volume_id, description: List only the volume with this ID., schema: {type: string}}
+    protection_sort: {in: query, name: sort, description: "Order of the volumes: the worst, the longest or the largest first, or by name. A leading `-` reverses it.", schema: {type: string, enum: [risk, -risk, lag, -lag, size, -size, name, -name]}}
+    lag_step: {in: query, name: step, description: "1m for the last day, which is the default, or 1h for the last 30 days.", schema: {type: string, enum: [1m, 1h]}}
     protection_marker: {in: query, name: marker, description: As the previous page gives it., schema: {type: string}}
     nova_wait: {in: query, name: nova_wait, description: "How long to wait for Nova, up to 4m. The default is 20s.", schema: {type: string}}
     servers_target: {in: query, name: backend_id, schema: {type: string}}

@@ -6,24 +6,53 @@ paths:
       description: >-
         The counts and causes cover all volumes and servers of `cluster` and `project_id`. The other parameters narrow only the lists.
         The volumes are a first page. `marker` continues the servers, and asks Nova again.
-      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, nova_wait, consistency]
+      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, protection_volume, protection_sort, nova_wait, consistency]
       answers: {200: protection}
   /v1/protection/volumes:
     get:
       summary: List volumes with their protection
       description: An owner gets the volumes of its own project, without the cluster's name and the driver's words.
-      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, consistency]
+      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, protection_volume, protection_sort, consistency]
       answers: {200: volume_protections}
   /v1/clusters/{name}/lag:
     get:
-      summary: Show the lag of each minute of the last day
-      description: Each node keeps this history in memory, and fetches it from the others after a restart.
-      query: [consistency]
+      summary: Show the lag of the last day or of the last 30 days
+      description: Each node keeps this history in its data directory, and completes it from the others after a restart.
+      query: [lag_step, consistency]
       answers: {200: lag_history}
 components:
   schemas:
-    protection_verdict: {type: string, enum: [protected, unprotected, unknown, empty], description: A volume is empty until its creation has succeeded.}
-    protection_count: {record: {protected: {type: integer}, unprotected: {type: integer}, unknown: {type: integer}, empty?: {type: integer}}}
+    protection_verdict: {type: string, enum: [protected, unprotected, unknown, empty, exempt], description: "A volume is empty until its creation has succeeded, and exempt if its type opts out."}
+    protection_count: {record: {protected: {type: integer}, unprotected: {type: integer}, unknown: {type: integer}, empty?: {type: integer}, exempt?: {type: integer}}}
+    coverage:
+      description: >-
+        The verdicts of `/v1/protection`, counted without waiting for Nova. Only with `outlook=true`.
+        Absent without a leader, and while a large deployment counts anew after a change.
+      record:
+        age?: {is: duration, description: "Time since the count. Absent in a small deployment, where each request counts."}
+        volumes: protection_count
+        unsynced: {type: integer, description: "The unknown volumes that are new or changed, and await their next sync."}
+        servers: {is: protection_count, description: Only those with a volume of the cluster.}
+        stale_attachments: {type: integer, description: They lead to a former primary.}
+        drills?: {is: [drill_coverage], description: For the drill that has passed at each site.}
+    drill_coverage:
+      record:
+        drill: text
+        replicated: {type: integer, description: The volumes that a drill could test now.}
+        tested: {type: integer, description: Those that have passed the drill.}
+        newer: {type: integer, description: Those that were created after it.}
+    failover_summary:
+      record:
+        id: text
+        from: text
+        target: text
+        mode: text
+        phase: text
+        requested_by: text
+        at: {type: string, format: date-time, description: "Of the switch, or else of its end."}
+        lag?: {is: duration, description: The lost writes of a forced failover. Absent if unknown.}
+        may_lose_more?: {const: true, description: Its record names losses that the lag does not cover.}
+        left_behind?: {type: integer, description: Volumes that did not follow.}
     protection_cause:
       record:
         code: {is: text, description: Later releases may add codes.}
@@ -60,10 +89,12 @@ components:
         backup_unscheduled?: {type: boolean, description: "The volume has left its backup schedule, and no other selects it."}
         verification?: {is: verification_result, description: For its worst replica. Absent without a replica.}
         verified_at?: {type: string, format: date-time, description: When that replica was last found equal in every allocated byte.}
+        created_at?: {type: string, format: date-time}
+        drilled_at?: {type: string, format: date-time, description: Of the last drill that it has passed since the last switch.}
     server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}
     volume_protections:
       record:
-        volumes: {is: [volume_protection], description: Newest first.}
+        volumes: {is: [volume_protection], description: "Newest first, unless `sort` is given."}
         next_volumes: {is: text, description: "Marker for `/v1/protection/volumes`; empty on the last page."}
         own_only?: {const: true, description: The caller may list only the volumes of its own project.}
     protection:
@@ -81,9 +112,13 @@ components:
     site_lag:
       record:
         backend_id: text
-        seconds: {type: array, maxItems: 1440, items: {type: [number, "null"]}, description: "Longest lag in each minute, the newest last; null without a measurement."}
+        seconds: {type: array, maxItems: 1440, items: {type: [number, "null"]}, description: "Longest lag in each step, the newest last; null without a measurement."}
     lag_history:
       record:
-        until: {is: instant, description: Start of the newest minute.}
+        until: {is: instant, description: Start of the newest step.}
+        step: {enum: [1m, 1h]}
+        events?:
+          description: The newest failovers and drills of the period.
+          is: [{record: {kind: {enum: [failover, switchover, drill_passed, drill_failed]}, id: text, at: {type: string, format: date-time}}}]
         max_loss?: {is: text, description: As promised now.}
         sites: {is: [site_lag], description: "The targets, and the site in use if it was one."}

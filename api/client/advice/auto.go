@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// PauseDuration is how long the screens offer to pause a policy that counts down.
+const PauseDuration = "1h"
+
 // Auto says what an auto-failover policy does now.
 func Auto(p client.AutoPolicy) Sentence {
 	name := "Policy " + p.Name
@@ -26,9 +29,13 @@ func Auto(p client.AutoPolicy) Sentence {
 	case fsm.AutoPaused:
 		return say(Warn, "%s is paused until %s UTC, and decides at once if the active site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
+		if f := p.Failover; f != nil {
+			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, f.Target, f.At.UTC().Format(time.DateTime), lostWrites(*f)).
+				with("it is disarmed, so run `lockstep auto arm " + p.Name + "` when its clusters are protected again")
+		}
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
 	case fsm.AutoWaiting:
-		return say(Busy, "%s finds the active site unreachable, and waits for the detection timeout of %s.", name, p.After)
+		return say(Busy, "%s finds the active site unreachable, and waits for the detection timeout of %s%s.", name, p.After, timeLeft(p))
 	case fsm.AutoRefused:
 		if p.Fence == client.FenceInDoubt {
 			return say(Bad, "%s has stopped at its fence, and no longer finds the active site unreachable.", name).with(p.Why)
@@ -43,6 +50,34 @@ func Auto(p client.AutoPolicy) Sentence {
 	default:
 		return Sentence{Text: name + " is off."}
 	}
+}
+
+func timeLeft(p client.AutoPolicy) string {
+	if p.TimeoutIn == "" {
+		return ""
+	}
+	return ", with " + p.TimeoutIn + " left"
+}
+
+// autoWord says the state of a policy in a few words.
+func autoWord(p client.AutoPolicy) string {
+	state := fsm.AutoState(p.State)
+	switch {
+	case state == fsm.AutoReady && p.Mode == string(fsm.AutoAdvise):
+		return "advises only"
+	case state == fsm.AutoReady:
+		return "armed"
+	case state == fsm.AutoWaiting:
+		return "counting down"
+	case state == fsm.AutoDisarmed && p.Failover != nil:
+		return "has acted"
+	}
+	return p.State
+}
+
+// clauseOf returns a sentence that begins with an English word as a part of another one.
+func clauseOf(s Sentence) string {
+	return strings.ToLower(s.Text[:1]) + strings.TrimSuffix(s.Text[1:], ".")
 }
 
 // readyWithoutDrill has no level: untested replicas are not good, and the operator has accepted them.
@@ -71,10 +106,9 @@ func AutoCheck(c client.AutoCheck) Sentence {
 // AutoSteps returns what a policy needs from an operator.
 func AutoSteps(p client.AutoPolicy) []Step {
 	status := Auto(p)
-	clause := strings.ToLower(status.Text[:1]) + strings.TrimSuffix(status.Text[1:], ".")
 	step := Step{
 		Level:   status.Level,
-		Problem: join(": ", clause, p.Why),
+		Problem: join(": ", clauseOf(status), status.More),
 		Action:  "see its checks",
 		Command: "lockstep auto show " + p.Name,
 	}
@@ -91,6 +125,12 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	case state == fsm.AutoDue:
 		step.Action = "make sure that the site is lost, then fail over"
 		step.Command = p.Command
+	case state == fsm.AutoWaiting && p.Mode == string(fsm.AutoOn):
+		pause := followUp("or, if the site is not lost, pause the policy", "lockstep auto pause "+p.Name+" "+PauseDuration)
+		pause.Task.Kind = TaskCountdown
+		step.Task.Kind = TaskCountdown
+		step.Action = "wait for it, and see its checks"
+		return []Step{step, pause}
 	case state == fsm.AutoActing:
 		step.Action = ""
 		step.Command = "lockstep history runs watch " + p.Run

@@ -34,10 +34,8 @@ func Cluster(cl client.Cluster) Sentence {
 	case serving < all:
 		return say(Warn, "%s works on %s, with %d of %s.",
 			cl.Name, cl.ActiveBackendID, serving+standbys, explain.Count(all, "member"))
-	case all == 1:
-		return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
 	}
-	return say(Good, "%s works on %s, with all %d members.", cl.Name, cl.ActiveBackendID, all)
+	return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
 }
 
 func servingMembers(cl client.Cluster) []client.ClusterMember {

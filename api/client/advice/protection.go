@@ -23,6 +23,21 @@ func Verdict(verdict string) Sentence {
 	return Sentence{Text: verdict}
 }
 
+// VolumeProtection says how one volume is protected. More has the cause.
+func VolumeProtection(v client.VolumeProtection) Sentence {
+	name := "Volume " + cmp.Or(v.Name, v.ID)
+	s := Verdict(v.Verdict)
+	switch v.Verdict {
+	case client.Protected:
+		return say(s.Level, "%s is protected by %s.", name, v.Target)
+	case client.ProtectionUnknown:
+		s.Text = "It is unknown whether volume " + cmp.Or(v.Name, v.ID) + " is protected."
+	default:
+		s.Text = name + " is " + s.Text + "."
+	}
+	return s.with("Cause: " + join(": ", v.Cause.Message, v.Cause.Detail) + ".")
+}
+
 // Protection counts the volumes and instances that are not protected. More counts the others.
 func Protection(p client.Protection) Sentence {
 	volumes := p.VolumeCounts
@@ -53,6 +68,9 @@ func Protection(p client.Protection) Sentence {
 	// End with what the counts leave out.
 	if volumes.Empty > 0 {
 		all = append(all, countWithVerb(volumes.Empty, 0)+" without data.")
+	}
+	if volumes.Exempt+instances.Exempt > 0 {
+		all = append(all, countWithVerb(volumes.Exempt, instances.Exempt)+" exempt by volume type.")
 	}
 	if !p.NovaAnswered {
 		all = append(all, "No instance was checked with Nova.")
@@ -98,7 +116,7 @@ func remedyFor(c client.Cause) Step { return cmp.Or(serverRemedy(c), volumeRemed
 func KnownCause(p client.Protection, code string) bool {
 	withoutRemedy := []string{
 		"affinity", "anti_affinity", "capacity", "deleted", "devices", "evacuated", "groups", "host_alive", "host_down",
-		"host_silent", "key", "local_disk", "locked", "no_data", "no_host", "no_match", "no_room",
+		"host_silent", "key", "local_disk", "locked", "no_data", "no_host", "no_match", "no_room", "opted_out",
 		"other_cluster", "pin", "specs", "state", "unknown", "volume_lost", "vtpm", "zone",
 	}
 	if remedyFor(client.Cause{Code: code}).hasRemedy() || slices.Contains(withoutRemedy, code) {
@@ -117,7 +135,7 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.NoTarget: {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; " +
 			"or move each with `lockstep volume retype --migrate`"},
 		preflight.Unreplicated: {
-			Action:  "give each volume a replicated type",
+			Action:  "unless their type should opt out with " + client.SpecUnprotected + "='" + client.SpecYes + "', give each volume a replicated type",
 			Command: "openstack volume set --type TYPE --retype-policy on-demand VOLUME",
 		},
 		preflight.LeftBehind: {

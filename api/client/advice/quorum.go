@@ -139,6 +139,9 @@ func (q Quorum) NoLeader() Sentence {
 	switch {
 	case q.status.Expelled:
 		return say(Bad, "The other nodes refuse %s.", node).with("They may have a leader: ask another node.")
+	case leader >= 0 && q.status.Ready:
+		return say(Busy, "The leader, %s, is slow to answer %s.", q.peers[leader].ID, node).
+			with("If this lasts, check the load and the disk of the leader.")
 	case leader >= 0:
 		return say(Busy, "%s follows %s, and has yet to catch up.", node, q.peers[leader].ID).
 			with("To see the deployment at once, ask another node.")

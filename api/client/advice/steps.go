@@ -49,6 +49,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 	return slices.Concat(
 		needs,
 		followingNeeds(cl),
+		rankFault.each(staleAttachmentSteps(cl)...),
 		downMembers,
 		rankFault.each(ReplicationFaults(cl)...),
 		rankFault.each(readinessSteps(cl)...),

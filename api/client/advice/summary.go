@@ -14,7 +14,7 @@ func CompareUrgency(a, b Level) int {
 }
 
 // Summary describes all clusters of a deployment in one sentence. states has a sentence for each
-// cluster, in any order: that of [Cluster], or one about the cluster's running failover.
+// cluster, in any order: the verdict of its [Glance].
 func Summary(clusters []client.Cluster, states []Sentence) Sentence {
 	troubled := filter(states, func(s Sentence) bool { return s.Level != Good })
 	switch {
@@ -24,7 +24,7 @@ func Summary(clusters []client.Cluster, states []Sentence) Sentence {
 	case len(states) == 1:
 		return states[0]
 	case len(troubled) == 0:
-		return say(Good, "All %d clusters work.", len(states))
+		return withProtectedVolumes(say(Good, "All %d clusters work.", len(states)), clusters...)
 	case len(troubled) == 1:
 		return troubled[0]
 	}

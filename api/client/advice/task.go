@@ -20,5 +20,7 @@ const (
 	TaskReprotect    TaskKind = "reprotect"   // discard what only Site has, so that it replicates again
 	TaskFailback     TaskKind = "failback"    // planned, to Site; without a Cluster, all clusters leave Site
 	TaskDrill        TaskKind = "drill"       // at Site
+	TaskCountdown    TaskKind = "countdown"   // wait for a policy, or pause it
+	TaskAttachments  TaskKind = "attachments" // list those that lead to a former primary
 	TaskPromise      TaskKind = "promise"
 )

@@ -94,7 +94,7 @@ func atRisk(verdict string) bool {
 
 // rank orders verdicts, the worst first.
 func rank(verdict string) int {
-	return slices.Index([]string{client.Unprotected, client.ProtectionUnknown, client.Protected}, verdict)
+	return slices.Index([]string{client.Unprotected, client.ProtectionUnknown, client.Protected, client.ProtectionExempt, client.NothingToProtect}, verdict)
 }
 
 func count(n *client.ProtectionCount, verdict string) {
@@ -105,6 +105,8 @@ func count(n *client.ProtectionCount, verdict string) {
 		n.Unprotected++
 	case client.ProtectionUnknown:
 		n.Unknown++
+	case client.ProtectionExempt:
+		n.Exempt++
 	default:
 		n.Empty++
 	}

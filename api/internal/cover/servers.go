@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // maxServers is the size of the largest page of servers. It is large because each page asks Nova.
@@ -18,7 +19,7 @@ const maxServers = 10_000
 // disk is a volume that is attached to a server.
 type disk struct {
 	volume, cluster, project string
-	stale                    bool
+	stale, optedOut          bool
 }
 
 // judgeServers returns the part of the answer that is about servers.
@@ -62,11 +63,12 @@ func (c *Census) disks(f *forecast) map[string][]disk {
 			all[id] = nil
 		}
 	}
+	optOuts := preflight.OptOutsOf(c.State)
 	for a := range c.State.EveryAttachment(0) {
 		if v, _ := c.State.Volume(a.VolumeID); a.Instance != "" && c.Covers[clusterOf(&v)] != nil {
 			_, stale := c.State.Stale(&a)
 			id := strings.ToLower(a.Instance)
-			all[id] = append(all[id], disk{v.ID, clusterOf(&v), v.ProjectID, stale})
+			all[id] = append(all[id], disk{v.ID, clusterOf(&v), v.ProjectID, stale, optOuts.Has(&v)})
 		}
 	}
 	return all
@@ -78,11 +80,16 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	for _, d := range disks {
 		s.Project, byCluster[d.cluster] = d.project, append(byCluster[d.cluster], d)
 	}
-	if known := f.servers[id]; known != nil {
+	known := f.servers[id]
+	if known != nil {
 		s.Name, s.Project = known.Name, cmp.Or(known.Project, s.Project)
-		if c.ServerCauses != nil {
-			s.Causes = c.ServerCauses(known)
-		}
+	}
+	if len(disks) > 0 && !slices.ContainsFunc(disks, func(d disk) bool { return !d.optedOut }) {
+		s.Verdict = client.ProtectionExempt
+		return s
+	}
+	if known != nil && c.ServerCauses != nil {
+		s.Causes = c.ServerCauses(known)
 	}
 	if len(disks) == 0 && len(s.Causes) == 0 {
 		s.Causes = []client.Cause{{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}}
@@ -94,7 +101,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 			}
 		}
 	}
-	if known := f.servers[id]; known != nil && f.isHostDown(known.Host) {
+	if known != nil && f.isHostDown(known.Host) {
 		s.Causes = append(s.Causes, client.Cause{
 			Code:    client.CauseComputeHostDown,
 			Verdict: client.Unprotected,
@@ -127,7 +134,11 @@ func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
 	cl, _ := c.State.Cluster(t.cluster)
 	for _, d := range disks {
 		v, _ := c.State.Volume(d.volume)
-		if e := c.Covers[t.cluster].At(&v, t.target); atRisk(verdictOf(e.Cause)) {
+		e := c.Covers[t.cluster].At(&v, t.target)
+		if d.optedOut { // the server has other volumes, which it cannot use without this one
+			e.Cause = preflight.Unreplicated
+		}
+		if atRisk(verdictOf(e.Cause)) {
 			all = append(all, causeOf(t.cluster, e))
 		}
 		if d.stale {

@@ -15,42 +15,69 @@ import (
 // maxVolumes is the size of the largest page of volumes.
 const maxVolumes = 1000
 
-// Volumes returns the page that begins after a marker, or with 0 the first one. A marker is a place in
-// the order of creation, so it outlasts the deletion of its volume.
+// Volumes returns the page that begins after a marker, or with 0 the first one. Without an order, a marker
+// is a place in the order of creation, so it outlasts the deletion of its volume.
 func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 	page := client.VolumeProtections{Volumes: []client.VolumeProtection{}, OwnOnly: !c.Sees("")}
-	for v, e := range c.volumes(marker) {
-		verdict := verdictOf(e.Cause)
-		if !c.Sees(v.ProjectID) || !c.lists(verdict, v.ID, v.Name) || c.Query.Cause != "" && c.Query.Cause != string(e.Cause) {
-			continue
-		}
-		if !c.Unpaged && len(page.Volumes) == min(cmp.Or(c.Query.Limit, maxVolumes), maxVolumes) {
+	if c.Query.Sort != "" {
+		c.addSorted(&page, marker)
+		return page
+	}
+	for v, e := range c.listed(marker) {
+		if !c.Unpaged && len(page.Volumes) == c.pageSize() {
 			page.NextVolumes = strconv.FormatUint(marker, 10)
 			break
 		}
-		row := client.VolumeProtection{
-			ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: clusterOf(v), Type: v.VolumeType, Size: v.Size, Status: string(v.Status), Verdict: verdict,
-		}
-		backups := preflight.BackupStatusOf(c.State, v)
-		row.BackupAt = backups.DataAt.Time()
-		row.BackupFailed = backups.LastFailed
-		row.OffSiteBackupAt = backups.OffSiteDataAt.Time()
-		row.BackupUnscheduled = backups.Unscheduled
-		replica := preflight.NewVerification(c.State, row.Cluster, time.Now()).Of(v)
-		row.Verification = string(replica.Result)
-		row.VerifiedAt = replica.VerifiedAt.Time()
-		if !e.RecoveryPoint.IsZero() {
-			row.RecoveryPoint = e.RecoveryPoint.UTC()
-			row.Lag = explain.LagBound(e.Lag)
-		}
-		if verdict == client.Protected {
-			row.Target = e.Site
-		} else {
-			row.Cause = causeOf(row.Cluster, e)
-		}
-		page.Volumes, marker = append(page.Volumes, row), v.Index
+		page.Volumes, marker = append(page.Volumes, c.row(v, e)), v.Index
 	}
 	return page
+}
+
+func (c *Census) pageSize() int { return min(cmp.Or(c.Query.Limit, maxVolumes), maxVolumes) }
+
+// listed is like [Census.volumes] for those that the query selects.
+func (c *Census) listed(before uint64) iter.Seq2[*fsm.Volume, preflight.Exposure] {
+	if id := c.Query.Volume; id != "" {
+		v, _ := c.State.VisibleVolume(id)
+		before = v.Index + 1 // so it comes first, if it exists
+	}
+	return func(yield func(*fsm.Volume, preflight.Exposure) bool) {
+		for v, e := range c.volumes(before) {
+			if c.Query.Volume != "" && v.ID != c.Query.Volume {
+				return
+			}
+			hasCause := c.Query.Cause == "" || c.Query.Cause == string(e.Cause)
+			if hasCause && c.Sees(v.ProjectID) && c.lists(verdictOf(e.Cause), v.ID, v.Name) && !yield(v, e) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtection {
+	cl, _ := c.State.Cluster(clusterOf(v))
+	row := client.VolumeProtection{
+		ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: cl.Name, Type: v.VolumeType, Size: v.Size, Status: string(v.Status),
+		Verdict: verdictOf(e.Cause), CreatedAt: v.CreatedAt.Time(), DrilledAt: preflight.DrilledAt(c.State, &cl, v.ID).Time(),
+	}
+	backups := preflight.BackupStatusOf(c.State, v)
+	row.BackupAt = backups.DataAt.Time()
+	row.BackupFailed = backups.LastFailed
+	row.OffSiteBackupAt = backups.OffSiteDataAt.Time()
+	row.BackupUnscheduled = backups.Unscheduled
+	replica := preflight.NewVerification(c.State, row.Cluster, time.Now()).Of(v)
+	row.Verification = string(replica.Result)
+	row.VerifiedAt = replica.VerifiedAt.Time()
+	if !e.RecoveryPoint.IsZero() {
+		row.RecoveryPoint = e.RecoveryPoint.UTC()
+		row.Lag = explain.LagBound(e.Lag)
+	}
+	if row.Verdict == client.Protected {
+		row.Target = e.Site
+	} else {
+		row.Cause = causeOf(row.Cluster, e)
+	}
+	return row
 }
 
 // volumes judges the volumes that count, newest first. Each is valid until the next one.
@@ -73,6 +100,8 @@ func verdictOf(cause preflight.Cause) string {
 		return client.Protected
 	case cause == preflight.NoData:
 		return client.NothingToProtect
+	case cause == preflight.OptedOut:
+		return client.ProtectionExempt
 	case cause.Doubtful():
 		return client.ProtectionUnknown
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -37,10 +38,7 @@ func (h *Handlers) listAuto(x *web.Exchange) (any, error) {
 		if t.live == nil {
 			p.Verdict = fsm.AutoVerdict{}
 		}
-		v := AutoView(&p)
-		v.Site = t.SiteToFence(&p.Terms)
-		v.WaitsFor = retriedFault(t.State, p.Run)
-		all = append(all, v)
+		all = append(all, currentAutoView(t.State, &p))
 	}
 	return map[string]any{"policies": all}, nil
 }
@@ -52,13 +50,33 @@ func autoSummaries(state *fsm.State, leader string) []client.AutoPolicy {
 		if leader == "" {
 			p.Verdict = fsm.AutoVerdict{}
 		}
-		v := AutoView(&p)
-		v.Site = state.SiteToFence(&p.Terms)
-		v.WaitsFor = retriedFault(state, p.Run)
+		v := currentAutoView(state, &p)
 		v.Checks, v.History = nil, nil
 		all = append(all, v)
 	}
 	return all
+}
+
+// currentAutoView is [AutoView] with what the rest of the state and the clock tell.
+func currentAutoView(state *fsm.State, p *fsm.AutoPolicy) client.AutoPolicy {
+	v := AutoView(p)
+	v.Site = state.SiteToFence(&p.Terms)
+	v.WaitsFor = retriedFault(state, p.Run)
+	v.Failover = policyFailover(state, p)
+	if v.State == string(fsm.AutoWaiting) {
+		v.TimeoutIn = restOfTimeout(p).Truncate(time.Second).String()
+	}
+	return v
+}
+
+// restOfTimeout counts from the site's last response. A policy needs some seconds more to confirm the loss.
+func restOfTimeout(p *fsm.AutoPolicy) time.Duration {
+	var lastResponse fsm.Time
+	for _, contact := range p.Verdict.Contacts {
+		lastResponse = max(lastResponse, contact.At)
+	}
+	silentFor := time.Since(cmp.Or(lastResponse, p.Verdict.At).Time())
+	return p.Terms.After - min(max(silentFor, 0), p.Terms.After)
 }
 
 // retriedFault returns the step that a run retries together with its fault, or "".

@@ -82,6 +82,9 @@ type clusterView struct {
 	Index             uint64                    `json:"index"`
 
 	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"`
+
+	Coverage     *client.Coverage        `json:"coverage,omitempty"`
+	LastFinished *client.FailoverSummary `json:"last_finished,omitempty"`
 }
 
 func (t viewContext) isUp(host string) *bool {
@@ -185,7 +188,7 @@ func (h *Handlers) allClusters(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	outlook, err := t.outlooks(x)
+	outlook, err := h.outlooks(x, t)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +212,7 @@ func (h *Handlers) namedCluster(x *web.Exchange) (any, error) {
 	if !ok {
 		return nil, noCluster(t.State, "name", x.Param("name"))
 	}
-	outlook, err := t.outlooks(x)
+	outlook, err := h.outlooks(x, t)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -83,13 +85,18 @@ func (h *Handlers) census(x *web.Exchange) (*cover.Census, error) {
 	if err := cmp.Or(badFlag, badLimit); err != nil {
 		return nil, err
 	}
+	order := x.Query.Get("sort")
+	if order != "" && !slices.Contains(cover.Orders(), strings.TrimPrefix(order, "-")) {
+		message := fmt.Sprintf("sort %q must be one of %s; a leading - reverses the order", web.Cut(order), strings.Join(cover.Orders(), ", "))
+		return nil, web.FieldFault("sort", order, message, cover.Orders()...)
+	}
 	t, err := h.fresh(x)
 	if err != nil {
 		return nil, err
 	}
 	q := client.ProtectionQuery{
 		Cluster: x.Query.Get("cluster"), Project: x.Query.Get("project_id"), Cause: x.Query.Get("cause"), Search: x.Query.Get("search"),
-		All: all, Limit: limit, Marker: x.Query.Get("marker"),
+		All: all, Limit: limit, Marker: x.Query.Get("marker"), Volume: x.Query.Get("volume_id"), Sort: order,
 	}
 	c, private := &cover.Census{State: t.State, Covers: map[string]*preflight.Cover{}, Query: q, Sees: x.Sees, Led: t.live != nil}, x.Private()
 	for cl := range t.Clusters() {

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 //go:embed schemas/*.json
@@ -28,6 +29,11 @@ var schemaFiles embed.FS
 type Node interface {
 	// View calls fn with the state, and returns a channel that closes at the next change.
 	View(fn func(*fsm.State)) (changed <-chan struct{})
+
+	// These three are as in [web.Node].
+	Known() *fsm.State
+	Clone() *fsm.State
+	Presence(ctx context.Context) (map[string]web.Presence, error)
 
 	Peers(ctx context.Context) ([]Peer, error)
 
@@ -93,6 +99,15 @@ type Config struct {
 	// Lags returns, by site, the longest lag in each minute up to a time; negative if unknown.
 	Lags func(cluster string, until time.Time) map[string][]time.Duration
 
+	// HourlyLags is like Lags for each hour.
+	HourlyLags func(cluster string, until time.Time) map[string][]time.Duration
+
+	// Measured returns the measurements of [web.Exchange.Evidence].
+	Measured func(cluster string) []preflight.Measurement
+
+	// LastServerPlan returns the last forecast for the instances in a forced failover, or an empty one.
+	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan
+
 	// CheckBackup has a member of a cluster check that a volume backup's chain and key exist. It returns the
 	// backup's fault, or "". An error means that no member could tell.
 	CheckBackup func(ctx context.Context, cluster, id string) (fault string, err error)
@@ -119,6 +134,9 @@ type Handlers struct {
 
 	// ownersTurn admits one owner's protection query at a time, because each can look at all volumes.
 	ownersTurn chan struct{}
+
+	lastCount atomic.Pointer[lastCount]
+	recount   chan struct{} // a request has found lastCount outdated
 }
 
 // compiledSchemas compiles the schemas once for all servers of a process.
@@ -132,7 +150,7 @@ func New(cfg Config) (*Handlers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schemas of /v1: %w", err)
 	}
-	return &Handlers{Config: cfg, schemas: schemas, ownersTurn: make(chan struct{}, 1)}, nil
+	return &Handlers{Config: cfg, schemas: schemas, ownersTurn: make(chan struct{}, 1), recount: make(chan struct{}, 1)}, nil
 }
 
 // Schemas returns the JSON Schemas of the request bodies.

@@ -1,21 +1,41 @@
 package v1
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
+// maxLagDrills bounds the drills of a history. The state keeps fewer failovers.
+const maxLagDrills = 1000
+
 // showLag answers GET /v1/clusters/{name}/lag.
 func (h *Handlers) showLag(x *web.Exchange) (any, error) {
+	const day = 24 * time.Hour
+	read, step, period := h.Lags, time.Minute, day
+	switch asked := cmp.Or(x.Query.Get("step"), "1m"); asked {
+	case "1m":
+	case "1h":
+		read, step, period = h.HourlyLags, time.Hour, 30*day
+	default:
+		return nil, web.FieldFault("step", asked, fmt.Sprintf("step %q must be 1m, for the last day, or 1h, for the last 30 days", web.Cut(asked)), "1m", "1h")
+	}
 	if err := knownCluster(x, x.Param("name")); err != nil {
 		return nil, err
 	}
+
 	cl, _ := x.State.Cluster(x.Param("name"))
-	history := client.LagHistory{Until: time.Now().UTC().Truncate(time.Minute), MaxLoss: explain.Span(cl.Promise.MaxLoss), Sites: []client.SiteLag{}}
-	lags := h.Lags(cl.Name, history.Until)
+	until := time.Now().UTC().Truncate(step)
+	history := client.LagHistory{
+		Until: until, Step: explain.Span(step), MaxLoss: explain.Span(cl.Promise.MaxLoss), Sites: []client.SiteLag{},
+		Events: lagEvents(x.State, cl.Name, fsm.TimeOf(until.Add(step-period))),
+	}
+	lags := read(cl.Name, until)
 	for _, id := range x.State.BackendIDs(cl.Name) {
 		if id == cl.ActiveBackendID && len(lags[id]) == 0 {
 			continue
@@ -29,4 +49,31 @@ func (h *Handlers) showLag(x *web.Exchange) (any, error) {
 		history.Sites = append(history.Sites, site)
 	}
 	return history, nil
+}
+
+// lagEvents returns the drills of a cluster since a time, and then its switches, each newest first.
+func lagEvents(state *fsm.State, cluster string, since fsm.Time) (events []client.LagEvent) {
+	for drill := range state.DrillsOnRecord("") {
+		if drill.RequestedAt < since || len(events) == maxLagDrills {
+			break
+		}
+		switch {
+		case drill.Cluster != cluster:
+		case drill.Passed():
+			events = append(events, client.LagEvent{Kind: client.LagDrillPassed, ID: drill.ID, At: drill.RequestedAt.Time()})
+		case drill.Outcome == fsm.RunFailed:
+			events = append(events, client.LagEvent{Kind: client.LagDrillFailed, ID: drill.ID, At: drill.RequestedAt.Time()})
+		}
+	}
+	for f := range state.Failovers(0) {
+		if f.Cluster != cluster || f.SwitchedAt < since || !changesSite(&f) {
+			continue
+		}
+		event := client.LagEvent{Kind: client.LagFailover, ID: f.ID, At: f.SwitchedAt.Time()}
+		if f.Mode == fsm.Planned {
+			event.Kind = client.LagSwitchover
+		}
+		events = append(events, event)
+	}
+	return events
 }

@@ -13,14 +13,19 @@ import (
 
 // outlooks returns a function that adds what a failover to each site of a cluster would do.
 // That tries failovers and counts records, so it adds nothing unless the request asks for it.
-func (t viewContext) outlooks(x *web.Exchange) (func(*clusterView, *fsm.Cluster), error) {
+func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, *fsm.Cluster), error) {
 	if wanted, err := x.Flag("outlook"); !wanted {
 		return func(*clusterView, *fsm.Cluster) {}, err
 	}
 	private, stale := x.Private(), sync.OnceValue(t.staleAttachments)
+	coverage := h.coverages(t, private)
 	return func(v *clusterView, cl *fsm.Cluster) {
-		v.Outlook = outlookOf(cl, preflight.Survey(t.State, private, cl, x.Evidence(cl.Name, t.live)))
+		sites := preflight.Survey(t.State, private, cl, x.Evidence(cl.Name, t.live))
+		v.Outlook = outlookOf(cl, sites)
+		v.Coverage = coverage(cl, sites)
+		v.LastFinished = lastFinished(t.State, cl)
 		for i, o := range v.Outlook {
+			v.Outlook[i].Location = t.PhysicalSite(cl.Name, o.BackendID)
 			v.Outlook[i].Drillable = preflight.Drillable(t.State, cl.Name, o.BackendID)
 		}
 		if v.Nova {

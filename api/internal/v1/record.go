@@ -100,14 +100,11 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
-		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}, Recovery: web.RecoveryOf(f), Completes: f.Completes,
+		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 	}
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID
-	}
-	if f.Contact.LagKnown {
-		v.Contact.Lag = explain.Lag(time.Duration(f.Contact.LagMS) * time.Millisecond)
 	}
 	if cl, ok := t.Cluster(f.Cluster); ok && cl.Single {
 		v.Cluster, v.Host = "", f.Cluster

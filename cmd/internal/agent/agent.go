@@ -101,6 +101,7 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 	parts.add("raft", node.Run)
 	parts.add("directories", checkDirectories(cfg, logger))
 	parts.add("upkeep", node.upkeep.Run)
+	parts.add("lag history", func(ctx context.Context) error { return node.members.KeepLags(ctx, cfg.DataDir) })
 	return parts
 }
 
@@ -252,7 +253,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
-		PeerTimeout:   ask.Timeout,
+		PeerTimeout: ask.Timeout, HourlyLags: ask.HourlyLags, LastServerPlan: kept.servers.lastPlan,
 		PreviewImport: ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
 	})
 }

@@ -28,7 +28,26 @@ type serverCheck struct {
 	nova   servers.Compute // nil without Nova
 	state  func() *fsm.State
 	logger hclog.Logger
-	found  atomic.Pointer[[]prometheus.Metric]
+	found  atomic.Pointer[serverFindings]
+}
+
+// serverFindings is the result of one check.
+type serverFindings struct {
+	metrics []prometheus.Metric
+	plans   map[plannedFailover]servers.Plan
+}
+
+type plannedFailover struct {
+	cluster, target string
+	epoch           uint64
+}
+
+// lastPlan implements [api.Config].LastServerPlan.
+func (c *serverCheck) lastPlan(cl *fsm.Cluster, target string) servers.Plan {
+	if found := c.found.Load(); found != nil {
+		return found.plans[plannedFailover{cl.Name, target, cl.Epoch}]
+	}
+	return servers.Plan{}
 }
 
 // Describe implements [prometheus.Collector]. It sends nothing, because clusters come and go.
@@ -37,7 +56,7 @@ func (*serverCheck) Describe(chan<- *prometheus.Desc) {}
 // Collect implements [prometheus.Collector].
 func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
 	if found := c.found.Load(); found != nil {
-		for _, m := range *found {
+		for _, m := range found.metrics {
 			out <- m
 		}
 	}
@@ -47,14 +66,15 @@ func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
 func (c *serverCheck) Run(ctx context.Context) error {
 	for wait := checkServersFirst; ticks.Sleep(ctx, wait) == nil; wait = checkServersEvery {
 		if c.nova != nil {
-			c.found.Store(new(c.check(ctx)))
+			c.found.Store(c.check(ctx))
 		}
 	}
 	return nil
 }
 
 // check judges the clusters of this node. It leaves Nova to a run that is at work.
-func (c *serverCheck) check(ctx context.Context) (found []prometheus.Metric) {
+func (c *serverCheck) check(ctx context.Context) *serverFindings {
+	found := &serverFindings{plans: map[plannedFailover]servers.Plan{}}
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
 	state := c.state()
@@ -66,14 +86,16 @@ func (c *serverCheck) check(ctx context.Context) (found []prometheus.Metric) {
 		}
 		for _, target := range state.BackendIDs(cl.Name) {
 			if target != cl.ActiveBackendID {
-				found = append(found, c.judge(ctx, ask, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})...)
+				plan, metrics := c.judge(ctx, ask, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})
+				found.plans[plannedFailover{cl.Name, target, cl.Epoch}] = plan
+				found.metrics = append(found.metrics, metrics...)
 			}
 		}
 	}
 	return found
 }
 
-func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, error), state *fsm.State, q servers.Question) []prometheus.Metric {
+func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, error), state *fsm.State, q servers.Question) (servers.Plan, []prometheus.Metric) {
 	gauge := func(name, help string, value int) prometheus.Metric {
 		desc := prometheus.NewDesc("lockstep_servers_"+name, help, []string{"cluster", "backend_id"}, nil)
 		return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), q.Cluster, q.Target)
@@ -86,9 +108,9 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, er
 	}
 	if err != nil {
 		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
-		return []prometheus.Metric{gauge("check_failed", failed, 1)}
+		return servers.Plan{}, []prometheus.Metric{gauge("check_failed", failed, 1)}
 	}
-	return []prometheus.Metric{
+	return plan, []prometheus.Metric{
 		gauge("check_failed", failed, 0),
 		gauge("checked", "Servers of Nova that use volumes of the cluster.", len(plan.Servers)),
 		gauge("blocked", "Instances that could not be recovered after a forced failover to the site.", plan.Count(servers.Blocked)),

@@ -80,6 +80,10 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 			if got.String() != want {
 				t.Errorf("got %q, want %q", got.String(), want)
 			}
+			cl, _ := state.Cluster("prod@files")
+			if plan := check.lastPlan(&cl, "b"); (len(plan.Servers) == 3) != strings.Contains(want, "checked") {
+				t.Errorf("with %q, the last plan has %d instances", want, len(plan.Servers))
+			}
 			time.Sleep(checkServersEvery)
 		}
 	})

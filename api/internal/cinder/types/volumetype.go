@@ -191,10 +191,11 @@ func editExtraSpecs(x *kit.Exchange, set []fsm.KeyValue, drop string) error {
 	if err != nil {
 		return err
 	}
-	if x.State.TypeUsed(t.Name) {
+	cmd := fsm.SetExtraSpecs{ID: t.ID, Set: set, Drop: drop}
+	if cmd.AffectsVolumes() && x.State.TypeUsed(t.Name) {
 		return web.BadRequest("Volume Type is currently in use.")
 	}
-	err = x.Commit(t.ID, fsm.SetExtraSpecs{ID: t.ID, Set: set, Drop: drop})
+	err = x.Commit(t.ID, cmd)
 	if r, ok := web.RefusedFor(err, fsm.ErrNotFound); ok && r.Field == "key" {
 		return web.NewFault(http.StatusNotFound, msgNoExtraSpec, t.ID, drop)
 	}

@@ -1,0 +1,174 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Glance answers whether a cluster is protected. Every screen that says so lays out this answer.
+type Glance struct {
+	Verdict Sentence
+	Facts   []Fact // one for each name, in the order of the constants
+}
+
+// Fact is one line of a [Glance]. Text is its value in a few words, and More has the details. Neither
+// has a final full stop. Its level is Good only if it was checked.
+type Fact struct {
+	Sentence
+
+	Name    string
+	ID      string // of the drill, the failover or the policy that it is about; may be empty
+	Command string // shows more, or improves the fact; may be empty
+
+	concern string // the clause that keeps the verdict from being Good; empty if the fact does not
+}
+
+// The names of the facts.
+const (
+	FactVolumes   = "volumes"
+	FactInstances = "instances"
+	FactLag       = "lag"
+	FactDrill     = "last drill"
+	FactPolicy    = "auto-failover"
+	FactFailover  = "last failover"
+)
+
+// GlanceAt judges a cluster. state is the result of [Cluster], or else says why that does not apply, as during
+// a failover. policies are those of the whole deployment.
+func GlanceAt(cl client.Cluster, state Sentence, policies []client.AutoPolicy) Glance {
+	targets := targetsOf(cl)
+	g := Glance{Verdict: state, Facts: []Fact{
+		volumesFact(cl), instancesFact(cl), lagFact(cl, targets), drillFact(cl, targets), policyFact(cl, policies), failoverFact(cl),
+	}}
+	if isLeaderless(cl) {
+		return g.Outdated()
+	}
+
+	concerns := filter(g.Facts, func(f Fact) bool { return f.concern != "" })
+	switch {
+	case state.Level != Good && state.Level != Warn: // an outage or a failover matters more
+	case len(concerns) > 0:
+		worst := slices.MinFunc(concerns, func(a, b Fact) int { return CompareUrgency(a.Level, b.Level) })
+		g.Verdict = state.continued("but " + worst.concern)
+		g.Verdict.Level = slices.MinFunc([]Level{state.Level, worst.Level}, CompareUrgency)
+	case state.Level == Good:
+		g.Verdict = withProtectedVolumes(state, cl)
+	}
+	return g
+}
+
+// Outdated returns the glance without Good facts, for a state that may be old.
+func (g Glance) Outdated() Glance {
+	g.Facts = slices.Clone(g.Facts)
+	for i, fact := range g.Facts {
+		if fact.Level == Good {
+			g.Facts[i].Level = Unknown
+		}
+	}
+	return g
+}
+
+func isLeaderless(cl client.Cluster) bool { return len(cl.Members) > 0 && cl.Members[0].Up == nil }
+
+// targetsOf returns the sites that are not in use, the best target first.
+func targetsOf(cl client.Cluster) []Site {
+	targets := filter(Sites(cl), func(s Site) bool { return !s.InUse })
+	best, _ := Target(cl)
+	if i := slices.IndexFunc(targets, func(s Site) bool { return s.Name == best.Name }); i > 0 {
+		targets[0], targets[i] = targets[i], targets[0]
+	}
+	return targets
+}
+
+// withProtectedVolumes adds to a sentence about clusters without concerns how many volumes are protected.
+func withProtectedVolumes(s Sentence, clusters ...client.Cluster) Sentence {
+	protected, others := 0, 0
+	for _, cl := range clusters {
+		if c := cl.Coverage; c != nil {
+			protected += c.Volumes.Protected
+			others += c.Volumes.Unknown + c.Volumes.Exempt
+		}
+	}
+	switch {
+	case protected == 0:
+		return s
+	case protected > 1 && others == 0:
+		return s.continued(fmt.Sprintf("and all %d volumes are protected", protected))
+	}
+	return s.continued("and " + countWithVerb(protected, 0) + " protected")
+}
+
+// continued adds a clause before the full stop.
+func (s Sentence) continued(clause string) Sentence {
+	s.Text = strings.TrimSuffix(s.Text, ".") + ", " + clause + "."
+	return s
+}
+
+// Escalate gives a verdict the level of the most urgent step, if that is worse. Clusters that work can still
+// have problems, such as a lost voter.
+func Escalate(verdict Sentence, steps []Step) Sentence {
+	for _, s := range steps {
+		if s.Level != Unknown && CompareUrgency(s.Level, verdict.Level) < 0 {
+			verdict.Level = s.Level
+		}
+	}
+	return verdict
+}
+
+func policyFact(cl client.Cluster, policies []client.AutoPolicy) Fact {
+	p, found := find(policies, func(p client.AutoPolicy) bool { return slices.Contains(p.Clusters, cl.Name) })
+	if !found {
+		return Fact{Name: FactPolicy, Sentence: Sentence{Text: "no policy", More: "an operator starts each failover"}}
+	}
+	status := Auto(p)
+	fact := Fact{Name: FactPolicy, ID: p.Name, Sentence: Sentence{Level: status.Level, Text: autoWord(p), More: clauseOf(status)}}
+	if p.TimeoutIn != "" {
+		fact.More = "policy " + p.Name + " decides in " + p.TimeoutIn + " at the earliest"
+	}
+	return fact
+}
+
+// failoverFact has no level, because it is about the past.
+func failoverFact(cl client.Cluster) Fact {
+	fact := Fact{Name: FactFailover}
+	f := cl.LastFinished
+	if f == nil {
+		fact.Text = "none"
+		if cl.Epoch > 1 { // the history has dropped it, or the node runs an earlier release
+			fact.Text = "unknown"
+		}
+		return fact
+	}
+
+	fact.ID = f.ID
+	fact.More = fmt.Sprintf("%s to %s on %s, by %s", f.From, f.Target, formatMinute(f.At), cmp.Or(f.RequestedBy, "an unknown user"))
+	if f.Phase != client.PhaseDone {
+		fact.Text = f.Phase
+		return fact
+	}
+	fact.Text = lostWrites(*f)
+	if f.Mode == client.Forced && f.Lag != "" {
+		fact.More += "; any writes after the last contact are lost too"
+	}
+	if f.LeftBehind > 0 {
+		fact.More += "; " + volumesAndServers(int(f.LeftBehind), 0) + " stayed behind" //nolint:gosec // at most a few million
+	}
+	return fact
+}
+
+// lostWrites says what a failover that has switched has lost.
+func lostWrites(f client.FailoverSummary) string {
+	switch {
+	case f.Mode != client.Forced:
+		return "lost no writes"
+	case f.Lag == "":
+		return "lost an unknown amount of writes"
+	case f.MayLoseMore:
+		return "lost up to " + shownLag(f.Lag) + " of writes, or more on some volumes"
+	}
+	return "lost up to " + shownLag(f.Lag) + " of writes"
+}

@@ -1,0 +1,103 @@
+package advice
+
+import (
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+func volumesFact(cl client.Cluster) Fact {
+	if cl.Coverage == nil {
+		fact := uncountedFact(FactVolumes, cl)
+		if cl.Volumes > 0 {
+			fact.concern = "it is unknown whether its volumes are protected"
+		}
+		return fact
+	}
+
+	// In a busy cluster some volume is always new, so those are no concern.
+	n := cl.Coverage.Volumes
+	doubtful := n.Unknown - cl.Coverage.Unsynced
+	fact := countFact(FactVolumes, n)
+	fact.note(doubtful, "unknown")
+	fact.note(cl.Coverage.Unsynced, "not synced yet")
+	fact.note(n.Exempt, "exempt")
+	if isActiveSiteLost(cl) {
+		fact.More = "the active site is lost, so at most a replica is left"
+	}
+	if age := cl.Coverage.Age; age != "" {
+		fact.More = join("; ", fact.More, "counted "+age+" ago")
+	}
+	switch {
+	case n.Unprotected > 0:
+		fact.concern = countWithVerb(n.Unprotected, 0) + " not protected"
+	case doubtful > 0:
+		fact.concern = "it is unknown whether " + countWithVerb(doubtful, 0) + " protected"
+	default:
+		return fact
+	}
+	fact.Command = "lockstep protection " + cl.Name
+	return fact
+}
+
+// instancesFact is no concern for its unknown instances, because only some nodes ask Nova, and only at intervals.
+func instancesFact(cl client.Cluster) Fact {
+	if cl.Coverage == nil {
+		return uncountedFact(FactInstances, cl)
+	}
+	n := cl.Coverage.Servers
+	fact := countFact(FactInstances, n)
+	fact.note(n.Unknown, "not confirmed by Nova")
+	fact.note(n.Exempt, "exempt")
+	if n.Unprotected > 0 {
+		fact.concern = countWithVerb(0, n.Unprotected) + " not protected"
+	}
+	if n.Unprotected+n.Unknown > 0 {
+		fact.Command = "lockstep protection " + cl.Name
+	}
+	return fact
+}
+
+func uncountedFact(name string, cl client.Cluster) Fact {
+	if isLeaderless(cl) {
+		return Fact{Name: name, Sentence: Sentence{Text: "unknown without a leader"}}
+	}
+	return Fact{Name: name, Sentence: Sentence{Text: "not counted yet"}, Command: "lockstep protection " + cl.Name}
+}
+
+func countFact(name string, n client.ProtectionCount) Fact {
+	total := n.Protected + n.Unprotected + n.Unknown
+	fact := Fact{Name: name, Sentence: Sentence{Text: fmt.Sprintf("%d of %d protected", n.Protected, total)}}
+	switch {
+	case total == 0:
+		fact.Text = "none to protect"
+	case n.Unprotected > 0:
+		fact.Level = Warn
+	case n.Unknown == 0:
+		fact.Level = Good
+	}
+	fact.note(n.Unprotected, "not protected")
+	return fact
+}
+
+// note adds a number to the details, unless it is 0.
+func (f *Fact) note(count int, words string) {
+	if count > 0 {
+		f.More = join(", ", f.More, fmt.Sprint(count, " ", words))
+	}
+}
+
+// staleAttachmentSteps covers the stale attachments that [Following] leaves out, because no run recovers them.
+func staleAttachmentSteps(cl client.Cluster) []Step {
+	if cl.Coverage == nil || cl.Coverage.StaleAttachments == 0 || cl.StaleAttachments > 0 || cl.Failover != "" || cl.Held {
+		return nil
+	}
+	return []Step{{
+		Level:   Warn,
+		Problem: fmt.Sprintf("%s has %s at a former primary", cl.Name, explain.Count(cl.Coverage.StaleAttachments, "attachment")),
+		Action:  "connect each consumer to the active site",
+		Command: "lockstep volume attachment list --stale",
+		Task:    Task{Kind: TaskAttachments, Cluster: cl.Name},
+	}}
+}

@@ -1,0 +1,127 @@
+package advice
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// lagFact compares the lag of the best target with the RPO target. Without one, no lag is Good.
+func lagFact(cl client.Cluster, targets []Site) Fact {
+	if len(targets) == 0 {
+		return Fact{Name: FactLag, Sentence: Sentence{Text: "no replication target"}}
+	}
+	best, maxLoss := targets[0], objectivesOf(cl).MaxLoss
+	fact := Fact{Name: FactLag, Sentence: Sentence{Text: lagWords(best), More: "the RPO target is " + maxLoss}}
+	lag, unmeasured := time.ParseDuration(best.Lag)
+	switch {
+	case best.State == client.SiteUnknown:
+	case best.State != client.SiteFollowing:
+		fact.Level = Warn
+	case hasBreach(standingOf(cl, best.Name), client.BreachLoss):
+		fact.Level = Bad
+		fact.concern = best.Name + " misses the RPO target of " + maxLoss
+	case unmeasured != nil:
+	case maxLoss == "" && lag > preflight.LongLag:
+		fact.Level = Warn
+	case maxLoss != "" && best.Ready.Level == Good:
+		fact.Level = Good
+		fact.More = "within the RPO target of " + maxLoss
+	}
+	if maxLoss == "" {
+		fact.More = "no RPO target is set"
+	}
+	for _, other := range targets[1:] {
+		fact.More += "; " + lagWords(other)
+	}
+	return fact
+}
+
+func lagWords(s Site) string {
+	switch {
+	case s.State == client.SiteStandby && s.Lag != "":
+		return s.Name + " was " + shownLag(s.Lag) + " behind"
+	case s.State == client.SiteFollowing && s.Lag != "":
+		return s.Name + " is " + shownLag(s.Lag) + " behind"
+	case s.Level == Warn || s.Level == Bad:
+		return s.Name + " is not replicating"
+	}
+	return "unknown for " + s.Name
+}
+
+// shownLag replaces a lag that was rounded to nothing, which would promise too much.
+func shownLag(lag string) string {
+	if lag == "0s" {
+		return explain.LagBound(0)
+	}
+	return lag
+}
+
+func standingOf(cl client.Cluster, site string) client.Standing {
+	standing, _ := find(objectivesOf(cl).Sites, func(s client.Standing) bool { return s.BackendID == site })
+	return standing
+}
+
+func hasBreach(s client.Standing, kind string) bool {
+	return slices.ContainsFunc(s.Breaches, func(b client.Breach) bool { return b.Kind == kind })
+}
+
+// drillFact is about the best target. It is Good only if the drill has tested every volume that exists now.
+func drillFact(cl client.Cluster, targets []Site) Fact {
+	fact := Fact{Name: FactDrill, Sentence: Sentence{Text: "none"}}
+	if len(targets) == 0 {
+		return fact
+	}
+	site := targets[0]
+	standing := standingOf(cl, site.Name)
+	fact.ID = cmp.Or(standing.Failed, standing.Passed)
+	switch {
+	case standing.Failed != "":
+		fact.Sentence = say(Bad, "failed at %s", site.Name)
+		fact.concern = "a drill of " + site.Name + " has failed"
+		return fact
+	case standing.Passed != "":
+		fact.addPassedDrill(cl, standing)
+	case cl.Drill != nil:
+		fact.Text = "none that counts"
+		fact.More = "none has passed at " + site.Name + " since the last switch, with as many volumes as required"
+	default:
+		fact.More = "no replica has been tested"
+	}
+
+	if hasBreach(standing, client.BreachOverdue) {
+		fact.Level = Warn
+		fact.More += "; the next is overdue"
+		fact.concern = "a drill of " + site.Name + " is overdue"
+	}
+	canDrill := site.State == client.SiteFollowing && site.outlook(cl).Drillable && isStable(cl)
+	if canDrill && (standing.Passed == "" || fact.Level == Warn) {
+		fact.Command = Step{}.withDrillCommand(cl, site.Name).Command
+	}
+	return fact
+}
+
+func (f *Fact) addPassedDrill(cl client.Cluster, standing client.Standing) {
+	f.Text = "coverage unknown"
+	f.More = "passed at " + standing.BackendID + " on " + formatMinute(standing.PassedAt)
+	drills := cmp.Or(cl.Coverage, &client.Coverage{}).Drills
+	if found, counted := find(drills, func(d client.DrillCoverage) bool { return d.Drill == standing.Passed }); counted {
+		coverage := preflight.DrillCoverage{Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer}
+		f.Text = explain.DrillCoverage(coverage)
+		if coverage.Outdated() {
+			f.Level = Warn
+			f.concern = "most volumes are newer than the last drill"
+		} else if coverage.Tested > 0 && coverage.Tested == coverage.Replicated {
+			f.Level = Good
+		}
+	}
+	if standing.Caveat != "" {
+		f.Level = Warn
+		f.More += ", but " + standing.Caveat
+		f.concern = cmp.Or(f.concern, "the last drill has passed with a warning")
+	}
+}

@@ -1,0 +1,41 @@
+package client
+
+import "time"
+
+// Coverage counts the volumes and instances of a cluster by their protection. It does not wait for Nova: an
+// instance is unknown unless a volume decides its verdict, or the node's periodic check has included it.
+type Coverage struct {
+	// Age is the time since the count. It is empty in a small deployment, where each request counts.
+	Age string `json:"age,omitempty"`
+
+	Volumes  ProtectionCount `json:"volumes"`
+	Unsynced int             `json:"unsynced"` // the unknown volumes that are new or changed, and await their next sync
+	Servers  ProtectionCount `json:"servers"`  // only those with a volume of the cluster
+
+	StaleAttachments int `json:"stale_attachments"` // they lead to a former primary
+
+	Drills []DrillCoverage `json:"drills,omitempty"` // for each [Standing].Passed
+}
+
+// DrillCoverage compares a drill with the present volumes of its cluster.
+type DrillCoverage struct {
+	Drill      string `json:"drill"`      // its id
+	Replicated int    `json:"replicated"` // the volumes that a drill could test now
+	Tested     int    `json:"tested"`     // those that have passed the drill
+	Newer      int    `json:"newer"`      // those that were created after it
+}
+
+// FailoverSummary is the outcome of a [Failover] that has ended.
+type FailoverSummary struct {
+	ID          string    `json:"id"`
+	From        string    `json:"from"`
+	Target      string    `json:"target"`
+	Mode        string    `json:"mode"`
+	Phase       string    `json:"phase"`
+	RequestedBy string    `json:"requested_by"`
+	At          time.Time `json:"at"` // of the switch, or else of its end
+
+	Lag         string `json:"lag,omitempty"`           // as in [Failover.LostWrites]
+	MayLoseMore bool   `json:"may_lose_more,omitempty"` // its record names losses that Lag does not cover
+	LeftBehind  uint64 `json:"left_behind,omitempty"`   // as in [FailoverResults.NotFollowed]
+}

@@ -1,0 +1,63 @@
+package cover
+
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Coverage counts the verdicts of [Census.Take] for each cluster, by name. In place of Nova it asks lastPlan,
+// which returns the last forecast for the forced failover of a cluster to a target, or an empty one.
+func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.Plan) map[string]*client.Coverage {
+	all := map[string]*client.Coverage{}
+	f := forecast{verdicts: map[trip]*servers.Verdict{}}
+	for name := range c.Covers {
+		cl, _ := c.State.Cluster(name)
+		all[name] = &client.Coverage{Drills: c.drillCoverage(&cl)}
+		for _, target := range c.targets(name) {
+			f.add(name, target, lastPlan(&cl, target))
+		}
+	}
+
+	for v, e := range c.volumes(0) {
+		coverage := all[clusterOf(v)]
+		count(&coverage.Volumes, verdictOf(e.Cause))
+		if e.Cause == preflight.Unsynced {
+			coverage.Unsynced++
+		}
+	}
+
+	for id, disks := range c.disks(&f) {
+		verdict := c.judgeServer(&f, id, disks).Verdict
+		var counted []string
+		for _, d := range disks {
+			if !slices.Contains(counted, d.cluster) {
+				counted = append(counted, d.cluster)
+				count(&all[d.cluster].Servers, verdict)
+			}
+		}
+	}
+
+	for a := range c.State.EveryAttachment(0) {
+		if _, stale := c.State.Stale(&a); !stale {
+			continue
+		}
+		if v, _ := c.State.Volume(a.VolumeID); all[clusterOf(&v)] != nil {
+			all[clusterOf(&v)].StaleAttachments++
+		}
+	}
+	return all
+}
+
+func (c *Census) drillCoverage(cl *fsm.Cluster) (all []client.DrillCoverage) {
+	for _, standing := range c.State.Standings(cl) {
+		if drill, ok := c.State.Run(standing.Passed); ok {
+			found := preflight.CoverageOf(c.State, &drill)
+			all = append(all, client.DrillCoverage{Drill: drill.ID, Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer})
+		}
+	}
+	return all
+}

@@ -1,0 +1,67 @@
+package cover
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Orders returns the values of [client.ProtectionQuery].Sort, without the reversed ones.
+func Orders() []string {
+	return []string{client.SortByRisk, client.SortByLag, client.SortByName, client.SortBySize}
+}
+
+// sortKey is what the orders compare of a volume.
+type sortKey struct {
+	id, name string
+	rank     int
+	lag      time.Duration // the longest possible one if unknown
+	size     int64
+}
+
+func (a *sortKey) compare(b *sortKey, order string) int {
+	switch order {
+	case client.SortByRisk:
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.lag, a.lag))
+	case client.SortByLag:
+		return cmp.Compare(b.lag, a.lag)
+	case client.SortBySize:
+		return cmp.Compare(b.size, a.size)
+	}
+	return 0
+}
+
+// addSorted fills a page in the query's order. Its marker counts the rows before it, so a volume whose
+// place changes between two pages may be missed or repeated.
+func (c *Census) addSorted(page *client.VolumeProtections, marker uint64) {
+	var keys []*sortKey
+	for v, e := range c.listed(0) {
+		key := &sortKey{id: v.ID, name: strings.ToLower(v.Name), rank: rank(verdictOf(e.Cause)), lag: e.Lag, size: v.Size}
+		if e.RecoveryPoint.IsZero() {
+			key.lag = math.MaxInt64
+		}
+		keys = append(keys, key)
+	}
+	order, reversed := strings.CutPrefix(c.Query.Sort, "-")
+	slices.SortFunc(keys, func(a, b *sortKey) int {
+		return cmp.Or(a.compare(b, order), strings.Compare(a.name, b.name), strings.Compare(a.id, b.id))
+	})
+	if reversed {
+		slices.Reverse(keys)
+	}
+
+	keys = keys[min(marker, uint64(len(keys))):]
+	if len(keys) > c.pageSize() {
+		keys = keys[:c.pageSize()]
+		page.NextVolumes = strconv.FormatUint(marker+uint64(len(keys)), 10)
+	}
+	for _, key := range keys {
+		v, _ := c.State.Volume(key.id)
+		page.Volumes = append(page.Volumes, c.row(&v, c.Covers[clusterOf(&v)].Best(&v)))
+	}
+}

@@ -1,0 +1,77 @@
+package v1
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// changesSite reports whether a failover is meant to move its whole cluster to another site.
+func changesSite(f *fsm.Failover) bool { return f.Group == "" && f.From != f.Target }
+
+// lastFinished returns the newest failover of a whole cluster that has ended, or nil.
+func lastFinished(state *fsm.State, cl *fsm.Cluster) *client.FailoverSummary {
+	if cl.Failover == "" {
+		return nil
+	}
+	for f := range state.Failovers(0) {
+		if f.Cluster == cl.Name && f.FinishedAt != 0 && changesSite(&f) {
+			return summaryOf(&f)
+		}
+	}
+	return nil
+}
+
+// policyFailover returns the value of [client.AutoPolicy].Failover.
+func policyFailover(state *fsm.State, p *fsm.AutoPolicy) (worst *client.FailoverSummary) {
+	if !p.Disarmed {
+		return nil
+	}
+	requester := p.Request(p.Terms.Clusters[0]).RequestedBy
+	for f := range state.Failovers(0) {
+		if f.RequestedBy != requester || f.SwitchedAt == 0 || !changesSite(&f) || f.Index < p.ArmedIn {
+			continue
+		}
+		if summary := summaryOf(&f); worst == nil || lossOf(summary) > lossOf(worst) {
+			worst = summary
+		}
+	}
+	return worst
+}
+
+// lossOf returns the longest possible duration for an unknown loss.
+func lossOf(f *client.FailoverSummary) time.Duration {
+	lag, err := time.ParseDuration(f.Lag)
+	if err != nil {
+		return math.MaxInt64
+	}
+	return lag
+}
+
+func summaryOf(f *fsm.Failover) *client.FailoverSummary {
+	summary := &client.FailoverSummary{
+		ID: f.ID, From: f.From, Target: f.Target, Mode: string(f.Mode), Phase: string(f.Phase), RequestedBy: f.RequestedBy,
+		At: cmp.Or(f.SwitchedAt, f.FinishedAt).Time(), LeftBehind: f.FailedCount + f.Unreplicated,
+	}
+	if f.Mode != fsm.Forced {
+		return summary
+	}
+	record := client.Failover{Contact: contactOf(f), Recovery: web.RecoveryOf(f)}
+	summary.Lag, _ = record.LostWrites()
+	hasExceptions := record.Recovery != nil && (record.Recovery.ExceptionCount > 0 || record.Recovery.Unmeasured)
+	summary.MayLoseMore = hasExceptions || f.ChangedSnapshotCount > 0 || f.DamageRisk.Volumes > 0
+	return summary
+}
+
+func contactOf(f *fsm.Failover) client.Contact {
+	contact := client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down}
+	if f.Contact.LagKnown {
+		contact.Lag = explain.Lag(time.Duration(f.Contact.LagMS) * time.Millisecond)
+	}
+	return contact
+}

@@ -1,0 +1,110 @@
+package members
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+// keeping runs a node's [Members.KeepLags] on a directory while do runs, and returns the node's log.
+func keeping(t *testing.T, dir string, do func(*Members)) string {
+	t.Helper()
+	var log bytes.Buffer
+	m := &Members{logger: hclog.New(&hclog.LoggerOptions{Output: &log})}
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error)
+	go func() { ended <- m.KeepLags(ctx, dir) }()
+	synctest.Wait()
+	do(m)
+	stop()
+	if err := <-ended; err != nil {
+		t.Fatal(err)
+	}
+	return log.String()
+}
+
+func measure(m *Members, lag time.Duration) {
+	m.history.merge("c", "site-b", time.Now(), []time.Duration{lag}, nil)
+}
+
+func TestThirtyDaysOfLagsOutlastRestartsAndNothingOlderDoes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		keeping(t, dir, func(m *Members) {
+			measure(m, time.Second)
+			time.Sleep(time.Minute)
+			measure(m, 9*time.Second)
+			time.Sleep(saveLagsEvery)
+			if _, err := os.Stat(filepath.Join(dir, lagFileName)); err != nil {
+				t.Errorf("a crash would lose the history: %v", err)
+			}
+		})
+		time.Sleep(2 * time.Hour)
+		keeping(t, dir, func(m *Members) {
+			measure(m, 2*time.Second)
+			if got, want := m.HourlyLags("c", time.Now())["site-b"], []time.Duration{9 * time.Second, -1, 2 * time.Second}; !slices.Equal(got, want) {
+				t.Errorf("hours: got %v, want %v", got, want)
+			}
+			if got := m.Lags("c", time.Now())["site-b"]; len(got) != 127 || got[0] != time.Second {
+				t.Errorf("minutes: got %v", got)
+			}
+		})
+		time.Sleep(30*24*time.Hour - time.Hour)
+		keeping(t, dir, func(m *Members) {
+			if got := m.HourlyLags("c", time.Now())["site-b"]; len(got) != lagHours || slices.Max(got) != 2*time.Second {
+				t.Errorf("after 30 days: %d hours, up to %s", len(got), slices.Max(got))
+			}
+			if left := m.history.dropExpired(time.Now().Add(time.Hour)); len(left) > 0 {
+				t.Errorf("an hour later, the history still has %v", left)
+			}
+		})
+	})
+}
+
+func TestNoFileOfLagsStopsANode(t *testing.T) {
+	t.Parallel()
+	const first = `{"version":1,"clusters":{"c":{"now":"2000-01-01T00:00:00Z","by_site":{"site-b":[7000000000]},"hours_by_site":{"site-b":[7000000000]}}}}`
+	for name, try := range map[string]struct {
+		content, warning string
+		peak             time.Duration
+		isKept           bool
+	}{
+		"version 1":     {content: first, peak: 7 * time.Second},
+		"cut short":     {content: first[:60], warning: "damaged", peak: time.Second},
+		"empty":         {warning: "damaged", peak: time.Second},
+		"without times": {content: `{"version":1,"clusters":{"c":{"hours_by_site":{"site-b":[7000000000]}}}}`, peak: time.Second},
+		"too new":       {content: `{"version":2,"clusters":[]}`, warning: "a later release", peak: time.Second, isKept: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				path := filepath.Join(t.TempDir(), lagFileName)
+				if err := os.WriteFile(path, []byte(try.content), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				log := keeping(t, filepath.Dir(path), func(m *Members) {
+					measure(m, time.Second)
+					if got := m.HourlyLags("c", time.Now())["site-b"]; !slices.Equal(got, []time.Duration{try.peak}) {
+						t.Errorf("got %v, want %s", got, try.peak)
+					}
+				})
+				if !strings.Contains(log, try.warning) || (log == "") != (try.warning == "") {
+					t.Errorf("got the log %q, want %q", log, try.warning)
+				}
+				after, err := os.ReadFile(path)
+				if err != nil || try.isKept && string(after) != try.content || !try.isKept && !strings.Contains(string(after), `"now":"2000-`) {
+					t.Errorf("afterwards, the file has %q, %v", after, err)
+				}
+			})
+		})
+	}
+}
