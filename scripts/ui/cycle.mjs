@@ -24,7 +24,7 @@ const press = (page, name) => page.getByRole("button", { name }).click();
 const shoot = async (page, name) => look(await page.context().storageState(), page.url(), `cycle-${name}`);
 
 async function visit(page, backend) {
-  await follow(page, "Clusters");
+  await follow(page, "Overview");
   await page.getByRole("link", { name: `prod@${backend}`, exact: true }).click();
   await page.getByRole("heading", { name: "Members", exact: true }).waitFor();
 }
@@ -91,14 +91,17 @@ async function protection(page, text) {
 
 async function protectedAtHome(page) {
   await visit(page, "db");
-  await page.getByRole("figure").filter({ hasText: "within the RPO target of 15m" }).getByRole("img", { name: "The lag of site-b" }).waitFor();
+  await page.getByRole("figure").filter({ hasText: /site-b was up to .* within the RPO target of 15m/ }).getByRole("img", { name: "The lag in the last 30 days" }).waitFor();
   await protection(page, "2 volumes are protected");
   await follow(page, "List all volumes");
   await page.getByLabel("Name or id").fill("web");
   await press(page, "Search");
   await page.getByText("db-data").waitFor({ state: "hidden" });
-  await page.getByRole("listitem").filter({ hasText: "web-data" }).getByText("replicates to site-b").waitFor();
+  await page.getByRole("row").filter({ hasText: "web-data" }).getByText("replicates to site-b").waitFor();
   await shoot(page, "volumes");
+  await follow(page, "web-data");
+  await headline(page, named("Volume web-data is protected by site-b"));
+  await shoot(page, "volume");
   say("Both volumes are protected, and the lag is within the promise.");
 }
 
@@ -127,7 +130,7 @@ async function refused(page) {
   await policy(page, "Policy berlin has found the active site unreachable, and does not fail over.", "auto-refused");
   await page.getByRole("heading", { name: "When the site of berlin was unreachable" }).waitFor();
   await changePolicy(page, "DELETE");
-  await follow(page, "Clusters");
+  await follow(page, "Overview");
   say("The policy has said why it would not act.");
 }
 
@@ -138,7 +141,7 @@ async function unprotectedAway(page) {
 }
 
 async function loseSite(page) {
-  await follow(page, "Clusters");
+  await follow(page, "Overview");
   renameSync(sites.default, away);
   await headline(page, "Site default is lost: 2 clusters are down.");
   await both(page, "site site-b", "standby");
@@ -174,7 +177,7 @@ async function failOver(page) {
   await shoot(page, "left");
   for (const name of backends) {
     assert.equal(read(fileOf(sites["site-b"], name)), "replicated");
-    await follow(page, "Clusters");
+    await follow(page, "Overview");
     await follow(page, `Enable prod@${name}`);
     await press(page, "Enable");
     await headline(page, named(`prod@${name} works on site-b`));
@@ -220,7 +223,7 @@ async function reprotect(page) {
 }
 
 async function failBack(page) {
-  await follow(page, "Clusters");
+  await follow(page, "Overview");
   await both(page, "ready default", /^ready/);
   await shoot(page, "away");
   await follow(page, "Fail back from site-b");
@@ -230,7 +233,7 @@ async function failBack(page) {
   await follow(page, "Failovers");
   await headline(page, "No failover is under way.");
   assert.equal(await page.locator(".past li").count(), 4, "failovers in the history");
-  await follow(page, "Clusters");
+  await follow(page, "Overview");
   await both(page, "site default", "in use");
   await both(page, "site site-b", "following");
   await shoot(page, "home");

@@ -16,11 +16,23 @@ type connections struct {
 	More  bool
 }
 
-func showAttachments(_ *web.Exchange, l *look) (sheet, error) {
-	s := sheet{Title: "Attachments", Here: root + "/attachments", Body: connections{Stale: l.stale, More: len(l.stale) == maxStale}}
+// maxStale is the number of connections to old sites that the page lists.
+const maxStale = 200
+
+func showAttachments(x *web.Exchange, l *look) (sheet, error) {
+	var stale []client.Attachment
+	for a, err := range l.api.StaleAttachments(x.Context()) {
+		if err != nil {
+			return sheet{}, faultOf(err)
+		}
+		if stale = append(stale, a); len(stale) == maxStale {
+			break
+		}
+	}
+	s := sheet{Title: "Attachments", Here: root + "/attachments", Body: connections{Stale: stale, More: len(stale) == maxStale}}
 	s.Say = advice.Sentence{Level: advice.Good, Text: "Every instance is connected to the site that has its volume."}
-	if len(l.stale) > 0 {
-		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(l.stale)) + " to a former primary.", More: "Since these instances connected, a failover has moved their volumes. A reboot does not give them new connections."}
+	if len(stale) > 0 {
+		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(stale)) + " to a former primary.", More: "Since these instances connected, a failover has moved their volumes. A reboot does not give them new connections."}
 		for _, cl := range l.clusters {
 			if cl.StaleAttachments > 0 {
 				s.Next = append(s.Next, step{Link: root + "/clusters/" + url.PathEscape(cl.Name) + "/servers", Step: advice.Step{

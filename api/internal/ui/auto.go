@@ -1,16 +1,21 @@
 package ui
 
 import (
+	"net/url"
 	"slices"
+	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // showAuto shows each policy for automatic failovers with its checks. The one in the worst state gives the headline.
 func showAuto(x *web.Exchange, l *look) (sheet, error) {
 	policies, err := l.api.AutoPolicies(x.Context())
 	page := sheet{Title: "Automatic failover", Here: root + "/protection", Body: policies, Say: advice.Sentence{Level: advice.Busy, Text: "No auto-failover policy is in use, so an operator starts each failover."}}
+	page.Countdowns = l.countdowns()
 	worst := -1
 	for _, p := range policies {
 		said := advice.Auto(p)
@@ -22,4 +27,42 @@ func showAuto(x *web.Exchange, l *look) (sheet, error) {
 		page.Say = l.withoutLeader()
 	}
 	return page, err
+}
+
+// countdown is a policy that waits for its detection timeout.
+type countdown struct {
+	client.AutoPolicy
+
+	Left, Timeout int    // seconds
+	Acts          bool   // otherwise it only advises
+	Pause         string // the duration of the pause that its button asks for
+	Denied        string // the access policy that the user lacks for that button, if any
+}
+
+func (l *look) countdowns() (all []countdown) {
+	for _, p := range l.status.Auto {
+		left, err := time.ParseDuration(p.TimeoutIn)
+		if err != nil { // it does not wait
+			continue
+		}
+		timeout, _ := time.ParseDuration(p.After) // this node has formatted it
+		c := countdown{AutoPolicy: p, Left: int(left.Seconds()), Timeout: int(timeout.Seconds()), Acts: p.Mode == string(fsm.AutoOn), Pause: advice.PauseDuration}
+		if l.allowed(mayPause) != nil {
+			c.Denied = mayPause
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// pausePolicy answers POST /ui/auto/{name}/pause.
+func (h *Handlers) pausePolicy(x *web.Exchange, _ url.Values) error {
+	c, _, err := h.connect(x)
+	if err != nil {
+		return err
+	}
+	if err := c.PauseAuto(x.Context(), x.Param("name"), advice.PauseDuration); err != nil {
+		return faultOf(err)
+	}
+	return redirect(x, root)
 }

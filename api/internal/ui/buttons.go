@@ -19,6 +19,7 @@ const (
 	mayListLost  = "lockstep:lost_writes:get"
 	mayRescue    = "lockstep:lost_writes:rescue"
 	mayReprotect = "lockstep:clusters:reprotect"
+	mayPause     = "lockstep:auto:arm"
 	mayDrill     = "lockstep:drills:create"
 	mayPromise   = "lockstep:promises:set"
 )
@@ -71,6 +72,7 @@ func (l *look) taskButton(t advice.Task) *button {
 		return l.button("Drill", mayDrill, at+"/drill"+query)
 	case advice.TaskPromise:
 		return l.button("Set RPO target", mayPromise, at+"/promise")
+	case advice.TaskAttachments, advice.TaskCountdown: // they have no form
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"fmt"
+	"net/url"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -13,43 +14,58 @@ type card struct {
 	client.Cluster
 
 	Say      advice.Sentence
-	Faults   []advice.Fault
+	Facts    []tile
+	Map      siteMap
 	Away     []advice.Sentence // how the groups at other sites are protected
-	Active   place             // the committed site
-	Others   []place           // where it could go
 	Failover *story            // the unfinished one
+	Charts   []lagChart        // only for a card with a picture
+}
 
-	Lags []lagChart // only on the cluster's own page
+// tile is a fact, with a link to its details.
+type tile struct {
+	advice.Fact
+
+	Link string
 }
 
 func (l *look) card(cl client.Cluster) card {
-	c := card{Cluster: cl, Say: advice.Cluster(cl), Faults: advice.Faults(cl)}
-	f, running := l.running[cl.Name]
-	if running {
+	c := card{Cluster: cl, Map: l.mapOf(cl)}
+	state := advice.Cluster(cl)
+	if f, running := l.running[cl.Name]; running {
 		c.Failover = new(tell(f, l.at))
-		c.Say = c.Failover.Say
+		state = c.Failover.Say
 	}
 	if !l.led {
-		c.Say = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was on %s.", cl.Name, cl.ActiveBackendID)}
+		state = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was on %s.", cl.Name, cl.ActiveBackendID)}
+	}
+	glance := advice.GlanceAt(cl, state, l.status.Auto)
+	c.Say = glance.Verdict
+	for _, fact := range glance.Facts {
+		c.Facts = append(c.Facts, tile{Fact: fact, Link: detailsOf(cl.Name, fact)})
 	}
 	for _, r := range cl.GroupReplication {
 		c.Away = append(c.Away, advice.Group(r))
 	}
-	for _, s := range advice.Sites(cl) {
-		p := placeOf(cl, s)
-		if running {
-			p.during(f)
-		}
-		if !l.led {
-			p.inThePast()
-		}
-		if s.InUse {
-			c.Active = p
-		} else {
-			c.Others = append(c.Others, p)
-		}
-	}
 	return c
+}
+
+// detailsOf returns the path of the page that says more about a fact.
+func detailsOf(cluster string, fact advice.Fact) string {
+	switch {
+	case fact.Name == advice.FactVolumes:
+		return linkTo("volumes", client.ProtectionQuery{Cluster: cluster, All: true})
+	case fact.Name == advice.FactInstances:
+		return linkTo("protection", client.ProtectionQuery{Cluster: cluster})
+	case fact.Name == advice.FactPolicy:
+		return root + "/auto"
+	case fact.Name == advice.FactDrill && fact.ID != "":
+		return root + "/drills/" + url.PathEscape(fact.ID)
+	case fact.Name == advice.FactFailover && fact.ID != "":
+		return root + "/failovers/" + url.PathEscape(fact.ID)
+	case fact.Name == advice.FactFailover:
+		return root + "/failovers"
+	}
+	return clusterPath(cluster)
 }
 
 func showCluster(x *web.Exchange, l *look) (sheet, error) {
@@ -58,23 +74,21 @@ func showCluster(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, err
 	}
 	c := l.card(cl)
-	history, err := l.api.LagHistory(x.Context(), cl.Name)
-	if err != nil {
-		return sheet{}, faultOf(err)
+	if c.Charts, err = l.allCharts(x.Context(), cl.Name); err != nil {
+		return sheet{}, err
 	}
-	c.Lags = chartsOf(history)
 	say := c.Say
 	if !l.led {
 		say = l.withoutLeader()
 	}
 	s := sheet{Title: cl.Name, Here: root, Say: say, Next: l.next(cl), Body: c}
-	if c.Failover == nil && len(c.Others) > 0 {
+	if c.Failover == nil && len(c.Map.Targets) > 0 {
 		s.offer(l.button("Fail over", mayFailOver, clusterPath(cl.Name)+"/failover"))
 		for _, t := range tasksOf(cl) {
 			s.offer(l.taskButton(t))
 		}
 	}
-	return s, nil
+	return l.asSummary(s), nil
 }
 
 // tasksOf returns what a user may want to do with a cluster, even if it is not the next step.

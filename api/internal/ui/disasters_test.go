@@ -63,7 +63,7 @@ func TestALostSiteLooksLost(t *testing.T) {
 		"site default": "lost", "site site-b": "away", "ready site-b": "not ready", "site site-c": "standby", "ready site-c": "forced only",
 		"fault": "None of the 3 members can reach site default.",
 	})
-	wantText(t, page, `class="site active bad lost"`, `class="site good"`, "A forced failover loses", cluster+"/failover?mode=forced&target=site-c")
+	wantText(t, page, `class="site bad active lost"`, `class="site good"`, "A forced failover loses", cluster+"/failover?mode=forced&target=site-c")
 	if got := bytes.Count(page.Body, []byte(raw)); got != 1 {
 		t.Errorf("the page has the members' error %d times, want once", got)
 	}

@@ -43,9 +43,9 @@ func askDrill(_ context.Context, l *look, e *entry) sheet {
 	}
 	c := l.card(e.Cluster)
 	r.BackendID = cmp.Or(r.BackendID, c.likelyTarget())
-	d := drilling{Sites: c.Others, Chosen: r.BackendID, Stakes: advice.DrillStakes(r)}
+	d := drilling{Sites: c.Map.Others(), Chosen: r.BackendID, Stakes: advice.DrillStakes(r)}
 	if len(c.Groups) > 0 { // their replicas are at the cluster's site
-		d.Sites = append(d.Sites, c.Active)
+		d.Sites = append(d.Sites, c.Map.Active())
 	}
 	s := question("Drill "+c.Name, "Would the replicas of %s work?", c.Name)
 	s.Say.More, s.Body = "A drill tests copies of them, without a failover.", d

@@ -80,7 +80,7 @@ func (h *Handlers) openForm(f form) web.Handler {
 }
 
 func (h *Handlers) ask(x *web.Exchange, f form, e *entry, status int) error {
-	l, err := h.look(x, &memory{})
+	l, err := h.look(x)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ const (
 	// pause is the least time between two looks at the state for one stream.
 	pause = 200 * time.Millisecond
 
-	// A page shows times that grow. While a failover runs, each second counts.
+	// A page shows times that grow. While a failover runs or a policy counts down, each second counts.
 	tickRunning = time.Second
 	tickCalm    = 5 * time.Second
 )
@@ -29,10 +29,12 @@ func (h *Handlers) follow(x *web.Exchange, v view) error {
 	}
 	end := time.NewTimer(lifetime)
 	defer end.Stop()
-	var remembered memory
 	for begun := false; ; begun = true {
 		changed := h.Changed()
-		text, tick, err := h.fragment(x, v, &remembered)
+		if v.costly {
+			changed = nil
+		}
+		text, tick, err := h.fragment(x, v)
 		if err != nil && !begun {
 			return err
 		}
@@ -46,8 +48,8 @@ func (h *Handlers) follow(x *web.Exchange, v view) error {
 }
 
 // fragment returns the content of a page, and how long it may stay as it is.
-func (h *Handlers) fragment(x *web.Exchange, v view, m *memory) (text string, tick time.Duration, err error) {
-	l, err := h.look(x, m)
+func (h *Handlers) fragment(x *web.Exchange, v view) (text string, tick time.Duration, err error) {
+	l, err := h.look(x)
 	if err != nil {
 		return "", 0, err
 	}
@@ -57,7 +59,7 @@ func (h *Handlers) fragment(x *web.Exchange, v view, m *memory) (text string, ti
 	}
 	s.frame = l.frameOf(x)
 	tick = tickCalm
-	if len(l.running) > 0 || !l.led {
+	if len(l.running) > 0 || !l.led || l.slow || len(l.countdowns()) > 0 {
 		tick = tickRunning
 	}
 	text, err = h.fill(x, v.name, "content", s)

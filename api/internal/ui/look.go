@@ -26,29 +26,31 @@ type look struct {
 	clusters []client.Cluster
 	running  map[string]client.Failover // unfinished failovers by cluster
 
-	stale []client.Attachment // connections to an old site, the first ones
+	// slow says that the leader has not answered in time, so clusters are the last good view, which is from at.
+	slow bool
+
+	// current is like api, and reads through the leader.
+	current *client.Client
 }
 
-// maxStale is the number of connections to old sites that a page looks for.
-const maxStale = 200
+// lastGoodFor is how long the pages show the last good view while the leader is slow. It exceeds the
+// stalls that a deployment tolerates.
+const lastGoodFor = time.Minute
 
-// memory is what a page that follows the state need not read each time.
-type memory struct {
-	stale []client.Attachment
-	until time.Time
+// goodView is what a look has seen of the clusters while the leader answered. It is the same for every user
+// who may see a page, and never changes.
+type goodView struct {
+	at       time.Time
+	clusters []client.Cluster
 }
 
-// staleFor is how long a page uses its list of connections to old sites. A new one means a
-// look at every attachment.
-const staleFor = 10 * time.Second
-
-func (h *Handlers) look(x *web.Exchange, m *memory) (*look, error) {
+func (h *Handlers) look(x *web.Exchange) (*look, error) {
 	c, t, err := h.connect(x)
 	if err != nil {
 		return nil, err
 	}
 	ctx := x.Context()
-	l := &look{api: c.Stale(), allowed: x.Allowed, at: time.Now(), running: map[string]client.Failover{}}
+	l := &look{api: c.Stale(), current: c, allowed: x.Allowed, at: time.Now(), running: map[string]client.Failover{}}
 	if l.status, err = l.api.Status(ctx); err != nil {
 		return nil, faultOf(err)
 	}
@@ -60,17 +62,27 @@ func (h *Handlers) look(x *web.Exchange, m *memory) (*look, error) {
 		return nil, faultOf(err)
 	}
 	l.quorum, l.led = advice.QuorumOf(l.status, l.peers), advice.Led(l.status, l.clusters)
+	if l.led {
+		h.lastGood.Store(&goodView{at: l.at, clusters: l.clusters})
+	} else if last := h.lastGood.Load(); l.mayShow(last) {
+		l.clusters, l.at, l.led, l.slow = last.clusters, last.at, true, true
+	}
 	if err := l.lookAtFailovers(x); err != nil {
 		return nil, err
 	}
-	if l.at.After(m.until) && x.Allowed("lockstep:attachments:get") == nil {
-		if m.stale, err = l.staleAttachments(x); err != nil {
-			return nil, err
-		}
-		m.until = l.at.Add(staleFor)
-	}
-	l.stale = m.stale
 	return l, nil
+}
+
+// mayShow reports whether an earlier view can replace one that lacks the leader's answer. The leader must only
+// be slow, and this node must know of no change to the clusters since.
+func (l *look) mayShow(last *goodView) bool {
+	hasLeader := l.status.Leader != "" && !l.status.Expelled && l.quorum.Holds()
+	if !hasLeader || last == nil || l.at.Sub(last.at) > lastGoodFor {
+		return false
+	}
+	return slices.EqualFunc(l.clusters, last.clusters, func(now, then client.Cluster) bool {
+		return now.Name == then.Name && now.Index == then.Index && now.Failover == then.Failover
+	})
 }
 
 // lookAtFailovers finds the unfinished failovers. Without a leader each request takes half a
@@ -103,19 +115,6 @@ func (l *look) note(f client.Failover) {
 	if f.ID != "" && !f.Finished() {
 		l.running[f.Cluster+f.Host] = f
 	}
-}
-
-// staleAttachments returns the first connections that lead to an old site.
-func (l *look) staleAttachments(x *web.Exchange) (all []client.Attachment, err error) {
-	for a, err := range l.api.StaleAttachments(x.Context()) {
-		if err != nil {
-			return nil, faultOf(err)
-		}
-		if all = append(all, a); len(all) == maxStale {
-			break
-		}
-	}
-	return all, nil
 }
 
 // cluster returns a cluster, or a standalone service, by name.

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -22,11 +23,24 @@ func (l *look) next(clusters ...client.Cluster) (all []step) {
 		if b != nil {
 			b.Main = len(buttonsOf(all)) == 0
 		}
-		all = append(all, step{Step: s, Button: b})
-	}
-	if len(l.stale) > 0 && len(clusters) > 0 {
-		problem := lead(len(l.stale)) + " to a former primary"
-		all = append(all, step{Step: advice.Step{Level: advice.Warn, Problem: problem}, Link: root + "/attachments"})
+		next := step{Step: s, Button: b}
+		if s.Task.Kind == advice.TaskAttachments || s.Task.Kind == advice.TaskServers {
+			next.Link = root + "/attachments"
+		}
+		all = append(all, next)
 	}
 	return all
+}
+
+// asSummary gives a page's headline the level of its most urgent step, as in the terminal. It also shows
+// the countdowns of policies in place of their steps.
+func (l *look) asSummary(s sheet) sheet {
+	for _, next := range s.Next {
+		s.Say = advice.Escalate(s.Say, []advice.Step{next.Step})
+	}
+	s.Countdowns = l.countdowns()
+	if len(s.Countdowns) > 0 {
+		s.Next = slices.DeleteFunc(s.Next, func(next step) bool { return next.Task.Kind == advice.TaskCountdown })
+	}
+	return s
 }

@@ -35,21 +35,28 @@ func (o *overview) divide() {
 	o.Cards, o.Rows = o.Cards[:n], o.Cards[n:]
 }
 
-func showOverview(_ *web.Exchange, l *look) (sheet, error) {
+func showOverview(x *web.Exchange, l *look) (sheet, error) {
 	var o overview
 	for _, cl := range l.clusters {
 		o.Cards = append(o.Cards, l.card(cl))
 	}
 	slices.SortStableFunc(o.Cards, func(a, b card) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
-	s := sheet{Title: "Clusters", Here: root, Say: l.summary(o.Cards), Next: l.next(l.clusters...)}
+	s := sheet{Title: "Overview", Here: root, Say: l.summary(o.Cards), Next: l.next(l.clusters...)}
 	for _, site := range departure.Sites(l.clusters) {
 		if len(l.clustersAt(site)) > 1 && len(l.running) == 0 {
 			s.offer(l.leaveButton(site))
 		}
 	}
 	o.divide()
+	for i := range o.Cards {
+		chart, err := l.widestChart(x.Context(), o.Cards[i].Name)
+		if err != nil {
+			return sheet{}, err
+		}
+		o.Cards[i].Charts = chart
+	}
 	s.Body = o
-	return s, nil
+	return l.asSummary(s), nil
 }
 
 // summary describes all clusters. A single running failover takes precedence over other problems.

@@ -21,6 +21,8 @@ type sheet struct {
 	Buttons []button        // what else a user can do
 	Body    any
 
+	Countdowns []countdown
+
 	frame // set by render
 }
 
@@ -39,6 +41,7 @@ type frame struct {
 	Node    string
 	Release string
 	At      time.Time
+	Age     string // of the content, while the leader is slow; otherwise empty
 	Quorum  advice.Sentence
 	User    string
 	MayAct  bool // the caller may request failovers
@@ -68,15 +71,19 @@ func (l *look) doors(x *web.Exchange) (all []door) {
 // frameOf returns the frame of a page.
 func (l *look) frameOf(x *web.Exchange) frame {
 	_, err := x.Request.Cookie(cookieName)
+	age := ""
+	if l.slow {
+		age = rounded(time.Since(l.at).Round(time.Second))
+	}
 	return frame{
-		Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: err == nil,
+		Age: age, Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: err == nil,
 		MayAct: x.Allowed(mayFailOver) == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
 	}
 }
 
 // showView answers with a page.
 func (h *Handlers) showView(x *web.Exchange, v view) error {
-	l, err := h.look(x, &memory{})
+	l, err := h.look(x)
 	if err != nil {
 		return err
 	}

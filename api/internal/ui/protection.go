@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -27,6 +28,8 @@ type coverage struct {
 
 	// Links; empty if they do not apply.
 	MoreVolumes, MoreServers, Wait string
+
+	Columns []column // of the volumes' table
 }
 
 // remedy is a cause, and the link to its volumes and servers.
@@ -43,18 +46,24 @@ func linkTo(page string, q client.ProtectionQuery) string {
 
 // showCoverage answers with a page that does not follow the state, because each look may judge all volumes.
 func (h *Handlers) showCoverage(x *web.Exchange, page string, read func(*client.Client, *coverage) (advice.Sentence, error)) error {
-	l, err := h.look(x, &memory{})
+	l, err := h.look(x)
 	if err != nil {
 		return err
 	}
 	c := &coverage{Clusters: l.clusters, Asked: client.ProtectionQuery{
 		Cluster: x.Query.Get("cluster"), Project: strings.TrimSpace(x.Query.Get("project_id")), Cause: x.Query.Get("cause"),
 		Search: strings.TrimSpace(x.Query.Get("search")), All: x.Query.Get("all") == "true", Marker: x.Query.Get("marker"), Limit: protectionRows,
+		Sort: x.Query.Get("sort"),
 	}}
-	say, err := read(l.api, c)
+	var say advice.Sentence
+	err = l.patiently(func(api *client.Client) (err error) {
+		say, err = read(api, c)
+		return err
+	})
 	if err != nil {
-		return faultOf(err)
+		return err
 	}
+	c.Columns = columnsOf(c.Asked)
 	if !l.led {
 		say = l.withoutLeader()
 	}
@@ -65,7 +74,19 @@ func (h *Handlers) showCoverage(x *web.Exchange, page string, read func(*client.
 	if c.OwnOnly {
 		c.Hidden = advice.OwnOnly
 	}
-	return h.renderForm(x, l, http.StatusOK, page, sheet{Title: capital(page), Here: root + "/protection", Say: say, Body: c})
+	return h.renderForm(x, l, http.StatusOK, page, sheet{Title: capital(page), Here: root + "/" + page, Say: say, Body: c})
+}
+
+// patiently reads through the leader, so that a slow one does not make every verdict unknown. Without a leader,
+// it reads this node's state.
+func (l *look) patiently(read func(*client.Client) error) error {
+	if l.led {
+		err := read(l.current)
+		if refused, ok := errors.AsType[*client.Error](err); !ok || !refused.Temporary() {
+			return faultOf(err)
+		}
+	}
+	return faultOf(read(l.api))
 }
 
 // showProtection answers GET /ui/protection.
@@ -104,13 +125,4 @@ func (c *coverage) link(keep string) {
 		next.Marker = c.NextServers
 		c.MoreServers = linkTo("protection", next) + keep + "#servers"
 	}
-}
-
-// showVolumes answers GET /ui/volumes.
-func (h *Handlers) showVolumes(x *web.Exchange) error {
-	return h.showCoverage(x, "volumes", func(api *client.Client, c *coverage) (_ advice.Sentence, err error) {
-		c.Asked.All = c.Asked.All || len(x.Query) == 0
-		c.VolumeProtections, err = api.VolumeProtections(x.Context(), c.Asked)
-		return advice.Sentence{Level: advice.Busy, Text: "How is each volume protected?"}, err
-	})
 }

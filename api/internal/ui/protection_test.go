@@ -19,7 +19,7 @@ func TestThePageLeadsFromACauseToEachOfItsVolumes(t *testing.T) {
 	n := apitest.NewNode(t)
 	for i := range 53 {
 		name := fmt.Sprint("disk-", i)
-		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: name, Name: name, ProjectID: fmt.Sprint("p", i), Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: i == 0}})
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: name, Name: name, ProjectID: fmt.Sprint("p", i), Size: int64(i + 1), Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: i == 0}})
 	}
 	n.Work(t)
 	b := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) {
@@ -36,31 +36,48 @@ func TestThePageLeadsFromACauseToEachOfItsVolumes(t *testing.T) {
 		return b.open(string(found[1]), nil)
 	}
 	page := click(b.open("/ui", nil), "Protection")
-	wantText(t, page, "52 volumes are not protected.", "1 volume is protected. No instance was checked", "openstack volume set --type", "disk-52", "project p52")
-	if last := click(click(page, "Show them"), "Older volumes"); bytes.Count(last.Body, []byte("<b>disk-")) != 2 {
+	wantText(t, page, "52 volumes are not protected.", "1 volume is protected. No instance was checked", "openstack volume set --type", "disk-52")
+	if last := click(click(page, "Show them"), "More volumes"); bytes.Count(last.Body, []byte(">disk-")) != 2 {
 		t.Errorf("want the last 2 volumes: %s", last.Body)
 	}
-	wantText(t, click(click(page, "List all volumes"), "Older volumes"), "disk-0", "replicates to site-b")
+	all := click(page, "List all volumes")
+	wantText(t, click(all, "More volumes"), "disk-0", "replicates to site-b")
 	wantText(t, b.open("/ui/volumes?search=typo", nil), "No volume matches.")
+
+	first := func(of apitest.Answer) string {
+		return string(regexp.MustCompile(`>(disk-\d+)<`).FindSubmatch(of.Body)[1])
+	}
+	byName := click(all, "Volume<")
+	got := []string{first(all), first(click(all, "Protection</a></th>")), first(byName), first(click(byName, "Volume<")), first(click(all, "Size"))}
+	if want := []string{"disk-1", "disk-0", "disk-0", "disk-9", "disk-52"}; !slices.Equal(got, want) {
+		t.Errorf("by risk, reversed, by name, reversed and by size, the first volumes are %v, want %v", got, want)
+	}
+	wantText(t, click(byName, "disk-0<"), "Volume disk-0 is protected by site-b.", "not tested", "the replica has every write from before")
+	wantText(t, click(byName, "disk-1<"), "Volume disk-1 is not protected.", "--retype-policy on-demand disk-1", ">p1<")
+	wantText(t, b.open("/ui/volumes/typo", nil), "There is no volume typo")
+	wantText(t, b.open("/ui/volumes?sort=colour", nil), "must be one of risk, lag, name, size")
 }
 
-func TestTheLagOfADayKeepsOneMinutesPeakAndGap(t *testing.T) {
+func TestTheChartOf30DaysKeepsOneHoursPeakAndGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { // it is midnight
 		n := apitest.NewNode(t)
 		n.Upgraded(t)
 		n.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: time.Minute}})
-		day := slices.Repeat([]time.Duration{3 * time.Second}, 24*60)
-		day[365], day[720] = 3*time.Minute, -1
-		page := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) {
-			c.Lags = func(string, time.Time) map[string][]time.Duration { return map[string][]time.Duration{"site-b": day} }
-		}).Handler()).open("/ui/clusters/"+apitest.ClusterAA, nil)
-		wantText(t, page, "was up to 3.0s behind in the last 60 min, at 23:01 UTC. That is within the RPO target of 1m.",
-			"was up to 3m0s behind in the last 24 h, at 06:06 UTC. It exceeded the RPO target of 1m during 1 minute. 1 minute had no measurement.",
-			`<rect class="over" x="24.93%" y="25.00%" width="1.04%"`, `<rect class="unknown" x="50.00%" y="0.00%" width="0.07%"`,
-			`<line class="promise" x2="100%" y1="75.00%"`, "<b>site-c</b> has no measured lag.")
-		if bars := bytes.Count(page.Body, []byte(`<rect class="lag"`)); bars > 60+100 {
-			t.Errorf("got %d bars", bars)
+		n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-c", Mode: fsm.Forced})
+		n.Finish(t, fsm.OldSiteClosed)
+		<-time.After(15 * 24 * time.Hour)
+		hours := slices.Repeat([]time.Duration{3 * time.Second}, 30*24)
+		hours[100], hours[200] = 3*time.Minute, -1
+		b := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) {
+			c.HourlyLags = func(string, time.Time) map[string][]time.Duration { return map[string][]time.Duration{"site-b": hours} }
+		}).Handler())
+		for _, path := range []string{"/ui", "/ui/clusters/" + apitest.ClusterAA} {
+			wantText(t, b.open(path, nil), "Lag, last 30 days", "default has no measured lag.",
+				"site-b was up to 3m0s behind, in the hour from 1999-12-21 05:00 UTC.",
+				"It was within the RPO target of 1m in 718 of 719 measured hours. 1 hour in between had no measurement.",
+				`d="M0,100V56H100V12H101V56H200V100M201,100V56H720V100"`, `<path class="over" d="M100,100V12H101V100"`,
+				`<line class="target" x2="100%" y1="23.66%"`, `<title>failover, 2000-01-01 00:00 UTC</title><line x1="49.86%"`)
 		}
 	})
 }

@@ -43,7 +43,7 @@ func runRequest(x *web.Exchange, form url.Values) client.RunRequest {
 
 // askRequest answers with the form, and with what the failover would do.
 func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
-	l, err := h.look(x, &memory{})
+	l, err := h.look(x)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 // there. If no failover can work, it chooses the planned one, which loses no data.
 func (r *request) preselect() {
 	r.Asked.Cluster, r.Asked.BackendID = r.Name, cmp.Or(r.Asked.BackendID, r.likelyTarget())
-	for _, p := range r.Others {
+	for _, p := range r.Map.Others() {
 		if p.Name == r.Asked.BackendID {
 			r.Asked.Mode = cmp.Or(r.Asked.Mode, p.Mode)
 		}
@@ -82,8 +82,8 @@ func (r *request) preselect() {
 // likelyTarget returns the best target, or the first one if none is ready.
 func (c card) likelyTarget() string {
 	best, ok := advice.Target(c.Cluster)
-	if !ok && len(c.Others) > 0 {
-		return c.Others[0].Name
+	if !ok && len(c.Map.Others()) > 0 {
+		return c.Map.Others()[0].Name
 	}
 	return best.Name
 }

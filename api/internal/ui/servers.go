@@ -107,7 +107,7 @@ func (h *Handlers) showServers(x *web.Exchange) error {
 }
 
 func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
-	l, err := h.look(x, &memory{})
+	l, err := h.look(x)
 	if err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ func (h *Handlers) openSite(x *web.Exchange) error {
 
 // askSite answers with the form, and with what the failovers would do.
 func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
-	l, err := h.look(x, &memory{})
+	l, err := h.look(x)
 	if err != nil {
 		return err
 	}

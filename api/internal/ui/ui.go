@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -47,6 +48,8 @@ type Handlers struct {
 	pages  map[string]func() (*template.Template, error) // by name; parsed at first use, because most nodes show no page
 	assets map[string]asset                              // by file name
 	live   *web.Shares
+
+	lastGood atomic.Pointer[goodView]
 }
 
 // New returns the handlers. An error means a bug in the templates.
@@ -56,7 +59,7 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	pages := append(names(views()), "protection", "volumes", "refused", "request", "servers", "forms/site")
+	pages := append(names(views()), "protection", "volumes", "volume", "refused", "request", "servers", "forms/site")
 	for _, f := range forms() {
 		pages = append(pages, f.template())
 	}
@@ -76,6 +79,7 @@ type view struct {
 	name     string   // of its template
 	path     string   // below root, in the router's notation
 	policies []string // beside those of every view
+	costly   bool     // it looks at every record of a kind, so it follows the clock and not each change
 	show     func(x *web.Exchange, l *look) (sheet, error)
 }
 
@@ -100,7 +104,7 @@ func views() []view {
 		{name: "site", path: "/sites/:site", show: showSite},
 		{name: "auto", path: "/auto", show: showAuto},
 		{name: "nodes", path: "/nodes", show: showNodes},
-		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, show: showAttachments},
+		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, costly: true, show: showAttachments},
 	}
 }
 
@@ -124,7 +128,9 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: root + "/failovers/:id/postmortem.md", Access: web.Needs("lockstep:failovers:get"), Handle: h.export},
 		{Method: get, Path: root + "/drills/:id/report.md", Access: web.Needs("lockstep:runs:get"), Handle: h.exportDrill},
 		{Method: get, Path: root + "/protection", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showProtection},
-		{Method: get, Path: root + "/volumes", Access: with("volume:get_all"), Handle: h.showVolumes},
+		{Method: get, Path: root + "/volumes", Access: with("volume:get_all"), Waits: true, Handle: h.showVolumes},
+		{Method: get, Path: root + "/volumes/:id", Access: with("volume:get_all"), Waits: true, Handle: h.showVolume},
+		{Method: post, Path: root + "/auto/:name/pause", Access: web.Needs(mayPause), Handle: change(h.pausePolicy)},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
 		{Method: post, Path: root + "/clusters/:name/servers", Access: with(mayFollow), Handle: change(h.sendFollow)},
 		{Method: post, Path: root + "/runs/:id/retry", Access: steer, Handle: h.steer((*client.Client).RetryRun)},
