@@ -659,6 +659,11 @@ bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 t
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='PlannedFiles' -benchtime=3x -timeout=1h ./scripts/bench -files=$(FILES) -previous=$(CURDIR)/bin/lockstep-previous
 
+.PHONY: bench-status
+bench-status: build ## Fail if status or the web overview takes over 1.5 times as long as with 0.5.0, at 100,000 volumes
+	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),28694eb5)
+	go test -run='^$$' -bench='Status' -benchtime=201x -timeout=30m ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
+
 .PHONY: bench-rules
 bench-rules: build ## Fail if 200 policy rules and notifications make creating or listing volumes over a fifth slower
 	$(INSTALL) /usr/lib/rabbitmq/bin=rabbitmq-server

@@ -56,6 +56,14 @@ func BenchmarkSiteLoss(b *testing.B) {
 // volume. It returns the volume after which the oldest thousand are listed.
 func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 	b.Helper()
+	backup, marker := d.backupWith(b, volumes, 0)
+	d.restoreBackup(b, backup)
+	return marker
+}
+
+// backupWith returns a backup of the deployment with further volumes, of which some have an instance each.
+func (d *deployment) backupWith(b *testing.B, volumes, attached int) (content []byte, marker string) {
+	b.Helper()
 	d.fill(b, 0)
 	var backup bytes.Buffer
 	must(b, d.client.SaveSnapshot(b.Context(), &backup))
@@ -74,11 +82,20 @@ func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 		index := state.Index() + 1
 		must(b, state.Apply(fsm.Meta{Index: index}, fsm.CreateVolume{Volume: v}))
 		must(b, state.Apply(fsm.Meta{Index: index + 1}, fsm.EndOperation{Operation: index, Host: v.Host, Epoch: cl.Epoch}))
+		if i < attached {
+			attachment := fsm.Attachment{ID: uuid.NewString(), VolumeID: v.ID, ProjectID: v.ProjectID, Instance: uuid.NewString()}
+			must(b, state.Apply(fsm.Meta{Index: index + 2}, fsm.CreateAttachment{Attachment: attachment}))
+		}
 	}
 	backup.Reset()
 	must(b, fsm.WriteBackup(&backup, about, state))
+	return backup.Bytes(), marker
+}
+
+func (d *deployment) restoreBackup(b *testing.B, backup []byte) {
+	b.Helper()
 	path := d.Path("backup")
-	must(b, os.WriteFile(path, backup.Bytes(), 0o600))
+	must(b, os.WriteFile(path, backup, 0o600))
 	d.Lose(d.Nodes...)
 	d.Run(d.Nodes[0], "snapshot", "restore", path, d.Nodes[0].Config, "--yes", "--reason", "benchmark")
 	d.Start(d.Nodes...)
@@ -86,7 +103,6 @@ func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 	for _, n := range d.Nodes {
 		d.awaitStatus(n, func(s client.Status) bool { return s.Ready && s.FailureTolerance > 0 }) // all three vote
 	}
-	return marker
 }
 
 // loseSite fails over all clusters as an operator does.
