@@ -89,7 +89,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	d.Run(at, "promise", "set", cluster, "--rpo", "5m", "--drill-every", "24h")
 	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "drills", "show", "latest")
 	d.refused(at, 0, "it begins with ledger", "drills", "show", "latest")
-	d.refused(at, 0, "drill passed on", "status")
+	d.refused(at, 0, "drill passed on", "status", "--verbose")
 	d.Write("report.md", d.Run(at, "drills", "export", "latest"))
 	d.AwaitOutput(at, 0, "is as "+at.Name+" recorded it", "audit", "verify", d.Path(at.Name, "audit"), "--export", d.Path("report.md"))
 

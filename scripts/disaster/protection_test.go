@@ -67,7 +67,7 @@ func TestProtectionForetellsAForcedFailover(t *testing.T) {
 			return err
 		})
 	}
-	if page := d.get(at, "/ui/clusters/"+cluster); !strings.Contains(page, "now in use, was up to") {
+	if page := d.get(at, "/ui/clusters/"+cluster); !strings.Contains(page, "site-b was up to") {
 		t.Errorf("the page lacks the lag of site-b:\n%s", page)
 	}
 }

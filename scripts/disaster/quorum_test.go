@@ -50,7 +50,7 @@ func TestTwoOfThreeNodesAreLost(t *testing.T) {
 	d.allCurrent(one)
 	after := d.volume(one, "after")
 	d.has(one, before, after)
-	if out := d.Run(one, "status"); !strings.Contains(out, "fire at site A") {
+	if out := d.Run(one, "status", "--verbose"); !strings.Contains(out, "fire at site A") {
 		t.Errorf("the recovery is not shown:\n%s", out)
 	}
 

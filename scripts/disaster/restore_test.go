@@ -42,7 +42,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 			t.Errorf("%s shows a volume without data:\n%s", n.Name, out)
 		}
 	}
-	if out := d.Run(last, "status"); !strings.Contains(out, "(a script deleted all)") {
+	if out := d.Run(last, "status", "--verbose"); !strings.Contains(out, "(a script deleted all)") {
 		t.Errorf("the status does not show who restored the deployment and why:\n%s", out)
 	}
 	if out := d.Run(one, "audit", "tail", filepath.Join(one.Data, "audit")); !strings.Contains(out, "/v1/restores/") || !strings.Contains(out, "a script deleted all") {

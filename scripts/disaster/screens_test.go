@@ -80,7 +80,7 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 		_, out := d.Try(n, strings.Fields(line)...) // without a leader it fails, after it has shown what it knows
 		return view{name: "lockstep " + line, text: out}
 	}
-	status, quorum, show, sites := typed("status"), typed("quorum show"), typed("cluster show "+cluster), typed("site list")
+	status, quorum, show, sites := typed("status --verbose"), typed("quorum show"), typed("cluster show "+cluster), typed("site list")
 	status.facts = facts{
 		votes: status.find(canVote), siteInUse: status.find(`^` + cluster + ` on (\S+), epoch`),
 		held: yes(status.has(`, epoch .*, held$`)), failingOver: yes(status.has(`^failovers +1 unfinished`)),
@@ -106,7 +106,7 @@ func (d *deployment) pageViews(n *devcluster.Agent) []view {
 	for _, v := range []*view{&overview, &detail} {
 		v.facts = facts{
 			votes:     v.find(canVote),
-			siteInUse: v.find(`(?s)^site (\S+): .*`), // the first card
+			siteInUse: v.find(`^active: (\S+)$`),
 			lostSite:  v.find(`^site (\S+): lost$`), way: v.find(`^ready \S+: (ready|forced only)$`),
 			held: yes(v.has(` is held: `)), failingOver: yes(v.has(`^phase: `)), nextSteps: plain(v.all(`^(?:step|command): (.*)`)...),
 		}

@@ -40,7 +40,7 @@ func TestTheOpenStackGuideWorksAsWritten(t *testing.T) {
 	if want := r.snippet("openstack.md", "Verify"); !strings.Contains(out, want) {
 		t.Errorf("got:\n%s\nthe guide shows:\n%s", out, want)
 	}
-	r.awaitSuccess(session + "lockstep status | grep 'https://" + r.balancer + " is this deployment'")
+	r.awaitSuccess(session + "lockstep status --verbose | grep 'https://" + r.balancer + " is this deployment'")
 
 	r.checkWrongPassword()
 	r.checkOutage()

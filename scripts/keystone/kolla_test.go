@@ -46,7 +46,7 @@ func TestTheKollaGuideWorksAsWritten(t *testing.T) {
 	}
 
 	confirmed := strings.TrimSpace(onLoopback.Replace(r.snippet("kolla.md", "Verify")))
-	r.awaitSuccess(session + r.commands("kolla.md", "Verify") + fmt.Sprintf("lockstep status | grep -F %q", confirmed))
+	r.awaitSuccess(session + r.commands("kolla.md", "Verify") + fmt.Sprintf("lockstep status --verbose | grep -F %q", confirmed))
 	doctor := "lockstep doctor " + r.Nodes[0].Config
 	r.awaitSuccess(doctor + " | grep -E 'catalog +ok .*https://" + r.balancer + "'")
 
@@ -72,7 +72,7 @@ func TestTheKollaGuideWorksAsWritten(t *testing.T) {
 
 	// Without an answer, the endpoint is neither foreign nor confirmed.
 	cinder.Kill()
-	r.awaitSuccess(session + "lockstep status >status.txt; grep ^WARNING status.txt; grep -F '" + internalURL + " could not be checked' status.txt")
+	r.awaitSuccess(session + "lockstep status --verbose >status.txt; grep ^WARNING status.txt; grep -F '" + internalURL + " could not be checked' status.txt")
 	t.Log(r.read(r.Path("status.txt")))
 }
 

@@ -142,7 +142,7 @@ func (d *deployment) loseTheQuorum(_, to string) {
 	waiting := d.screen
 	d.screen = open(d.T, strings.Join(d.Addrs(""), ","))
 	d.see(moment{
-		name: "The operator looks around in a second terminal.", command: "lockstep status", when: leaderless,
+		name: "The operator looks around in a second terminal.", command: "lockstep status --verbose", when: leaderless,
 		shows: func(now truth) []string {
 			return append(missing, "leader none", "failovers 1 unfinished\n", "last seen promoting: "+promoting(now)[0], "lockstep history failovers watch "+now.failover.ID+"\n")
 		},
@@ -232,7 +232,7 @@ func (d *deployment) holdTheCluster(from, to string) {
 	release()
 	advice := d.screen.advised("to use " + from + " again, type:")
 	d.see(moment{
-		name: "The status says so, too.", command: "lockstep status", when: isHeld,
+		name: "The status says so, too.", command: "lockstep status --verbose", when: isHeld,
 		shows: func(truth) []string { return []string{", held\n", "next: lockstep failover " + d.Name + " SITE"} },
 	})
 	d.screen.enter(advice + " --wait")

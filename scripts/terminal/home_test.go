@@ -93,7 +93,7 @@ func (o *operator) follow() bool {
 				steps = append(steps, paragraph)
 			}
 		}
-		if !strings.Contains(status, " 0 unfinished") || len(steps) > 0 && o.waits(steps[0]) {
+		if strings.Contains(status, "\nfailover of ") || len(steps) > 0 && o.waits(steps[0]) {
 			return errors.New(status)
 		}
 		return nil

@@ -125,7 +125,7 @@ func isDone(now truth) bool { return now.failover.Phase == client.PhaseDone }
 func (d *deployment) whole() truth {
 	d.Helper()
 	return d.see(moment{
-		name: "Everything works again.", command: "lockstep status",
+		name: "Everything works again.", command: "lockstep status --verbose",
 		when: func(now truth) bool {
 			return now.leader != "" && len(now.alive) == len(d.Nodes) && now.cluster.Settled()
 		},

@@ -53,7 +53,7 @@ func TestTheAdviceLeadsPastFailedSteps(t *testing.T) {
 	see("The plan names the steps.", request+" --dry-run; echo code $?", "default", "", "steps ok", "flush", "code 0\n")
 	d.screen.enter(request + " --wait; echo code $?")
 	see("The first step fails.", "", "default", client.RunStopped, "the router does not answer", "code 1\n")
-	see("The status says so, too.", "lockstep status", "default", client.RunStopped, "failovers 0 unfinished", "stopped at step flush, without a switch to site-b", prompt)
+	see("The status says so, too.", "lockstep status --verbose", "default", client.RunStopped, "failovers 0 unfinished", "stopped at step flush, without a switch to site-b", prompt)
 	if err := os.WriteFile(repaired, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -267,7 +267,7 @@ func TestGolden(t *testing.T) {
 		"failover done@b site-b --yes", "failover done@b site-b --yes -o json", "freeze dev@files",
 		"volume list", "volume list -o json", "volume show db", "volume show db -o json", "volume create --size 2 --wait", "volume delete db",
 		"volume extend db 3", "volume snapshot list", "volume snapshot list -o json", "volume snapshot create db --name x",
-		"status", "status -o json", "help", "help all", "upgrade status", "upgrade status -o json",
+		"status", "status --verbose", "status -o json", "help", "help all", "upgrade status", "upgrade status -o json",
 		"operator autopilot get", "operator autopilot get -o json",
 		"operator autopilot set --voters 1 --remove-node-after default --reason x", "operator autopilot set --voters 2", "failover --help", "quota show shop", "quota show shop -o json", "quota set shop volumes=50",
 	} {

@@ -41,7 +41,7 @@ func TestStatusAndQuorumShowAgreeOnAnEmptiedVoter(t *testing.T) {
 	peers := threeVoters()
 	peers[1].Alive, peers[2].LastIndex, peers[2].Vote = false, 0, "emptied"
 	show := showing(t, client.Status{Node: "n1"}, peers, truth)
-	if got := show("status"); !strings.Contains(got, "n3 voter emptied") {
+	if got := show("status --verbose"); !strings.Contains(got, "n3 voter emptied") {
 		t.Errorf("the table hides that n3 has no vote: %s", got)
 	}
 	for _, line := range []string{"status", "quorum show"} {
@@ -64,7 +64,7 @@ func TestOnlyATargetThatReplicatesIsReady(t *testing.T) {
 			{BackendID: "c", State: client.SiteAway},
 		},
 	}
-	got := showing(t, client.Status{Node: "n1", Leader: "n1"}, threeVoters(), cl)("status")
+	got := showing(t, client.Status{Node: "n1", Leader: "n1"}, threeVoters(), cl)("status --verbose")
 	for _, want := range []string{"a yes following", "b after a sync behind", "c no away"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("status lacks %q: %s", want, got)
@@ -90,7 +90,8 @@ func TestALostSiteLooksLost(t *testing.T) {
 	show := showing(t, client.Status{Node: "n1", Leader: "n1", NotReady: "member n1@f: " + raw}, threeVoters(), cl)
 	whole := []string{next, raw, "None of the 3 members can reach site default.", "default - lost", "site-b forced only standby 2s", "site-b: a forced failover loses the writes of the last 2s"}
 	for line, wants := range map[string][]string{
-		"status": whole, "cluster show c": whole,
+		"status --verbose": whole, "cluster show c": whole,
+		"status":      {next, raw, whole[2], whole[5], "lag ! site-b was 2s behind"},
 		"site list":   {"default yes - - lost", "site-b no - - standby forced only"},
 		"quorum show": {next, "n1 2 of 3 c: is down already"},
 	} {

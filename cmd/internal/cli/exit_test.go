@@ -19,7 +19,8 @@ func TestExitCodes(t *testing.T) {
 		code int
 		says string // on either stream
 	}{
-		"status":                                            {term.ExitDone, "dev-1"},
+		"status":                                            {term.ExitDone, "dev@files on site-b"},
+		"status --verbose":                                  {term.ExitDone, "dev-1"},
 		"failover done@b site-b -y":                         {term.ExitDone, "failovers watch f1"},
 		"failback done@b --wait":                            {term.ExitDone, "node2@files is down; it switches"},
 		"failover home@b site-b -y":                         {term.ExitDone, "home@b already worked at site-b: nothing has changed"},

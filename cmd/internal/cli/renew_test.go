@@ -36,7 +36,7 @@ func startedByInit(t *testing.T, dir string, prepare func()) (admin []string) {
 	}
 	t.Cleanup(func() { _ = node.Wait() })
 	admin = []string{"--addr", host, "--cacert", filepath.Join(dir, "tls", "ca.pem"), "--token-file", file}
-	untilPrints(t, term.ExitDone, "current", append(admin, "status")...)
+	untilPrints(t, term.ExitDone, "current", append(admin, "status", "--verbose")...)
 	return admin
 }
 

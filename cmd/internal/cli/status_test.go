@@ -1,12 +1,15 @@
 package cli_test
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -43,6 +46,44 @@ func cutOff(t *testing.T, status client.Status) string {
 	return s.URL
 }
 
+// watcher cancels a command after it has printed a number of screens.
+type watcher struct {
+	strings.Builder
+
+	left int
+	stop func()
+}
+
+func (s *watcher) Write(p []byte) (int, error) {
+	if s.left -= strings.Count(string(p), "Ctrl-C ends the watch"); s.left == 0 {
+		s.stop()
+	}
+	return s.Builder.Write(p)
+}
+
+func (s *watcher) WriteString(text string) (int, error) { return s.Write([]byte(text)) }
+
+func TestAWatchedStatusOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Int32
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/status" && asked.Add(1) == 2 {
+			http.Error(w, "no luck", http.StatusBadRequest)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"node": "n1", "leader": "n1", "peers": []client.Peer{}, "clusters": nil})
+	}))
+	t.Cleanup(s.Close)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	out := &watcher{left: 3, stop: stop}
+	code := cli.Main(ctx, cli.Process{Args: []string{"--addr", s.URL, "status", "--watch"}, In: strings.NewReader(""), Out: out, Err: io.Discard})
+	got := regexp.MustCompile(`(?m)^[A-Z]+:`).FindAllString(out.String(), -1)
+	if want := []string{"WARNING:", "UNKNOWN:", "WARNING:"}; code != term.ExitDone || !slices.Equal(got, want) {
+		t.Errorf("got the code %d and the verdicts %v, want %v:\n%s", code, got, want, out.String())
+	}
+}
+
 // For a node that answers but reaches no leader, status shows the node's state and why it
 // may be stale.
 func TestStatusOfANodeThatReachesNoLeader(t *testing.T) {
@@ -70,8 +111,9 @@ func TestStatusOfANodeThatReachesNoLeader(t *testing.T) {
 			if code != term.ExitNoLeader || !strings.Contains(stdout, truth.Name) {
 				t.Errorf("exit code %d, shown: %s", code, stdout)
 			}
-			if strings.Contains(stdout, "0 of 0") || !strings.Contains(stdout, "starting: ") {
-				t.Errorf("the output does not show that the node is starting: %s", stdout)
+			_, details, _ := run(t, cutOff(t, tc.status), "status", "--verbose", "--timeout", "6s")
+			if strings.Contains(stdout+details, "0 of 0") || !strings.Contains(details, "starting: ") {
+				t.Errorf("the output does not show that the node is starting: %s", details)
 			}
 			if n := strings.Count(stdout+stderr, tc.status.NotReady); n != 1 {
 				t.Errorf("the output has the reason why the node is not ready %d times, want once:\n%s%s", n, stdout, stderr)
@@ -222,7 +264,7 @@ func TestStatusJustAfterAPlannedFailover(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(answer)
 	}))
 	t.Cleanup(s.Close)
-	_, stdout, stderr := run(t, s.URL, "status")
+	_, stdout, stderr := run(t, s.URL, "status", "--verbose")
 	for _, want := range []string{"failed-over, enabled", "until this site has synced, a forced failover loses some writes; a planned one syncs first"} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("want %q in\n%s%s", want, stdout, stderr)

@@ -124,6 +124,10 @@ func printMembers(w *term.Screen, cl client.Cluster) {
 		t.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Committed.Epoch, m.Committed.ActiveBackendID), reported, since, status)
 	}
 	w.Table(t)
+	printFaults(w, cl)
+}
+
+func printFaults(w *term.Screen, cl client.Cluster) {
 	for _, f := range advice.Faults(cl) {
 		w.Say(f.Text)
 		w.Say("  " + f.Raw)

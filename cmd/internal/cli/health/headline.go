@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -23,20 +24,10 @@ func headline(h health, steps []advice.Step) string {
 
 	var states []advice.Sentence
 	for _, cl := range h.Membership {
-		states = append(states, clusterState(cl, h.Failovers))
+		states = append(states, h.glanceAt(cl).Verdict)
 	}
-	summary := advice.Summary(h.Membership, states)
-
-	// Clusters that work can still have problems, such as broken replication or a lost voter.
-	hasProblem := false
-	for _, s := range steps {
-		if s.Level == advice.Warn || s.Level == advice.Bad {
-			hasProblem = true
-		}
-		if s.Level != advice.Unknown && advice.CompareUrgency(s.Level, summary.Level) < 0 {
-			summary.Level = s.Level
-		}
-	}
+	summary := advice.Escalate(advice.Summary(h.Membership, states), steps)
+	hasProblem := slices.ContainsFunc(steps, func(s advice.Step) bool { return s.Level == advice.Warn || s.Level == advice.Bad })
 
 	labels := map[advice.Level]string{
 		advice.Good: "OK", advice.Unknown: "UNKNOWN", advice.Warn: "WARNING", advice.Busy: "IN PROGRESS", advice.Bad: "CRITICAL",

@@ -70,8 +70,6 @@ func printSites(w *term.Screen, cl client.Cluster) {
 	if len(cl.Targets) == 0 || cl.Move != "" {
 		return
 	}
-	type note struct{ site, text string }
-	var notes []note
 	t := term.Table{Header: []string{"SITE", "READY", "STATE", "LAG", "MEASURED"}}
 	for _, s := range advice.Sites(cl) {
 		var lag, measured string
@@ -82,13 +80,23 @@ func printSites(w *term.Screen, cl client.Cluster) {
 			measured = "not yet, or no member is reachable from this node"
 		}
 		t.Add(s.Name, advice.ReadyWord(cl, s), s.State, lag, measured)
+	}
+	w.Blank()
+	w.Table(t)
+	printSiteNotes(w, cl)
+}
+
+// printSiteNotes prints what is wrong with the sites of a cluster, and what a forced failover would lose.
+func printSiteNotes(w *term.Screen, cl client.Cluster) {
+	type note struct{ site, text string }
+	var notes []note
+	for _, s := range advice.Sites(cl) {
 		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)}, note{s.Name, s.Replicas()})
 		if s.Mode == client.Forced || s.State == client.SiteBehind {
 			notes = append(notes, note{s.Name, s.Ready.More})
 		}
 	}
-	w.Blank()
-	term.PrintWithErrors(w, t, notes, func(n note) (string, string) { return n.site, n.text })
+	term.PrintErrors(w, notes, func(n note) (string, string) { return n.site, n.text })
 	for _, j := range cl.Journals {
 		w.Say("At site " + j.BackendID + ", " + advice.Journals(j) + ".")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -31,20 +32,80 @@ type health struct {
 	without *term.Leaderless // the error behind NotCurrent, for the exit code
 }
 
+const firstReleaseNote = "all nodes must stop to leave the release " + preflight.FirstVersion + ": see docs/upgrade.md"
+
+// watchEvery is the pause between two screens of status --watch.
+const watchEvery = 2 * time.Second
+
 func statusCommand(a *term.App) *cobra.Command {
-	return a.MayBeStale(&cobra.Command{
-		Use: "status", Short: "Show the health of the deployment", Args: cobra.NoArgs,
-		RunE: a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
-			h, err := gatherHealth(ctx, a, c)
-			if err != nil {
-				return err
+	var watch, verbose bool
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show whether the volumes are protected, and what to do next", Args: cobra.NoArgs,
+		Long: `Show a verdict, and for each cluster its protected volumes and instances, its lag, its last
+drill, its auto-failover policy and its last failover. A line is "ok" only if it was checked.
+The next steps come last, the most urgent first.`,
+		Example: "  lockstep status\n  lockstep status --watch",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			layout := printGlance
+			if verbose {
+				layout = printVerbose
 			}
-			if err := a.Show(h, func(w *term.Screen) { printHealth(w, h) }); err != nil || h.without == nil {
-				return err
-			}
-			return h.without.Exit()
-		}),
-	})
+			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
+				if watch {
+					return watchStatus(cmd.Context(), a, c, layout)
+				}
+				return showStatus(ctx, a, c, layout)
+			})(cmd, args)
+		},
+	}
+	cmd.Flags().BoolVar(&watch, "watch", false, "show the status again every "+watchEvery.String()+", until interrupted")
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "add the details of Raft, nodes, members and sites")
+	return a.MayBeStale(cmd)
+}
+
+func showStatus(ctx context.Context, a *term.App, c *client.Client, layout func(*term.Screen, health)) error {
+	h, err := gatherHealth(ctx, a, c)
+	if err != nil {
+		return err
+	}
+	if err := a.Show(h, func(w *term.Screen) { layout(w, h) }); err != nil || h.without == nil {
+		return err
+	}
+	return h.without.Exit()
+}
+
+// watchStatus shows the status until ctx ends. Once a node has answered, an outage replaces the screen, and
+// does not end the command.
+func watchStatus(ctx context.Context, a *term.App, c *client.Client, layout func(*term.Screen, health)) error {
+	for first := true; ; first = false {
+		limited, cancel := context.WithTimeout(ctx, a.TimeoutOr(term.CallTimeout))
+		stillAsking := a.IfSlow("no answer yet, so the screen may be outdated")
+		h, err := gatherHealth(limited, a, c)
+		stillAsking()
+		cancel()
+		switch {
+		case ctx.Err() != nil:
+			return nil //nolint:nilerr // the user has ended the watch
+		case err != nil && first:
+			return err
+		case err != nil:
+			h = health{NotCurrent: err.Error()}
+		}
+
+		shown := a.Show(h, func(w *term.Screen) {
+			w.Replace(func(w *term.Screen) {
+				if err != nil {
+					w.Say("UNKNOWN: the status cannot be read: " + h.NotCurrent)
+				} else {
+					layout(w, h)
+				}
+				w.Line("", "as of "+term.Clock(time.Now())+"; Ctrl-C ends the watch", "")
+			})
+		})
+		if shown != nil || ticks.Sleep(ctx, watchEvery) != nil {
+			return shown
+		}
+	}
 }
 
 // gatherHealth collects the status of the node that answers. If that node cannot reach a
@@ -115,7 +176,7 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 		t.Add("not ready", notReady(h))
 	}
 	if q.FirstRelease() {
-		t.Add("upgrade", "all nodes must stop to leave the release "+preflight.FirstVersion+": see docs/upgrade.md")
+		t.Add("upgrade", firstReleaseNote)
 	} else if h.without == nil { // otherwise printVoters says more
 		t.Add("quorum", q.Count().Text)
 		t.Add("voters", q.Count().More)
@@ -154,10 +215,14 @@ func notReady(h health) string {
 	return text
 }
 
-func printHealth(w *term.Screen, h health) {
+// printVerbose is [printGlance] with all details.
+func printVerbose(w *term.Screen, h health) {
 	q := advice.QuorumOf(h.Status, h.Peers)
 	steps := q.Next(h.Membership...)
 	w.Say(headline(h, steps))
+	for _, cl := range h.Membership {
+		printFacts(w, cl, h.glanceAt(cl))
+	}
 	w.Blank()
 	printSummary(w, h, q)
 	w.Blank()

@@ -25,14 +25,20 @@ func volumeTypeCommand(a *term.App) *cobra.Command {
 
 func typeCreateCommand(a *term.App) *cobra.Command {
 	var r client.VolumeTypeRequest
-	var replicated bool
+	var replicated, unprotected bool
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a volume type", Args: term.Arguments("NAME"),
 		Example: "  lockstep volume type create replicated --replicated",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			if replicated && unprotected {
+				return term.Usage("--unprotected is for a type without replication: leave out one of --replicated and --unprotected")
+			}
 			r.Name = args[0]
 			if replicated {
 				r.ExtraSpecs = map[string]string{client.SpecReplicated: client.SpecYes}
+			}
+			if unprotected {
+				r.ExtraSpecs = map[string]string{client.SpecUnprotected: client.SpecYes}
 			}
 			t, err := c.CreateVolumeType(ctx, r)
 			if err != nil {
@@ -42,6 +48,7 @@ func typeCreateCommand(a *term.App) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&replicated, "replicated", false, "replicate volumes of this type: "+client.SpecReplicated+"='"+client.SpecYes+"'")
+	cmd.Flags().BoolVar(&unprotected, "unprotected", false, "opt out of protection, so that no report warns of these volumes: "+client.SpecUnprotected+"='"+client.SpecYes+"'")
 	cmd.Flags().StringVar(&r.Description, "description", "", "free text")
 	return a.TakesReason(cmd)
 }

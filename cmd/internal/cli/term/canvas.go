@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/lockstep-storage/lockstep/api/visible"
 )
@@ -38,6 +39,33 @@ type Canvas struct {
 // Canvas returns a canvas if the screen is a terminal that can move its cursor.
 func (s *Screen) Canvas() (Canvas, bool) {
 	return Canvas{Screen: s, Width: s.width, Coloured: os.Getenv("NO_COLOR") == ""}, s.IsTerminal() && os.Getenv("TERM") != "dumb"
+}
+
+// Hang prints a row. On a terminal, it wraps the text after the word, and indents it.
+func (s *Screen) Hang(r Row) {
+	canvas, isSmart := s.Canvas()
+	indent := utf8.RuneCountInString(r.Before + r.Word)
+	room := s.width() - indent
+	if room < leastRoom {
+		room = 0
+	}
+	word := visible.Text(r.Word)
+	if isSmart && canvas.Coloured && r.Colour != Plain {
+		word = string(r.Colour) + word + "\x1b[0m"
+	}
+	lines := Wrap(visible.Text(r.After), room)
+	s.write(visible.Text(r.Before) + word + strings.Join(lines, "\n"+strings.Repeat(" ", indent)) + "\n")
+}
+
+// Replace clears a terminal, and shows at once what page prints. On other streams, page prints after the earlier output.
+func (s *Screen) Replace(page func(*Screen)) {
+	if _, isSmart := s.Canvas(); !isSmart {
+		page(s)
+		return
+	}
+	var out strings.Builder
+	page(&Screen{w: &out, columns: s.width()})
+	s.write("\x1b[H\x1b[2J" + out.String())
 }
 
 // Draw replaces the rows of the last call.

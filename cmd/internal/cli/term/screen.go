@@ -17,7 +17,8 @@ import (
 // visible, and only the program can end a line. It is no [io.Writer], so code that prints
 // past it does not compile. Several goroutines may print at once.
 type Screen struct {
-	w io.Writer
+	w       io.Writer
+	columns int // of the terminal that w collects a page for; otherwise 0
 
 	mu  sync.Mutex
 	err error
@@ -77,7 +78,7 @@ func (s *Screen) IsTerminal() bool { return s.width() > 0 }
 func (s *Screen) width() int {
 	fd, ok := terminal(s.w)
 	if !ok {
-		return 0
+		return s.columns
 	}
 	width, _, err := term.GetSize(fd)
 	if err != nil || width < 20 {

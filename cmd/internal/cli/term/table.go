@@ -78,6 +78,11 @@ const leastRoom = 30
 // for a column.
 func PrintWithErrors[T any](w *Screen, t Table, records []T, errorOf func(T) (name, text string)) {
 	w.Table(t)
+	PrintErrors(w, records, errorOf)
+}
+
+// PrintErrors prints each different error of some records once, with the names of those that have it.
+func PrintErrors[T any](w *Screen, records []T, errorOf func(T) (name, text string)) {
 	var texts []string
 	names := map[string][]string{} // by text; after the loss of a site, all members say the same
 	for _, record := range records {
