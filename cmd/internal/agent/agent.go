@@ -133,8 +133,8 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
 	parts.add("guards", node.guards.Run)
-	scheduler := &schedules.Runner{Log: node.Process, Now: time.Now, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
-	parts.add("schedules", scheduler.Run)
+	scheduleRunner := &schedules.Runner{Log: node.Process, Now: time.Now, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
+	parts.add("schedules", scheduleRunner.Run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		node.Leave(ctx) //mutant:stopped-leader-leads-on
