@@ -6,14 +6,25 @@
 // the target. After the switch is committed, every worker tells its driver the new site
 // and reports. Workers receive no messages about a failover: they watch the state.
 //
+// # The parts of a worker
+//
+// A worker opens and replaces the driver of one service. Each of its other jobs has its own type, and
+// newWorker in worker.go shows which one uses which. All of them embed member, which has the
+// service's configuration, the state and the gate.
+//
+// To follow a failover, begin at taskRunner in worker_tasks.go. It calls drainer, then promoter with
+// outcomeReporter, and then switcher. They are in failover_drain.go, failover_promote.go,
+// failover_outcome.go and failover_switch.go. docs/design.md defines the guarantees that comments
+// cite, such as G16.
+//
 // # Subjects
 //
 // The name of a file begins with its subject:
 //
 //	driver        the contract of a driver: calls, requests, errors and deadlines
 //	host          the services of this node
-//	worker        one service: its driver's life, its gate and its reports
-//	failover_     preflight, promotion, switch, and drills
+//	worker        one service: its driver's life, its tasks, its gate and its reports
+//	failover_     preflight, drain, promotion, switch, and drills
 //	site_         the storage behind each site, and the sites that a failover has left
 //	volume_       operations on volumes, snapshots and groups, and connections
 //	job           long data transfers: volume backups, restores, image copies and migrations

@@ -148,7 +148,7 @@ func (h *Host) retryDrillCall(ctx context.Context, d Drill, call drillCall) erro
 		return err
 	}
 	for range drillTries {
-		err = w.callDriller(ctx, d, call)
+		err = w.requests.callDriller(ctx, d, call)
 		if !errors.Is(err, ErrDriverLost) && !errors.Is(err, fsm.ErrBehind) {
 			break
 		}
@@ -156,19 +156,19 @@ func (h *Host) retryDrillCall(ctx context.Context, d Drill, call drillCall) erro
 	return err
 }
 
-func (w *worker) callDriller(ctx context.Context, d Drill, call drillCall) error {
+func (rs *requestServer) callDriller(ctx context.Context, d Drill, call drillCall) error {
 	waiting, cancel := context.WithTimeout(ctx, drillAdmission)
 	defer cancel()
-	w.gate.await(waiting, fsm.CallVolume, func(*fsm.State) bool { return true })
-	if err := w.gate.admits(fsm.CallVolume); err != nil {
-		return fmt.Errorf("%s does not serve: %w", w.svc.Host, err)
+	rs.gate.await(waiting, fsm.CallVolume, func(*fsm.State) bool { return true })
+	if err := rs.gate.admits(fsm.CallVolume); err != nil {
+		return fmt.Errorf("%s does not serve: %w", rs.svc.Host, err)
 	}
-	return w.requestCall(ctx, fsm.CallVolume, func(ctx context.Context, driver Driver, token Token) error {
+	return rs.requestCall(ctx, fsm.CallVolume, func(ctx context.Context, driver Driver, token Token) error {
 		driller, ok := driver.(Driller)
 		if !ok || !driver.Capabilities().Drill {
-			return fmt.Errorf("the driver of %s cannot drill: %w", w.svc.Host, errors.ErrUnsupported)
+			return fmt.Errorf("the driver of %s cannot drill: %w", rs.svc.Host, errors.ErrUnsupported)
 		}
-		s := w.cfg.State.Applied()
+		s := rs.cfg.State.Applied()
 		req := DrillRequest{Token: token, ID: d.ID, Target: d.Target, Within: d.Within, Reserve: drillReserve}
 		for _, id := range d.Volumes {
 			v, _ := s.Volume(id)

@@ -16,18 +16,23 @@ type failoverSummary struct {
 	frozen, held                        bool
 }
 
-// logFailovers logs each step of a failover of this service's cluster, and each freeze, until
+// failoverLogger writes the course of the cluster's failovers to the node's log.
+type failoverLogger struct {
+	*member
+}
+
+// run logs each step of a failover of this service's cluster, and each freeze, until
 // ctx ends. Operators look at the log first. Steps that follow each other quickly may be
 // logged as one.
-func (w *worker) logFailovers(ctx context.Context) {
+func (fl *failoverLogger) run(ctx context.Context) {
 	var last failoverSummary
 	first := true
 	for ctx.Err() == nil {
 		var now failoverSummary
-		changed := w.state.View(func(s *fsm.State) { now = summarizeFailover(s, w.clusterName(s)) })
+		changed := fl.state.View(func(s *fsm.State) { now = summarizeFailover(s, fl.clusterName(s)) })
 		endedBeforeStart := first && now.phase.Terminal() && !now.held
 		if now != last && !endedBeforeStart { //mutant:course-not-told
-			w.logChange(last, now)
+			fl.logChange(last, now)
 		}
 		last = now
 		first = false
@@ -45,9 +50,9 @@ func summarizeFailover(s *fsm.State, cluster string) failoverSummary {
 	}
 }
 
-func (w *worker) logChange(last, now failoverSummary) {
+func (fl *failoverLogger) logChange(last, now failoverSummary) {
 	if now.frozen != last.frozen {
-		w.logger.Info("cluster frozen or thawed", "frozen", now.frozen)
+		fl.logger.Info("cluster frozen or thawed", "frozen", now.frozen)
 	}
 
 	// A freeze or a new epoch alone is not a step of the failover.
@@ -70,8 +75,8 @@ func (w *worker) logChange(last, now failoverSummary) {
 		args = append(args, "error", now.problem)
 	}
 	if now.held {
-		w.logger.Error("failover outcome unknown: no site serves until another failover succeeds", args...)
+		fl.logger.Error("failover outcome unknown: no site serves until another failover succeeds", args...)
 		return
 	}
-	w.logger.Info("failover", args...)
+	fl.logger.Info("failover", args...)
 }

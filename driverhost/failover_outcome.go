@@ -14,23 +14,31 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
+// outcomeReporter commits the progress and the outcome of a promotion.
+type outcomeReporter struct {
+	*member
+
+	records *recordConverter
+	stopped <-chan struct{} // closed when the worker must end; set before the first promotion
+}
+
 // reportOutcome reports how an attempt ended: the target is promoted, the driver guarantees
 // that nothing is promoted, or the outcome is unknown.
-func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
-	ctx, stop := w.outcomeContext(ctx, out.err) //mutant:lost-driver-cancels-the-report
+func (o *outcomeReporter) reportOutcome(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
+	ctx, stop := o.outcomeContext(ctx, out.err) //mutant:lost-driver-cancels-the-report
 	defer stop()
 	switch {
 	case out.err == nil:
-		return w.commitSwitch(ctx, a, out)
+		return o.commitSwitch(ctx, a, out)
 	case isRefusal(out.err), out.reopened:
-		return w.reportRefusal(ctx, a, out)
+		return o.reportRefusal(ctx, a, out)
 	}
 	event := "promotion ended, outcome unknown"
 	if errors.Is(out.err, ErrNotBegun) {
 		event = "promotion not begun"
 	}
-	w.logger.Warn(event, "failover", a.task.Failover, "attempt", a.task.Attempt, "error", out.err)
-	return w.endAttempt(ctx, a, out)
+	o.logger.Warn(event, "failover", a.task.Failover, "attempt", a.task.Attempt, "error", out.err)
+	return o.endAttempt(ctx, a, out)
 }
 
 // shutdownReportGrace is how long a stopping agent still tries to report an outcome.
@@ -38,7 +46,7 @@ const shutdownReportGrace = 2 * time.Second
 
 // outcomeContext returns a context that ends with ctx, but later if the driver is lost.
 // Without its report, this member would repeat the attempt, and no other member would get a turn.
-func (w *worker) outcomeContext(ctx context.Context, failure error) (_ context.Context, stop func()) {
+func (o *outcomeReporter) outcomeContext(ctx context.Context, failure error) (_ context.Context, stop func()) {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, ErrDriverLost) {
 		return ctx, func() {}
 	}
@@ -50,7 +58,7 @@ func (w *worker) outcomeContext(ctx context.Context, failure error) (_ context.C
 		if errors.Is(failure, ErrDriverLost) || errors.Is(context.Cause(ctx), ErrDriverLost) {
 			select {
 			case <-time.After(reportTimeout):
-			case <-w.stopped:
+			case <-o.stopped:
 			case <-longer.Done():
 			}
 			_ = sleep.For(longer, shutdownReportGrace)
@@ -67,7 +75,7 @@ func isRefusal(err error) bool {
 	return errors.Is(err, ErrInvalidReplicationTarget) || errors.Is(err, ErrUnableToFailOver) //mutant:unknown-reported-as-refusal
 }
 
-func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
+func (o *outcomeReporter) reportRefusal(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
 	refusal := fsm.UnableToFailOver
 	switch {
 	case errors.Is(out.err, ErrInvalidReplicationTarget):
@@ -75,23 +83,23 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out promot
 	case !isRefusal(out.err):
 		refusal = fsm.NotBegun
 	}
-	w.logger.Warn("driver refused the failover", "failover", a.task.Failover, "error", out.err)
+	o.logger.Warn("driver refused the failover", "failover", a.task.Failover, "error", out.err)
 
 	// Stage the volumes that could not be reopened, so that the refusal commits their errors with it.
 	var unopened []fsm.VolumeResult
-	if out.reopened && w.supports(fsm.FailoverRefused{Results: 1}) {
+	if out.reopened && o.supports(fsm.FailoverRefused{Results: 1}) {
 		var err error
-		unopened, err = w.resultsOf(ctx, out.result, a.task.From)
+		unopened, err = o.resultsOf(ctx, out.result, a.task.From)
 		if err != nil {
 			return err
 		}
 	}
 	for chunk := range slices.Chunk(unopened, stageChunk) {
-		if err := w.stageResults(ctx, a, chunk); err != nil {
+		if err := o.stageResults(ctx, a, chunk); err != nil {
 			return err
 		}
 	}
-	return w.report(ctx, fsm.FailoverRefused{
+	return o.report(ctx, fsm.FailoverRefused{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
 		Refusal: refusal, Error: sanitizeText(out.err.Error()),
 		Reopened: out.reopened, OldSite: out.oldSite, Results: uint64(len(unopened)),
@@ -99,8 +107,8 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out promot
 }
 
 // endAttempt reports an attempt without a result.
-func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
-	return w.report(ctx, fsm.AttemptEnded{
+func (o *outcomeReporter) endAttempt(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
+	return o.report(ctx, fsm.AttemptEnded{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
 		NotBegun: errors.Is(out.err, ErrNotBegun), Error: sanitizeText(out.err.Error()), LeaseLost: out.leaseLost,
 	})
@@ -116,48 +124,53 @@ const stageConcurrency = 3
 
 // commitSwitch stages the results, then commits the switch. If the state rejects the results,
 // the attempt ends, because the same call would return them again.
-func (w *worker) commitSwitch(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
-	results, err := w.resultsOf(ctx, out.result, a.task.Target)
+func (o *outcomeReporter) commitSwitch(ctx context.Context, a claimedAttempt, out promotionOutcome) error {
+	results, err := o.resultsOf(ctx, out.result, a.task.Target)
 	if err != nil {
 		return err
 	}
 	for round := range slices.Chunk(results, stageConcurrency*stageChunk) {
-		if err := w.stageConcurrently(ctx, a, round); err != nil {
-			w.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
+		if err := o.stageConcurrently(ctx, a, round); err != nil {
+			o.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
 			if code := fsm.CodeOf(err); code == fsm.ErrTooLarge || code == fsm.ErrInvalid {
-				return w.endAttempt(ctx, a, promotionOutcome{err: err})
+				return o.endAttempt(ctx, a, promotionOutcome{err: err})
 			}
 			return err
 		}
 	}
 	if changed := out.result.ChangedSnapshots; len(changed) > 0 {
-		w.logger.Warn("snapshots promoted with changed data", "failover", a.task.Failover, "snapshots", changed)
-		if err := reportChangedSnapshots(ctx, w, a.task.Epoch-1, a.task.Target, changed); err != nil {
+		o.logger.Warn("snapshots promoted with changed data", "failover", a.task.Failover, "snapshots", changed)
+		if err := reportChangedSnapshots(ctx, o.member, a.task.Epoch-1, a.task.Target, changed); err != nil {
 			return err
 		}
 	}
-	return w.report(ctx, fsm.FailoverCompleted{
+	return o.report(ctx, fsm.FailoverCompleted{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
-		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: w.recoveryOf(a, out.result),
+		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: o.recoveryOf(a, out.result),
 	})
 }
 
 // stageConcurrently commits the chunks of results at the same time, and returns the first error.
-func (w *worker) stageConcurrently(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
+func (o *outcomeReporter) stageConcurrently(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
 	chunks := slices.Collect(slices.Chunk(results, stageChunk))
 	errs := make([]error, len(chunks))
 	var staging sync.WaitGroup
 	for i, chunk := range chunks {
-		staging.Go(func() { errs[i] = w.stageResults(ctx, a, chunk) })
+		staging.Go(func() { errs[i] = o.stageResults(ctx, a, chunk) })
 	}
 	staging.Wait()
 	return cmp.Or(errs...)
 }
 
 // stageResults commits results.
-func (w *worker) stageResults(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
-	err := reportList(ctx, w, results, func(part []fsm.VolumeResult) fsm.Command {
-		return fsm.StageResults{Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex, Results: part}
+func (o *outcomeReporter) stageResults(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
+	err := reportList(ctx, o.member, results, func(part []fsm.VolumeResult) fsm.Command {
+		return fsm.StageResults{
+			Failover:   a.task.Failover,
+			Attempt:    a.task.Attempt,
+			ClaimIndex: a.claimIndex,
+			Results:    part,
+		}
 	})
 	if err != nil {
 		return fmt.Errorf("stage results: %w", err)
@@ -167,12 +180,14 @@ func (w *worker) stageResults(ctx context.Context, a claimedAttempt, results []f
 
 // resultsOf returns one result for each volume of a promotion at a site. If the driver reports a volume twice, the
 // last result counts.
-func (w *worker) resultsOf(ctx context.Context, result FailoverResult, site string) ([]fsm.VolumeResult, error) {
-	recordsPending := w.supports(fsm.StageResults{Results: []fsm.VolumeResult{{PendingAt: site}}})
+func (o *outcomeReporter) resultsOf(
+	ctx context.Context, result FailoverResult, site string,
+) ([]fsm.VolumeResult, error) {
+	recordsPending := o.supports(fsm.StageResults{Results: []fsm.VolumeResult{{PendingAt: site}}})
 	indexByID := make(map[string]int, len(result.Volumes))
 	var results []fsm.VolumeResult
 	for _, r := range result.Volumes {
-		update, err := w.updateOf(ctx, r.VolumeUpdate)
+		update, err := o.records.updateOf(ctx, r.VolumeUpdate)
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +195,7 @@ func (w *worker) resultsOf(ctx context.Context, result FailoverResult, site stri
 			update.ReplicationExtendedStatus = sanitizeText(r.Error)
 		}
 		if r.RolledBack { // the failover's record names only the first ones, and none before log format 5
-			w.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
+			o.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
 		}
 		next := storableResult(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
 		if r.Failed && r.Pending && recordsPending {

@@ -27,21 +27,21 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
+	if err := cmp.Or(w.status.problem(), w.status.checkOwnership()); err != nil {
 		return err
 	}
 	limit := reachTimeout
 	if from != "" {
 		limit += SlowSite
 	}
-	awaited := slices.DeleteFunc(Awaited(ctx), w.isLongUnreachable)
+	awaited := slices.DeleteFunc(Awaited(ctx), w.measurements.isLongUnreachable)
 	ctx, cancel := context.WithTimeout(WithAwaited(ctx, awaited), limit)
 	defer cancel()
-	found, err := w.readSitesNow(ctx)
+	found, err := w.sites.readSitesNow(ctx)
 	if err != nil {
 		return err
 	}
-	if err := w.checkPromotable(found, to); err != nil {
+	if err := w.sites.checkPromotable(found, to); err != nil {
 		return err
 	}
 	for _, r := range found {
@@ -52,27 +52,9 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	return nil
 }
 
-// isLongUnreachable reports whether a site has been unreachable for longer than a stall lasts.
-func (w *worker) isLongUnreachable(backendID string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	since, unreachable := w.awaySince[backendID]
-	return unreachable && time.Since(since) > SlowSite
-}
-
-// readSitesNow reads the sites with the open driver, if there is one. The service's own reader
-// starts a process, which is too much for each of a hundred clusters in a disaster.
-func (w *worker) readSitesNow(ctx context.Context) ([]SiteReport, error) {
-	if open := w.driverSites.Load(); open != nil {
-		return (*open)(ctx)
-	}
-	defer w.starts.acquire(ctx)()
-	return w.svc.Sites(ctx)
-}
-
 // checkPromotable returns why a site, as the driver has found it, could not be promoted.
-func (w *worker) checkPromotable(found []SiteReport, backendID string) error {
-	bound := w.identity(backendID)
+func (sc *siteChecker) checkPromotable(found []SiteReport, backendID string) error {
+	bound := sc.boundIdentity(backendID)
 	for _, r := range found {
 		switch {
 		case r.BackendID != backendID:

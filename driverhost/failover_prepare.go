@@ -33,18 +33,19 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
+	if err := cmp.Or(w.status.problem(), w.status.checkOwnership()); err != nil {
 		return err
 	}
-	if !w.lastCapabilities().Prepare {
+	if !w.tasks.lastCapabilities().Prepare {
 		return nil // the failover need not wait until the driver has time
 	}
-	done, err := w.submitRequest(ctx, fsm.CallLook, func(ctx context.Context, driver Driver, token Token) error {
+	prepare := func(ctx context.Context, driver Driver, token Token) error {
 		preparer, ok := driver.(Preparer)
 		if !ok || !driver.Capabilities().Prepare { // it may have been replaced meanwhile
 			return nil
 		}
-		volumes, _, groups := w.describer(ctx, driver).failoverScope(&fsm.Failover{Cluster: p.Cluster, Group: p.Group, Target: p.Target})
+		failover := &fsm.Failover{Cluster: p.Cluster, Group: p.Group, Target: p.Target}
+		volumes, _, groups := w.records.describer(ctx, driver).failoverScope(failover)
 		active, _ := following(volumes)
 		err := preparer.Prepare(ctx, DemoteRequest{
 			Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups,
@@ -55,7 +56,8 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 			w.logger.Warn("preparation failed, failover continues", "failover", p.ID, "error", err)
 		}
 		return nil
-	})
+	}
+	done, err := w.requests.submitRequest(ctx, fsm.CallLook, prepare)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ const progressDelay = time.Second
 
 // commitProgress commits an attempt's progress in the background, because the leader enforces the
 // promotion timeout. The caller passes notify to [WithProgress], and must call stop.
-func (w *worker) commitProgress(claimed context.Context, a claimedAttempt) (notify, stop func()) {
+func (o *outcomeReporter) commitProgress(claimed context.Context, a claimedAttempt) (notify, stop func()) {
 	pending := make(chan struct{}, 1)
 	notify = func() {
 		select {
@@ -29,11 +29,11 @@ func (w *worker) commitProgress(claimed context.Context, a claimedAttempt) (noti
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for receive(ctx, pending) && sleep.For(ctx, progressDelay) == nil {
-			if !w.supports(report) {
+			if !o.supports(report) {
 				continue // until the upgrade is finalized, the timeout covers the whole attempt
 			}
-			if err := w.report(ctx, report); err != nil {
-				w.logger.Debug("promotion progress not committed", "failover", a.task.Failover, "error", err)
+			if err := o.report(ctx, report); err != nil {
+				o.logger.Debug("promotion progress not committed", "failover", a.task.Failover, "error", err)
 				notify()
 			}
 		}

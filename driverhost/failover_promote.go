@@ -34,64 +34,76 @@ type promotionOutcome struct {
 	oldSite   fsm.OldSiteState // state of the site that was left; empty if none was
 }
 
+// promoter executes the attempts of a failover that the leader assigns to this member.
+type promoter struct {
+	*member
+
+	tasks    *taskWatcher
+	sites    *siteChecker
+	records  *recordConverter
+	contacts *contactKeeper
+	surveyor *surveyor
+	outcomes *outcomeReporter
+}
+
 // promote claims the attempt, makes the driver promote the target, and reports the
 // outcome. Claim and call must happen under one unbroken lease: if it expires, however
 // briefly, the claim is void.
-func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) error {
-	wanted, stop := w.whileDue(ctx, task)
+func (p *promoter) promote(ctx context.Context, driver Driver, task fsm.Task) error {
+	wanted, stop := p.tasks.whileDue(ctx, task)
 	defer stop()
 
 	// Under a lease, check that the sites are still this cluster's storage.
-	held, err := w.awaitLease(wanted)
+	held, err := p.awaitLease(wanted)
 	if err != nil {
 		return err
 	}
-	leased, end := withLease(wanted, held, w.svc.Lease)
+	leased, end := withLease(wanted, held, p.svc.Lease)
 	defer end(context.Canceled)
-	sites, err := w.verifySites(leased, driver)
+	sites, err := p.sites.verifySites(leased, driver)
 	if err != nil { //mutant:promotes-an-unknown-storage
 		return err
 	}
 
 	// The claim makes this member the only executor, and gives it the fencing token.
-	a, err := w.claimAttempt(leased, driver, task)
+	a, err := p.claimAttempt(leased, driver, task)
 	if err != nil || a.claimIndex == 0 {
 		return err
 	}
 	a.lease = held
-	claimed, forget := w.whileClaimed(leased, a) //mutant:promotion-outlives-the-claim
+	claimed, forget := p.whileClaimed(leased, a) //mutant:promotion-outlives-the-claim
 	defer forget()
-	if err := w.mayCall(claimed, a); err != nil {
+	if err := p.mayCall(claimed, a); err != nil {
 		return err
 	}
 
 	// A target that missed the first check may only be slow. Give it more time now, because the leader
 	// waits longer for an executor that has claimed.
-	if w.isSiteUnreachable(sites, task.Target) {
-		sites, err = w.verifySites(WithAwaited(claimed, []string{task.Target}), driver) //mutant:slow-target-taken-for-lost
+	if p.isSiteUnreachable(sites, task.Target) {
+		sites, err = p.sites.verifySites(WithAwaited(claimed, []string{task.Target}), driver) //mutant:slow-target-taken-for-lost
 		if err != nil {
 			return err
 		}
-		if err := w.mayCall(claimed, a); err != nil {
+		if err := p.mayCall(claimed, a); err != nil {
 			return err
 		}
 	}
 
 	// Promote, and commit the outcome. Both steps report progress, because both grow with the number of volumes.
-	progressed, stopProgress := w.commitProgress(claimed, a)
+	progressed, stopProgress := p.outcomes.commitProgress(claimed, a)
 	defer stopProgress()
 	out := promotionOutcome{err: whyUnreachable(sites, task.Target)}
-	if !w.isSiteUnreachable(sites, task.Target) { //mutant:hung-target-promoted
-		out = w.executeAttempt(WithProgress(claimed, progressed), driver, a)
+	if !p.isSiteUnreachable(sites, task.Target) { //mutant:hung-target-promoted
+		out = p.executeAttempt(WithProgress(claimed, progressed), driver, a)
 	}
-	return w.reportOutcome(WithProgress(ctx, progressed), a, out)
+	return p.outcomes.reportOutcome(WithProgress(ctx, progressed), a, out)
 }
 
 // isSiteUnreachable reports whether a bound site did not answer when the driver read it. A driver
 // that promotes such a site may hang, and leave the outcome unknown. If the site is not
 // bound yet, or the driver did not report it, the driver decides for itself.
-func (w *worker) isSiteUnreachable(found []SiteReport, backendID string) bool {
-	return w.identity(backendID) != "" && slices.ContainsFunc(found, func(r SiteReport) bool {
+func (p *promoter) isSiteUnreachable(found []SiteReport, backendID string) bool {
+	return p.boundIdentity(backendID) != "" && slices.ContainsFunc(found, func(r SiteReport) bool {
 		return r.BackendID == backendID && r.Identity == ""
 	})
 }
@@ -108,18 +120,18 @@ func whyUnreachable(found []SiteReport, backendID string) error {
 
 // claimAttempt commits the executor's claim. Only the log can tell whether this executor was
 // replaced while it had no contact. The claim is 0 if it was.
-func (w *worker) claimAttempt(ctx context.Context, driver Driver, task fsm.Task) (claimedAttempt, error) {
-	a := claimedAttempt{task: task, contact: w.lastContact()}
-	cmd := fsm.Claim{Failover: task.Failover, Attempt: task.Attempt, Host: w.svc.Host}
-	if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd); err != nil { //mutant:one-request-for-every-claim
+func (p *promoter) claimAttempt(ctx context.Context, driver Driver, task fsm.Task) (claimedAttempt, error) {
+	a := claimedAttempt{task: task, contact: p.contacts.lastContact()}
+	cmd := fsm.Claim{Failover: task.Failover, Attempt: task.Attempt, Host: p.svc.Host}
+	if _, err := p.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd); err != nil { //mutant:one-request-for-every-claim
 		if errors.Is(err, fsm.ErrStale) {
 			return a, nil
 		}
 		return a, fmt.Errorf("claim: %w", err)
 	}
-	s := w.describer(ctx, driver)
+	s := p.records.describer(ctx, driver)
 	f, ok := s.Failover(task.Failover)
-	if ok && f.Attempt == task.Attempt && f.Executor == w.svc.Host && f.Phase == fsm.Promoting {
+	if ok && f.Attempt == task.Attempt && f.Executor == p.svc.Host && f.Phase == fsm.Promoting {
 		a.claimIndex = f.ClaimIndex
 		a.token = Token{Epoch: task.Epoch, Claim: s.Fence(f.ClaimIndex)}
 	}
@@ -130,7 +142,9 @@ func (w *worker) claimAttempt(ctx context.Context, driver Driver, task fsm.Task)
 
 // failoverScope returns what a cluster or group failover promotes at a target, and what it leaves behind.
 func (d describer) failoverScope(f *fsm.Failover) (volumes, others []Volume, groups []GroupMove) {
-	cluster, group, target := f.Cluster, f.Group, f.Target
+	cluster := f.Cluster
+	group := f.Group
+	target := f.Target
 	volumes, others = divide(d.State, f)
 	d.complete(volumes)
 	compareID := func(v Volume, id string) int { return strings.Compare(v.ID, id) }
@@ -149,8 +163,8 @@ func (d describer) failoverScope(f *fsm.Failover) (volumes, others []Volume, gro
 }
 
 // whileClaimed returns a context that ends when the claim is no longer the current one.
-func (w *worker) whileClaimed(ctx context.Context, a claimedAttempt) (context.Context, func()) {
-	return w.state.contextWhile(ctx, func(s *fsm.State) bool {
+func (p *promoter) whileClaimed(ctx context.Context, a claimedAttempt) (context.Context, func()) {
+	return p.state.contextWhile(ctx, func(s *fsm.State) bool {
 		f, ok := s.Failover(a.task.Failover)
 		return ok && f.Phase == fsm.Promoting && f.Attempt == a.task.Attempt && f.ClaimIndex == a.claimIndex && !f.Ended
 	})
@@ -159,9 +173,9 @@ func (w *worker) whileClaimed(ctx context.Context, a claimedAttempt) (context.Co
 // mayCall returns an error if the driver may no longer be called under this claim. Callers
 // check it right before each call of a promotion. It also reads the lease's clock, because
 // the timer that ends a context may be late in a process that was stopped.
-func (w *worker) mayCall(claimed context.Context, a claimedAttempt) error {
+func (p *promoter) mayCall(claimed context.Context, a claimedAttempt) error {
 	err := context.Cause(claimed)
-	if now, _ := w.svc.Lease.Current(); err == nil && now != a.lease { //mutant:claim-outlives-its-lease
+	if now, _ := p.svc.Lease.Current(); err == nil && now != a.lease { //mutant:claim-outlives-its-lease
 		err = errNoLease
 	}
 	if err != nil {
@@ -171,10 +185,10 @@ func (w *worker) mayCall(claimed context.Context, a claimedAttempt) error {
 }
 
 // executeAttempt makes the driver calls of an attempt.
-func (w *worker) executeAttempt(ctx context.Context, driver Driver, a claimedAttempt) promotionOutcome {
-	w.ungated.Add(1)
-	defer w.ungated.Add(-1)
-	out := w.failOver(ctx, driver, a)
+func (p *promoter) executeAttempt(ctx context.Context, driver Driver, a claimedAttempt) promotionOutcome {
+	p.gate.ungated.Add(1)
+	defer p.gate.ungated.Add(-1)
+	out := p.failOver(ctx, driver, a)
 
 	// Record the state of the site that the cluster has left, for a later reprotect.
 	has := driver.Capabilities()
@@ -184,13 +198,13 @@ func (w *worker) executeAttempt(ctx context.Context, driver Driver, a claimedAtt
 	case out.err == nil:
 		out.oldSite = oldSite(has, a.task.Mode, out.result.OldSite)
 		out.result.Volumes = append(out.result.Volumes, missedVolumeResults(a.others)...)
-		w.findSnapshots(ctx, driver, a, out.result)
+		p.surveyor.findSnapshots(ctx, driver, a, out.result)
 	}
 
 	// An expired lease says nothing about the storage, so it must not look like the driver's refusal.
 	leaseEndedCall := !out.reopened && lostOnlyLease(ctx, out.err)
-	out.leaseLost = leaseEndedCall && w.supports(fsm.AttemptEnded{LeaseLost: true}) //mutant:lapse-fails-the-attempt
-	claimErr := w.mayCall(ctx, a)
+	out.leaseLost = leaseEndedCall && p.supports(fsm.AttemptEnded{LeaseLost: true}) //mutant:lapse-fails-the-attempt
+	claimErr := p.mayCall(ctx, a)
 	switch {
 	case out.leaseLost && isRefusal(out.err): // nothing is promoted, but the driver may agree under the next lease
 		out.err = fmt.Errorf("%w: %s", ErrNotBegun, out.err.Error())
@@ -214,23 +228,25 @@ func missedVolumeResults(others []Volume) (results []VolumeResult) {
 }
 
 // failOver makes one call for a forced failover, and several for a planned one.
-func (w *worker) failOver(ctx context.Context, driver Driver, a claimedAttempt) promotionOutcome {
+func (p *promoter) failOver(ctx context.Context, driver Driver, a claimedAttempt) promotionOutcome {
 	has := driver.Capabilities()
 	switch {
 	case !has.Failover:
 		return promotionOutcome{err: fmt.Errorf("%w: the driver has no failover", ErrUnableToFailOver)}
 	case a.task.Group != "" && !has.Groups:
-		return promotionOutcome{err: fmt.Errorf("%w: the driver cannot fail over a replication group alone", ErrUnableToFailOver)}
+		err := fmt.Errorf("%w: the driver cannot fail over a replication group alone", ErrUnableToFailOver)
+		return promotionOutcome{err: err}
 	case a.task.Mode == fsm.Planned && !has.Demote: // another member may run another version of the driver
 		return promotionOutcome{err: fmt.Errorf("%w: this member's driver cannot demote the active site", ErrNotBegun)}
 	}
 	req := FailoverRequest{
 		Token: a.token, ID: a.task.Failover, From: a.task.From, Target: a.task.Target,
-		Planned: a.task.Mode == fsm.Planned, Volumes: a.volumes, Others: a.others, Group: a.task.Group, Groups: a.groups,
-		Identity: w.identity(a.task.Target), Completes: a.completes,
+		Planned: a.task.Mode == fsm.Planned, Volumes: a.volumes, Others: a.others,
+		Group: a.task.Group, Groups: a.groups,
+		Identity: p.boundIdentity(a.task.Target), Completes: a.completes,
 	}
 	if req.Planned {
-		return w.switchOver(ctx, driver, a, req)
+		return p.switchOver(ctx, driver, a, req)
 	}
 	result, err := driver.Failover(ctx, req)
 	return promotionOutcome{result: result, err: err}
@@ -238,8 +254,10 @@ func (w *worker) failOver(ctx context.Context, driver Driver, a claimedAttempt) 
 
 // switchOver demotes the active site, then promotes the target. If that promotes nothing, it
 // reopens the demoted site.
-func (w *worker) switchOver(ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest) promotionOutcome {
-	err := w.demote(ctx, driver, a, req)
+func (p *promoter) switchOver(
+	ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest,
+) promotionOutcome {
+	err := p.demote(ctx, driver, a, req)
 	if errors.Is(err, ErrNotBegun) {
 		return promotionOutcome{err: err}
 	}
@@ -248,7 +266,7 @@ func (w *worker) switchOver(ctx context.Context, driver Driver, a claimedAttempt
 		result, err = driver.Failover(ctx, req)
 	}
 	if isRefusal(err) || errors.Is(err, ErrNotBegun) {
-		return w.undoDemotion(ctx, driver, a, req, err)
+		return p.undoDemotion(ctx, driver, a, req, err)
 	}
 	return promotionOutcome{result: result, err: err}
 }
@@ -256,13 +274,13 @@ func (w *worker) switchOver(ctx context.Context, driver Driver, a claimedAttempt
 // demote makes the active site read-only. If that fails while the claim holds, this attempt
 // promotes nothing. The failover can then fail as soon as the site is open again, unless
 // another member could still succeed.
-func (w *worker) demote(ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest) error {
+func (p *promoter) demote(ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest) error {
 	active, _ := following(req.Volumes)
 	err := driver.Demote(ctx, DemoteRequest{
 		Token: req.Token, ID: req.ID, From: req.From, Target: req.Target,
 		Volumes: active, Group: req.Group, Groups: req.Groups,
 	})
-	if claimErr := w.mayCall(ctx, a); claimErr != nil {
+	if claimErr := p.mayCall(ctx, a); claimErr != nil {
 		return errors.Join(claimErr, err)
 	}
 	if err == nil || isRefusal(err) || errors.Is(err, ErrNotBegun) || errors.Is(err, ErrFenced) {
@@ -272,7 +290,7 @@ func (w *worker) demote(ctx context.Context, driver Driver, a claimedAttempt, re
 }
 
 // undoDemotion undoes a demotion by promoting the demoted site. Only then may the failover fail with cause.
-func (w *worker) undoDemotion(
+func (p *promoter) undoDemotion(
 	ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest, cause error,
 ) promotionOutcome {
 	// Reverse the request. A volume that missed an earlier failover has only an outdated copy at that site,
@@ -281,7 +299,7 @@ func (w *worker) undoDemotion(
 	back := req
 	back.From = req.Target
 	back.Target = req.From
-	back.Identity = w.identity(req.From)
+	back.Identity = p.boundIdentity(req.From)
 	back.Planned = false
 	back.Volumes = active
 	back.Others = slices.Concat(req.Others, missed)
@@ -291,13 +309,14 @@ func (w *worker) undoDemotion(
 	}
 
 	var result FailoverResult
-	err := w.mayCall(ctx, a) //mutant:reopened-without-the-claim
+	err := p.mayCall(ctx, a) //mutant:reopened-without-the-claim
 	if err == nil {
 		result, err = driver.Failover(ctx, back) //mutant:failed-before-reopening
 	}
 	if err != nil {
 		// Drop the error's type: the driver no longer guarantees that nothing is promoted.
-		return promotionOutcome{err: fmt.Errorf("outcome unknown: reopen site %q: %s", req.From, errors.Join(cause, err).Error())}
+		reasons := errors.Join(cause, err).Error()
+		return promotionOutcome{err: fmt.Errorf("outcome unknown: reopen site %q: %s", req.From, reasons)}
 	}
 
 	// Only the volumes that could not be reopened have changed.

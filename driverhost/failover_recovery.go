@@ -2,34 +2,18 @@ package driverhost
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// lastContact returns the last measurement of this epoch in which the active site worked, or nil.
-func (w *worker) lastContact() *keptContact {
-	s := w.cfg.State.Applied()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	contact := w.contact
-	if contact == nil && w.restored != nil {
-		contact = w.restored.bounded(&keptContact{At: time.Now()})
-	}
-	if contact == nil || contact.Cluster != w.clusterName(s) || contact.Token != tokenOf(s, w.svc.Host) {
-		return nil
-	}
-	return contact
-}
-
 // recoveryOf tells how old the data are that an attempt has promoted. It returns nil if that adds
 // nothing to the failover's record, or if the log format cannot hold it.
-func (w *worker) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.FailoverRecovery {
-	if a.task.Mode != fsm.Forced || !w.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{}}) {
+func (o *outcomeReporter) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.FailoverRecovery {
+	if a.task.Mode != fsm.Forced || !o.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{}}) {
 		return nil
 	}
-	s := w.cfg.State.Applied()
+	s := o.cfg.State.Applied()
 	recovery := &fsm.FailoverRecovery{}
 	if !a.completes { // a completion only names its volumes, as exceptions
 		recovery.Unmeasured = a.contact == nil

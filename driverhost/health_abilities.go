@@ -11,35 +11,56 @@ import (
 // maxOfferBytes bounds a driver's offers, so that their report fits into a log entry.
 const maxOfferBytes = 32 << 10
 
+// placementReporter turns measurements into what placement needs: the abilities of the service, and the free
+// space of its pools.
+type placementReporter struct {
+	*member
+
+	status *conditionReporter
+
+	poolProblem string // as last logged; guarded by mu
+}
+
 // noteAbilities records what placement must know about this service. The problem is that of the
 // measurement. Storage that is away keeps the offers that it had.
-func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, problem error) {
+func (pr *placementReporter) noteAbilities(driver Driver, stats *Stats, pools []Pool, problem error) {
 	can := driver.Capabilities()
 	now := &fsm.Abilities{
-		Capabilities: offersOf(stats.Offers),
-		Images:       can.Images, Revert: can.Revert, ManageSnapshots: can.ManageSnapshots, GroupSnapshots: can.GroupSnapshots, Drill: can.Drill,
+		Capabilities:    offersOf(stats.Offers),
+		Images:          can.Images,
+		Revert:          can.Revert,
+		ManageSnapshots: can.ManageSnapshots,
+		GroupSnapshots:  can.GroupSnapshots,
+		Drill:           can.Drill,
 	}
-	for _, site := range slices.Sorted(maps.Keys(w.svc.Zones)) {
-		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: w.svc.Zones[site]})
+	for _, site := range slices.Sorted(maps.Keys(pr.svc.Zones)) {
+		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: pr.svc.Zones[site]})
 	}
-	w.state.View(func(s *fsm.State) {
+	pr.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
-			now.Ancestry, now.Owners, now.ComputeHosts, now.Pools = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts), settingsOf(pools)
-			now.Blocks, now.Stores, now.NameID, now.ImageCache = can.Blocks, w.offeredStores(s), can.NameID, w.imageCache(can)
-			now.Testify = can.Testify || w.svc.Probe != nil
+			now.Ancestry = can.Ancestry
+			now.Owners = can.Owners
+			now.ComputeHosts = offersOf(pr.svc.ComputeHosts)
+			now.Pools = settingsOf(pools)
+			now.Blocks = can.Blocks
+			now.Stores = pr.offeredStores(s)
+			now.NameID = can.NameID
+			now.ImageCache = pr.imageCache(can)
+			now.Testify = can.Testify || pr.svc.Probe != nil
 		}
 		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
 		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
-		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
-			now.Capabilities, now.Pools = svc.Abilities.Capabilities, svc.Abilities.Pools
+		if svc, _ := s.Service(pr.svc.Host); problem != nil && svc.Abilities != nil {
+			now.Capabilities = svc.Abilities.Capabilities
+			now.Pools = svc.Abilities.Pools
 		}
 	})
-	w.note(func(c *condition) { c.abilities = now })
+	pr.status.update(func(c *condition) { c.abilities = now })
 }
 
 // offeredStores returns the backup stores, without their zones and locations while the log format lacks those.
-func (w *worker) offeredStores(s *fsm.State) []fsm.BackupStore {
-	stores := slices.Clone(w.cfg.Backups.Offered)
+func (pr *placementReporter) offeredStores(s *fsm.State) []fsm.BackupStore {
+	stores := slices.Clone(pr.cfg.Backups.Offered)
 	for i := range stores {
 		stores[i].Location = sanitizeLabel(stores[i].Location)
 	}
@@ -52,9 +73,9 @@ func (w *worker) offeredStores(s *fsm.State) []fsm.BackupStore {
 	return stores
 }
 
-func (w *worker) imageCache(can Capabilities) (cache fsm.ImageCache) {
-	if can.Copy && w.svc.ImageCache.Images > 0 {
-		cache = w.svc.ImageCache
+func (pr *placementReporter) imageCache(can Capabilities) (cache fsm.ImageCache) {
+	if can.Copy && pr.svc.ImageCache.Images > 0 {
+		cache = pr.svc.ImageCache
 		cache.SkipsRaw = can.CloneImage
 	}
 	return cache
@@ -68,7 +89,8 @@ func offersOf(offers map[string][]string) (pairs []fsm.KeyValue) {
 			size := len(key) + len(value)
 			matchable := key != "" && value != "" && key == sanitizeLabel(key) && value == sanitizeLabel(value)
 			if matchable && size <= room && len(pairs) < fsm.MaxCapabilities {
-				pairs, room = append(pairs, fsm.KeyValue{Key: key, Value: value}), room-size
+				pairs = append(pairs, fsm.KeyValue{Key: key, Value: value})
+				room -= size
 			}
 		}
 	}
@@ -85,12 +107,12 @@ func (c condition) owedAbilities(s *fsm.State, svc *fsm.Service) fsm.Command {
 
 // awaitAbilities waits until the state has the abilities that were noted last, so that a member
 // is not ready before placement knows it.
-func (w *worker) awaitAbilities(ctx context.Context) {
-	w.mu.Lock()
-	now := w.condition
-	w.mu.Unlock()
-	w.state.waitUntil(ctx, func(s *fsm.State) bool {
-		svc, _ := s.Service(w.svc.Host)
+func (cr *conditionReporter) awaitAbilities(ctx context.Context) {
+	cr.mu.Lock()
+	now := cr.condition
+	cr.mu.Unlock()
+	cr.state.waitUntil(ctx, func(s *fsm.State) bool {
+		svc, _ := s.Service(cr.svc.Host)
 		return now.owedAbilities(s, &svc) == nil
 	})
 }

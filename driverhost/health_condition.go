@@ -36,144 +36,112 @@ type condition struct {
 // trouble returns why the service cannot work: an empty string if it can, nil if that is
 // unknown.
 func (c condition) trouble() *string {
-	if c.refused != nil && *c.refused != "" || c.problem == nil {
+	isRefused := c.refused != nil && *c.refused != ""
+	if isRefused || c.problem == nil {
 		return c.refused
 	}
 	return c.problem
 }
 
-func (w *worker) health() DriverHealth {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return DriverHealth{Opened: w.opened, Stuck: w.condition.stuck != nil && *w.condition.stuck}
+// conditionReporter keeps the [condition] of a member's driver, and makes the state agree with it. The other
+// parts note what they learn, and never wait for the commit.
+type conditionReporter struct {
+	*member
+
+	// Guarded by mu.
+	condition condition
+	opened    uint64        // number of drivers opened so far
+	noted     chan struct{} // closed and replaced when condition changes
+}
+
+func newConditionReporter(m *member) *conditionReporter {
+	return &conditionReporter{member: m, condition: condition{locks: map[uint64]string{}}, noted: make(chan struct{})}
+}
+
+func (cr *conditionReporter) driverHealth() DriverHealth {
+	cr.mu.Lock()
+	defer cr.mu.Unlock()
+	return DriverHealth{Opened: cr.opened, Stuck: cr.condition.stuck != nil && *cr.condition.stuck}
 }
 
 // noteOpened records that a driver is open, which implies that no process of the previous
 // one is left.
-func (w *worker) noteOpened() {
-	w.mu.Lock()
-	w.opened++
-	w.mu.Unlock()
-	w.noteStuck(false)
-	w.noteProblem("")
+func (cr *conditionReporter) noteOpened() {
+	cr.mu.Lock()
+	cr.opened++
+	cr.mu.Unlock()
+	cr.noteStuck(false)
+	cr.noteProblem("")
 }
 
 // noteStuck records whether processes of a driver survive SIGKILL.
-func (w *worker) noteStuck(stuck bool) {
-	w.note(func(c *condition) { c.stuck, c.alone = &stuck, c.alone || !stuck })
+func (cr *conditionReporter) noteStuck(stuck bool) {
+	cr.update(func(c *condition) {
+		c.stuck = &stuck
+		c.alone = c.alone || !stuck
+	})
 }
 
 // noteProblem records why no driver of the service works; empty means that one does.
-func (w *worker) noteProblem(problem string) {
+func (cr *conditionReporter) noteProblem(problem string) {
 	problem = sanitizeText(problem)
-	w.note(func(c *condition) { c.problem = &problem })
+	cr.update(func(c *condition) { c.problem = &problem })
 }
 
 // noteRefused records why the log rejects the service's registration; empty means that it
 // does not.
-func (w *worker) noteRefused(why string) {
+func (cr *conditionReporter) noteRefused(why string) {
 	why = sanitizeText(why)
-	w.mu.Lock()
-	same := w.condition.refused != nil && *w.condition.refused == why || w.condition.refused == nil && why == ""
-	w.mu.Unlock()
+	cr.mu.Lock()
+	last := cr.condition.refused
+	same := (last != nil && *last == why) || (last == nil && why == "")
+	cr.mu.Unlock()
 	if !same {
-		w.note(func(c *condition) { c.refused = &why })
+		cr.update(func(c *condition) { c.refused = &why })
 	}
 }
 
-func (w *worker) note(change func(*condition)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	change(&w.condition)
-	close(w.noted)
-	w.noted = make(chan struct{})
+// update changes the condition, and wakes [conditionReporter.run].
+func (cr *conditionReporter) update(change func(*condition)) {
+	cr.mu.Lock()
+	defer cr.mu.Unlock()
+	change(&cr.condition)
+	close(cr.noted)
+	cr.noted = make(chan struct{})
 }
 
 // problem returns the known reason why no driver of the service works, or nil.
-func (w *worker) problem() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if p := w.condition.trouble(); p != nil && *p != "" {
+func (cr *conditionReporter) problem() error {
+	cr.mu.Lock()
+	defer cr.mu.Unlock()
+	if p := cr.condition.trouble(); p != nil && *p != "" {
 		return errors.New(*p)
 	}
 	return nil
 }
 
-// ready returns why the service does not work at the committed site, or has not reported
-// that it does.
-func (w *worker) ready() error {
-	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
-		return err
-	}
-	var ahead, refused string
-	var behind bool
-	w.state.View(func(s *fsm.State) {
-		svc, _ := s.Service(w.svc.Host)
-		cl, _ := s.Cluster(svc.ClusterName())
-		ahead = explain.Refusal(s.AheadReason(svc.ClusterName()))
-		if behind = svc.Reported.Epoch != cl.Epoch; !behind {
-			refused = svc.Reported.Error
-		}
+// checkOwnership returns why this member must not use its storage, or nil. The service may be
+// registered in another cluster, or the storage may belong to one.
+func (cr *conditionReporter) checkOwnership() error {
+	var problem string
+	cr.state.View(func(s *fsm.State) {
+		problem = explain.Refusal(cmp.Or(s.Misplaced(cr.svc.Host, cr.svc.Cluster), s.Foreign(cr.svc.Host))) //mutant:misplaced-service-not-shown
 	})
-	if ahead != "" {
-		return fmt.Errorf("%w: %s", fsm.ErrAhead, ahead)
+	if problem != "" { //mutant:lease-before-the-storage-is-known
+		cr.noteProblem(problem)
+		return fmt.Errorf("%w: %s", errForeign, problem)
 	}
-	err := w.gate.admits(fsm.CallFreeze)
-	switch {
-	case errors.Is(err, fsm.ErrFailingOver), errors.Is(err, fsm.ErrHeld), errors.Is(err, fsm.ErrMoving):
-		return nil
-	case w.role() == fsm.RoleStandby && !errors.Is(err, errNoLease):
-		return nil
-	case refused != "" && (err == nil || errors.Is(err, fsm.ErrBehind)):
-		return errors.New(refused)
-	case err == nil && behind:
-		return fsm.ErrBehind
-	}
-	return err
+	return nil
 }
 
-// waitWithoutDriver waits for d. Meanwhile it makes the reports that need no driver: that
-// the member has drained, and that the outcome of its promotion is unknown. The caller
-// must ensure that no process works on the storage, and that none starts before this
-// function returns.
-func (w *worker) waitWithoutDriver(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	for ctx.Err() == nil {
-		report, changed := w.owedWithoutDriver()
-		if report != nil {
-			if err := w.report(ctx, report); err != nil && ctx.Err() == nil {
-				w.logger.Debug("report without a driver not committed", "report", fmt.Sprintf("%T", report), "error", err)
-				<-ctx.Done()
-			}
-		}
-		receive(ctx, changed)
-	}
-}
-
-// owedWithoutDriver returns the report due from a member without a running driver, or nil.
-func (w *worker) owedWithoutDriver() (report fsm.Command, changed <-chan struct{}) {
-	changed = w.state.View(func(s *fsm.State) {
-		task, _ := s.Todo(w.svc.Host, 0)
-		f, _ := s.Failover(task.Failover)
-		switch {
-		case task.Kind == fsm.TaskDrain:
-			report = fsm.MemberDrained{Failover: task.Failover, Attempt: task.Attempt, Host: w.svc.Host}
-		case task.Kind == fsm.TaskPromote && f.ClaimIndex != 0:
-			report = fsm.AttemptEnded{Failover: task.Failover, Attempt: task.Attempt, ClaimIndex: f.ClaimIndex, Error: ErrDriverLost.Error()}
-		}
-	})
-	return report, changed
-}
-
-// reportCondition reports the condition and the locks of this service's driver whenever the
+// run reports the condition and the locks of this service's driver whenever the
 // state differs. It needs no lease, and must not wait for the worker, which may itself
 // wait for processes that never end. For a stuck driver, the pause between attempts does
 // not grow: the sooner a returning leader knows, the fewer promotions begin in vain.
-func (w *worker) reportCondition(ctx context.Context) {
-	pause := newBackoff(w.cfg.Retry)
+func (cr *conditionReporter) run(ctx context.Context) {
+	pause := newBackoff(cr.cfg.Retry)
 	for ctx.Err() == nil {
-		report, changed, noted := w.owedReport()
+		report, changed, noted := cr.owedReport()
 		if report == nil {
 			pause.reset()
 			select {
@@ -183,8 +151,8 @@ func (w *worker) reportCondition(ctx context.Context) {
 			}
 			continue
 		}
-		if err := w.report(ctx, report); err != nil {
-			w.logger.Debug("driver state not reported yet", "report", fmt.Sprintf("%T", report), "error", err)
+		if err := cr.report(ctx, report); err != nil {
+			cr.logger.Debug("driver state not reported yet", "report", fmt.Sprintf("%T", report), "error", err)
 			if _, urgent := report.(fsm.ReportStuck); urgent {
 				pause.reset()
 			}
@@ -195,20 +163,21 @@ func (w *worker) reportCondition(ctx context.Context) {
 
 // owedReport returns a report if the state differs from the driver's condition, or nil.
 // One of the channels is closed when that may have changed.
-func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{}) {
-	w.mu.Lock()
-	now, noted := w.condition, w.noted
+func (cr *conditionReporter) owedReport() (report fsm.Command, changed, noted <-chan struct{}) {
+	cr.mu.Lock()
+	now := cr.condition
+	noted = cr.noted
 	now.locks = maps.Clone(now.locks)
-	w.mu.Unlock()
+	cr.mu.Unlock()
 	trouble := now.trouble()
-	changed = w.state.View(func(s *fsm.State) {
-		svc, ok := s.Service(w.svc.Host)
+	changed = cr.state.View(func(s *fsm.State) {
+		svc, ok := s.Service(cr.svc.Host)
 		switch {
-		case !ok || svc.Node != w.svc.Node:
+		case !ok || svc.Node != cr.svc.Node:
 		case now.stuck != nil && svc.Stuck != *now.stuck:
-			report = fsm.ReportStuck{Host: w.svc.Host, Stuck: *now.stuck}
+			report = fsm.ReportStuck{Host: cr.svc.Host, Stuck: *now.stuck}
 		case trouble != nil && svc.Error != *trouble:
-			report = fsm.ReportServiceError{Host: w.svc.Host, Error: *trouble}
+			report = fsm.ReportServiceError{Host: cr.svc.Host, Error: *trouble}
 		default:
 			report = now.nextLockCommand(s, &svc)
 			if report == nil {

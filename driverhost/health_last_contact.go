@@ -36,9 +36,32 @@ type keptContact struct {
 	Replicas map[string]*preflight.ReplicaReport `json:"replicas,omitempty"`
 }
 
+// contactKeeper keeps the last measurement in which the active site worked, in memory and in
+// [Service].ContactFile.
+type contactKeeper struct {
+	*member
+
+	writeDue chan struct{} // capacity one
+
+	// Guarded by mu.
+	last             *keptContact // nil until the active site has worked, or the file has been used
+	restored         *keptContact // from the file of an earlier agent, until the first measurement
+	writeRequestedAt time.Time
+}
+
+func newContactKeeper(m *member) *contactKeeper {
+	return &contactKeeper{member: m, writeDue: make(chan struct{}, 1)}
+}
+
 // contactIn returns the record of a measurement under the committed epoch.
-func (w *worker) contactIn(s *fsm.State, stats *Stats, replicas replicaReports) *keptContact {
-	c := &keptContact{Version: contactVersion, Cluster: w.clusterName(s), Token: tokenOf(s, w.svc.Host), At: stats.At, Lags: map[string]time.Duration{}}
+func (ck *contactKeeper) contactIn(s *fsm.State, stats *Stats, replicas replicaReports) *keptContact {
+	c := &keptContact{
+		Version: contactVersion,
+		Cluster: ck.clusterName(s),
+		Token:   tokenOf(s, ck.svc.Host),
+		At:      stats.At,
+		Lags:    map[string]time.Duration{},
+	}
 	c.Replicas = map[string]*preflight.ReplicaReport{}
 	for _, target := range stats.Targets {
 		c.Lags[target.BackendID] = replicas.worstLag(target)
@@ -111,38 +134,62 @@ func (c keptContact) stats() *Stats {
 }
 
 // noteContact keeps a measurement in which the active site worked, and has it written when that
-// is due. After a problem it falls back on the file. The caller holds w.mu.
-func (w *worker) noteContact(now *keptContact, problem error) {
-	switch earlier := w.restored; {
+// is due. After a problem it falls back on the file. The caller holds mu.
+func (ck *contactKeeper) noteContact(now *keptContact, problem error) {
+	switch earlier := ck.restored; {
 	case problem == nil:
-		due := w.contact == nil || w.contact.Final || w.contact.Token != now.Token || time.Since(w.contactKept) >= keepContactEvery
-		if w.contact = now; due && len(now.Lags) > 0 && now.Token.Epoch != 0 {
-			w.keepContact()
+		due := ck.last == nil || ck.last.Final || ck.last.Token != now.Token ||
+			time.Since(ck.writeRequestedAt) >= keepContactEvery
+		ck.last = now
+		if due && len(now.Lags) > 0 && now.Token.Epoch != 0 {
+			ck.requestWrite()
 		}
-	case w.contact != nil && !w.contact.Final:
-		final := *w.contact
-		final.Final, w.contact = true, &final
-		w.keepContact()
-	case w.contact == nil && earlier != nil && earlier.Cluster == now.Cluster && earlier.Token == now.Token: //mutant:contact-of-another-epoch
-		w.contact = earlier.bounded(now)
-		w.keepContact()
+	case ck.last != nil && !ck.last.Final:
+		final := *ck.last
+		final.Final = true
+		ck.last = &final
+		ck.requestWrite()
+	case ck.last == nil && earlier != nil && earlier.Cluster == now.Cluster && earlier.Token == now.Token: //mutant:contact-of-another-epoch
+		ck.last = earlier.bounded(now)
+		ck.requestWrite()
 	}
-	w.restored = nil
+	ck.restored = nil
 }
 
-// keepContact wakes [worker.writeContacts]. The caller holds w.mu.
-func (w *worker) keepContact() {
-	w.contactKept = time.Now()
+// lastContact returns the last measurement of this epoch in which the active site worked, or nil.
+func (ck *contactKeeper) lastContact() *keptContact {
+	s := ck.cfg.State.Applied()
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	contact := ck.last
+	if contact == nil && ck.restored != nil {
+		contact = ck.restored.bounded(&keptContact{At: time.Now()})
+	}
+	if contact == nil || contact.Cluster != ck.clusterName(s) || contact.Token != tokenOf(s, ck.svc.Host) {
+		return nil
+	}
+	return contact
+}
+
+// forget drops the contacts in memory. The caller holds mu.
+func (ck *contactKeeper) forget() {
+	ck.last = nil
+	ck.restored = nil
+}
+
+// requestWrite wakes [contactKeeper.runWriter]. The caller holds mu.
+func (ck *contactKeeper) requestWrite() {
+	ck.writeRequestedAt = time.Now()
 	select {
-	case w.contactDue <- struct{}{}:
+	case ck.writeDue <- struct{}{}:
 	default:
 	}
 }
 
-// restoreContact reads the file of an earlier agent.
-func (w *worker) restoreContact() {
+// restoreFromFile reads the file of an earlier agent.
+func (ck *contactKeeper) restoreFromFile() {
 	var c keptContact
-	data, err := os.ReadFile(w.svc.ContactFile)
+	data, err := os.ReadFile(ck.svc.ContactFile)
 	if err == nil {
 		err = json.Unmarshal(data, &c)
 	}
@@ -150,33 +197,38 @@ func (w *worker) restoreContact() {
 		err = fmt.Errorf("version %d is not %d", c.Version, contactVersion)
 	}
 	if err == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.restored = &c
+		ck.mu.Lock()
+		defer ck.mu.Unlock()
+		ck.restored = &c
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		w.logger.Warn("ignored the last contact", "path", w.svc.ContactFile, "error", err)
+		ck.logger.Warn("ignored the last contact", "path", ck.svc.ContactFile, "error", err)
 	}
 }
 
 // Recalled returns the last contact that an earlier agent has left on disk, until this node's service
 // in a cluster has measured. Each result has only a target, a host, a contact and its replicas.
-func (h *Host) Recalled(cluster string) (all []Replication) {
+func (h *Host) Recalled(cluster string) []Replication {
 	w, err := h.workerIn(cluster)
 	if err != nil {
 		return nil
 	}
+	return w.contacts.recalled(cluster)
+}
+
+// recalled implements [Host.Recalled].
+func (ck *contactKeeper) recalled(cluster string) (all []Replication) {
 	var token Token
-	w.state.View(func(s *fsm.State) { token = tokenOf(s, w.svc.Host) })
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.restored == nil || w.restored.Cluster != cluster || w.restored.Token != token {
+	ck.state.View(func(s *fsm.State) { token = tokenOf(s, ck.svc.Host) })
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	if ck.restored == nil || ck.restored.Cluster != cluster || ck.restored.Token != token {
 		return nil
 	}
-	c := w.restored.bounded(&keptContact{At: time.Now()})
+	c := ck.restored.bounded(&keptContact{At: time.Now()})
 	for _, target := range c.stats().Targets {
 		all = append(all, Replication{
 			TargetStats: target,
-			Host:        w.svc.Host,
+			Host:        ck.svc.Host,
 			Contact:     contactAt(c.At, c.Lags[target.BackendID]),
 			Replicas:    c.Replicas[target.BackendID],
 		})
@@ -188,18 +240,18 @@ func contactAt(at time.Time, lag time.Duration) fsm.Contact {
 	return fsm.Contact{At: fsm.TimeOf(at), LagKnown: lag >= 0, LagMS: max(lag, 0).Milliseconds()}
 }
 
-// writeContacts writes the file until ctx ends, so that no measurement waits for a slow disk.
-func (w *worker) writeContacts(ctx context.Context) {
+// runWriter writes the file until ctx ends, so that no measurement waits for a slow disk.
+func (ck *contactKeeper) runWriter(ctx context.Context) {
 	var logged lastLogged
-	for receive(ctx, w.contactDue) {
-		w.mu.Lock()
-		c := w.contact
-		w.mu.Unlock()
+	for receive(ctx, ck.writeDue) {
+		ck.mu.Lock()
+		c := ck.last
+		ck.mu.Unlock()
 		if c == nil || c.Token.Epoch == 0 {
 			continue
 		}
-		if err := c.write(w.svc.ContactFile); err != nil && logged.changes(err.Error()) {
-			w.logger.Warn("last contact not kept", "error", err)
+		if err := c.write(ck.svc.ContactFile); err != nil && logged.changes(err.Error()) {
+			ck.logger.Warn("last contact not kept", "error", err)
 		}
 	}
 }

@@ -47,43 +47,54 @@ const (
 )
 
 // poolsOf returns the pools of a measurement. It logs what placement will not honour, when that changes.
-func (w *worker) poolsOf(s *fsm.State, stats *Stats) []Pool {
-	pools, omitted := configured(stats, w.svc.Pools)
+func (pr *placementReporter) poolsOf(s *fsm.State, stats *Stats) []Pool {
+	pools, omitted := configured(stats, pr.svc.Pools)
 	problem := ""
 	if omitted > 0 {
-		problem = fmt.Sprintf("%d pools get no volumes: they lack a name, or exceed %d pools or %d KiB of capabilities", omitted, fsm.MaxPools, maxPoolBytes>>10)
-	} else if s.Supports(fsm.ReportAbilities{}) == nil && s.Supports(fsm.ReportSpace{}) != nil && settingsOf(pools) != nil {
+		problem = fmt.Sprintf("%d pools get no volumes: they lack a name, or exceed %d pools or %d KiB of capabilities",
+			omitted, fsm.MaxPools, maxPoolBytes>>10)
+	} else if awaitsFinalize(s) && settingsOf(pools) != nil {
 		problem = "limits and functions wait for 'lockstep upgrade finalize'"
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if problem != w.poolProblem && problem != "" {
-		w.logger.Warn("placement ignores pools or their settings", "reason", problem)
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	if problem != pr.poolProblem && problem != "" {
+		pr.logger.Warn("placement ignores pools or their settings", "reason", problem)
 	}
-	w.poolProblem = problem
+	pr.poolProblem = problem
 	return pools
+}
+
+// awaitsFinalize reports whether the log's format has the abilities of a service, but not yet its pools.
+func awaitsFinalize(s *fsm.State) bool {
+	return s.Supports(fsm.ReportAbilities{}) == nil && s.Supports(fsm.ReportSpace{}) != nil
 }
 
 // configured returns the pools of a measurement under the configured settings, and how many the log
 // cannot take. Ratio is empty if neither driver nor configuration asks for limits: volumes of
 // earlier releases may exceed any default.
 func configured(stats *Stats, set PoolSettings) (pools []Pool, omitted int) {
-	reported := slices.SortedFunc(slices.Values(stats.Pools), func(a, b Pool) int { return cmp.Compare(a.Name, b.Name) })
+	reported := slices.SortedFunc(slices.Values(stats.Pools), func(a, b Pool) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
 	if len(reported) == 0 {
 		reported = []Pool{wholeBackend(stats)}
 	}
 	room := maxPoolBytes
 	for _, p := range reported {
 		p.Reserved = min(100, max(0, cmp.Or(set.Reserved, p.Reserved)))
-		p.Filter, p.Goodness = function(cmp.Or(set.Filter, p.Filter)), function(cmp.Or(set.Goodness, p.Goodness))
-		if p.Ratio = sanitizeLabel(cmp.Or(set.Ratio, p.Ratio)); len(stats.Pools) > 0 || p.Reserved > 0 {
+		p.Filter = sanitizeFunction(cmp.Or(set.Filter, p.Filter))
+		p.Goodness = sanitizeFunction(cmp.Or(set.Goodness, p.Goodness))
+		p.Ratio = sanitizeLabel(cmp.Or(set.Ratio, p.Ratio))
+		if len(stats.Pools) > 0 || p.Reserved > 0 {
 			p.Ratio = cmp.Or(p.Ratio, defaultRatio)
 		}
 		room -= len(p.Name) + len(p.Ratio) + len(p.Filter) + len(p.Goodness)
 		for _, offer := range offersOf(p.Offers) {
 			room -= len(offer.Key) + len(offer.Value) + 8 // and their encoding
 		}
-		if room >= 0 && len(pools) < fsm.MaxPools && p.Name == sanitizeLabel(p.Name) && (p.Name != "" || len(reported) == 1) {
+		hasValidName := p.Name == sanitizeLabel(p.Name) && (p.Name != "" || len(reported) == 1)
+		if room >= 0 && len(pools) < fsm.MaxPools && hasValidName {
 			pools = append(pools, p)
 		}
 	}
@@ -94,19 +105,30 @@ func configured(stats *Stats, set PoolSettings) (pools []Pool, omitted int) {
 func wholeBackend(stats *Stats) Pool {
 	p := Pool{TotalCapacityGiB: -1, FreeCapacityGiB: -1, ProvisionedGiB: cmp.Or(stats.ProvisionedGiB, -1)}
 	if stats.TotalCapacityGiB != 0 {
-		p.TotalCapacityGiB, p.FreeCapacityGiB = stats.TotalCapacityGiB, stats.FreeCapacityGiB
+		p.TotalCapacityGiB = stats.TotalCapacityGiB
+		p.FreeCapacityGiB = stats.FreeCapacityGiB
 	}
 	p.Thin = stats.Thin || slices.Contains(stats.Offers["thin_provisioning_support"], "True")
 	return p
 }
 
-func function(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxFunction)], "") }
+// sanitizeFunction prepares the text of a filter or goodness function for the log.
+func sanitizeFunction(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxFunction)], "")
+}
 
 // settingsOf returns pools as [fsm.Abilities] has them.
 func settingsOf(pools []Pool) (all []fsm.Pool) {
 	for _, p := range pools {
 		if p.Name != "" || p.PoolSettings != (PoolSettings{}) {
-			all = append(all, fsm.Pool{Name: p.Name, Capabilities: offersOf(p.Offers), Reserved: p.Reserved, Ratio: p.Ratio, Filter: p.Filter, Goodness: p.Goodness})
+			all = append(all, fsm.Pool{
+				Name:         p.Name,
+				Capabilities: offersOf(p.Offers),
+				Reserved:     p.Reserved,
+				Ratio:        p.Ratio,
+				Filter:       p.Filter,
+				Goodness:     p.Goodness,
+			})
 		}
 	}
 	return all
@@ -125,28 +147,33 @@ func amountOf(gib float64) fsm.Amount {
 // noteSpace notes a measurement for the log, if that expects other figures. Before is the state
 // from before the measurement, and told the epoch that the driver had then. A measurement that a
 // driver repeats with its old time is ignored: it lacks the volumes that were made since.
-func (w *worker) noteSpace(before *fsm.State, told uint64, at time.Time, pools []Pool) {
-	svc, _ := before.Service(w.svc.Host)
-	now := &fsm.ReportSpace{Host: w.svc.Host, Epoch: told}
+func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, at time.Time, pools []Pool) {
+	svc, _ := before.Service(pr.svc.Host)
+	now := &fsm.ReportSpace{Host: pr.svc.Host, Epoch: told}
 	for _, p := range pools {
 		held := before.Allocation(svc.ClusterName(), p.Name)
 		one := fsm.PoolSpace{
-			Pool: p.Name, Total: amountOf(p.TotalCapacityGiB), Free: amountOf(p.FreeCapacityGiB), Provisioned: amountOf(p.ProvisionedGiB),
-			Thin: p.Thin, Settled: held.GiB - held.Pending,
+			Pool:        p.Name,
+			Total:       amountOf(p.TotalCapacityGiB),
+			Free:        amountOf(p.FreeCapacityGiB),
+			Provisioned: amountOf(p.ProvisionedGiB),
+			Thin:        p.Thin,
+			Settled:     held.GiB - held.Pending,
 		}
 		if one.Provisioned < 0 {
 			one.Provisioned = fsm.Amount(one.Settled) * fsm.OneGiB
 		}
-		if w.svc.Functions {
+		if pr.svc.Functions {
 			one.Figures = figuresOf(p)
 		}
 		if one.Total != fsm.AmountUnknown || p.Name != "" || p.PoolSettings != (PoolSettings{}) {
 			now.Pools = append(now.Pools, one)
 		}
 	}
-	w.note(func(c *condition) {
+	pr.status.update(func(c *condition) {
 		if !at.Equal(c.measured) {
-			c.space, c.measured = now, at
+			c.space = now
+			c.measured = at
 		}
 	})
 }
@@ -154,22 +181,26 @@ func (w *worker) noteSpace(before *fsm.State, told uint64, at time.Time, pools [
 // figuresOf returns the figures that the functions of a pool read.
 func figuresOf(p Pool) (read []fsm.KeyValue) {
 	for _, name := range slices.Sorted(maps.Keys(p.Figures)) {
-		if name == sanitizeLabel(name) && len(read) < maxFigures && reads(p.Filter+" "+p.Goodness, "capabilities."+name) {
+		fits := name == sanitizeLabel(name) && len(read) < maxFigures
+		if fits && readsVariable(p.Filter+" "+p.Goodness, "capabilities."+name) {
 			read = append(read, fsm.KeyValue{Key: name, Value: sanitizeLabel(p.Figures[name])})
 		}
 	}
 	return read
 }
 
-func reads(function, variable string) bool {
-	return slices.Contains(strings.FieldsFunc(function, func(r rune) bool { return r != '.' && r != '_' && !unicode.IsLetter(r) }), variable)
+// readsVariable reports whether the text of a function mentions a variable.
+func readsVariable(function, variable string) bool {
+	isSeparator := func(r rune) bool { return r != '.' && r != '_' && !unicode.IsLetter(r) }
+	return slices.Contains(strings.FieldsFunc(function, isSeparator), variable)
 }
 
 // owedSpace returns a report if the log's estimate of a pool is off, or nil. None competes with a promotion.
 func (c condition) owedSpace(s *fsm.State, svc *fsm.Service) fsm.Command {
 	cl, _ := s.Cluster(svc.ClusterName())
 	f, unfinished := s.Unfinished(cl.Name)
-	if unfinished && f.Phase != fsm.Switching || c.space == nil || c.space.Epoch != cl.Epoch || s.Supports(fsm.ReportSpace{}) != nil {
+	beforeSwitch := unfinished && f.Phase != fsm.Switching
+	if beforeSwitch || c.space == nil || c.space.Epoch != cl.Epoch || s.Supports(fsm.ReportSpace{}) != nil {
 		return nil
 	}
 	var last fsm.Space
@@ -190,14 +221,16 @@ func (c condition) owedSpace(s *fsm.State, svc *fsm.Service) fsm.Command {
 // within half a GiB or a hundredth of the free space.
 func predicts(was, is fsm.PoolSpace) bool {
 	tolerance := max(fsm.OneGiB/2, is.Free/100)
-	near := func(a, b fsm.Amount) bool { return a == b || min(a, b) >= 0 && max(a-b, b-a) < tolerance }
+	near := func(a, b fsm.Amount) bool { return a == b || (min(a, b) >= 0 && max(a-b, b-a) < tolerance) }
 	was = was.With(is.Settled)
-	return was.Pool == is.Pool && was.Thin == is.Thin && near(was.Total, is.Total) && near(was.Free, is.Free) && near(was.Provisioned, is.Provisioned)
+	return was.Pool == is.Pool && was.Thin == is.Thin &&
+		near(was.Total, is.Total) && near(was.Free, is.Free) && near(was.Provisioned, is.Provisioned)
 }
 
 // sameFigure ignores fractions, as functions do.
 func sameFigure(a, b fsm.KeyValue) bool {
 	x, errA := strconv.ParseFloat(a.Value, 64)
 	y, errB := strconv.ParseFloat(b.Value, 64)
-	return a == b || a.Key == b.Key && errA == nil && errB == nil && math.Trunc(x) == math.Trunc(y)
+	areNumbers := errA == nil && errB == nil
+	return a == b || (a.Key == b.Key && areNumbers && math.Trunc(x) == math.Trunc(y))
 }

@@ -39,30 +39,37 @@ type probeResult struct {
 	siteEpoch uint64 // a result says nothing about the replication after a later failover
 	sites     map[string]ProbedSite
 	err       error
-	taken     atomic.Bool // see [worker.takeProbedSites]
+	taken     atomic.Bool // see [replicationProber.takeProbedSites]
 }
 
-// probeReplication runs the service's probe until ctx ends. It is independent of the driver, which may
+// replicationProber runs the service's [ReplicationProbe], and keeps its last result.
+type replicationProber struct {
+	*member
+
+	probed atomic.Pointer[probeResult] // nil before the first result, and without a probe
+}
+
+// run runs the service's probe until ctx ends. It is independent of the driver, which may
 // hang at a lost site.
-func (w *worker) probeReplication(ctx context.Context) {
+func (rp *replicationProber) run(ctx context.Context) {
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
 	var logged lastLogged
-	for w.state.waitUntil(ctx, w.isRegistered) {
-		state := w.cfg.State.Applied()
-		cl, _ := state.Cluster(w.clusterName(state))
+	for rp.state.waitUntil(ctx, rp.isRegistered) {
+		state := rp.cfg.State.Applied()
+		cl, _ := state.Cluster(rp.clusterName(state))
 		result := &probeResult{began: time.Now(), siteEpoch: cl.SiteEpoch}
-		sites, err := w.svc.Probe(ctx, cl.ActiveBackendID, w.sitesExcept(cl.ActiveBackendID))
+		sites, err := rp.svc.Probe(ctx, cl.ActiveBackendID, rp.sitesExcept(cl.ActiveBackendID))
 		if err != nil {
 			result.err = fmt.Errorf("the replication probe failed: %w", err)
 		} else {
 			result.sites = sites
 		}
-		w.probed.Store(result)
+		rp.probed.Store(result)
 
 		changed := logged.changes(fmt.Sprint(err))
 		if changed && err != nil && ctx.Err() == nil {
-			w.logger.Warn("replication probe failed", "error", err)
+			rp.logger.Warn("replication probe failed", "error", err)
 		}
 		if !receive(ctx, tick.C) {
 			return
@@ -70,14 +77,14 @@ func (w *worker) probeReplication(ctx context.Context) {
 	}
 }
 
-func (w *worker) sitesExcept(backendID string) []string {
-	sites := append([]string{fsm.DefaultBackendID}, w.svc.Targets...)
+func (rp *replicationProber) sitesExcept(backendID string) []string {
+	sites := append([]string{fsm.DefaultBackendID}, rp.svc.Targets...)
 	return slices.DeleteFunc(sites, func(site string) bool { return site == backendID })
 }
 
 // currentProbe returns the last result, if it is about the cluster's current site.
-func (w *worker) currentProbe(cl *fsm.Cluster) (*probeResult, error) {
-	result := w.probed.Load()
+func (rp *replicationProber) currentProbe(cl *fsm.Cluster) (*probeResult, error) {
+	result := rp.probed.Load()
 	if result == nil || result.siteEpoch != cl.SiteEpoch {
 		return nil, errNotProbed
 	}
@@ -85,13 +92,18 @@ func (w *worker) currentProbe(cl *fsm.Cluster) (*probeResult, error) {
 }
 
 // probedTargets returns the last result in the form of a driver's measurement.
-func (w *worker) probedTargets(state *fsm.State) []TargetStats {
-	cl, _ := state.Cluster(w.clusterName(state))
-	result, err := w.currentProbe(&cl)
+func (rp *replicationProber) probedTargets(state *fsm.State) []TargetStats {
+	cl, _ := state.Cluster(rp.clusterName(state))
+	result, err := rp.currentProbe(&cl)
 	var targets []TargetStats
-	for _, id := range w.sitesExcept(cl.ActiveBackendID) {
+	for _, id := range rp.sitesExcept(cl.ActiveBackendID) {
 		if err != nil {
-			targets = append(targets, TargetStats{BackendID: id, Unknown: true, Lag: -1, Error: sanitizeText(err.Error())})
+			targets = append(targets, TargetStats{
+				BackendID: id,
+				Unknown:   true,
+				Lag:       -1,
+				Error:     sanitizeText(err.Error()),
+			})
 		} else {
 			targets = append(targets, result.targetStats(id))
 		}
@@ -120,17 +132,17 @@ func (r *probeResult) targetStats(backendID string) TargetStats {
 }
 
 // probedUnreachable reports whether the last probe has succeeded, and has had no response from a site.
-func (w *worker) probedUnreachable(backendID string) bool {
-	result := w.probed.Load()
+func (rp *replicationProber) probedUnreachable(backendID string) bool {
+	result := rp.probed.Load()
 	return result != nil && result.err == nil && !result.sites[backendID].Reachable
 }
 
 // takeProbedSites returns the last result for an auto-failover policy. It returns each result only once,
 // because a repeated one would count as a further period without a response (G22).
-func (w *worker) takeProbedSites() ([]SiteReport, error) {
-	state := w.cfg.State.Applied()
-	cl, _ := state.Cluster(w.clusterName(state))
-	result, err := w.currentProbe(&cl)
+func (rp *replicationProber) takeProbedSites() ([]SiteReport, error) {
+	state := rp.cfg.State.Applied()
+	cl, _ := state.Cluster(rp.clusterName(state))
+	result, err := rp.currentProbe(&cl)
 	if err != nil {
 		return nil, err
 	}
@@ -140,11 +152,11 @@ func (w *worker) takeProbedSites() ([]SiteReport, error) {
 	}
 
 	var reports []SiteReport
-	for _, id := range append(w.sitesExcept(cl.ActiveBackendID), cl.ActiveBackendID) {
+	for _, id := range append(rp.sitesExcept(cl.ActiveBackendID), cl.ActiveBackendID) {
 		site := result.sites[id]
 		report := SiteReport{BackendID: id, Silent: !site.Reachable}
 		if site.Reachable {
-			report.Identity = w.identity(id)
+			report.Identity = rp.boundIdentity(id)
 			report.Pulse = site.Heartbeat
 			report.PulseEvery = site.HeartbeatInterval
 		}

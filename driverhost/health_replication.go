@@ -16,7 +16,10 @@ type Replication struct {
 	Host      string    // of the service
 	At        time.Time // of the measurement
 	Reachable bool      // the driver reaches the target's storage
-	Probed    bool      // a [ReplicationProbe] has measured; with Unknown, Error is the fault of the probe and not of the target
+
+	// Probed says that a [ReplicationProbe] has measured. With Unknown, Error is then the fault of the probe,
+	// and not of the target.
+	Probed bool
 
 	Contact fsm.Contact // the last measurement in which the active site worked
 
@@ -46,45 +49,73 @@ func (h *Host) Replication(cluster string) []Replication {
 	if err != nil {
 		return nil
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.stats == nil {
+	return w.measurements.replication()
+}
+
+// replication returns the last measurement of each target.
+func (ms *measurementStore) replication() []Replication {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if ms.stats == nil {
 		return nil
 	}
-	all := make([]Replication, len(w.stats.Targets))
-	for i, target := range w.stats.Targets {
-		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
-		lost = lost || w.probedUnreachable(target.BackendID)
-		if len(w.switched) > 0 {
-			target.Healthy, target.Unknown, target.Error = false, false, cmp.Or(target.Error, "volumes were switched at the storage")
-		}
-		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
-		all[i].Probed = w.svc.Probe != nil
-		all[i].Replicas = w.replicasAt(target.BackendID)
-		if past := w.past[target.BackendID]; past != nil {
-			all[i].Past, all[i].PastUntil = slices.Clone(past.most), past.minute
-		}
+	all := make([]Replication, len(ms.stats.Targets))
+	for i, target := range ms.stats.Targets {
+		all[i] = ms.replicationTo(target)
 	}
-	if len(all) > 0 {
-		all[0].Groups, all[0].Switched = w.stats.Groups, w.switched
-		all[0].SetupFaults = append(setupFaultsOf(w.stats.SetupFaults), w.journals.faults()...)
-		all[0].Journals = w.journals.latest
-		all[0].Unreadable = w.stats.Unreadable
-		for _, group := range w.stats.Groups {
-			all[0].GroupReplicas = append(all[0].GroupReplicas, w.replicas[link{group.BackendID, group.Group}])
-		}
+	if len(all) == 0 {
+		return all
+	}
+
+	// The first target also carries what is known about the whole backend.
+	first := &all[0]
+	first.Groups = ms.stats.Groups
+	first.Switched = ms.switched
+	first.SetupFaults = append(setupFaultsOf(ms.stats.SetupFaults), ms.journals.faults()...)
+	first.Journals = ms.journals.latest
+	first.Unreadable = ms.stats.Unreadable
+	for _, group := range ms.stats.Groups {
+		first.GroupReplicas = append(first.GroupReplicas, ms.replicas[link{group.BackendID, group.Group}])
 	}
 	return all
 }
 
+// replicationTo returns the last measurement of one target. The caller holds mu.
+func (ms *measurementStore) replicationTo(target TargetStats) Replication {
+	unreachable := slices.ContainsFunc(ms.sites, func(r SiteReport) bool {
+		return r.BackendID == target.BackendID && r.Identity == ""
+	})
+	unreachable = unreachable || ms.prober.probedUnreachable(target.BackendID)
+	if len(ms.switched) > 0 {
+		target.Healthy = false
+		target.Unknown = false
+		target.Error = cmp.Or(target.Error, "volumes were switched at the storage")
+	}
+	replication := Replication{
+		TargetStats:   target,
+		Host:          ms.svc.Host,
+		At:            ms.stats.At,
+		Reachable:     !unreachable,
+		Contact:       ms.contactOf(target),
+		SourceAnswers: ms.sourceAnswers(),
+		Probed:        ms.svc.Probe != nil,
+		Replicas:      ms.replicasAt(target.BackendID),
+	}
+	if past := ms.past[target.BackendID]; past != nil {
+		replication.Past = slices.Clone(past.most)
+		replication.PastUntil = past.minute
+	}
+	return replication
+}
+
 // replicasAt returns the report on a target's replicas. Without the active site, a driver cannot tell
-// which replicas were broken before, so the report of the last contact counts. The caller holds w.mu.
-func (w *worker) replicasAt(backendID string) *preflight.ReplicaReport {
-	current := w.replicas[link{backendID: backendID}]
-	if !w.down || w.contact == nil || (current != nil && w.sourceAnswers()) {
+// which replicas were broken before, so the report of the last contact counts. The caller holds mu.
+func (ms *measurementStore) replicasAt(backendID string) *preflight.ReplicaReport {
+	current := ms.replicas[link{backendID: backendID}]
+	if !ms.down || ms.contacts.last == nil || (current != nil && ms.sourceAnswers()) {
 		return current
 	}
-	return cmp.Or(w.contact.Replicas[backendID], current)
+	return cmp.Or(ms.contacts.last.Replicas[backendID], current)
 }
 
 // maxSetupFaults bounds how many of a driver's setup faults are shown.
@@ -93,34 +124,43 @@ const maxSetupFaults = 16
 func setupFaultsOf(faults []SetupFault) []preflight.SetupFault {
 	var shown []preflight.SetupFault
 	for _, f := range faults[:min(len(faults), maxSetupFaults)] {
-		shown = append(shown, preflight.SetupFault{Code: sanitizeLabel(string(f.Code)), BackendID: sanitizeLabel(f.BackendID), Message: sanitizeText(f.Message), Remedy: sanitizeText(f.Remedy)})
+		shown = append(shown, preflight.SetupFault{
+			Code:      sanitizeLabel(string(f.Code)),
+			BackendID: sanitizeLabel(f.BackendID),
+			Message:   sanitizeText(f.Message),
+			Remedy:    sanitizeText(f.Remedy),
+		})
 	}
 	return shown
 }
 
 // sourceAnswers reports whether the driver has found the one site that is not a target. The
-// caller holds w.mu.
-func (w *worker) sourceAnswers() bool {
-	return !w.outdated && slices.ContainsFunc(w.sites, func(r SiteReport) bool {
-		reachable := r.Identity != "" && !w.probedUnreachable(r.BackendID)
-		return reachable && !slices.ContainsFunc(w.stats.Targets, func(t TargetStats) bool { return t.BackendID == r.BackendID })
+// caller holds mu.
+func (ms *measurementStore) sourceAnswers() bool {
+	return !ms.outdated && slices.ContainsFunc(ms.sites, func(r SiteReport) bool {
+		reachable := r.Identity != "" && !ms.prober.probedUnreachable(r.BackendID)
+		isTarget := slices.ContainsFunc(ms.stats.Targets, func(t TargetStats) bool {
+			return t.BackendID == r.BackendID
+		})
+		return reachable && !isTarget
 	})
 }
 
 // contactOf returns how far a target was behind when the active site last worked. The caller
-// holds w.mu.
-func (w *worker) contactOf(target TargetStats) fsm.Contact {
-	if w.contact == nil {
+// holds mu.
+func (ms *measurementStore) contactOf(target TargetStats) fsm.Contact {
+	if ms.contacts.last == nil {
 		return fsm.Contact{}
 	}
-	lag, measured := w.contact.Lags[target.BackendID]
+	lag, measured := ms.contacts.last.Lags[target.BackendID]
 	if !measured { // it was the active site then
 		return fsm.Contact{}
 	}
-	if lag < 0 && w.contact.coveredByTargetLag(target.BackendID) { // the target was away then, and the lag has only grown since
-		lag = w.replicas.worstLag(target)
+	// If the target was unreachable then, its current lag is an upper bound: the lag has only grown since.
+	if lag < 0 && ms.contacts.last.coveredByTargetLag(target.BackendID) {
+		lag = ms.replicas.worstLag(target)
 	}
-	c := contactAt(w.contact.At, lag)
-	c.Down = w.down
+	c := contactAt(ms.contacts.last.At, lag)
+	c.Down = ms.down
 	return c
 }

@@ -1,7 +1,6 @@
 package driverhost
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,28 +9,37 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// measure periodically reads the driver's stats and sites, so that readers of the stats
+// storageMonitor measures the storage through the open driver, and reports an active site that is unusable.
+type storageMonitor struct {
+	*member
+
+	sites        *siteChecker
+	measurements *measurementStore
+	placement    *placementReporter
+}
+
+// run periodically reads the driver's stats and sites, so that readers of the stats
 // never wait for storage that does not answer. If the active site becomes unusable,
 // measure reports it. The driver is then told the site again, with growing pauses, until
 // that succeeds.
-func (w *worker) measure(ctx context.Context, driver Driver) {
-	tick := time.NewTicker(w.cfg.StatsEvery)
+func (sm *storageMonitor) run(ctx context.Context, driver Driver) {
+	tick := time.NewTicker(sm.cfg.StatsEvery)
 	defer tick.Stop()
 	for {
-		told := w.gate.lastTold()
-		err := w.measureOnce(ctx, driver)
+		told := sm.gate.lastTold()
+		err := sm.measureOnce(ctx, driver)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ErrLeaseEnded) {
-			err = w.reportUnusable(ctx, told, err)
+			err = sm.reportUnusable(ctx, told, err)
 		}
 		if err == nil {
 			var found []SiteReport
-			found, err = w.readSites(ctx, driver, (*fsm.State).SitesCurrent)
-			w.noteSites(found)
-			w.discard(ctx, driver)
-			err = errors.Join(err, w.reportReturned(ctx, found))
+			found, err = sm.sites.readSites(ctx, driver, (*fsm.State).SitesCurrent)
+			sm.measurements.noteSites(found)
+			sm.discardQuarantined(ctx, driver)
+			err = errors.Join(err, sm.reportReturned(ctx, found))
 		}
 		if err != nil {
-			w.logger.Debug("storage measurement failed", "error", err)
+			sm.logger.Debug("storage measurement failed", "error", err)
 		}
 		if !receive(ctx, tick.C) {
 			return
@@ -41,22 +49,23 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 
 // measureOnce stores the stats, and returns why the active site is unusable, or nil. A measurement
 // that has lost its lease says nothing about the site, and returns [ErrLeaseEnded].
-func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
-	held, _ := w.svc.Lease.Current()
+func (sm *storageMonitor) measureOnce(ctx context.Context, driver Driver) error {
+	held, _ := sm.svc.Lease.Current()
 	if held == nil {
 		return ErrLeaseEnded
 	}
-	told := w.gate.lastTold()
-	attempt, end := withLease(ctx, held, w.svc.Lease)
+	told := sm.gate.lastTold()
+	attempt, end := withLease(ctx, held, sm.svc.Lease)
 	defer end(context.Canceled)
-	attempt, stop := afterNoProgress(attempt, 10*w.cfg.StatsEvery, func() { // a driver that hangs in its storage ignores its context
+	// A driver that hangs in its storage ignores its context.
+	attempt, stop := afterNoProgress(attempt, 10*sm.cfg.StatsEvery, func() {
 		end(errNoAnswer)
-		w.noteStats(&Stats{At: time.Now()}, told, errNoAnswer)
-		if err := w.reportUnusable(ctx, told, errNoAnswer); err != nil {
-			w.logger.Debug("unresponsive storage not reported", "error", err)
+		sm.measurements.noteStats(&Stats{At: time.Now()}, told, errNoAnswer)
+		if err := sm.reportUnusable(ctx, told, errNoAnswer); err != nil {
+			sm.logger.Debug("unresponsive storage not reported", "error", err)
 		}
 	})
-	before := w.cfg.State.Applied()
+	before := sm.cfg.State.Applied()
 	stats, err := driver.Stats(attempt)
 	stop()
 	if lostOnlyLease(attempt, err) { //mutant:lapse-blames-the-site
@@ -65,65 +74,38 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	if stats.At.IsZero() { // a driver whose active site is lost may measure only the targets
 		stats.At = time.Now()
 	}
-	if err == nil || len(stats.Targets) > 0 || ctx.Err() == nil && !errors.Is(err, ErrDriverLost) {
-		w.noteStats(&stats, told, err)
+	storageFailed := ctx.Err() == nil && !errors.Is(err, ErrDriverLost) // and not the agent or the driver
+	if err == nil || len(stats.Targets) > 0 || storageFailed {
+		sm.measurements.noteStats(&stats, told, err)
 	}
-	pools := w.poolsOf(before, &stats)
-	w.noteAbilities(driver, &stats, pools, err)
+	pools := sm.placement.poolsOf(before, &stats)
+	sm.placement.noteAbilities(driver, &stats, pools, err)
 	if err != nil {
 		return fmt.Errorf("the active site is unusable: %w", err)
 	}
-	w.noteSpace(before, told, stats.At, pools)
+	sm.placement.noteSpace(before, told, stats.At, pools)
 	return nil
 }
 
-// noteStats keeps a measurement of a driver that was told an epoch, or 0. The problem is that of
-// the active site.
-func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
-	applied := w.cfg.State.Applied()
-	if w.svc.Probe != nil {
-		stats.Targets = w.probedTargets(applied)
-	}
-	replicas := w.tracker.reports(applied, w.clusterName(applied), stats)
-	var contact *keptContact
-	var switched []Switched
-	w.state.View(func(s *fsm.State) {
-		contact = w.contactIn(s, stats, replicas)
-		switched = w.switchedOf(s, stats.Strays, told)
-	})
-	if problem == nil && told != contact.Token.Epoch {
-		contact.Token = Token{} // the driver may have measured a site that the cluster has left
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.noteContact(contact, problem)
-	if len(switched) > 0 && len(w.switched) == 0 {
-		w.logger.Error("volumes were switched at the storage", "volumes", len(switched), "first", switched[0].VolumeID)
-	}
-	w.down, w.switched = problem != nil, switched
-	switch {
-	case problem == nil || len(stats.Targets) > 0:
-		w.stats = stats
-		w.replicas = replicas
-		w.journals.note(time.Now(), stats)
-	case w.stats == nil && w.contact != nil: // the contact of an earlier agent is all that is known
-		w.stats = w.contact.stats()
-	}
-	for _, target := range stats.Targets {
-		if w.past[target.BackendID] == nil {
-			w.past[target.BackendID] = &pastLag{}
+// reportReturned makes another survey due if a site answers that the last one has missed.
+func (sm *storageMonitor) reportReturned(ctx context.Context, sites []SiteReport) error {
+	var cl fsm.Cluster
+	sm.state.View(func(s *fsm.State) { cl, _ = s.Cluster(sm.clusterName(s)) })
+	for _, site := range sites {
+		if site.Identity != "" && cl.Survey.Awaits(site.BackendID) {
+			return sm.report(ctx, fsm.ReportFound{Host: sm.svc.Host, Epoch: cl.Epoch, Returned: site.BackendID})
 		}
-		w.past[target.BackendID].note(time.Now(), target.Lag)
 	}
+	return nil
 }
 
 // reportUnusable reports why the site that the driver was told is unusable, unless the
 // state already shows an error. Told is from before the measurement, which may outlast a failover.
-func (w *worker) reportUnusable(ctx context.Context, told uint64, problem error) error {
-	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: sanitizeText(problem.Error()), Serving: true} //mutant:serving-not-said
+func (sm *storageMonitor) reportUnusable(ctx context.Context, told uint64, problem error) error {
+	cmd := fsm.MemberSwitched{Host: sm.svc.Host, Epoch: told, Error: sanitizeText(problem.Error()), Serving: true} //mutant:serving-not-said
 	owed := false
-	w.state.View(func(s *fsm.State) {
-		svc, _ := s.Service(w.svc.Host)
+	sm.state.View(func(s *fsm.State) {
+		svc, _ := s.Service(sm.svc.Host)
 		cl, _ := s.Cluster(svc.ClusterName())
 		cmd.ActiveBackendID = cl.ActiveBackendID
 		owed = told != 0 && told == cl.Epoch && svc.Reported.Epoch == told && svc.Reported.Error == ""
@@ -131,41 +113,7 @@ func (w *worker) reportUnusable(ctx context.Context, told uint64, problem error)
 	if !owed {
 		return nil
 	}
-	w.mu.Lock()
-	w.outdated = true
-	w.mu.Unlock()
-	w.logger.Error("active site became unusable", "site", cmd.ActiveBackendID, "epoch", told, "error", problem)
-	return w.report(ctx, cmd)
-}
-
-func (w *worker) lastStats() (Stats, bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.stats == nil {
-		return Stats{}, false
-	}
-	return *w.stats, true
-}
-
-// forgetStats drops measurements that no driver renews.
-func (w *worker) forgetStats() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.stats, w.contact, w.restored, w.sites, w.switched = nil, nil, nil, nil, nil
-	w.replicas = nil
-	w.journals = journalForecast{}
-	clear(w.past)
-}
-
-func (w *worker) noteSites(found []SiteReport) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.sites, w.outdated = found, false
-	away := map[string]time.Time{}
-	for _, r := range found {
-		if r.Identity == "" {
-			away[r.BackendID] = cmp.Or(w.awaySince[r.BackendID], time.Now())
-		}
-	}
-	w.awaySince = away
+	sm.measurements.markSitesOutdated()
+	sm.logger.Error("active site became unusable", "site", cmd.ActiveBackendID, "epoch", told, "error", problem)
+	return sm.report(ctx, cmd)
 }

@@ -17,15 +17,18 @@ type Switched struct {
 
 // switchedOf judges the strays that a driver has reported after it was told an epoch. During a
 // failover and after one with an unknown outcome, any site may be open.
-func (w *worker) switchedOf(s *fsm.State, strays []Stray, told uint64) (all []Switched) {
-	cl, _ := s.Cluster(w.clusterName(s))
-	if _, busy := s.Unfinished(cl.Name); len(strays) == 0 || busy || cl.Held || told != cl.Epoch || cl.Survey.AskedIn != 0 {
+func (ms *measurementStore) switchedOf(s *fsm.State, strays []Stray, told uint64) (all []Switched) {
+	cl, _ := s.Cluster(ms.clusterName(s))
+	_, busy := s.Unfinished(cl.Name)
+	if len(strays) == 0 || busy || cl.Held || told != cl.Epoch || cl.Survey.AskedIn != 0 {
 		return nil
 	}
 	old := slices.Collect(s.OldSites(cl.Name))
 	for _, stray := range strays {
 		v, _ := s.VolumeStoredAs(stray.StorageID)
-		returned := stray.Twice && slices.ContainsFunc(old, func(o fsm.OldSite) bool { return o.BackendID == stray.OpenAt })
+		returned := stray.Twice && slices.ContainsFunc(old, func(o fsm.OldSite) bool {
+			return o.BackendID == stray.OpenAt
+		})
 		if cmp.Or(v.Cluster, v.Host) == cl.Name && v.Follows() && s.Drillable(v.ID) && !returned {
 			all = append(all, Switched{Stray: stray, VolumeID: v.ID, Site: v.Site})
 		}
@@ -34,11 +37,11 @@ func (w *worker) switchedOf(s *fsm.State, strays []Stray, told uint64) (all []Sw
 }
 
 // refuseSwitched returns an error for a volume that was last seen on the wrong side.
-func (w *worker) refuseSwitched(volume string) error {
-	v, _ := w.cfg.State.Applied().Volume(volume)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if slices.ContainsFunc(w.switched, func(s Switched) bool { return s.VolumeID == volume && s.Site == v.Site }) {
+func (ms *measurementStore) refuseSwitched(volume string) error {
+	v, _ := ms.cfg.State.Applied().Volume(volume)
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if slices.ContainsFunc(ms.switched, func(s Switched) bool { return s.VolumeID == volume && s.Site == v.Site }) {
 		return fsm.RefuseSwitched(volume)
 	}
 	return nil

@@ -63,7 +63,7 @@ type Service struct {
 	Node    string            // this node
 	Cluster string            // empty outside clusters
 	Targets []string          // configured replication targets
-	Zones   map[string]string // availability zones by backend id: that of "default", and of each target that has its own
+	Zones   map[string]string // availability zones by backend id: of "default", and of each target that has its own
 	Open    Opener
 	Sites   SiteReader
 	Preview Previewer // may be nil
@@ -168,7 +168,7 @@ func (h *Host) Run(ctx context.Context) {
 	for _, w := range h.workers {
 		wg.Go(func() { w.run(ctx) })
 		for store := range h.backups.Catalogs {
-			monitor := w.jobEnv.monitorOfStore(store)
+			monitor := w.operations.jobEnv.monitorOfStore(store)
 			wg.Go(func() { monitor.runProbes(ctx) })
 			wg.Go(func() { monitor.runBackfill(ctx) })
 		}
@@ -207,7 +207,7 @@ func (h *Host) Serves(cluster string) (host string, ok bool) {
 func (h *Host) Drivers() map[string]DriverHealth {
 	all := map[string]DriverHealth{}
 	for _, w := range h.workers {
-		all[w.svc.Host] = w.health()
+		all[w.svc.Host] = w.status.driverHealth()
 	}
 	return all
 }
@@ -216,7 +216,7 @@ func (h *Host) Drivers() map[string]DriverHealth {
 func (h *Host) Stats() map[string]Stats {
 	all := map[string]Stats{}
 	for _, w := range h.workers {
-		if s, ok := w.lastStats(); ok {
+		if s, ok := w.measurements.lastStats(); ok {
 			all[w.svc.Host] = s
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -17,45 +18,54 @@ const (
 	mostFindings = 2000            // that one log entry takes
 )
 
-// checkImport compares imported records with the storage whenever this member owes that. The log
+// importChecker compares the records that were imported from Cinder with the storage.
+type importChecker struct {
+	*member
+
+	records *recordConverter
+
+	round atomic.Uint64 // of the import, when the driver was opened
+}
+
+// run compares imported records with the storage whenever this member owes that. The log
 // has the progress, so any driver can continue. A driver sees at most one round.
-func (w *worker) checkImport(ctx context.Context, driver Process) {
+func (ic *importChecker) run(ctx context.Context, driver Process) {
 	checking := func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveChecking }
-	ctx, stop := w.state.contextWhile(ctx, checking)
+	ctx, stop := ic.state.contextWhile(ctx, checking)
 	defer stop()
-	pause := newBackoff(w.cfg.Retry)
+	pause := newBackoff(ic.cfg.Retry)
 	var logged lastLogged
 	for ctx.Err() == nil {
-		w.state.waitUntil(ctx, w.owesCheck)
-		w.gate.await(ctx, fsm.CallLook, w.owesCheck)
-		err := w.checkBatch(ctx, driver)
+		ic.state.waitUntil(ctx, ic.owesCheck)
+		ic.gate.await(ctx, fsm.CallLook, ic.owesCheck)
+		err := ic.checkBatch(ctx, driver)
 		if err == nil || ctx.Err() != nil {
 			pause.reset()
 			continue
 		}
 		if logged.changes(err.Error()) {
-			w.logger.Warn("imported volumes not checked, retrying", "error", err)
+			ic.logger.Warn("imported volumes not checked, retrying", "error", err)
 		}
 		pause.wait(ctx)
 	}
 }
 
 // owesCheck is false for the driver of an earlier round, which may not have been closed yet.
-func (w *worker) owesCheck(s *fsm.State) bool {
-	_, owed := s.OwedCheck(w.svc.Host, 0)
-	return owed && s.Move().Round == w.round.Load()
+func (ic *importChecker) owesCheck(s *fsm.State) bool {
+	_, owed := s.OwedCheck(ic.svc.Host, 0)
+	return owed && s.Move().Round == ic.round.Load()
 }
 
 // checkBatch checks the next batch and reports. After a driver's error, another member tries it.
-func (w *worker) checkBatch(ctx context.Context, driver Process) error {
-	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, w.owesCheck})
+func (ic *importChecker) checkBatch(ctx context.Context, driver Process) error {
+	admitted, token, leave, err := ic.gate.enter(ctx, purpose{fsm.CallLook, ic.owesCheck})
 	if err != nil {
 		return err
 	}
 	defer leave()
-	d := w.describer(admitted, driver)
-	batch, owed := d.OwedCheck(w.svc.Host, checkAtOnce)
-	if !owed || tokenOf(d.State, w.svc.Host) != token {
+	d := ic.records.describer(admitted, driver)
+	batch, owed := d.OwedCheck(ic.svc.Host, checkAtOnce)
+	if !owed || tokenOf(d.State, ic.svc.Host) != token {
 		return errSuperseded
 	}
 	req := d.inherited(batch)
@@ -70,16 +80,18 @@ func (w *worker) checkBatch(ctx context.Context, driver Process) error {
 	case err != nil:
 		batch.Report.Error = sanitizeText(err.Error()) //mutant:failed-check-passes
 	case batch.Report.Done && batch.Site != fsm.DefaultBackendID:
-		batch.Report.OldSite = oldSite(driver.Capabilities(), fsm.Forced, "") // Cinder does not say how it left the site
+		// Cinder does not say how it left the site.
+		batch.Report.OldSite = oldSite(driver.Capabilities(), fsm.Forced, "")
 	}
-	return errors.Join(err, w.report(ctx, batch.Report))
+	return errors.Join(err, ic.report(ctx, batch.Report))
 }
 
 // inherited describes a batch. Its volumes have the site that Cinder uses, which the state may not show yet.
 func (d describer) inherited(batch fsm.CheckBatch) (req InheritRequest) {
 	sites := map[string]string{}
 	for _, v := range batch.Volumes {
-		req.Volumes, sites[v.ID] = append(req.Volumes, d.volume(v)), v.Site
+		req.Volumes = append(req.Volumes, d.volume(v))
+		sites[v.ID] = v.Site
 	}
 	for _, sn := range batch.Snapshots {
 		described := d.snapshot(sn.ID)
@@ -105,7 +117,9 @@ func flawsOf(ctx context.Context, driver Process, active string, req InheritRequ
 	var found FindResult
 	if finder, ok := finderOf(driver); ok {
 		var err error
-		if found, err = finder.Find(ctx, FindRequest{ActiveBackendID: active, Volumes: req.Volumes, Snapshots: req.Snapshots}); err != nil {
+		find := FindRequest{ActiveBackendID: active, Volumes: req.Volumes, Snapshots: req.Snapshots}
+		found, err = finder.Find(ctx, find)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -128,9 +142,11 @@ func noteFlaws(report *fsm.ReportChecked, req InheritRequest, flaws []Flaw) erro
 		case flaw.Kind == FlawUnchecked:
 			unchecked = append(unchecked, flaw.Problem)
 		case !known: // the log would drop it, and the import would look sound
-			return fmt.Errorf("the driver reports a flaw of %.80q, which is not the id of a record in its request: %s", flaw.ID, flaw.Problem)
+			return fmt.Errorf("the driver reports a flaw of %.80q, which is not the id of a record in its request: %s",
+				flaw.ID, flaw.Problem)
 		case len(report.Findings) < mostFindings:
-			finding.Kind, finding.Detail = findingKind(flaw.Kind), sanitizeLabel(sanitizeText(flaw.Problem))
+			finding.Kind = findingKind(flaw.Kind)
+			finding.Detail = sanitizeLabel(sanitizeText(flaw.Problem))
 			report.Findings = append(report.Findings, finding)
 		}
 	}
@@ -140,7 +156,8 @@ func noteFlaws(report *fsm.ReportChecked, req InheritRequest, flaws []Flaw) erro
 }
 
 func findingKind(kind FlawKind) fsm.FindingKind {
-	if known, ok := map[FlawKind]fsm.FindingKind{FlawSize: fsm.FindingSize, FlawNotFollowing: fsm.FindingNotFollowing}[kind]; ok {
+	kinds := map[FlawKind]fsm.FindingKind{FlawSize: fsm.FindingSize, FlawNotFollowing: fsm.FindingNotFollowing}
+	if known, ok := kinds[kind]; ok {
 		return known
 	}
 	return fsm.FindingMissing

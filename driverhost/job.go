@@ -42,9 +42,13 @@ type job struct {
 type jobEnv struct {
 	host   string // the member, as in node1@ceph
 	node   string
-	member jobMember
 	state  view
 	logger hclog.Logger
+
+	member       *member
+	caller       *operationCaller
+	records      *recordConverter
+	measurements *measurementStore
 
 	backups      Backups
 	readKey      func(ctx context.Context, id string) ([]byte, error) // nil without Barbican
@@ -53,20 +57,6 @@ type jobEnv struct {
 
 	retryDelay    time.Duration
 	statsInterval time.Duration
-}
-
-// jobMember is what a job needs from the [worker] that runs it.
-type jobMember interface {
-	// Admission of driver calls.
-	inGate(ctx context.Context, driver Process, op fsm.Operation, lost func(), call gatedCall) (result, error)
-	awaitGate(ctx context.Context, op fsm.Operation) bool
-
-	// Conversion between the state's records and the driver's.
-	describer(ctx context.Context, driver Driver) describer
-	updateOf(ctx context.Context, update VolumeUpdate) (fsm.VolumeUpdate, error)
-
-	report(ctx context.Context, cmd fsm.Command) error
-	lastStats() (Stats, bool)
 }
 
 // isResumable reports whether the next attempt can continue where this one stops. An image copy cannot,
@@ -104,12 +94,12 @@ func (j *job) callDriver(ctx context.Context, method func(context.Context, Block
 func (j *job) callThroughGate(ctx context.Context, call gatedCall) (result, error) {
 	retry := newBackoff(j.env.retryDelay)
 	for {
-		res, err := j.env.member.inGate(ctx, j.driver, j.op, j.onDriverLost, call)
+		res, err := j.env.caller.inGate(ctx, j.driver, j.op, j.onDriverLost, call)
 		stoppedByGate := err != nil && !errors.Is(err, ErrDriverLost) && !errors.Is(err, ErrFenced)
 		if !stoppedByGate || isResumable(j.op) {
 			return res, err
 		}
-		reopened := j.env.member.awaitGate(ctx, j.op)
+		reopened := j.env.caller.awaitGate(ctx, j.op)
 		if !reopened {
 			return res, err
 		}
@@ -123,7 +113,7 @@ type volumeMethod func(context.Context, VolumeRequest) (VolumeUpdate, error)
 // changeVolume calls a method for the job's volume. It commits the driver's update at once, because the
 // next driver call may need those fields.
 func (j *job) changeVolume(ctx context.Context, method volumeMethod) error {
-	records := j.env.member.describer(ctx, j.driver)
+	records := j.env.records.describer(ctx, j.driver)
 	volume, _ := records.Volume(j.op.VolumeID)
 	var reported VolumeUpdate
 	err := j.callDriver(ctx, func(ctx context.Context, _ BlockDriver) (err error) {
@@ -133,7 +123,7 @@ func (j *job) changeVolume(ctx context.Context, method volumeMethod) error {
 	if err != nil {
 		return err
 	}
-	update, err := j.env.member.updateOf(ctx, reported)
+	update, err := j.env.records.updateOf(ctx, reported)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (j *job) writesVolume() bool {
 // describeForDriver returns the request that opens, publishes or closes the job's disk. It fails if this
 // member's driver does not have the volume.
 func (j *job) describeForDriver(ctx context.Context) (BlocksJob, error) {
-	records := j.env.member.describer(ctx, j.driver)
+	records := j.env.records.describer(ctx, j.driver)
 	backup, _ := records.VolumeBackup(j.op.Job.BackupID)
 	volume, _ := records.Volume(cmp.Or(j.op.VolumeID, backup.VolumeID))
 	if cmp.Or(volume.Cluster, volume.Host) != j.op.Cluster {

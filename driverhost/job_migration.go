@@ -141,7 +141,7 @@ func (j *job) awaitReplica(ctx context.Context) error {
 	since := migration.PhaseAt.Time()
 
 	for ctx.Err() == nil {
-		stats, measured := j.env.member.lastStats()
+		stats, measured := j.env.measurements.lastStats()
 		var problem string
 		allUnknown := measured && len(stats.Targets) > 0
 		for _, target := range stats.Targets {

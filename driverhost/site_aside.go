@@ -7,28 +7,28 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// asideOf returns what a site has set aside, if the log's format can hold that.
-func (w *worker) asideOf(r SiteReport) fsm.Aside {
-	if r.Aside.Copies == 0 || !w.supports(fsm.DiscardAside{}) {
+// quarantinedAt returns what a site has set aside, if the log's format can hold that.
+func (sc *siteChecker) quarantinedAt(r SiteReport) fsm.Aside {
+	if r.Aside.Copies == 0 || !sc.supports(fsm.DiscardAside{}) {
 		return fsm.Aside{}
 	}
 	return fsm.Aside{Copies: r.Aside.Copies, Mark: sanitizeLabel(r.Aside.Mark), Note: sanitizeText(r.Aside.Where)}
 }
 
-// discard deletes what operators have given up. Every member tries, and the next report of the
+// discardQuarantined deletes what operators have given up. Every member tries, and the next report of the
 // sites ends the request.
-func (w *worker) discard(ctx context.Context, driver Driver) {
+func (sm *storageMonitor) discardQuarantined(ctx context.Context, driver Driver) {
 	discarder, ok := driver.(Discarder)
 	if !ok || !driver.Capabilities().Discard {
 		return
 	}
 	var sites []fsm.Site
-	w.state.View(func(s *fsm.State) { sites = slices.Collect(s.Sites(w.clusterName(s))) })
+	sm.state.View(func(s *fsm.State) { sites = slices.Collect(s.Sites(sm.clusterName(s))) })
 	for _, site := range sites {
 		if !site.Discard { //mutant:discarded-without-consent
 			continue
 		}
-		admitted, _, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})
+		admitted, _, leave, err := sm.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})
 		if err != nil {
 			return // the next measurement tries again
 		}
@@ -37,7 +37,7 @@ func (w *worker) discard(ctx context.Context, driver Driver) {
 		cancel()
 		leave()
 		if err != nil {
-			w.logger.Warn("data set aside not discarded, retrying", "site", site.BackendID, "error", err)
+			sm.logger.Warn("data set aside not discarded, retrying", "site", site.BackendID, "error", err)
 		}
 	}
 }

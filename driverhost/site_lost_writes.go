@@ -17,14 +17,15 @@ func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesReq
 	}
 	ctx, cancel := WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
-	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) error {
+	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) error {
 		rescuer, err := offered[Rescuer](driver, driver.Capabilities().Rescue, "rescue")
 		if err != nil {
 			return err
 		}
 		found, err = rescuer.LostWrites(ctx, req)
-		if err == nil && (len(found) > req.Limit || len(found) > 0 && found[0].Reference <= req.After) {
-			err = fmt.Errorf("the driver returned %d copies from %q when asked for %d after %q", len(found), found[0].Reference, req.Limit, req.After)
+		if err == nil && (len(found) > req.Limit || (len(found) > 0 && found[0].Reference <= req.After)) {
+			err = fmt.Errorf("the driver returned %d copies from %q when asked for %d after %q",
+				len(found), found[0].Reference, req.Limit, req.After)
 		}
 		return err
 	})

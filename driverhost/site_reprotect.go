@@ -18,22 +18,27 @@ const oldSiteTimeout = 5 * time.Minute
 // over. With the growing pauses, that takes about a minute.
 const oldSiteTries = 6
 
-// reprotect closes the sites that failovers have left, and resynchronises them when an
+// reprotector demotes and resynchronises the sites that failovers have left.
+type reprotector struct {
+	*member
+}
+
+// run closes the sites that failovers have left, and resynchronises them when an
 // operator has asked for that, until ctx ends. It repeats each call until nothing is left
 // to do, with growing pauses. A change of what is due ends the pause, for example when
 // another member reports that a lost site is back.
-func (w *worker) reprotect(ctx context.Context, driver Driver) {
+func (rp *reprotector) run(ctx context.Context, driver Driver) {
 	if !driver.Capabilities().Reprotect {
 		driver = unaided{driver}
 	}
-	pause := newBackoff(10 * w.cfg.Retry)
+	pause := newBackoff(10 * rp.cfg.Retry)
 	var last []fsm.SiteTask
 	failing := oldSiteErrors{}
 	for ctx.Err() == nil {
-		tasks, changed := w.owedSites()
+		tasks, changed := rp.owedSites()
 		if !slices.Equal(tasks, last) {
 			pause.reset()
-			w.logOpenSites(tasks, last)
+			rp.logOpenSites(tasks, last)
 			last = tasks
 		}
 		if len(tasks) == 0 {
@@ -42,13 +47,15 @@ func (w *worker) reprotect(ctx context.Context, driver Driver) {
 			continue
 		}
 		for _, task := range tasks {
-			if err := w.tendOldSite(ctx, driver, task); err == nil {
+			if err := rp.runSiteTask(ctx, driver, task); err == nil {
 				delete(failing, task.BackendID)
 			} else if ctx.Err() == nil {
-				w.noteOldSite(ctx, failing, task, err)
+				rp.noteFailure(ctx, failing, task, err)
 			}
 		}
-		wanted, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool { return slices.Equal(s.OwedSites(w.svc.Host), tasks) })
+		wanted, stop := rp.state.contextWhile(ctx, func(s *fsm.State) bool {
+			return slices.Equal(s.OwedSites(rp.svc.Host), tasks)
+		})
 		pause.wait(wanted)
 		stop()
 	}
@@ -69,7 +76,8 @@ func (u unaided) CloseSite(ctx context.Context, req SiteRequest) error {
 	}
 	for _, r := range found {
 		switch {
-		case r.BackendID != req.BackendID || r.Identity == "" || req.Identity != "" && r.Identity != req.Identity:
+		case r.BackendID != req.BackendID || r.Identity == "" || (req.Identity != "" && r.Identity != req.Identity):
+			continue // another site, an unreachable one, or other storage
 		case r.InUse: //mutant:open-site-counts-as-closed
 			return errCannotClose
 		default:
@@ -88,12 +96,12 @@ type oldSiteErrors map[string]struct {
 	tries int // failures in a row
 }
 
-// noteOldSite logs an error that is new. If the driver keeps failing at a site that others
+// noteFailure logs an error that is new. If the driver keeps failing at a site that others
 // may reach, it has another member take over.
-func (w *worker) noteOldSite(ctx context.Context, failing oldSiteErrors, task fsm.SiteTask, err error) {
+func (rp *reprotector) noteFailure(ctx context.Context, failing oldSiteErrors, task fsm.SiteTask, err error) {
 	last := failing[task.BackendID]
 	if last.text != err.Error() {
-		w.logger.Warn("old site not ready, retrying", "site", task.BackendID, "state", task.State, "error", err)
+		rp.logger.Warn("old site not ready, retrying", "site", task.BackendID, "state", task.State, "error", err)
 	}
 	last.text = err.Error()
 	last.tries++
@@ -101,40 +109,45 @@ func (w *worker) noteOldSite(ctx context.Context, failing oldSiteErrors, task fs
 	if task.State == fsm.OldSiteUnreachable || last.tries%oldSiteTries > 0 || errors.Is(err, errCannotClose) { //mutant:old-site-stays-out-of-reach
 		return
 	}
-	failed := fsm.SiteFailed{Host: w.svc.Host, BackendID: task.BackendID, Epoch: w.gate.lastTold(), Error: sanitizeText(err.Error())}
-	if err := w.report(ctx, failed); err != nil {
-		w.logger.Debug("failure at an old site not reported", "site", task.BackendID, "error", err)
+	failed := fsm.SiteFailed{
+		Host:      rp.svc.Host,
+		BackendID: task.BackendID,
+		Epoch:     rp.gate.lastTold(),
+		Error:     sanitizeText(err.Error()),
+	}
+	if err := rp.report(ctx, failed); err != nil {
+		rp.logger.Debug("failure at an old site not reported", "site", task.BackendID, "error", err)
 	}
 }
 
-func (w *worker) owedSites() (tasks []fsm.SiteTask, changed <-chan struct{}) {
-	changed = w.state.View(func(s *fsm.State) { tasks = s.OwedSites(w.svc.Host) })
+func (rp *reprotector) owedSites() (tasks []fsm.SiteTask, changed <-chan struct{}) {
+	changed = rp.state.View(func(s *fsm.State) { tasks = s.OwedSites(rp.svc.Host) })
 	return tasks, changed
 }
 
 // logOpenSites logs each site that has turned out to accept writes beside the active one.
-func (w *worker) logOpenSites(now, before []fsm.SiteTask) {
+func (rp *reprotector) logOpenSites(now, before []fsm.SiteTask) {
 	for _, task := range now {
 		if task.State == fsm.OldSiteOpen && !slices.Contains(before, task) {
-			w.logger.Error("old site accepts writes, closing it", "site", task.BackendID)
+			rp.logger.Error("old site accepts writes, closing it", "site", task.BackendID)
 		}
 	}
 }
 
-// tendOldSite makes one call for an old site and reports its result. The call ends when
+// runSiteTask makes one call for an old site and reports its result. The call ends when
 // the state no longer wants it, as at the next failover. It also ends when another site
 // turns out to be open: that site may take writes now, and a lost one may not answer.
-func (w *worker) tendOldSite(ctx context.Context, driver Driver, task fsm.SiteTask) error {
+func (rp *reprotector) runSiteTask(ctx context.Context, driver Driver, task fsm.SiteTask) error {
 	owed := func(s *fsm.State) bool {
-		tasks := s.OwedSites(w.svc.Host)
+		tasks := s.OwedSites(rp.svc.Host)
 		return slices.Contains(tasks, task) && (isOpen(task) || !slices.ContainsFunc(tasks, isOpen)) //mutant:open-site-waits-for-a-lost-one
 	}
-	w.gate.await(ctx, fsm.CallOldSite, owed)
-	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, owed}) //mutant:old-site-call-outlives-its-task
+	rp.gate.await(ctx, fsm.CallOldSite, owed)
+	admitted, token, leave, err := rp.gate.enter(ctx, purpose{fsm.CallOldSite, owed}) //mutant:old-site-call-outlives-its-task
 	if err != nil {
 		return nil //nolint:nilerr // the call is not due any more, or must wait
 	}
-	report, err := w.callForOldSite(admitted, driver, task, token)
+	report, err := rp.callForOldSite(admitted, driver, task, token)
 	cancelled := context.Cause(admitted) != nil
 	leave()
 	if err != nil && cancelled {
@@ -143,42 +156,56 @@ func (w *worker) tendOldSite(ctx context.Context, driver Driver, task fsm.SiteTa
 	if err != nil || report == nil {
 		return err
 	}
-	return w.report(ctx, report)
+	return rp.report(ctx, report)
 }
 
 func isOpen(task fsm.SiteTask) bool { return task.State == fsm.OldSiteOpen }
 
 // callForOldSite closes or resynchronises a site. It returns the report, or nil if the
 // state already shows it.
-func (w *worker) callForOldSite(ctx context.Context, driver Driver, task fsm.SiteTask, token Token) (fsm.Command, error) {
+func (rp *reprotector) callForOldSite(
+	ctx context.Context, driver Driver, task fsm.SiteTask, token Token,
+) (fsm.Command, error) {
 	ctx, cancel := WithProgressTimeout(ctx, oldSiteTimeout)
 	defer cancel()
-	req := w.siteRequest(task, token)
+	req := rp.siteRequest(task, token)
 	if task.AskedIn == 0 {
 		if err := driver.CloseSite(ctx, req); err != nil {
 			return nil, fmt.Errorf("close: %w", err)
 		}
-		w.logger.Info("old site closed", "site", task.BackendID, "epoch", token.Epoch)
-		return fsm.SiteClosed{Host: w.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch}, nil
+		rp.logger.Info("old site closed", "site", task.BackendID, "epoch", token.Epoch)
+		return fsm.SiteClosed{Host: rp.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch}, nil
 	}
 	is, err := driver.ResyncSite(ctx, req)
 	if err != nil {
 		return nil, fmt.Errorf("resync: %w", err)
 	}
-	report := fsm.SiteResynced{Host: w.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch, AskedIn: task.AskedIn, Remaining: is.Left, Note: sanitizeText(is.Note)}
+	report := fsm.SiteResynced{
+		Host:      rp.svc.Host,
+		BackendID: task.BackendID,
+		Epoch:     token.Epoch,
+		AskedIn:   task.AskedIn,
+		Remaining: is.Left,
+		Note:      sanitizeText(is.Note),
+	}
 	shown := false
-	w.state.View(func(s *fsm.State) { shown = s.ResyncShown(report) })
+	rp.state.View(func(s *fsm.State) { shown = s.ResyncShown(report) })
 	if shown {
 		return nil, nil //nolint:nilnil // nothing to report
 	}
-	w.logger.Info("old site resyncing", "site", task.BackendID, "remaining", is.Left, "note", report.Note)
+	rp.logger.Info("old site resyncing", "site", task.BackendID, "remaining", is.Left, "note", report.Note)
 	return report, nil
 }
 
-func (w *worker) siteRequest(task fsm.SiteTask, token Token) SiteRequest {
-	s := w.cfg.State.Applied()
+func (rp *reprotector) siteRequest(task fsm.SiteTask, token Token) SiteRequest {
+	s := rp.cfg.State.Applied()
 	cl, _ := s.Cluster(task.Cluster)
-	req := SiteRequest{Token: token, BackendID: task.BackendID, ActiveBackendID: cl.ActiveBackendID, Identity: w.identity(task.BackendID)}
+	req := SiteRequest{
+		Token:           token,
+		BackendID:       task.BackendID,
+		ActiveBackendID: cl.ActiveBackendID,
+		Identity:        rp.boundIdentity(task.BackendID),
+	}
 	for v := range s.ReplicatedVolumes(task.Cluster) {
 		req.Volumes = append(req.Volumes, listed(s, v))
 	}

@@ -24,37 +24,48 @@ const (
 	mostDoublings = 8
 )
 
+// surveyor asks the storage where the groups, volumes and snapshots are, and commits what differs from the
+// records. Only the task loop uses it.
+type surveyor struct {
+	*member
+
+	status  *conditionReporter
+	records *recordConverter
+
+	slowSurveys int // surveys that timed out
+}
+
 // survey asks the driver where the volumes are, and commits what differs from the records. The
 // driver must have been told its site, so that the storage refuses the calls of earlier epochs.
-func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error {
-	unlock, err := w.acquireLock(ctx, surveyLock)
+func (sv *surveyor) survey(ctx context.Context, driver Driver, task fsm.Task) error {
+	unlock, err := sv.status.acquireLock(ctx, surveyLock)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	cl, _ := w.cfg.State.Applied().Cluster(task.Cluster)
+	cl, _ := sv.cfg.State.Applied().Cluster(task.Cluster)
 	if cl.Survey.AskedIn == 0 {
 		return nil // another member has made it
 	}
-	ctx, cancel := WithProgressTimeout(ctx, surveyWithin<<w.slowSurveys)
+	ctx, cancel := WithProgressTimeout(ctx, surveyWithin<<sv.slowSurveys)
 	defer cancel()
-	w.ungated.Add(1)
-	defer w.ungated.Add(-1)
-	report := fsm.ReportFound{Host: w.svc.Host, Epoch: task.Epoch, Survey: cl.Survey.AskedIn}
+	sv.gate.ungated.Add(1)
+	defer sv.gate.ungated.Add(-1)
+	report := fsm.ReportFound{Host: sv.svc.Host, Epoch: task.Epoch, Survey: cl.Survey.AskedIn}
 	if finder, ok := finderOf(driver); ok {
-		report.Unreached, err = w.findAll(ctx, finder, task, report)
+		report.Unreached, err = sv.findAll(ctx, finder, task, report)
 	} else if cl.Survey.Moved && driver.Capabilities().Failover {
-		err = w.promoteAgain(ctx, driver, task, report)
+		err = sv.promoteAgain(ctx, driver, task, report)
 	}
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		w.slowSurveys = min(w.slowSurveys+1, mostDoublings)
+		sv.slowSurveys = min(sv.slowSurveys+1, mostDoublings)
 	}
 	if err != nil {
 		return fmt.Errorf("compare the records with the storage: %w", err)
 	}
-	w.logger.Info("records compared with the storage", "epoch", task.Epoch)
+	sv.logger.Info("records compared with the storage", "epoch", task.Epoch)
 	report.Done = true
-	return w.report(ctx, report)
+	return sv.report(ctx, report)
 }
 
 func finderOf(driver Driver) (Finder, bool) {
@@ -64,7 +75,9 @@ func finderOf(driver Driver) (Finder, bool) {
 
 // findAll asks for the groups, then for the volumes, then for the snapshots. Each request says
 // what the answers before it have corrected. It returns the sites that did not answer.
-func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, report fsm.ReportFound) (unreached []string, err error) {
+func (sv *surveyor) findAll(
+	ctx context.Context, finder Finder, task fsm.Task, report fsm.ReportFound,
+) (unreached []string, err error) {
 	for _, ask := range []func(*fsm.State, *FindRequest){
 		func(s *fsm.State, req *FindRequest) {
 			req.Groups = GroupSites{}
@@ -89,8 +102,8 @@ func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, repo
 		},
 	} {
 		req := FindRequest{ActiveBackendID: task.Target}
-		ask(w.cfg.State.Applied(), &req)
-		silent, err := w.find(ctx, finder, req, report)
+		ask(sv.cfg.State.Applied(), &req)
+		silent, err := sv.findAndReport(ctx, finder, req, report)
 		if err != nil {
 			return nil, err
 		}
@@ -100,8 +113,10 @@ func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, repo
 	return slices.Compact(unreached), nil
 }
 
-// find makes one call, unless there is nothing to ask for, and commits its result.
-func (w *worker) find(ctx context.Context, finder Finder, req FindRequest, report fsm.ReportFound) (unreached []string, err error) {
+// findAndReport makes one call, unless there is nothing to ask for, and commits its result.
+func (sv *surveyor) findAndReport(
+	ctx context.Context, finder Finder, req FindRequest, report fsm.ReportFound,
+) (unreached []string, err error) {
 	if len(req.Groups)+len(req.Volumes)+len(req.Snapshots) == 0 {
 		return nil, nil
 	}
@@ -109,32 +124,20 @@ func (w *worker) find(ctx context.Context, finder Finder, req FindRequest, repor
 	if err != nil {
 		return nil, err
 	}
-	return found.Unreached, w.reportFound(ctx, req, found, report)
-}
-
-// reportReturned makes another survey due if a site answers that the last one has missed.
-func (w *worker) reportReturned(ctx context.Context, sites []SiteReport) error {
-	var cl fsm.Cluster
-	w.state.View(func(s *fsm.State) { cl, _ = s.Cluster(w.clusterName(s)) })
-	for _, site := range sites {
-		if site.Identity != "" && cl.Survey.Awaits(site.BackendID) {
-			return w.report(ctx, fsm.ReportFound{Host: w.svc.Host, Epoch: cl.Epoch, Returned: site.BackendID})
-		}
-	}
-	return nil
+	return found.Unreached, sv.reportFound(ctx, req, found, report)
 }
 
 // promoteAgain surveys a storage that has failed over, with a driver that cannot find volumes.
 // A failover to the site in use changes nothing, and its result says where the volumes are.
 // No drain precedes it, and a driver expects no cancelled call to run beside a promotion.
-func (w *worker) promoteAgain(ctx context.Context, driver Driver, task fsm.Task, report fsm.ReportFound) error {
-	if err := w.gate.awaitIdle(ctx); err != nil { //mutant:promoted-again-beside-a-call
+func (sv *surveyor) promoteAgain(ctx context.Context, driver Driver, task fsm.Task, report fsm.ReportFound) error {
+	if err := sv.gate.awaitIdle(ctx); err != nil { //mutant:promoted-again-beside-a-call
 		return err
 	}
-	s := w.cfg.State.Applied()
+	s := sv.cfg.State.Applied()
 	req := FailoverRequest{
 		Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ID: fmt.Sprint("survey-", report.Survey),
-		From: task.Target, Target: task.Target, Identity: w.identity(task.Target),
+		From: task.Target, Target: task.Target, Identity: sv.boundIdentity(task.Target),
 	}
 	req.Volumes, req.Others = divide(s, &fsm.Failover{Cluster: task.Cluster, Target: task.Target})
 	for g := range s.Moves(task.Cluster, "") {
@@ -142,28 +145,30 @@ func (w *worker) promoteAgain(ctx context.Context, driver Driver, task fsm.Task,
 	}
 	result, err := driver.Failover(ctx, req)
 	if isRefusal(err) {
-		w.logger.Warn("driver does not say where the volumes are, keeping the records", "error", err)
+		sv.logger.Warn("driver does not say where the volumes are, keeping the records", "error", err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	found := FindResult{Unreached: slices.DeleteFunc(append(s.Targets(task.Cluster), fsm.DefaultBackendID), func(site string) bool { return site == task.Target })}
+	allSites := append(s.Targets(task.Cluster), fsm.DefaultBackendID)
+	found := FindResult{Unreached: slices.DeleteFunc(allSites, func(site string) bool { return site == task.Target })}
 	for _, r := range result.Volumes {
 		one := FoundVolume{ID: r.VolumeID}
 		if v, _ := s.Volume(r.VolumeID); !r.Failed {
-			one.Site, one.VolumeUpdate = listed(s, v).Site, r.VolumeUpdate
+			one.Site = listed(s, v).Site
+			one.VolumeUpdate = r.VolumeUpdate
 		}
 		found.Volumes = append(found.Volumes, one)
 	}
-	return w.reportFound(ctx, FindRequest{}, found, report)
+	return sv.reportFound(ctx, FindRequest{}, found, report)
 }
 
 // findSnapshots commits which snapshots the target of a promotion has. A forced one may lack
 // the newest, and any may bring back one that the old site lacked. No failure stops the switch.
-func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAttempt, result FailoverResult) {
+func (sv *surveyor) findSnapshots(ctx context.Context, driver Driver, a claimedAttempt, result FailoverResult) {
 	finder, ok := finderOf(driver)
-	if !ok || !w.supports(fsm.ReportFound{}) {
+	if !ok || !sv.supports(fsm.ReportFound{}) {
 		return
 	}
 	failed := map[string]bool{}
@@ -172,7 +177,8 @@ func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAtte
 			failed[r.VolumeID] = true
 		}
 	}
-	s, req := w.cfg.State.Applied(), FindRequest{ActiveBackendID: a.task.Target}
+	s := sv.cfg.State.Applied()
+	req := FindRequest{ActiveBackendID: a.task.Target}
 	for sn := range s.SnapshotsIn(a.task.Cluster) {
 		if v, _ := s.Volume(sn.VolumeID); a.promotes(&v) && !failed[v.ID] {
 			one := describer{State: s}.snapshot(sn.ID)
@@ -182,8 +188,9 @@ func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAtte
 	}
 	ctx, cancel := WithProgressTimeout(ctx, snapshotsWithin)
 	defer cancel()
-	if _, err := w.find(ctx, finder, req, fsm.ReportFound{Host: w.svc.Host, Epoch: a.task.Epoch - 1}); err != nil {
-		w.logger.Warn("snapshots not checked at the target", "failover", a.task.Failover, "error", err)
+	report := fsm.ReportFound{Host: sv.svc.Host, Epoch: a.task.Epoch - 1}
+	if _, err := sv.findAndReport(ctx, finder, req, report); err != nil {
+		sv.logger.Warn("snapshots not checked at the target", "failover", a.task.Failover, "error", err)
 	}
 }
 
@@ -196,22 +203,27 @@ func (a claimedAttempt) promotes(v *fsm.Volume) bool {
 }
 
 // reportFound commits the findings that differ from the records.
-func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindResult, report fsm.ReportFound) error {
+func (sv *surveyor) reportFound(ctx context.Context, req FindRequest, found FindResult, report fsm.ReportFound) error {
 	report.Unreached = found.Unreached
 	all := report
 	for _, id := range slices.Sorted(maps.Keys(found.Groups)) {
 		all.Groups = append(all.Groups, fsm.GroupFound{ID: id, Site: found.Groups[id]})
 	}
 	for _, v := range found.Volumes {
-		update, err := w.updateOf(ctx, v.VolumeUpdate)
+		update, err := sv.records.updateOf(ctx, v.VolumeUpdate)
 		if err != nil {
 			return err
 		}
 		all.Volumes = append(all.Volumes, fsm.VolumeFound{
 			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: update,
 		})
-		if o := v.Owner; o.Since > 0 && w.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}}) {
-			all.Owners = append(all.Owners, fsm.Owner{ID: v.ID, ProjectID: sanitizeLabel(o.ProjectID), UserID: sanitizeLabel(o.UserID), Since: fsm.Time(o.Since)})
+		if o := v.Owner; o.Since > 0 && sv.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}}) {
+			all.Owners = append(all.Owners, fsm.Owner{
+				ID:        v.ID,
+				ProjectID: sanitizeLabel(o.ProjectID),
+				UserID:    sanitizeLabel(o.UserID),
+				Since:     fsm.Time(o.Since),
+			})
 		}
 	}
 	sites := make(map[string]string, len(req.Snapshots))
@@ -223,11 +235,27 @@ func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindRes
 			all.Snapshots = append(all.Snapshots, fsm.SnapshotFound{ID: sn.ID, Site: site, Absent: sn.Absent})
 		}
 	}
-	news := w.cfg.State.Applied().News(all)
+	news := sv.cfg.State.Applied().News(all)
 	return errors.Join(
-		reportChunks(ctx, w, news.Groups, func(part []fsm.GroupFound) fsm.Command { c := report; c.Groups = part; return c }),
-		reportChunks(ctx, w, news.Owners, func(part []fsm.Owner) fsm.Command { c := report; c.Owners = part; return c }),
-		reportChunks(ctx, w, news.Volumes, func(part []fsm.VolumeFound) fsm.Command { c := report; c.Volumes = part; return c }),
-		reportChunks(ctx, w, news.Snapshots, func(part []fsm.SnapshotFound) fsm.Command { c := report; c.Snapshots = part; return c }),
+		reportChunks(ctx, sv.member, news.Groups, func(part []fsm.GroupFound) fsm.Command {
+			c := report
+			c.Groups = part
+			return c
+		}),
+		reportChunks(ctx, sv.member, news.Owners, func(part []fsm.Owner) fsm.Command {
+			c := report
+			c.Owners = part
+			return c
+		}),
+		reportChunks(ctx, sv.member, news.Volumes, func(part []fsm.VolumeFound) fsm.Command {
+			c := report
+			c.Volumes = part
+			return c
+		}),
+		reportChunks(ctx, sv.member, news.Snapshots, func(part []fsm.SnapshotFound) fsm.Command {
+			c := report
+			c.Snapshots = part
+			return c
+		}),
 	)
 }

@@ -16,13 +16,18 @@ func (h *Host) Sites(ctx context.Context, cluster string) ([]SiteReport, error) 
 		return nil, err
 	}
 	if w.svc.Probe != nil {
-		return w.takeProbedSites()
+		return w.prober.takeProbedSites()
 	}
-	if w.driverSites.Load() == nil && time.Since(w.testifiedAt) < unopenedEvery {
+	return w.sites.readSitesThrottled(ctx)
+}
+
+// readSitesThrottled is [siteChecker.readSitesNow], but starts a process at most once in unopenedEvery.
+func (sc *siteChecker) readSitesThrottled(ctx context.Context) ([]SiteReport, error) {
+	if sc.driverSites.Load() == nil && time.Since(sc.lastReadAt) < unopenedEvery {
 		return nil, ErrDriverLost
 	}
-	w.testifiedAt = time.Now()
+	sc.lastReadAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, sitesTimeout)
 	defer cancel()
-	return w.readSitesNow(ctx)
+	return sc.readSitesNow(ctx)
 }

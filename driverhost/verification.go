@@ -32,8 +32,14 @@ var errNotAdmitted = errors.New("the call was not admitted")
 // replicaVerifier compares the replicas of a cluster with their volumes, one driver call at a time.
 // [verificationSchedule] chooses the calls, and [verificationReports] commits their results.
 type replicaVerifier struct {
-	worker  *worker
-	process Process
+	*member
+
+	status       *conditionReporter
+	records      *recordConverter
+	measurements *measurementStore
+	process      Process
+
+	// Set by run.
 	driver  Verifier
 	cluster string
 
@@ -51,21 +57,22 @@ type verificationSettings struct {
 	lastRequestIn uint64
 }
 
-// verifyReplicas runs the background verification of a driver until ctx ends.
-func verifyReplicas(ctx context.Context, w *worker, process Process) {
-	driver, ok := process.(Verifier)
-	if !ok || !process.Capabilities().Verify || len(w.svc.Targets) == 0 {
+// run verifies replicas in the background until ctx ends, if the driver can.
+func (v *replicaVerifier) run(ctx context.Context) {
+	driver, ok := v.process.(Verifier)
+	if !ok || !v.process.Capabilities().Verify || len(v.svc.Targets) == 0 {
 		return
 	}
-	s := w.cfg.State.Applied()
-	v := &replicaVerifier{worker: w, process: process, driver: driver, cluster: w.clusterName(s)}
+	s := v.cfg.State.Applied()
+	v.driver = driver
+	v.cluster = v.clusterName(s)
 
 	// A driver that has just started has more urgent work, and may be in a crash loop.
 	v.settings = v.settingsIn(s)
 	if v.settings.lastRequestIn == 0 {
 		v.pause(ctx, startDelay(v.settings.policy))
 	}
-	for ctx.Err() == nil && w.state.waitUntil(ctx, v.isWanted) {
+	for ctx.Err() == nil && v.state.waitUntil(ctx, v.isWanted) {
 		v.runWithLock(ctx)
 		_ = sleep.For(ctx, time.Second)
 	}
@@ -79,7 +86,7 @@ func (v *replicaVerifier) settingsIn(s *fsm.State) verificationSettings {
 // pause waits for a time, or until an operator asks for something else.
 func (v *replicaVerifier) pause(ctx context.Context, d time.Duration) {
 	known := v.settings
-	unchanged, stop := v.worker.state.contextWhile(ctx, func(s *fsm.State) bool { return v.settingsIn(s) == known })
+	unchanged, stop := v.state.contextWhile(ctx, func(s *fsm.State) bool { return v.settingsIn(s) == known })
 	defer stop()
 	_ = sleep.For(unchanged, d)
 }
@@ -87,32 +94,32 @@ func (v *replicaVerifier) pause(ctx context.Context, d time.Duration) {
 // isWanted reports whether this member should hold the lock, or wait for it.
 func (v *replicaVerifier) isWanted(s *fsm.State) bool {
 	cl, _ := s.Cluster(v.cluster)
-	svc, _ := s.Service(v.worker.svc.Host)
+	svc, _ := s.Service(v.svc.Host)
 	hasWork := s.VolumesIn(v.cluster) > 0 && !s.ClusterVerification(v.cluster).Policy.Off
 	return hasWork && s.Moving() == nil && svc.CannotWork(&cl) == nil && s.Supports(fsm.TakeLock{}) == nil
 }
 
 func (v *replicaVerifier) holdsLock(s *fsm.State) bool {
 	lock, _ := s.Lock(v.cluster, verificationLock)
-	return lock.Host == v.worker.svc.Host
+	return lock.Host == v.svc.Host
 }
 
 // runWithLock waits for the lock, and verifies until it is lost or no longer wanted.
 func (v *replicaVerifier) runWithLock(ctx context.Context) {
-	wanted, stopWanting := v.worker.state.contextWhile(ctx, v.isWanted)
+	wanted, stopWanting := v.state.contextWhile(ctx, v.isWanted)
 	defer stopWanting()
-	unlock, err := v.worker.acquireLock(wanted, verificationLock)
+	unlock, err := v.status.acquireLock(wanted, verificationLock)
 	if err != nil {
 		return
 	}
 	defer unlock()
-	held, stopHolding := v.worker.state.contextWhile(wanted, v.holdsLock)
+	held, stopHolding := v.state.contextWhile(wanted, v.holdsLock)
 	defer stopHolding()
 
 	v.epoch = 0 // another member may have verified meanwhile, so begin with what the log has
 	for held.Err() == nil {
 		if err := v.step(held); err != nil {
-			v.worker.logger.Debug("replica verification paused", "error", err)
+			v.logger.Debug("replica verification paused", "error", err)
 			_ = sleep.For(held, time.Second)
 		}
 	}
@@ -154,14 +161,14 @@ func (v *replicaVerifier) step(ctx context.Context) error {
 
 // scanIfDue looks for replicas that are due. It commits the results first, because the scan reads them.
 func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
-	if err := v.worker.gate.admits(fsm.CallVolume); err != nil {
+	if err := v.gate.admits(fsm.CallVolume); err != nil {
 		return err
 	}
 	var epoch uint64
 	var settings verificationSettings
 	var failingOver bool
-	v.worker.state.View(func(s *fsm.State) {
-		epoch = tokenOf(s, v.worker.svc.Host).Epoch
+	v.state.View(func(s *fsm.State) {
+		epoch = tokenOf(s, v.svc.Host).Epoch
 		settings = v.settingsIn(s)
 		_, failingOver = s.Unfinished(v.cluster)
 	})
@@ -171,14 +178,14 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 	case epoch != v.epoch:
 		v.epoch = epoch
 		v.schedule = newVerificationSchedule()
-		v.reports = newVerificationReports(v.worker, epoch)
+		v.reports = newVerificationReports(v.member, epoch)
 	case settings == v.settings && time.Now().Before(v.nextScan):
 		return nil
 	}
 	if err := v.reports.commitIfDue(ctx); err != nil {
 		return err
 	}
-	s := v.worker.cfg.State.Applied()
+	s := v.cfg.State.Applied()
 	v.settings = v.settingsIn(s)
 	v.schedule.scan(s, v.cluster)
 	v.nextScan = time.Now().Add(v.schedule.scanInterval())
@@ -189,7 +196,7 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 func (v *replicaVerifier) comparableIn(s *fsm.State, id replicaID) (fsm.VerificationStatus, bool) {
 	_, failingOver := s.Unfinished(v.cluster)
 	volume, _ := s.Volume(id.volume)
-	if failingOver || !hasStableReplicas(&volume) || tokenOf(s, v.worker.svc.Host).Epoch != v.epoch {
+	if failingOver || !hasStableReplicas(&volume) || tokenOf(s, v.svc.Host).Epoch != v.epoch {
 		return fsm.VerificationStatus{}, false
 	}
 	for status := range s.Verifications(&volume) {
@@ -207,15 +214,15 @@ func (v *replicaVerifier) compare(ctx context.Context, job *verificationJob) (Ve
 		_, ok := v.comparableIn(s, id)
 		return ok
 	}
-	admitted, token, leave, err := v.worker.gate.enter(ctx, purpose{fsm.CallVolume, isComparable})
+	admitted, token, leave, err := v.gate.enter(ctx, purpose{fsm.CallVolume, isComparable})
 	if err != nil {
 		return VerifyResult{}, errors.Join(errNotAdmitted, err)
 	}
-	stopWatching := v.worker.watchCopy(admitted, v.process)
+	stopWatching := v.watchCopy(admitted, v.process)
 	defer stopWatching()
 	defer leave()
 
-	d := v.worker.describer(admitted, v.process)
+	d := v.records.describer(admitted, v.process)
 	if job.pass.Offset == 0 {
 		job.pass.BeganIn = d.Index()
 	}
@@ -239,7 +246,8 @@ func (v *replicaVerifier) compare(ctx context.Context, job *verificationJob) (Ve
 }
 
 // notRepaired replaces the driver's advice, which would be to overwrite the replica.
-const notRepaired = "the replica differs, and is not repaired: the volume was promoted from a faulty replica, so this one may be better. " +
+const notRepaired = "the replica differs, and is not repaired: " +
+	"the volume was promoted from a faulty replica, so this one may be better. " +
 	"Check the volume's data. To keep them, run: lockstep cluster verification start CLUSTER VOLUME --trust-volume"
 
 func (v *replicaVerifier) request(d describer, job *verificationJob) VerifyRequest {
@@ -261,7 +269,7 @@ func (v *replicaVerifier) request(d describer, job *verificationJob) VerifyReque
 
 func (v *replicaVerifier) noteFailure(job *verificationJob, err error) {
 	r := job.replica
-	v.worker.logger.Debug("replica not compared", "volume", r.id.volume, "site", r.id.site, "error", err)
+	v.logger.Debug("replica not compared", "volume", r.id.volume, "site", r.id.site, "error", err)
 	v.schedule.postpone(job)
 
 	// An outage of a site fails every call, so the log gets only the errors that an operator looks for.
@@ -281,21 +289,19 @@ func (v *replicaVerifier) noteFailure(job *verificationJob, err error) {
 // isBeingCopied reports whether a replica is syncing, or is too new for the last measurement.
 func (v *replicaVerifier) isBeingCopied(id replicaID) bool {
 	const measuredWithin = time.Minute
-	v.worker.mu.Lock()
-	report := v.worker.replicas[link{backendID: id.site}]
-	v.worker.mu.Unlock()
+	report := v.measurements.lastReplicaReport(id.site)
 	if report != nil {
 		if replica, listed := report.Lookup()(id.volume); listed {
 			return replica.Problem == fsm.RecoverySyncing
 		}
 	}
-	volume, _ := v.worker.cfg.State.Applied().Volume(id.volume)
+	volume, _ := v.cfg.State.Applied().Volume(id.volume)
 	return time.Since(volume.CreatedAt.Time()) < measuredWithin
 }
 
 func (v *replicaVerifier) noteResult(job *verificationJob, result VerifyResult) {
 	r := job.replica
-	logger := v.worker.logger.With("volume", r.id.volume, "site", r.id.site)
+	logger := v.logger.With("volume", r.id.volume, "site", r.id.site)
 	if result.Repaired > 0 {
 		logger.Warn("replica differed from its volume, and was repaired", "bytes", result.Repaired)
 	}

@@ -16,8 +16,9 @@ const progressInterval = time.Minute
 // verificationReports collects the results of many comparisons for one log entry. A pass over the changes
 // that finds nothing adds none.
 type verificationReports struct {
-	worker *worker
-	epoch  uint64
+	*member
+
+	epoch uint64
 
 	pending          map[replicaID]*fsm.VerificationReport
 	changedSnapshots map[string][]string // by site
@@ -26,9 +27,9 @@ type verificationReports struct {
 	committedAt      time.Time
 }
 
-func newVerificationReports(w *worker, epoch uint64) *verificationReports {
+func newVerificationReports(m *member, epoch uint64) *verificationReports {
 	return &verificationReports{
-		worker: w, epoch: epoch, committedAt: time.Now(),
+		member: m, epoch: epoch, committedAt: time.Now(),
 		pending: map[replicaID]*fsm.VerificationReport{}, changedSnapshots: map[string][]string{},
 	}
 }
@@ -63,7 +64,7 @@ func (rs *verificationReports) addResult(job *verificationJob, pass fsm.Verifica
 	report.Repaired += max(result.Repaired, 0)
 	report.Problem = cmp.Or(sanitizeLabel(sanitizeText(result.Problem)), report.Problem)
 	rs.hasResult = rs.hasResult || differed || result.Done
-	rs.hasNewFinding = rs.hasNewFinding || result.Problem != "" && !r.status.Faulty
+	rs.hasNewFinding = rs.hasNewFinding || (result.Problem != "" && !r.status.Faulty)
 	if !job.full {
 		return
 	}
@@ -82,12 +83,12 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 		return nil
 	}
 	for site, ids := range rs.changedSnapshots {
-		if err := reportChangedSnapshots(ctx, rs.worker, rs.epoch, site, ids); err != nil {
+		if err := reportChangedSnapshots(ctx, rs.member, rs.epoch, site, ids); err != nil {
 			return err
 		}
 		delete(rs.changedSnapshots, site)
 	}
-	if !rs.worker.supports(fsm.ReportVerification{}) {
+	if !rs.supports(fsm.ReportVerification{}) {
 		clear(rs.pending)
 	}
 	for ids := range slices.Chunk(slices.Collect(maps.Keys(rs.pending)), fsm.MaxVerified) {
@@ -106,7 +107,7 @@ func (rs *verificationReports) commit(ctx context.Context, ids []replicaID) erro
 	for i, id := range ids {
 		reports[i] = *rs.pending[id]
 	}
-	err := rs.worker.report(ctx, fsm.ReportVerification{Host: rs.worker.svc.Host, Epoch: rs.epoch, Reports: reports})
+	err := rs.report(ctx, fsm.ReportVerification{Host: rs.svc.Host, Epoch: rs.epoch, Reports: reports})
 	if err != nil {
 		return err
 	}
@@ -118,16 +119,16 @@ func (rs *verificationReports) commit(ctx context.Context, ids []replicaID) erro
 
 // reportChangedSnapshots commits what a driver has said about the replicas of snapshots at a site, if the
 // log format can hold that.
-func reportChangedSnapshots(ctx context.Context, w *worker, epoch uint64, site string, ids []string) error {
-	if len(ids) == 0 || !w.supports(fsm.ReportChangedSnapshots{}) {
+func reportChangedSnapshots(ctx context.Context, m *member, epoch uint64, site string, ids []string) error {
+	if len(ids) == 0 || !m.supports(fsm.ReportChangedSnapshots{}) {
 		return nil
 	}
-	s := w.cfg.State.Applied()
+	s := m.cfg.State.Applied()
 	known := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id string) bool {
 		_, exists := s.Snapshot(id)
 		return !exists
 	})
-	return reportChunks(ctx, w, known, func(part []string) fsm.Command {
-		return fsm.ReportChangedSnapshots{Host: w.svc.Host, Epoch: epoch, Site: site, Snapshots: part}
+	return reportChunks(ctx, m, known, func(part []string) fsm.Command {
+		return fsm.ReportChangedSnapshots{Host: m.svc.Host, Epoch: epoch, Site: site, Snapshots: part}
 	})
 }

@@ -37,32 +37,43 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 	if disk, ok := w.cfg.State.Applied().TwinCopy(c.VolumeID); ok {
 		return h.connectTestInstance(ctx, &disk) //mutant:twin-connected-to-the-volume
 	}
-	if w.resting() != nil { // nothing switches, so kept info needs no gate
-		if kept, ok := w.exported(ctx, c); ok {
+	if w.checkNotPaused() != nil { // nothing switches, so kept info needs no gate
+		if kept, ok := w.connections.keptInfo(ctx, c); ok {
 			return kept, nil
 		}
 	}
-	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
+	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
 		if c.Ends && c.All {
-			return w.disconnectAll(ctx, driver, token, c.VolumeID)
+			return w.connections.disconnectAll(ctx, driver, token, c.VolumeID)
 		}
-		info, err = w.connect(ctx, driver, token, c)
+		info, err = w.connections.connect(ctx, driver, token, c)
 		return err
 	})
 	return info, err
 }
 
-func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Connection) (json.RawMessage, error) {
-	if err := w.refuseSwitched(c.VolumeID); err != nil && !c.Ends {
+// volumeConnector gives instances access to volumes, and takes it away.
+type volumeConnector struct {
+	*member
+
+	status       *conditionReporter
+	records      *recordConverter
+	measurements *measurementStore
+}
+
+func (vc *volumeConnector) connect(
+	ctx context.Context, driver Driver, token Token, c Connection,
+) (json.RawMessage, error) {
+	if err := vc.measurements.refuseSwitched(c.VolumeID); err != nil && !c.Ends {
 		return nil, err
 	}
-	if info, ok := w.exported(ctx, c); ok {
+	if info, ok := vc.keptInfo(ctx, c); ok {
 		return info, nil
 	}
-	if exporter, ok := driver.(Exporter); ok && driver.Capabilities().Export && w.keepsSecrets() {
-		return w.export(ctx, driver, exporter, token, c)
+	if exporter, ok := driver.(Exporter); ok && driver.Capabilities().Export && vc.records.keepsSecrets() {
+		return vc.export(ctx, driver, exporter, token, c)
 	}
-	req, due, err := w.describer(ctx, driver).connection(token, c)
+	req, due, err := vc.records.describer(ctx, driver).connection(token, c)
 	switch {
 	case !due:
 		return nil, err
@@ -77,29 +88,34 @@ func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Conn
 }
 
 // disconnectAll ends the recorded connections of a volume and, if the driver can, all others.
-func (w *worker) disconnectAll(ctx context.Context, driver Driver, token Token, volume string) error {
-	s := w.describer(ctx, driver)
+func (vc *volumeConnector) disconnectAll(ctx context.Context, driver Driver, token Token, volume string) error {
+	s := vc.records.describer(ctx, driver)
 	req, due, err := s.connection(token, Connection{VolumeID: volume, Ends: true})
 	if !due {
 		return err
 	}
-	recorded := w.disconnectRecorded(ctx, driver, s, req)
+	recorded := vc.disconnectRecorded(ctx, driver, s, req)
 	if disconnecter, ok := driver.(Disconnecter); ok && driver.Capabilities().Disconnect {
-		if err := disconnecter.DisconnectVolume(ctx, VolumeRequest{Token: token, Volume: req.Volume}); !errors.Is(err, errors.ErrUnsupported) {
+		err := disconnecter.DisconnectVolume(ctx, VolumeRequest{Token: token, Volume: req.Volume})
+		if !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
 	}
 	return recorded
 }
 
-func (w *worker) disconnectRecorded(ctx context.Context, driver Driver, s describer, req ConnectionRequest) error {
+func (vc *volumeConnector) disconnectRecorded(
+	ctx context.Context, driver Driver, s describer, req ConnectionRequest,
+) error {
 	volume := req.Volume.ID
 	for _, a := range s.Attachments(volume) {
 		if a.Connector == "" {
 			continue
 		}
-		req.AttachmentID, req.Connector = a.ID, json.RawMessage(a.Connector)
-		req.InitiatorData, _ = w.credentials(ctx, s.State, Connection{VolumeID: volume, Connector: req.Connector}) // access must end even without the key
+		req.AttachmentID = a.ID
+		req.Connector = json.RawMessage(a.Connector)
+		// Access must end even without the key.
+		req.InitiatorData, _ = vc.initiatorData(ctx, s.State, Connection{VolumeID: volume, Connector: req.Connector})
 		if err := driver.TerminateConnection(ctx, req); err != nil {
 			return fmt.Errorf("attachment %s: %w", a.ID, err)
 		}
@@ -120,12 +136,24 @@ func (d describer) connection(token Token, c Connection) (req ConnectionRequest,
 	case !ok:
 		return req, false, fmt.Errorf("volume %s: %w", c.VolumeID, fsm.ErrNotFound)
 	case lost:
-		return req, false, fmt.Errorf("volume %s is at site %q, which is out of reach: %w", c.VolumeID, site, fsm.ErrConflict)
+		return req, false, fmt.Errorf("volume %s is at site %q, which is out of reach: %w",
+			c.VolumeID, site, fsm.ErrConflict)
 	}
-	req = ConnectionRequest{Token: token, Volume: d.volume(v), AttachmentID: c.AttachmentID, Connector: c.Connector, ReadOnly: c.ReadOnly}
+	req = ConnectionRequest{
+		Token:        token,
+		Volume:       d.volume(v),
+		AttachmentID: c.AttachmentID,
+		Connector:    c.Connector,
+		ReadOnly:     c.ReadOnly,
+	}
 	if _, recorded := d.Attachment(c.AttachmentID); c.Ends && c.AttachmentID != "" && !recorded && d.whole {
 		// Drivers take a host's mapping away if the list has only one attachment on that host.
-		ended := Attachment{ID: c.AttachmentID, Host: connectorOf(c).Host, Status: string(fsm.AttachAttached), Connector: c.Connector}
+		ended := Attachment{
+			ID:        c.AttachmentID,
+			Host:      connectorOf(c).Host,
+			Status:    string(fsm.AttachAttached),
+			Connector: c.Connector,
+		}
 		req.Volume.Details.Attachments = append(req.Volume.Details.Attachments, ended) //mutant:repeated-detach-cuts-off-another-server
 	}
 	return req, true, nil
@@ -153,7 +181,8 @@ func CheckConnection(info json.RawMessage) error {
 		return fmt.Errorf("the driver returned connection info of %d bytes, more than %d", len(info), MaxConnection)
 	}
 	if err := json.Unmarshal(info, &content); err != nil || content.Type == "" || content.Data == nil {
-		return errors.New("the driver returned connection info without driver_volume_type or data") // the info itself may hold secrets
+		// The error does not quote the info, which may hold secrets.
+		return errors.New("the driver returned connection info without driver_volume_type or data")
 	}
 	return nil
 }

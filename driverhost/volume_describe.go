@@ -31,7 +31,8 @@ func listed(s *fsm.State, v fsm.Volume) Volume {
 // divide returns the volumes that a failover promotes, and those that it leaves at their sites (G17). A
 // completion has the volumes that are open already in neither list.
 func divide(s *fsm.State, f *fsm.Failover) (volumes, others []Volume) {
-	cluster, group := f.Cluster, f.Group
+	cluster := f.Cluster
+	group := f.Group
 	if group == "" {
 		volumes = make([]Volume, 0, s.VolumesIn(cluster)) // growing by steps copies a large list five times
 		for v := range s.UnreplicatedVolumes(cluster) {
@@ -45,8 +46,9 @@ func divide(s *fsm.State, f *fsm.Failover) (volumes, others []Volume) {
 			continue
 		}
 		one := listed(s, v)
-		promoted := s.Promotes(f, &v) && (v.BackendID != "" || one.Site == f.Target) // an older log format records no site
-		if one.Missed && !promoted {                                                 //mutant:missed-volume-promoted-elsewhere
+		// An older log format records no site.
+		promoted := s.Promotes(f, &v) && (v.BackendID != "" || one.Site == f.Target)
+		if one.Missed && !promoted { //mutant:missed-volume-promoted-elsewhere
 			others = append(others, one)
 		} else {
 			volumes = append(volumes, one)
@@ -80,16 +82,16 @@ type describer struct {
 
 // describer returns a describer of the present state. It leaves out a secret whose key is
 // missing, because no failover may wait for a key.
-func (w *worker) describer(ctx context.Context, driver Driver) describer {
-	d := w.wholeDescriber(ctx)
+func (rc *recordConverter) describer(ctx context.Context, driver Driver) describer {
+	d := rc.wholeDescriber(ctx)
 	d.whole = driver.Capabilities().Whole
 	return d
 }
 
 // wholeDescriber is like describer, for a driver that wants details.
-func (w *worker) wholeDescriber(ctx context.Context) describer {
-	return describer{w.cfg.State.Applied(), true, func(sealed string) string {
-		secret, _ := w.unseal(ctx, sealed) // the sealer logs a missing key
+func (rc *recordConverter) wholeDescriber(ctx context.Context) describer {
+	return describer{rc.cfg.State.Applied(), true, func(sealed string) string {
+		secret, _ := rc.unseal(ctx, sealed) // the sealer logs a missing key
 		return secret
 	}}
 }
@@ -102,7 +104,9 @@ func (d describer) volume(v fsm.Volume) Volume {
 }
 
 func (d describer) fill(out *Volume, v *fsm.Volume) {
-	out.Type, out.Metadata, out.Multiattach = typeOf(d.State, v.VolumeType), mapOf(v.Metadata), v.Multiattach
+	out.Type = typeOf(d.State, v.VolumeType)
+	out.Metadata = mapOf(v.Metadata)
+	out.Multiattach = v.Multiattach
 	out.Status = string(cmp.Or(v.PreviousStatus, v.Status)) // as before the operation
 	if d.whole {
 		out.Details = d.details(v)
@@ -145,7 +149,14 @@ func mapOf(pairs []fsm.KeyValue) map[string]string {
 func (d describer) snapshot(id string) Snapshot {
 	sn, _ := d.Snapshot(id)
 	v, _ := d.Volume(sn.VolumeID)
-	out := Snapshot{ID: id, Name: sn.Name, SizeGiB: sn.Size, ProviderID: sn.ProviderID, ProviderLocation: sn.ProviderLocation, Volume: d.volume(v)}
+	out := Snapshot{
+		ID:               id,
+		Name:             sn.Name,
+		SizeGiB:          sn.Size,
+		ProviderID:       sn.ProviderID,
+		ProviderLocation: sn.ProviderLocation,
+		Volume:           d.volume(v),
+	}
 	if d.whole {
 		out.Details = snapshotDetails(&sn)
 	}

@@ -30,21 +30,23 @@ type Export struct {
 }
 
 // export makes or ends a connection whose results are kept.
-func (w *worker) export(ctx context.Context, driver Driver, exporter Exporter, token Token, c Connection) (json.RawMessage, error) {
-	unlock, err := w.lockConnection(ctx, c)
+func (vc *volumeConnector) export(
+	ctx context.Context, driver Driver, exporter Exporter, token Token, c Connection,
+) (json.RawMessage, error) {
+	unlock, err := vc.lockConnection(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	if info, ok := w.exported(ctx, c); ok {
+	if info, ok := vc.keptInfo(ctx, c); ok {
 		return info, nil
 	}
-	d := w.describer(ctx, driver)
+	d := vc.records.describer(ctx, driver)
 	req, due, err := d.connection(token, c)
 	if !due {
 		return nil, err
 	}
-	req.InitiatorData, err = w.credentials(ctx, d.State, c)
+	req.InitiatorData, err = vc.initiatorData(ctx, d.State, c)
 	switch {
 	case c.Ends: // access must end even without the key
 		return nil, driver.TerminateConnection(ctx, req)
@@ -52,48 +54,52 @@ func (w *worker) export(ctx context.Context, driver Driver, exporter Exporter, t
 		return nil, err
 	}
 	made, err := exporter.Export(ctx, req)
-	if err = cmp.Or(err, CheckConnection(made.Info)); err != nil {
+	err = cmp.Or(err, CheckConnection(made.Info))
+	if err != nil {
 		made.Info = nil
 	}
-	return made.Info, errors.Join(err, w.keepExport(ctx, token, c, made))
+	return made.Info, errors.Join(err, vc.keepExport(ctx, token, c, made))
 }
 
-// exported returns the info that is kept for a connection: an [Exporter]'s, or the one that Cinder
+// keptInfo returns the info that is kept for a connection: an [Exporter]'s, or the one that Cinder
 // gave to the server. Info whose key is missing counts as absent,
 // because the driver can make new one.
-func (w *worker) exported(ctx context.Context, c Connection) (json.RawMessage, bool) {
-	s := w.cfg.State.Applied()
+func (vc *volumeConnector) keptInfo(ctx context.Context, c Connection) (json.RawMessage, bool) {
+	s := vc.cfg.State.Applied()
 	a, _ := s.Attachment(c.AttachmentID)
 	sealed, ok := s.Exported(&a)
 	if _, lost := s.LostAt(c.VolumeID); c.Ends || lost || !ok || a.Connector != string(c.Connector) {
 		return nil, false
 	}
-	info, err := w.unseal(ctx, sealed)
+	info, err := vc.records.unseal(ctx, sealed)
 	return json.RawMessage(info), err == nil //mutant:read-exports-again
 }
 
 // lockConnection keeps two members from making up different passwords for one volume or one
 // initiator. Taking a lock is a commit, so the state then has every attachment.
-func (w *worker) lockConnection(ctx context.Context, c Connection) (unlock func(), err error) {
-	ofVolume, err := w.acquireLock(ctx, "lockstep volume "+c.VolumeID)
+func (vc *volumeConnector) lockConnection(ctx context.Context, c Connection) (unlock func(), err error) {
+	ofVolume, err := vc.status.acquireLock(ctx, "lockstep volume "+c.VolumeID)
 	initiator := connectorOf(c).Initiator
 	if err != nil || initiator == "" {
 		return ofVolume, err
 	}
-	ofInitiator, err := w.acquireLock(ctx, sanitizeLabel("lockstep initiator "+initiator))
+	ofInitiator, err := vc.status.acquireLock(ctx, sanitizeLabel("lockstep initiator "+initiator))
 	if err != nil {
 		ofVolume()
 		return nil, err
 	}
-	return func() { ofInitiator(); ofVolume() }, nil
+	return func() {
+		ofInitiator()
+		ofVolume()
+	}, nil
 }
 
-// credentials returns the data of a connection's initiator. It fails if they or the volume's
+// initiatorData returns the data of a connection's initiator. It fails if they or the volume's
 // credentials cannot be read: the driver would replace them, and lock other servers out.
-func (w *worker) credentials(ctx context.Context, s *fsm.State, c Connection) (string, error) {
+func (vc *volumeConnector) initiatorData(ctx context.Context, s *fsm.State, c Connection) (string, error) {
 	v, _ := s.Volume(c.VolumeID)
-	_, unread := w.unseal(ctx, v.ProviderAuth)
-	data, err := w.unseal(ctx, s.InitiatorData(w.clusterName(s), connectorOf(c).Initiator))
+	_, unread := vc.records.unseal(ctx, v.ProviderAuth)
+	data, err := vc.records.unseal(ctx, s.InitiatorData(vc.clusterName(s), connectorOf(c).Initiator))
 	if err = cmp.Or(unread, err); err != nil { //mutant:connected-without-the-key
 		return "", fmt.Errorf("credentials of volume %s: %w", c.VolumeID, err)
 	}
@@ -105,26 +111,27 @@ const keepWithin = 10 * time.Second
 
 // keepExport commits what the driver has reported. The storage has the new passwords even if the
 // client has given up.
-func (w *worker) keepExport(ctx context.Context, token Token, c Connection, made Export) error {
+func (vc *volumeConnector) keepExport(ctx context.Context, token Token, c Connection, made Export) error {
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), keepWithin)
 		defer cancel()
 	}
-	keep := fsm.KeepExport{Host: w.svc.Host, Epoch: token.Epoch, VolumeID: c.VolumeID}
+	keep := fsm.KeepExport{Host: vc.svc.Host, Epoch: token.Epoch, VolumeID: c.VolumeID}
 	var errs [3]error
-	keep.Update, errs[0] = w.updateOf(ctx, made.VolumeUpdate)
+	keep.Update, errs[0] = vc.records.updateOf(ctx, made.VolumeUpdate)
 	if c.AttachmentID != "" {
-		keep.AttachmentID, keep.Connector = c.AttachmentID, string(c.Connector)
-		keep.Info, errs[1] = w.seal(ctx, string(made.Info))
+		keep.AttachmentID = c.AttachmentID
+		keep.Connector = string(c.Connector)
+		keep.Info, errs[1] = vc.records.seal(ctx, string(made.Info))
 	}
 	keep.Initiator = connectorOf(c).Initiator
 	if keep.Initiator != "" {
-		keep.InitiatorData, errs[2] = w.seal(ctx, made.InitiatorData)
+		keep.InitiatorData, errs[2] = vc.records.seal(ctx, made.InitiatorData)
 	}
 	err := cmp.Or(errs[:]...)
 	if err == nil && (keep.Update != fsm.VolumeUpdate{} || keep.Info != "" || keep.InitiatorData != "") {
-		_, err = w.cfg.Proposer.Propose(ctx, uuid.NewString(), keep)
+		_, err = vc.cfg.Proposer.Propose(ctx, uuid.NewString(), keep)
 	}
 	if err != nil {
 		return fmt.Errorf("keep the connection of volume %s: %w", c.VolumeID, err)

@@ -56,11 +56,6 @@ type ChangedGroup struct {
 	Replicating  bool    // the storage has enabled the group's replication
 }
 
-// reportsGroups reports whether the driver keeps groups, and the log's format can say so.
-func (w *worker) reportsGroups(s *fsm.State) bool {
-	return w.lastCapabilities().KeepsGroups && s.Supports(fsm.MemberSwitched{KeepsGroups: true}) == nil
-}
-
 // group describes a group. It returns nil if the storage does not keep it.
 func (d describer) group(id string) *Group {
 	g, _ := d.Group(id)
@@ -74,9 +69,16 @@ func (d describer) group(id string) *Group {
 func (d describer) anyGroup(g *fsm.Group) *Group {
 	kind, _ := d.GroupType(g.GroupType)
 	out := &Group{
-		ID: g.ID, Name: g.Name, Description: g.Description, ProjectID: g.ProjectID, UserID: g.UserID, CreatedAt: g.CreatedAt.Time(),
-		Status: string(g.Status), ReplicationStatus: string(g.ReplicationStatus), ProviderData: g.ProviderData,
-		Type: VolumeType{ID: kind.ID, Name: kind.Name, ExtraSpecs: mapOf(kind.Specs)},
+		ID:                g.ID,
+		Name:              g.Name,
+		Description:       g.Description,
+		ProjectID:         g.ProjectID,
+		UserID:            g.UserID,
+		CreatedAt:         g.CreatedAt.Time(),
+		Status:            string(g.Status),
+		ReplicationStatus: string(g.ReplicationStatus),
+		ProviderData:      g.ProviderData,
+		Type:              VolumeType{ID: kind.ID, Name: kind.Name, ExtraSpecs: mapOf(kind.Specs)},
 	}
 	for _, id := range g.VolumeTypes {
 		t, _ := d.TypeNamed(id)
@@ -103,9 +105,17 @@ func changeGroup(ctx context.Context, driver Driver, s describer, op fsm.Operati
 		return ChangedGroup{}, errors.New("this member's driver does not keep groups")
 	}
 	changes := map[fsm.OperationKind]GroupChange{
-		fsm.OpCreateGroup: GroupCreate, fsm.OpUpdateGroup: GroupUpdate, fsm.OpReplicateGroup: GroupReplicate, fsm.OpDeleteGroup: GroupDelete,
+		fsm.OpCreateGroup:    GroupCreate,
+		fsm.OpUpdateGroup:    GroupUpdate,
+		fsm.OpReplicateGroup: GroupReplicate,
+		fsm.OpDeleteGroup:    GroupDelete,
 	}
 	return keeper.ChangeGroup(ctx, ChangeGroupRequest{
-		Token: token, Change: changes[op.Kind], Group: *group, Volumes: s.volumes(s.GroupVolumes(group.ID)), Added: op.Added, Removed: s.volumes(op.Removed),
+		Token:   token,
+		Change:  changes[op.Kind],
+		Group:   *group,
+		Volumes: s.volumes(s.GroupVolumes(group.ID)),
+		Added:   op.Added,
+		Removed: s.volumes(op.Removed),
 	})
 }

@@ -23,27 +23,30 @@ func copiesImage(op fsm.Operation) bool { return op.Image.ID != "" }
 // imageCopy is one try of an operation with an image. Only its driver calls pass the gate, so no
 // drain waits for the image service.
 type imageCopy struct {
-	worker *worker
-	images ImageService // nil without Glance
-	driver Process
-	op     fsm.Operation
-	image  Image
-	size   int64 // of the volume, in bytes
+	*member
+
+	operations *operationRunner
+	images     ImageService // nil without Glance
+	driver     Process
+	op         fsm.Operation
+	image      Image
+	size       int64 // of the volume, in bytes
 
 	untouched bool   // no call can have changed the volume
 	postponed bool   // a driver call has no result
 	last      result // of the last driver call
 }
 
-// tryCopy is [worker.try] for an operation with an image.
-func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
-	ctx, stop := w.state.contextWhile(ctx, w.owes(op))
+// tryCopy is [operationRunner.tryOperation] for an operation with an image.
+func (r *operationRunner) tryCopy(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
+	ctx, stop := r.state.contextWhile(ctx, r.owes(op))
 	defer stop()
-	s, i := w.cfg.State.Applied(), op.Image
+	s := r.cfg.State.Applied()
+	i := op.Image
 	v, _ := s.Volume(op.VolumeID)
 	c := &imageCopy{
-		worker: w, images: w.cfg.Images, driver: driver, op: op, size: v.Size << 30,
-		untouched: FirstTry(ctx), last: result{token: tokenOf(s, w.svc.Host)},
+		member: r.member, operations: r, images: r.cfg.Images, driver: driver, op: op, size: v.Size << 30,
+		untouched: FirstTry(ctx), last: result{token: tokenOf(s, r.svc.Host)},
 		image: Image{
 			ID: i.ID, DiskFormat: i.DiskFormat, ContainerFormat: i.ContainerFormat, Size: i.Size,
 			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum, Signature: i.Signature,
@@ -52,15 +55,15 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 	if op.Kind == fsm.OpUploadVolume {
 		c.image.Store = imageStoreOf(s, &v)
 	}
-	logger := w.logger.With("volume", op.VolumeID, "image", i.ID)
+	logger := r.logger.With("volume", op.VolumeID, "image", i.ID)
 	noProgress := func() int64 { return 0 }
 	failure := retryWhileUnavailable(ctx, logger, "image service", noProgress, func() error { return c.transfer(ctx) })
 	if c.postponed || ctx.Err() != nil {
 		return result{}, errPostponed
 	}
-	if failure != nil && op.Kind == fsm.OpUploadVolume && w.cfg.Images != nil {
-		if err := w.cfg.Images.Abandon(ctx, c.image); err != nil {
-			w.logger.Warn("image of a failed upload not deleted, delete it by hand", "image", i.ID, "error", err)
+	if failure != nil && op.Kind == fsm.OpUploadVolume && r.cfg.Images != nil {
+		if err := r.cfg.Images.Abandon(ctx, c.image); err != nil {
+			r.logger.Warn("image of a failed upload not deleted, delete it by hand", "image", i.ID, "error", err)
 		}
 	}
 	c.last.failure = failure
@@ -81,21 +84,22 @@ func imageStoreOf(s *fsm.State, v *fsm.Volume) string {
 func (c *imageCopy) transfer(ctx context.Context) error {
 	copier, ok := c.driver.(ImageCopier)
 	service, streams := c.streamer()
-	now, _ := c.worker.cfg.State.Applied().Operation(c.op.ID)
+	now, _ := c.cfg.State.Applied().Operation(c.op.ID)
 	switch {
 	case c.images == nil:
-		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.worker.svc.Node)
+		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.svc.Node)
 	case !ok || !c.driver.Capabilities().Images:
 		return errors.New("the driver cannot copy images: use another backend")
 	case streams && (now.IsListedJob() || c.op.Kind == fsm.OpUploadVolume || c.encrypted()):
 		return c.asJob(ctx, service)
 	case now.IsListedJob(), c.encrypted(): // a staged copy would ignore a cancel, and the key
-		return fmt.Errorf("the driver of node %s cannot continue the job: upgrade it, and ask again", c.worker.svc.Node)
+		return fmt.Errorf("the driver of node %s cannot continue the job: upgrade it, and ask again", c.svc.Node)
 	case c.op.Kind == fsm.OpUploadVolume:
 		return c.images.Upload(ctx, c.image, c.size, func(path string) error {
-			return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
+			read := func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
 				return VolumeUpdate{}, c.read(ctx, copier, req)
-			})
+			}
+			return c.call(ctx, ImageRequest{Path: path}, read)
 		})
 	}
 	return c.write(ctx, copier)
@@ -129,7 +133,7 @@ func (c *imageCopy) streamer() (ImageStreamer, bool) {
 	if c.encrypted() {
 		return service, true // drivers get no keys
 	}
-	return service, service.Streams(c.image) && c.driver.Capabilities().Drafts && c.worker.supports(fsm.ReportJob{})
+	return service, service.Streams(c.image) && c.driver.Capabilities().Drafts && c.supports(fsm.ReportJob{})
 }
 
 func (c *imageCopy) encrypted() bool { return c.op.Formats || c.op.Image.Encrypted }
@@ -141,18 +145,22 @@ func (c *imageCopy) copyCached(ctx context.Context) error {
 		return errors.ErrUnsupported
 	}
 	return c.call(ctx, ImageRequest{}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
-		s := c.worker.describer(ctx, c.driver)
+		s := c.operations.records.describer(ctx, c.driver)
 		entry, _ := s.Volume(c.op.CachedID)
 		if entry.Status != fsm.StatusAvailable { // a failover has left it behind
 			return VolumeUpdate{}, errors.ErrUnsupported
 		}
 		c.untouched = false
-		return c.driver.CreateVolumeFrom(ctx, CopyRequest{Token: req.Token, Volume: req.Volume, Source: new(s.volume(entry))})
+		return c.driver.CreateVolumeFrom(ctx, CopyRequest{
+			Token:  req.Token,
+			Volume: req.Volume,
+			Source: new(s.volume(entry)),
+		})
 	})
 }
 
 func (c *imageCopy) asJob(ctx context.Context, service ImageStreamer) error {
-	res, err := c.worker.tryJob(ctx, c.driver, c.op, func(ctx context.Context, j *job) (callOutput, error) {
+	res, err := c.operations.tryJob(ctx, c.driver, c.op, func(ctx context.Context, j *job) (callOutput, error) {
 		return j.copyImage(ctx, service, c.image, c.size)
 	})
 	c.last = res
@@ -193,40 +201,37 @@ func (c *imageCopy) clone(ctx context.Context) error {
 	if len(locations) == 0 {
 		return errors.ErrUnsupported
 	}
-	return c.call(ctx, ImageRequest{Locations: locations}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
+	clone := func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
 		update, err := cloner.CloneImage(ctx, req)
 		c.untouched = c.untouched && errors.Is(err, errors.ErrUnsupported)
 		return update, err
-	})
+	}
+	return c.call(ctx, ImageRequest{Locations: locations}, clone)
 }
 
 // call completes a request, and returns the driver's answer to it. It repeats a call that was
 // interrupted, which after a failover reaches the new site.
-func (c *imageCopy) call(ctx context.Context, req ImageRequest, method func(context.Context, ImageRequest) (VolumeUpdate, error)) error {
-	req.Image, req.Replace = c.image, c.op.Kind == fsm.OpReimageVolume
+func (c *imageCopy) call(
+	ctx context.Context, req ImageRequest, method func(context.Context, ImageRequest) (VolumeUpdate, error),
+) error {
+	req.Image = c.image
+	req.Replace = c.op.Kind == fsm.OpReimageVolume
 	call := func(ctx context.Context, s describer, token Token) (did callOutput, err error) {
 		if err := s.inReach(c.op.VolumeID); err != nil {
 			return did, err
 		}
 		v, _ := s.Volume(c.op.VolumeID)
-		req.Token, req.Volume = token, s.volume(v)
+		req.Token = token
+		req.Volume = s.volume(v)
 		did.VolumeUpdate, err = method(WithFirstTry(ctx, c.untouched), req)
 		return did, err
 	}
-	for pause := newBackoff(c.worker.cfg.Retry); c.worker.awaitGate(ctx, c.op); pause.wait(ctx) {
-		if res, err := c.worker.callAlone(ctx, c.driver, c.op, call); err == nil {
+	for pause := newBackoff(c.cfg.Retry); c.operations.caller.awaitGate(ctx, c.op); pause.wait(ctx) {
+		if res, err := c.operations.caller.callAlone(ctx, c.driver, c.op, call); err == nil {
 			c.last = res
 			return res.failure
 		}
 	}
 	c.postponed = true
 	return errPostponed
-}
-
-// awaitGate reports whether the gate opens within keepStaged.
-func (w *worker) awaitGate(ctx context.Context, op fsm.Operation) bool {
-	ctx, cancel := context.WithTimeout(ctx, keepStaged)
-	defer cancel()
-	w.gate.await(ctx, fsm.CallVolume, w.owes(op))
-	return ctx.Err() == nil
 }

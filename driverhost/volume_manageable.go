@@ -18,18 +18,19 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 	}
 	ctx, cancel := WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
-	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
+	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
 		if !driver.Capabilities().Manage {
 			return errCannotManage
 		}
 		req := ManageableRequest{After: after, Limit: limit}
 		if driver.Capabilities().Known {
-			req.Known = w.knownVolumes(cluster)
-			w.describer(ctx, driver).complete(req.Known)
+			req.Known = w.records.knownVolumes(cluster)
+			w.records.describer(ctx, driver).complete(req.Known)
 		}
 		found, err = driver.ManageableVolumes(ctx, req)
-		if err == nil && (len(found) > limit || len(found) > 0 && found[0].Reference <= after) {
-			err = fmt.Errorf("the driver returned %d volumes from %q when asked for %d after %q", len(found), found[0].Reference, limit, after)
+		if err == nil && (len(found) > limit || (len(found) > 0 && found[0].Reference <= after)) {
+			err = fmt.Errorf("the driver returned %d volumes from %q when asked for %d after %q",
+				len(found), found[0].Reference, limit, after)
 		}
 		return err
 	})
@@ -38,32 +39,35 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 
 // ManageableSnapshots is like [Host.Manageable]. It lists nothing for a driver that cannot adopt
 // snapshots.
-func (h *Host) ManageableSnapshots(ctx context.Context, cluster, after string, limit int) (found []ManageableSnapshot, err error) {
+func (h *Host) ManageableSnapshots(
+	ctx context.Context, cluster, after string, limit int,
+) (found []ManageableSnapshot, err error) {
 	w, err := h.workerIn(cluster)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
-	err = w.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
+	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
 		adopter, ok := driver.(SnapshotAdopter)
 		if !ok || !driver.Capabilities().ManageSnapshots {
 			return nil
 		}
 		req := ManageableSnapshotsRequest{After: after, Limit: limit}
 		if driver.Capabilities().Known {
-			req.Known = w.describer(ctx, driver).knownSnapshots(cluster)
+			req.Known = w.records.describer(ctx, driver).knownSnapshots(cluster)
 		}
 		found, err = adopter.ManageableSnapshots(ctx, req)
-		if err == nil && (len(found) > limit || len(found) > 0 && found[0].Reference <= after) {
-			err = fmt.Errorf("the driver returned %d snapshots from %q when asked for %d after %q", len(found), found[0].Reference, limit, after)
+		if err == nil && (len(found) > limit || (len(found) > 0 && found[0].Reference <= after)) {
+			err = fmt.Errorf("the driver returned %d snapshots from %q when asked for %d after %q",
+				len(found), found[0].Reference, limit, after)
 		}
 		return err
 	})
 	return found, err
 }
 
-// knownSnapshots is like [worker.knownVolumes].
+// knownSnapshots is like [recordConverter.knownVolumes].
 func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
 	for sn := range d.Snapshots(0) {
 		if v, _ := d.Volume(sn.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster && sn.Reference == "" {
@@ -80,11 +84,12 @@ func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
 
 // knownVolumes returns the volumes of a cluster, except those whose data are still being
 // adopted.
-func (w *worker) knownVolumes(cluster string) (known []Volume) {
-	s := w.cfg.State.Applied()
+func (rc *recordConverter) knownVolumes(cluster string) (known []Volume) {
+	s := rc.cfg.State.Applied()
 	for _, volumes := range [...]iter.Seq[fsm.Volume]{s.Volumes(0), s.InternalVolumes(), s.RetainedVolumes()} {
 		for v := range volumes {
-			if (v.Cluster == cluster || v.Cluster == "" && v.Host == cluster) && v.Size > 0 {
+			inCluster := v.Cluster == cluster || (v.Cluster == "" && v.Host == cluster)
+			if inCluster && v.Size > 0 {
 				known = append(known, volumeOf(v))
 			}
 		}

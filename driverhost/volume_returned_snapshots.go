@@ -22,9 +22,12 @@ const (
 // snapshotCleaner deletes again the snapshots that a failover may have brought back, because their
 // deletion had not been replicated. Users cannot see them, and so cannot free their space.
 type snapshotCleaner struct {
-	w      *worker
-	driver Driver
-	logged lastLogged
+	*member
+
+	status  *conditionReporter
+	records *recordConverter
+	driver  Driver
+	logged  lastLogged
 }
 
 // run works after each switch, until ctx ends.
@@ -33,15 +36,15 @@ func (c *snapshotCleaner) run(ctx context.Context) {
 		return
 	}
 	for ctx.Err() == nil {
-		c.w.gate.await(ctx, fsm.CallVolume, func(*fsm.State) bool { return true })
-		epoch := c.w.gate.lastTold()
+		c.gate.await(ctx, fsm.CallVolume, func(*fsm.State) bool { return true })
+		epoch := c.gate.lastTold()
 		if err := c.clean(ctx, epoch); err != nil && ctx.Err() == nil && c.logged.changes(err.Error()) {
-			c.w.logger.Warn("deleted snapshots may have returned in a failover, retrying their deletion", "error", err)
+			c.logger.Warn("deleted snapshots may have returned in a failover, retrying their deletion", "error", err)
 		}
 
 		pause, cancel := context.WithTimeout(ctx, returnedSnapshotsPause)
-		c.w.state.waitUntil(pause, func(s *fsm.State) bool {
-			cl, _ := s.Cluster(c.w.clusterName(s))
+		c.state.waitUntil(pause, func(s *fsm.State) bool {
+			cl, _ := s.Cluster(c.clusterName(s))
 			return cl.Epoch != epoch
 		})
 		cancel()
@@ -49,8 +52,8 @@ func (c *snapshotCleaner) run(ctx context.Context) {
 }
 
 func (c *snapshotCleaner) due() []fsm.DeletedSnapshot {
-	s := c.w.cfg.State.Applied()
-	return slices.Collect(s.ReturnedSnapshots(c.w.clusterName(s)))
+	s := c.cfg.State.Applied()
+	return slices.Collect(s.ReturnedSnapshots(c.clusterName(s)))
 }
 
 // clean tries each deletion that is due, and returns the first error.
@@ -58,7 +61,7 @@ func (c *snapshotCleaner) clean(ctx context.Context, epoch uint64) error {
 	if len(c.due()) == 0 {
 		return nil
 	}
-	unlock, err := c.w.acquireLock(ctx, returnedSnapshotsLock)
+	unlock, err := c.status.acquireLock(ctx, returnedSnapshotsLock)
 	if err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func (c *snapshotCleaner) clean(ctx context.Context, epoch uint64) error {
 
 	var firstFailure error
 	for batch := range slices.Chunk(c.due(), returnedSnapshotsBatch) { // another member may have done some
-		report := fsm.SnapshotsDeletedAgain{Host: c.w.svc.Host, Epoch: epoch}
+		report := fsm.SnapshotsDeletedAgain{Host: c.svc.Host, Epoch: epoch}
 		for _, d := range batch {
 			err := c.deleteAgain(ctx, epoch, d)
 			if err == nil {
@@ -78,10 +81,11 @@ func (c *snapshotCleaner) clean(ctx context.Context, epoch uint64) error {
 		if len(report.Snapshots) == 0 {
 			continue
 		}
-		if err := c.w.report(ctx, report); err != nil {
+		if err := c.report(ctx, report); err != nil {
 			return err
 		}
-		c.w.logger.Info("snapshot deletions repeated after a failover", "snapshots", len(report.Snapshots), "epoch", epoch)
+		c.logger.Info("snapshot deletions repeated after a failover",
+			"snapshots", len(report.Snapshots), "epoch", epoch)
 	}
 	return firstFailure
 }
@@ -92,7 +96,7 @@ func (c *snapshotCleaner) deleteAgain(ctx context.Context, epoch uint64, d fsm.D
 		isGoing := v.Status == fsm.StatusDeleting || v.Status == fsm.StatusUnmanaging
 		return !isGoing && s.Moving() == nil && s.MayHaveReturned(d.VolumeID, d.ID)
 	}
-	admitted, token, leave, err := c.w.gate.enter(ctx, purpose{fsm.CallVolume, isDue})
+	admitted, token, leave, err := c.gate.enter(ctx, purpose{fsm.CallVolume, isDue})
 	if err != nil {
 		return errNotAdmitted
 	}
@@ -101,7 +105,7 @@ func (c *snapshotCleaner) deleteAgain(ctx context.Context, epoch uint64, d fsm.D
 		return errNotAdmitted
 	}
 
-	snapshot := c.w.describer(admitted, c.driver).deletedSnapshot(d)
+	snapshot := c.records.describer(admitted, c.driver).deletedSnapshot(d)
 	err = c.driver.DeleteSnapshot(admitted, SnapshotRequest{Token: token, Snapshot: snapshot})
 	if err != nil && admitted.Err() != nil {
 		return errNotAdmitted
@@ -115,7 +119,11 @@ func (d describer) deletedSnapshot(deleted fsm.DeletedSnapshot) Snapshot {
 	v, _ := d.Volume(deleted.VolumeID)
 	out := Snapshot{ID: deleted.ID, SizeGiB: v.Size, Volume: d.volume(v)}
 	if d.whole {
-		out.Details = snapshotDetails(&fsm.Snapshot{ProjectID: v.ProjectID, UserID: v.UserID, Status: fsm.StatusDeleting})
+		out.Details = snapshotDetails(&fsm.Snapshot{
+			ProjectID: v.ProjectID,
+			UserID:    v.UserID,
+			Status:    fsm.StatusDeleting,
+		})
 	}
 	return out
 }

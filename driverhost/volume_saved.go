@@ -48,20 +48,27 @@ type Saved struct {
 	Assist     string // empty, "awaited", "done" or "failed"
 }
 
+// recordSaver commits the changes that a driver makes in the middle of a call.
+type recordSaver struct {
+	*member
+
+	records *recordConverter
+}
+
 // save implements [OpenRequest.Save]. It passes no gate: its call has, and the storage has the
 // change even if that call is cancelled.
-func (w *worker) save(ctx context.Context, change Save) (Saved, error) {
-	if w.cfg.Sealer == nil || !w.supports(fsm.SaveRecord{}) {
+func (rs *recordSaver) save(ctx context.Context, change Save) (Saved, error) {
+	if rs.cfg.Sealer == nil || !rs.supports(fsm.SaveRecord{}) {
 		return Saved{}, fmt.Errorf("the log's format cannot hold it: finalize the upgrade: %w", errors.ErrUnsupported)
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	if !reflect.DeepEqual(change, Save{Token: change.Token, SnapshotID: change.SnapshotID}) {
-		if err := w.commitSave(ctx, change); err != nil {
+		if err := rs.commitSave(ctx, change); err != nil {
 			return Saved{}, err
 		}
 	}
-	d := w.wholeDescriber(ctx)
+	d := rs.records.wholeDescriber(ctx)
 	if _, ok := d.Snapshot(change.SnapshotID); !ok {
 		return Saved{}, nil
 	}
@@ -69,23 +76,34 @@ func (w *worker) save(ctx context.Context, change Save) (Saved, error) {
 	return Saved{Snapshot: new(d.snapshot(change.SnapshotID)), Assistable: assistable, Assist: string(assist)}, nil
 }
 
-func (w *worker) commitSave(ctx context.Context, c Save) error {
+func (rs *recordSaver) commitSave(ctx context.Context, c Save) error {
 	cmd := fsm.SaveRecord{
-		Host: w.svc.Host, VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, GroupID: c.GroupID, AttachmentID: c.AttachmentID,
-		Name: c.Name, Description: c.Description, Metadata: c.Metadata.forLog(), AdminMetadata: c.AdminMetadata.forLog(), Bootable: c.Bootable,
-		Connector: storable(new(string(c.Connector))), Mountpoint: c.Mountpoint, AwaitAssist: c.AwaitAssist,
+		Host:          rs.svc.Host,
+		VolumeID:      c.VolumeID,
+		SnapshotID:    c.SnapshotID,
+		GroupID:       c.GroupID,
+		AttachmentID:  c.AttachmentID,
+		Name:          c.Name,
+		Description:   c.Description,
+		Metadata:      c.Metadata.forLog(),
+		AdminMetadata: c.AdminMetadata.forLog(),
+		Bootable:      c.Bootable,
+		Connector:     storable(new(string(c.Connector))),
+		Mountpoint:    c.Mountpoint,
+		AwaitAssist:   c.AwaitAssist,
 	}
-	w.state.View(func(s *fsm.State) { cmd.Epoch = min(c.Token.Epoch, tokenOf(s, w.svc.Host).Epoch) }) // a promotion has the next epoch's token
+	// A promotion has the next epoch's token.
+	rs.state.View(func(s *fsm.State) { cmd.Epoch = min(c.Token.Epoch, tokenOf(s, rs.svc.Host).Epoch) })
 	var errs [3]error
 	if len(c.Info) > 0 {
 		errs[0] = CheckConnection(c.Info)
 	}
-	cmd.Update, errs[1] = w.updateOf(ctx, c.Update)
-	cmd.Info, errs[2] = w.seal(ctx, string(c.Info))
+	cmd.Update, errs[1] = rs.records.updateOf(ctx, c.Update)
+	cmd.Info, errs[2] = rs.records.seal(ctx, string(c.Info))
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
-	_, err := w.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd)
+	_, err := rs.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd)
 	switch {
 	case err == nil:
 		return nil

@@ -19,29 +19,37 @@ type Sealer interface {
 	Unseal(ctx context.Context, sealed string) (string, error)
 }
 
+// recordConverter converts between the records in the state and those of a driver. It seals the secrets that
+// enter the log, and unseals those that go to the driver.
+type recordConverter struct {
+	*member
+}
+
 // keepsSecrets reports whether this node can seal, and the log's format can hold the result.
-func (w *worker) keepsSecrets() bool { return w.cfg.Sealer != nil && w.supports(fsm.KeepExport{}) }
+func (rc *recordConverter) keepsSecrets() bool {
+	return rc.cfg.Sealer != nil && rc.supports(fsm.KeepExport{})
+}
 
 // seal leaves an empty text empty, as does unseal. So a backend without secrets needs no key.
-func (w *worker) seal(ctx context.Context, secret string) (string, error) {
+func (rc *recordConverter) seal(ctx context.Context, secret string) (string, error) {
 	if secret == "" {
 		return "", nil
 	}
-	sealed, err := w.cfg.Sealer.Seal(ctx, secret)
+	sealed, err := rc.cfg.Sealer.Seal(ctx, secret)
 	if err != nil {
 		return "", fmt.Errorf("encrypt the driver's secret: %w", err)
 	}
 	return sealed, nil
 }
 
-func (w *worker) unseal(ctx context.Context, sealed string) (string, error) {
+func (rc *recordConverter) unseal(ctx context.Context, sealed string) (string, error) {
 	switch {
 	case sealed == "":
 		return "", nil
-	case w.cfg.Sealer == nil:
+	case rc.cfg.Sealer == nil:
 		return "", errors.New("this host has no keys for the secrets of drivers")
 	}
-	return w.cfg.Sealer.Unseal(ctx, sealed)
+	return rc.cfg.Sealer.Unseal(ctx, sealed)
 }
 
 // storable converts a driver's value for the log, which takes only UTF-8. Nil is empty.
@@ -53,7 +61,7 @@ func storable(value *string) string {
 }
 
 // updateOf converts a driver's update for the log.
-func (w *worker) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUpdate, err error) {
+func (rc *recordConverter) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUpdate, err error) {
 	set := func(field, value *string, name fsm.Fields) {
 		switch {
 		case value == nil:
@@ -67,12 +75,12 @@ func (w *worker) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUp
 	set(&out.ProviderLocation, u.ProviderLocation, fsm.FieldProviderLocation)
 	set(&out.ReplicationExtendedStatus, u.ReplicationExtendedStatus, fsm.FieldReplicationExtendedStatus)
 	set(&out.ReplicationDriverData, u.ReplicationDriverData, fsm.FieldReplicationDriverData)
-	if u.ProviderAuth == nil && u.ProviderData == nil || !w.keepsSecrets() {
+	if (u.ProviderAuth == nil && u.ProviderData == nil) || !rc.keepsSecrets() {
 		return out, nil
 	}
 	set(&out.ProviderData, u.ProviderData, fsm.FieldProviderData)
 	set(&out.ProviderAuth, u.ProviderAuth, fsm.FieldProviderAuth)
-	out.ProviderAuth, err = w.seal(ctx, out.ProviderAuth) //mutant:credentials-in-the-log
+	out.ProviderAuth, err = rc.seal(ctx, out.ProviderAuth) //mutant:credentials-in-the-log
 	return out, err
 }
 

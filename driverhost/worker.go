@@ -7,93 +7,114 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// worker serves one service. It compares the state with what its driver was told, does the
-// one task that is due, and reports. Volume operations run concurrently beside it.
+// worker serves one service. It owns the life of the driver: it opens one when the member may have one,
+// starts the loops that use it, and opens the next when it is lost. All other work belongs to the parts
+// below. No part refers back to the worker.
 type worker struct {
-	svc    Service
-	cfg    Config
-	state  view
-	gate   *gate
+	*member
+
 	starts startLimiter
-	logger hclog.Logger
 	jobEnv jobEnv
 
-	mu        sync.Mutex
-	stats     *Stats
-	replicas  replicaReports      // of stats
-	down      bool                // stats came with an error
-	past      map[string]*pastLag // by target
-	journals  journalForecast
-	sites     []SiteReport   // the sites as last read, together with stats
-	switched  []Switched     // of the last measurement
-	outdated  bool           // the active site has failed since sites was read
-	ahead     lastLogged     // why the storage is ahead of the log
-	lost      map[uint64]int // by operation: number of driver processes that ended during its calls
-	opened    uint64         // number of drivers opened so far
-	condition condition      // condition of the driver
-	noted     chan struct{}  // closed and replaced when condition changes
+	// These parts run for as long as the worker, with or without a driver.
+	registrar   *registrar
+	status      *conditionReporter
+	failoverLog *failoverLogger
+	prober      *replicationProber
+	contacts    *contactKeeper
 
-	poolProblem string // as last logged; under mu
+	// These parts run for as long as one driver is open.
+	taskRunner    *taskRunner
+	operations    *operationRunner
+	requests      *requestServer
+	monitor       *storageMonitor
+	reprotector   *reprotector
+	periodicWork  *periodicWork
+	importChecker *importChecker
+	watchdog      *watchdog
 
-	tracker replicaTracker
-	probed  atomic.Pointer[probeResult] // the last one; nil before the first, and without a probe
-
-	contact     *keptContact  // the last stats without an error; under mu, like the next two
-	restored    *keptContact  // those of an earlier agent, until the first measurement
-	contactKept time.Time     // when contact was last due to be written
-	contactDue  chan struct{} // capacity one
-
-	awaySince map[string]time.Time // by unreachable site, when a measurement first missed it; under mu
-
-	stopped      <-chan struct{}              // closed when the worker must end
-	ungated      atomic.Int32                 // running driver calls that bypass the gate
-	driverSites  atomic.Pointer[SiteReader]   // of the open driver; nil without one
-	capabilities atomic.Pointer[Capabilities] // of the last driver that was opened; nil before the first
-
-	testifiedAt time.Time // only [Host.Sites] uses it
-
-	// Only the task loop uses these.
-	slowSurveys     int    // surveys that timed out
-	driverExitEpoch uint64 // the epoch in which a driver last exited while it was told its site
-
-	// cancelledFor is the forced failover that has cancelled an Open. That failover does not cancel the
-	// next Open, which may be waiting for the first to end.
-	cancelledFor string
-
-	requests         chan request  // from callers of the host, for the open driver
-	isolatedCallSlot chan struct{} // capacity one: serialises operations during which a driver process ended
-	isolatedCopySlot chan struct{} // the same for image copies
-
-	round atomic.Uint64 // of the import, when the driver was opened
+	// These parts have no loop. The worker and the host call them.
+	tasks        *taskWatcher
+	drainer      *drainer
+	outcomes     *outcomeReporter
+	sites        *siteChecker
+	measurements *measurementStore
+	records      *recordConverter
+	saver        *recordSaver
+	connections  *volumeConnector
 }
 
+// newWorker connects the parts of a worker. Each part depends only on those that are built before it.
 func newWorker(cfg Config, svc Service, starts startLimiter, sources *sourceTable) *worker {
-	w := &worker{
-		svc:              svc,
-		cfg:              cfg,
-		starts:           starts,
-		state:            view{cfg.State, svc.Host},
-		gate:             newGate(svc.Host, cfg.State, svc.Lease),
-		logger:           cfg.Logger.With("service", svc.Host),
-		lost:             map[uint64]int{},
-		past:             map[string]*pastLag{},
-		isolatedCallSlot: make(chan struct{}, 1),
-		isolatedCopySlot: make(chan struct{}, 1),
-		contactDue:       make(chan struct{}, 1),
-		requests:         make(chan request),
-		noted:            make(chan struct{}),
-		condition:        condition{locks: map[uint64]string{}},
-	}
-	w.jobEnv = newJobEnv(w, sources)
+	m := newMember(cfg, svc)
+	w := &worker{member: m, starts: starts}
+
+	// The service and its driver.
+	w.status = newConditionReporter(m)
+	w.records = &recordConverter{member: m}
+	w.tasks = &taskWatcher{member: m}
+	w.drainer = &drainer{member: m, tasks: w.tasks}
+	w.registrar = &registrar{member: m, status: w.status}
+	w.watchdog = &watchdog{member: m, status: w.status, drainer: w.drainer}
+	w.requests = &requestServer{member: m, queue: make(chan request)}
+	w.periodicWork = &periodicWork{member: m, records: w.records}
+	w.importChecker = &importChecker{member: m, records: w.records}
+
+	// The storage and its health.
+	w.sites = &siteChecker{member: m, status: w.status, starts: starts}
+	w.prober = &replicationProber{member: m}
+	w.contacts = newContactKeeper(m)
+	w.measurements = newMeasurementStore(m, w.contacts, w.prober)
+	placement := &placementReporter{member: m, status: w.status}
+	w.monitor = &storageMonitor{member: m, sites: w.sites, measurements: w.measurements, placement: placement}
+
+	// Failovers.
+	w.failoverLog = &failoverLogger{member: m}
+	w.reprotector = &reprotector{member: m}
+	w.outcomes = &outcomeReporter{member: m, records: w.records}
+	w.taskRunner = w.newTaskRunner()
+
+	// Volumes.
+	w.saver = &recordSaver{member: m, records: w.records}
+	w.connections = &volumeConnector{member: m, status: w.status, records: w.records, measurements: w.measurements}
+	caller := newOperationCaller(m, w.records)
+	w.jobEnv = w.newJobEnv(caller, sources)
+	w.operations = &operationRunner{member: m, caller: caller, records: w.records, jobEnv: w.jobEnv}
 	return w
+}
+
+// newTaskRunner connects the parts that execute a failover.
+func (w *worker) newTaskRunner() *taskRunner {
+	surveys := &surveyor{member: w.member, status: w.status, records: w.records}
+	return &taskRunner{
+		member:  w.member,
+		tasks:   w.tasks,
+		status:  w.status,
+		drainer: w.drainer,
+		promoter: &promoter{
+			member:   w.member,
+			tasks:    w.tasks,
+			sites:    w.sites,
+			records:  w.records,
+			contacts: w.contacts,
+			surveyor: surveys,
+			outcomes: w.outcomes,
+		},
+		switcher: &switcher{
+			member:   w.member,
+			tasks:    w.tasks,
+			sites:    w.sites,
+			status:   w.status,
+			monitor:  w.monitor,
+			surveyor: surveys,
+		},
+	}
 }
 
 // run keeps a driver open and serves the service until ctx ends.
@@ -102,24 +123,24 @@ func (w *worker) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	w.stopped = ctx.Done()
+	w.outcomes.stopped = ctx.Done()
 	if w.svc.ContactFile != "" {
-		w.restoreContact()
-		wg.Go(func() { w.writeContacts(ctx) })
+		w.contacts.restoreFromFile()
+		wg.Go(func() { w.contacts.runWriter(ctx) })
 	}
 	if w.svc.Probe != nil {
-		wg.Go(func() { w.probeReplication(ctx) })
+		wg.Go(func() { w.prober.run(ctx) })
 	}
-	wg.Go(func() { w.register(ctx) })
+	wg.Go(func() { w.registrar.run(ctx) })
 	wg.Go(func() { w.gate.watch(ctx) })
-	wg.Go(func() { w.logFailovers(ctx) })
+	wg.Go(func() { w.failoverLog.run(ctx) })
 	// A driver may turn out to be stuck only while the worker stops, so this outlives ctx.
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
-	wg.Go(func() { w.reportCondition(reporting) })
+	wg.Go(func() { w.status.run(reporting) })
 
 	for ctx.Err() == nil {
-		w.awaitStorage(ctx)
+		w.sites.awaitStorage(ctx)
 		w.runSession(ctx)
 	}
 }
@@ -135,9 +156,9 @@ func (w *worker) runSession(ctx context.Context) {
 
 	pause := newBackoff(w.cfg.Retry)
 	for ctx.Err() == nil {
-		w.rest(ctx)
+		w.waitWhilePaused(ctx)
 		began := time.Now()
-		err := w.openUntilRest(ctx)
+		err := w.runUntilPaused(ctx)
 		if errors.Is(err, errForeign) {
 			return
 		}
@@ -153,8 +174,8 @@ func (w *worker) runSession(ctx context.Context) {
 
 		// With no driver process left, the member can still drain for a failover while it waits.
 		if errors.Is(err, ErrNothingLeft) { //mutant:drained-though-something-may-work
-			w.noteStuck(false) // clears a report that an earlier agent may have made //mutant:stuck-for-ever
-			w.waitWithoutDriver(ctx, pause.next())
+			w.status.noteStuck(false) // clears a report that an earlier agent may have made //mutant:stuck-for-ever
+			w.drainer.waitWithoutDriver(ctx, pause.next())
 			continue
 		}
 		pause.wait(ctx)
@@ -178,18 +199,18 @@ func (w *worker) runDriver(ctx context.Context, role fsm.Role, lease Deadline) e
 	// Reject a driver that does not fit the configuration or the existing volumes.
 	err = errors.Join(w.checkCapabilities(has), w.checkNames(has), w.checkTargets(driver.About().Targets))
 	if err != nil {
-		w.noteProblem(err.Error())
+		w.status.noteProblem(err.Error())
 		if closeErr := driver.Close(); closeErr != nil {
 			return errors.Join(err, closeErr)
 		}
 		return fmt.Errorf("%w (%w)", err, ErrNothingLeft)
 	}
 
-	w.noteOpened()
+	w.status.noteOpened()
 	err = w.serveDriver(ctx, driver)
 	w.gate.setTold(0)
 	if errors.Is(err, ErrDriverLost) {
-		err = errors.Join(err, w.drainAfterDriverLoss(ctx)) //mutant:drain-waits-for-the-next-driver
+		err = errors.Join(err, w.drainer.drainAfterDriverLoss(ctx)) //mutant:drain-waits-for-the-next-driver
 	}
 	return errors.Join(err, driver.Close())
 }
@@ -209,17 +230,17 @@ func (w *worker) startDriver(ctx context.Context, role fsm.Role, lease Deadline)
 		return nil, errRoleChanged
 	}
 	req := w.openRequest(lease)
-	if err := cmp.Or(w.foreign(), w.resting()); err != nil {
+	if err := cmp.Or(w.status.checkOwnership(), w.checkNotPaused()); err != nil {
 		return nil, err
 	}
-	driver, err := w.openDriver(ctx, req)
+	driver, err := w.watchdog.openDriver(ctx, req)
 	if w.refusesCluster(req, err) {
 		return nil, w.leaveRole(ctx, role)
 	}
 	if err != nil {
 		err = fmt.Errorf("open driver: %w", err)
 		if ctx.Err() == nil {
-			w.noteProblem(err.Error())
+			w.status.noteProblem(err.Error())
 		}
 	}
 	return driver, err
@@ -228,7 +249,7 @@ func (w *worker) startDriver(ctx context.Context, role fsm.Role, lease Deadline)
 func (w *worker) openRequest(lease Deadline) OpenRequest {
 	req := OpenRequest{
 		Node: w.svc.Node, Host: w.svc.Host, Logger: w.logger.Named("driver"), Lease: lease,
-		OnStuck: w.noteStuck, Lock: w.acquireLock, Save: w.save, Identities: map[string]string{},
+		OnStuck: w.status.noteStuck, Lock: w.status.acquireLock, Save: w.saver.save, Identities: map[string]string{},
 	}
 	if w.cfg.OnCall != nil {
 		req.OnCall = func(c Call) { w.cfg.OnCall(w.svc.Host, c) }
@@ -277,14 +298,6 @@ func (w *worker) checkTargets(named []string) error {
 	return nil
 }
 
-// lastCapabilities returns the capabilities of the last driver that was opened.
-func (w *worker) lastCapabilities() Capabilities {
-	if has := w.capabilities.Load(); has != nil {
-		return *has
-	}
-	return Capabilities{}
-}
-
 // serveDriver makes the calls to an open driver until ctx ends, the driver is lost, or the
 // storage turns out to be foreign.
 func (w *worker) serveDriver(ctx context.Context, driver Process) error {
@@ -293,22 +306,27 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	defer wg.Wait()
 	defer cancel(context.Canceled)
 	w.gate.setTold(0)
-	w.capabilities.Store(new(driver.Capabilities()))
-	w.driverSites.Store(new(SiteReader(driver.Sites)))
-	defer w.driverSites.Store(nil)
+	w.tasks.setCapabilities(driver.Capabilities())
+	w.sites.attachDriver(driver)
+	defer w.sites.detachDriver()
+
+	cleaner := &snapshotCleaner{member: w.member, status: w.status, records: w.records, driver: driver}
+	verifier := &replicaVerifier{
+		member: w.member, status: w.status, records: w.records, measurements: w.measurements, process: driver,
+	}
 
 	// These loops run beside the failover tasks, and end with this driver.
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
-	wg.Go(func() { w.killHungDriver(ctx, driver) })
-	wg.Go(func() { w.operate(ctx, driver) })
-	wg.Go(func() { w.reprotect(ctx, driver) })
-	wg.Go(func() { (&snapshotCleaner{w: w, driver: driver}).run(ctx) })
-	wg.Go(func() { w.measure(ctx, driver) })
-	wg.Go(func() { w.runPeriodicWork(ctx, driver) })
-	wg.Go(func() { verifyReplicas(ctx, w, driver) })
-	wg.Go(func() { w.checkImport(ctx, driver) })
-	wg.Go(func() { w.serveRequests(ctx, driver) })
-	return w.runTasks(ctx, driver)
+	wg.Go(func() { w.watchdog.killHungDriver(ctx, driver) })
+	wg.Go(func() { w.operations.run(ctx, driver) })
+	wg.Go(func() { w.reprotector.run(ctx, driver) })
+	wg.Go(func() { cleaner.run(ctx) })
+	wg.Go(func() { w.monitor.run(ctx, driver) })
+	wg.Go(func() { w.periodicWork.run(ctx, driver) })
+	wg.Go(func() { verifier.run(ctx) })
+	wg.Go(func() { w.importChecker.run(ctx, driver) })
+	wg.Go(func() { w.requests.run(ctx, driver) })
+	return w.taskRunner.run(ctx, driver)
 }
 
 // awaitLoss cancels all work when the driver has ended. What the driver was told is lost
@@ -322,118 +340,36 @@ func (w *worker) awaitLoss(ctx context.Context, driver Process, cancel context.C
 	}
 }
 
-// runTasks does the tasks that are due, and retries those that fail.
-func (w *worker) runTasks(ctx context.Context, driver Driver) error {
-	pause := newBackoff(w.cfg.Retry)
-	var last fsm.Task
-	var logged lastLogged
-	for ctx.Err() == nil { //mutant:worker-edge-triggered
-		task, due, changed := w.nextTask()
-		if err := w.foreign(); err != nil {
-			return err
-		}
-		if task != last {
-			pause.reset()
-			last = task
-			logged = ""
-		}
-		if !due {
-			receive(ctx, changed)
-			continue
-		}
-
-		err := w.runTask(ctx, driver, task)
-		switch {
-		case err == nil || ctx.Err() != nil:
-			continue
-		case errors.Is(err, errForeign):
-			return err
-		}
-		isNew := logged.changes(err.Error())
-		if isNew {
-			w.logger.Warn("task failed, retrying",
-				"task", task.Kind, "failover", task.Failover, "epoch", task.Epoch, "error", err)
-		}
-		w.pauseWhileDue(ctx, pause, task)
+// ready returns why the service does not work at the committed site, or has not reported
+// that it does.
+func (w *worker) ready() error {
+	if err := cmp.Or(w.status.problem(), w.status.checkOwnership()); err != nil {
+		return err
 	}
-	return context.Cause(ctx)
-}
-
-// nextTask returns the task that is due now.
-func (w *worker) nextTask() (task fsm.Task, due bool, changed <-chan struct{}) {
-	told := w.gate.lastTold()
-	changed = w.state.View(func(s *fsm.State) {
-		if svc, _ := s.Service(w.svc.Host); !svc.Reported.KeepsGroups && w.reportsGroups(s) {
-			told = 0 // it has reported before the upgrade was finalized
+	var ahead, refused string
+	var behind bool
+	w.state.View(func(s *fsm.State) {
+		svc, _ := s.Service(w.svc.Host)
+		cl, _ := s.Cluster(svc.ClusterName())
+		ahead = explain.Refusal(s.AheadReason(svc.ClusterName()))
+		behind = svc.Reported.Epoch != cl.Epoch
+		if !behind {
+			refused = svc.Reported.Error
 		}
-		task, due = s.Todo(w.svc.Host, told)
 	})
-	return task, due, changed
-}
-
-func (w *worker) runTask(ctx context.Context, driver Driver, task fsm.Task) error {
-	switch task.Kind {
-	case fsm.TaskDrain:
-		return w.drain(ctx, task)
-	case fsm.TaskPromote:
-		return w.promote(ctx, driver, task)
-	case fsm.TaskSwitch:
-		return w.switchTo(ctx, driver, task)
-	case fsm.TaskFreeze, fsm.TaskThaw:
-		return w.freezeOrThaw(ctx, driver, task)
+	if ahead != "" {
+		return fmt.Errorf("%w: %s", fsm.ErrAhead, ahead)
 	}
-	return fmt.Errorf("task %d: %w", task.Kind, fsm.ErrInvalid)
-}
-
-// pauseWhileDue waits before a retry of task, or until another task is due. Other changes
-// of the state do not shorten the pause: otherwise a driver that refuses would be called at
-// every commit.
-func (w *worker) pauseWhileDue(ctx context.Context, pause *backoff, task fsm.Task) {
-	wanted, stop := w.whileDue(ctx, task)
-	defer stop()
-	pause.wait(wanted)
-}
-
-// whileDue returns a context that ends when task is no longer due.
-func (w *worker) whileDue(ctx context.Context, task fsm.Task) (context.Context, func()) {
-	return w.state.contextWhile(ctx, w.isDue(task))
-}
-
-// isDue returns a check whether task is still due.
-func (w *worker) isDue(task fsm.Task) func(*fsm.State) bool {
-	told := w.gate.lastTold()
-	return func(s *fsm.State) bool {
-		now, due := s.Todo(w.svc.Host, told)
-		return due && now == task
+	err := w.gate.admits(fsm.CallFreeze)
+	switch {
+	case errors.Is(err, fsm.ErrFailingOver), errors.Is(err, fsm.ErrHeld), errors.Is(err, fsm.ErrMoving):
+		return nil
+	case w.role() == fsm.RoleStandby && !errors.Is(err, errNoLease):
+		return nil
+	case refused != "" && (err == nil || errors.Is(err, fsm.ErrBehind)):
+		return errors.New(refused)
+	case err == nil && behind:
+		return fsm.ErrBehind
 	}
-}
-
-// freezeOrThaw tells the driver that the backend's management is frozen, or thawed.
-func (w *worker) freezeOrThaw(ctx context.Context, driver Driver, task fsm.Task) error {
-	wanted, stop := w.whileDue(ctx, task)
-	defer stop()
-	if _, err := w.awaitLease(wanted); err != nil {
-		return err
-	}
-	admitted, token, leave, err := w.gate.enter(wanted, purpose{fsm.CallFreeze, w.isDue(task)})
-	if err != nil {
-		return err
-	}
-	frozen := task.Kind == fsm.TaskFreeze
-	call := driver.ThawBackend
-	if frozen {
-		call = driver.FreezeBackend
-	}
-	err = call(admitted, token)
-	leave()
-	if err != nil {
-		return err
-	}
-	return w.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: w.svc.Host, Frozen: frozen})
-}
-
-// clusterName returns the name of the cluster in which the state has this service.
-func (w *worker) clusterName(s *fsm.State) string {
-	svc, _ := s.Service(w.svc.Host)
-	return svc.ClusterName()
+	return err
 }

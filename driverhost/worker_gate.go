@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -18,6 +19,9 @@ type gate struct {
 	host  string
 	state view
 	lease Lease
+
+	// ungated counts the running driver calls that bypass the gate, such as a promotion.
+	ungated atomic.Int32
 
 	mu      sync.Mutex
 	told    uint64 // epoch that the running driver was last told; 0 if none
@@ -182,6 +186,9 @@ func (g *gate) idle() bool {
 	defer g.mu.Unlock()
 	return len(g.running) == 0
 }
+
+// hasRunningCalls reports whether a driver call is running that a drain must wait for, admitted or ungated.
+func (g *gate) hasRunningCalls() bool { return g.ungated.Load() > 0 || !g.idle() }
 
 // awaitIdle waits until no call is running.
 func (g *gate) awaitIdle(ctx context.Context) error {

@@ -383,8 +383,9 @@ func TestLossIsNotedWithoutHoldingBothLocks(t *testing.T) {
 	t.Parallel()
 	state := &jealous{t: t}
 	state.w = newWorker(Config{State: state, Logger: hclog.NewNullLogger()}, Service{Host: "node1@files"}, newStartLimiter(), nil)
-	state.w.noteLoss(1)
-	if got := state.w.losses(1); got != 0 {
+	caller := state.w.operations.caller
+	caller.noteLoss(1)
+	if got := caller.lossCount(1); got != 0 {
 		t.Errorf("an operation that the service does not owe counts %d losses", got)
 	}
 }

@@ -31,16 +31,29 @@ const loadTimeout = time.Minute
 // errNoAnswer means that a driver does not return from a call to its storage.
 var errNoAnswer = errors.New("the storage does not answer")
 
+// watchdog keeps a driver that hangs in its storage from delaying a forced failover. It cancels an Open that
+// does not return, and kills a driver whose calls do not.
+type watchdog struct {
+	*member
+
+	status  *conditionReporter
+	drainer *drainer
+
+	// cancelledFor is the forced failover that has cancelled an Open. That failover does not cancel the
+	// next Open, which may be waiting for the first to end.
+	cancelledFor string
+}
+
 // openDriver opens a driver, and reports an Open that takes long. It ends an Open whose site the
 // cluster has left, or that holds up a forced failover. Such an Open may never return from a lost site.
-func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, error) {
+func (wd *watchdog) openDriver(ctx context.Context, req OpenRequest) (Process, error) {
 	timeout := responseTimeout
-	s := w.cfg.State.Applied()
-	f, _ := s.Unfinished(w.clusterName(s))
-	if s.Moving() != nil || f.Phase == fsm.Switching || w.roleIn(s) == fsm.RoleActive {
+	s := wd.cfg.State.Applied()
+	f, _ := s.Unfinished(wd.clusterName(s))
+	if s.Moving() != nil || f.Phase == fsm.Switching || wd.roleIn(s) == fsm.RoleActive {
 		timeout = loadTimeout
 	}
-	stopTimer := afterRunTime(timeout, func() { w.noteProblem(errNoAnswer.Error()) })
+	stopTimer := afterRunTime(timeout, func() { wd.status.noteProblem(errNoAnswer.Error()) })
 	defer stopTimer()
 
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -53,26 +66,28 @@ func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, erro
 	var canDrain atomic.Bool
 	req.OnAlone = func() {
 		canDrain.Store(true)
-		w.noteStuck(false)
-		wg.Go(func() { w.drainWhileOpening(ctx) })
+		wd.status.noteStuck(false)
+		wg.Go(func() { wd.drainer.drainWhileOpening(ctx) })
 	}
-	wg.Go(func() { w.cancelHungOpen(ctx, req.Token.Epoch, &canDrain, cancel) })
-	return w.svc.Open(ctx, req)
+	wg.Go(func() { wd.cancelHungOpen(ctx, req.Token.Epoch, &canDrain, cancel) })
+	return wd.svc.Open(ctx, req)
 }
 
 // cancelHungOpen cancels an Open that outlasts its epoch or delays a forced failover. The context ends
 // when the Open returns.
-func (w *worker) cancelHungOpen(
+func (wd *watchdog) cancelHungOpen(
 	ctx context.Context, epoch uint64, canDrain *atomic.Bool, cancel context.CancelCauseFunc,
 ) {
 	loadDeadline := time.Now().Add(loadTimeout)
-	sameEpoch, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool { return tokenOf(s, w.svc.Host).Epoch == epoch })
+	sameEpoch, stop := wd.state.contextWhile(ctx, func(s *fsm.State) bool {
+		return tokenOf(s, wd.svc.Host).Epoch == epoch
+	})
 	defer stop()
 
 	// Wait for a forced failover that needs this member's drain, or for the end of the epoch.
 	var failover string
-	w.state.waitUntil(sameEpoch, func(s *fsm.State) bool {
-		if id, due := w.pendingForcedDrain(s); due && id != w.cancelledFor {
+	wd.state.waitUntil(sameEpoch, func(s *fsm.State) bool {
+		if id, due := wd.pendingForcedDrain(s); due && id != wd.cancelledFor {
 			failover = id
 		}
 		return failover != ""
@@ -85,76 +100,33 @@ func (w *worker) cancelHungOpen(
 	if sleep.For(ctx, hungCallTimeout) != nil {
 		return
 	}
-	w.cancelledFor = failover
+	wd.cancelledFor = failover
 	cancel(errNoAnswer) //mutant:hung-open-has-the-whole-drain
-}
-
-// drainWhileOpening reports each drain that is due, until ctx ends. No earlier driver may be left.
-func (w *worker) drainWhileOpening(ctx context.Context) {
-	pause := newBackoff(w.cfg.Retry)
-	for ctx.Err() == nil {
-		task, due, changed := w.nextTask()
-		if due && task.Kind == fsm.TaskDrain {
-			if err := w.drain(ctx, task); err != nil {
-				pause.wait(ctx)
-				continue
-			}
-		}
-		receive(ctx, changed)
-	}
 }
 
 // killHungDriver kills the driver's process if one of its calls holds up the drain of a forced
 // failover. It returns after the kill, or when ctx ends.
-func (w *worker) killHungDriver(ctx context.Context, driver Process) {
+func (wd *watchdog) killHungDriver(ctx context.Context, driver Process) {
 	var failover string
 	drains := func(s *fsm.State) (owed bool) {
-		failover, owed = w.pendingForcedDrain(s)
+		failover, owed = wd.pendingForcedDrain(s)
 		return owed
 	}
-	for ctx.Err() == nil && w.state.waitUntil(ctx, drains) {
-		drained := w.drainsInTime(ctx, failover)
-		if !drained && w.hasRunningCalls() {
-			w.logger.Warn("killing a driver that delays a forced failover", "failover", failover, "after", hungCallTimeout)
+	for ctx.Err() == nil && wd.state.waitUntil(ctx, drains) {
+		drained := wd.drainsInTime(ctx, failover)
+		if !drained && wd.gate.hasRunningCalls() {
+			wd.logger.Warn("killing a driver that delays a forced failover",
+				"failover", failover, "after", hungCallTimeout)
 			driver.Kill()
 			return
 		}
 	}
 }
 
-// copyCancelTimeout is how long a cancelled copy may delay the drain of a planned failover.
-const copyCancelTimeout = 5 * time.Second
-
-// watchCopy kills the driver's process if a copy ignores a drain, because it might run for
-// hours. The context is that of the call. The caller calls stop once it has left the gate.
-func (w *worker) watchCopy(ctx context.Context, driver Process) (stop func()) {
-	returned := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		<-ctx.Done()
-		for {
-			select {
-			case <-returned:
-				return
-			case <-time.After(copyCancelTimeout):
-			}
-			if errors.Is(w.gate.admits(fsm.CallVolume), fsm.ErrFailingOver) {
-				w.logger.Warn("killing a driver whose copy delays a failover", "after", copyCancelTimeout)
-				driver.Kill()
-				return
-			}
-		}
-	})
-	return func() {
-		close(returned)
-		wg.Wait()
-	}
-}
-
 // drainsInTime reports whether this service drains for a failover within hungCallTimeout.
-func (w *worker) drainsInTime(ctx context.Context, failover string) bool {
-	wanted, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool {
-		now, owed := w.pendingForcedDrain(s)
+func (wd *watchdog) drainsInTime(ctx context.Context, failover string) bool {
+	wanted, stop := wd.state.contextWhile(ctx, func(s *fsm.State) bool {
+		now, owed := wd.pendingForcedDrain(s)
 		return owed && now == failover
 	})
 	defer stop()
@@ -165,8 +137,8 @@ func (w *worker) drainsInTime(ctx context.Context, failover string) bool {
 }
 
 // pendingForcedDrain returns the forced failover that waits for this service to drain.
-func (w *worker) pendingForcedDrain(s *fsm.State) (failover string, owed bool) {
-	task, owed := s.Todo(w.svc.Host, 0)
+func (wd *watchdog) pendingForcedDrain(s *fsm.State) (failover string, owed bool) {
+	task, owed := s.Todo(wd.svc.Host, 0)
 	if !owed || task.Kind != fsm.TaskDrain {
 		return "", false
 	}
@@ -174,16 +146,31 @@ func (w *worker) pendingForcedDrain(s *fsm.State) (failover string, owed bool) {
 	return record.ID, record.Mode == fsm.Forced //mutant:hung-call-has-the-whole-drain,planned-calls-killed
 }
 
-// hasRunningCalls reports whether a driver call is running that a drain must wait for.
-func (w *worker) hasRunningCalls() bool { return w.ungated.Load() > 0 || !w.gate.idle() }
+// copyCancelTimeout is how long a cancelled copy may delay the drain of a planned failover.
+const copyCancelTimeout = 5 * time.Second
 
-// drainAfterDriverLoss reports the drain of a service whose driver process has ended. No call can be
-// running then. It does so before the next driver opens, because that may take long at a
-// lost site.
-func (w *worker) drainAfterDriverLoss(ctx context.Context) error {
-	task, due, _ := w.nextTask()
-	if !due || task.Kind != fsm.TaskDrain {
-		return nil
+// watchCopy kills the driver's process if a copy ignores a drain, because it might run for
+// hours. The context is that of the call. The caller calls stop once it has left the gate.
+func (m *member) watchCopy(ctx context.Context, driver Process) (stop func()) {
+	returned := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		<-ctx.Done()
+		for {
+			select {
+			case <-returned:
+				return
+			case <-time.After(copyCancelTimeout):
+			}
+			if errors.Is(m.gate.admits(fsm.CallVolume), fsm.ErrFailingOver) {
+				m.logger.Warn("killing a driver whose copy delays a failover", "after", copyCancelTimeout)
+				driver.Kill()
+				return
+			}
+		}
+	})
+	return func() {
+		close(returned)
+		wg.Wait()
 	}
-	return w.drain(ctx, task)
 }

@@ -8,11 +8,14 @@ import (
 )
 
 // newJobEnv returns the part of a worker that its jobs may use.
-func newJobEnv(w *worker, sources *sourceTable) jobEnv {
+func (w *worker) newJobEnv(caller *operationCaller, sources *sourceTable) jobEnv {
 	return jobEnv{
 		host:          w.svc.Host,
 		node:          w.svc.Node,
-		member:        w,
+		member:        w.member,
+		caller:        caller,
+		records:       w.records,
+		measurements:  w.measurements,
 		state:         w.state,
 		logger:        w.logger,
 		backups:       w.cfg.Backups,
@@ -27,19 +30,19 @@ func newJobEnv(w *worker, sources *sourceTable) jobEnv {
 // jobFunc does the remaining work of one kind of job.
 type jobFunc func(context.Context, *job) (callOutput, error)
 
-// tryJob is [worker.try] for a job. An error means that the attempt was interrupted: the result is then
-// void, and the operation is still pending.
-func (w *worker) tryJob(ctx context.Context, driver Process, op fsm.Operation, run jobFunc) (result, error) {
-	held, _ := w.svc.Lease.Current()
+// tryJob is [operationRunner.tryOperation] for a job. An error means that the attempt was interrupted:
+// the result is then void, and the operation is still pending.
+func (r *operationRunner) tryJob(ctx context.Context, driver Process, op fsm.Operation, run jobFunc) (result, error) {
+	held, _ := r.svc.Lease.Current()
 	if held == nil {
 		return result{}, errNoLease
 	}
 
 	// Resume from the committed progress, which may be newer than op.
-	j := &job{env: w.jobEnv, driver: driver, onDriverLost: sync.OnceFunc(func() { w.noteLoss(op.ID) })}
-	w.state.View(func(s *fsm.State) {
+	j := &job{env: r.jobEnv, driver: driver, onDriverLost: sync.OnceFunc(func() { r.caller.noteLoss(op.ID) })}
+	r.state.View(func(s *fsm.State) {
 		j.op, _ = s.Operation(op.ID)
-		j.token = tokenOf(s, w.svc.Host)
+		j.token = tokenOf(s, r.svc.Host)
 	})
 	j.progress = j.op.Job.JobProgress
 
@@ -47,16 +50,16 @@ func (w *worker) tryJob(ctx context.Context, driver Process, op fsm.Operation, r
 	// reassigned, or when the cluster switches sites.
 	resumable := isResumable(op)
 	if resumable {
-		ctx, j.interrupt = withLease(ctx, held, w.svc.Lease)
+		ctx, j.interrupt = withLease(ctx, held, r.svc.Lease)
 	} else {
 		ctx, j.interrupt = context.WithCancelCause(ctx)
 	}
 	defer j.interrupt(context.Canceled)
-	ctx, stop := w.state.contextWhile(ctx, func(s *fsm.State) bool {
-		if !s.Owes(w.svc.Host, op.ID) || tokenOf(s, w.svc.Host) != j.token {
+	ctx, stop := r.state.contextWhile(ctx, func(s *fsm.State) bool {
+		if !s.Owes(r.svc.Host, op.ID) || tokenOf(s, r.svc.Host) != j.token {
 			return false
 		}
-		return !resumable || s.Admit(w.svc.Host, j.token.Epoch, fsm.CallVolume) == nil
+		return !resumable || s.Admit(r.svc.Host, j.token.Epoch, fsm.CallVolume) == nil
 	})
 	defer stop()
 

@@ -10,26 +10,26 @@ import (
 )
 
 // acquireLock implements [OpenRequest.Lock]. It records the request and waits for the grant.
-// [worker.reportCondition] commits the commands.
-func (w *worker) acquireLock(ctx context.Context, name string) (unlock func(), err error) {
-	take := fsm.TakeLock{Host: w.svc.Host, Name: name, Ticket: rand.Uint64()}
+// [conditionReporter.run] commits the commands.
+func (cr *conditionReporter) acquireLock(ctx context.Context, name string) (unlock func(), err error) {
+	take := fsm.TakeLock{Host: cr.svc.Host, Name: name, Ticket: rand.Uint64()}
 	err = fsm.Check(fsm.Meta{}, take)
 	if err == nil {
-		w.state.View(func(s *fsm.State) { err = s.Supports(take) })
+		cr.state.View(func(s *fsm.State) { err = s.Supports(take) })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
-	w.note(func(c *condition) {
+	cr.update(func(c *condition) {
 		c.alone = true // a driver that asks for a lock is running, so its predecessor is gone
 		c.locks[take.Ticket] = name
 	})
-	unlock = func() { w.note(func(c *condition) { delete(c.locks, take.Ticket) }) }
+	unlock = func() { cr.update(func(c *condition) { delete(c.locks, take.Ticket) }) }
 	granted := func(s *fsm.State) bool {
-		held, _ := s.Lock(w.clusterName(s), name)
+		held, _ := s.Lock(cr.clusterName(s), name)
 		return held.Host == take.Host && held.Ticket == take.Ticket //mutant:lock-of-another-call
 	}
-	acquired := w.state.waitUntil(ctx, granted)
+	acquired := cr.state.waitUntil(ctx, granted)
 	if !acquired {
 		unlock()
 		return nil, fmt.Errorf("wait for lock %q: %w", name, context.Cause(ctx))

@@ -35,20 +35,27 @@ const (
 	tendBatchSize = 50 // volumes; other calls get their turn in between
 )
 
-// runPeriodicWork gives a driver turns for its periodic work until ctx ends.
-func (w *worker) runPeriodicWork(ctx context.Context, driver Driver) {
+// periodicWork calls a [Tender] at intervals.
+type periodicWork struct {
+	*member
+
+	records *recordConverter
+}
+
+// run gives a driver turns for its periodic work until ctx ends.
+func (pw *periodicWork) run(ctx context.Context, driver Driver) {
 	tender, ok := driver.(Tender)
 	if !ok || !driver.Capabilities().Tend {
 		return
 	}
-	tick := time.NewTicker(w.cfg.StatsEvery)
+	tick := time.NewTicker(pw.cfg.StatsEvery)
 	defer tick.Stop()
 	serving := func(s *fsm.State) bool { return s.Moving() == nil }
 	var logged lastLogged
-	pending := w.attachedVolumeIDs() // each is passed to the driver once
+	pending := pw.attachedVolumeIDs() // each is passed to the driver once
 	for receive(ctx, tick.C) {
 		// The gate keeps periodic work away from the former primary during a failover.
-		admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, serving})
+		admitted, token, leave, err := pw.gate.enter(ctx, purpose{fsm.CallLook, serving})
 		if err != nil {
 			continue
 		}
@@ -56,13 +63,13 @@ func (w *worker) runPeriodicWork(ctx context.Context, driver Driver) {
 		bounded, cancel := WithProgressTimeout(admitted, tendTimeout)
 		err = tender.Tend(bounded, TendRequest{
 			Token:     token,
-			InUse:     w.describer(bounded, driver).inUse(batch),
-			RPOTarget: w.rpoTarget(),
+			InUse:     pw.records.describer(bounded, driver).inUse(batch),
+			RPOTarget: pw.rpoTarget(),
 		})
 		if admitted.Err() == nil { // an interrupted batch is repeated
 			pending = pending[len(batch):]
 			if err != nil && logged.changes(err.Error()) {
-				w.logger.Warn("periodic work of the driver failed", "error", err)
+				pw.logger.Warn("periodic work of the driver failed", "error", err)
 			}
 		}
 		cancel()
@@ -71,16 +78,16 @@ func (w *worker) runPeriodicWork(ctx context.Context, driver Driver) {
 }
 
 // rpoTarget returns the longest replication lag that the worker's cluster tolerates.
-func (w *worker) rpoTarget() time.Duration {
-	s := w.cfg.State.Applied()
-	cluster, _ := s.Cluster(w.clusterName(s))
+func (pw *periodicWork) rpoTarget() time.Duration {
+	s := pw.cfg.State.Applied()
+	cluster, _ := s.Cluster(pw.clusterName(s))
 	return cmp.Or(cluster.Promise.MaxLoss, preflight.LongLag)
 }
 
 // attachedVolumeIDs returns the ids of the cluster's volumes that have attachments.
-func (w *worker) attachedVolumeIDs() (ids []string) {
-	s := w.cfg.State.Applied()
-	cluster := w.clusterName(s)
+func (pw *periodicWork) attachedVolumeIDs() (ids []string) {
+	s := pw.cfg.State.Applied()
+	cluster := pw.clusterName(s)
 	for a := range s.EveryAttachment(0) {
 		if v, _ := s.Volume(a.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster {
 			ids = append(ids, v.ID)

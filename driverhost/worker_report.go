@@ -18,20 +18,20 @@ const reportTimeout = 30 * time.Second
 // report commits a report. It uses the worker's context, because the commit itself ends
 // the task's context. A stale report is not an error: the state then shows which task is
 // due instead.
-func (w *worker) report(ctx context.Context, cmd fsm.Command) error {
+func (m *member) report(ctx context.Context, cmd fsm.Command) error {
 	attempt, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	_, err := w.cfg.Proposer.Propose(attempt, "", cmd)
+	_, err := m.cfg.Proposer.Propose(attempt, "", cmd)
 	if errors.Is(err, fsm.ErrStale) {
-		w.logger.Debug("report superseded", "error", err)
+		m.logger.Debug("report superseded", "error", err)
 		return nil
 	}
 	return err
 }
 
 // reportList commits a report with a list. If that is too large for one log entry, it splits it.
-func reportList[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
-	err := w.report(ctx, report(list))
+func reportList[T any](ctx context.Context, m *member, list []T, report func([]T) fsm.Command) error {
+	err := m.report(ctx, report(list))
 	if err == nil {
 		ReportProgress(ctx) // the number of reports grows with the volumes
 		return nil
@@ -40,16 +40,16 @@ func reportList[T any](ctx context.Context, w *worker, list []T, report func([]T
 	if half == 0 || !errors.Is(err, fsm.ErrTooLarge) {
 		return err
 	}
-	if err := reportList(ctx, w, list[:half], report); err != nil {
+	if err := reportList(ctx, m, list[:half], report); err != nil {
 		return err
 	}
-	return reportList(ctx, w, list[half:], report)
+	return reportList(ctx, m, list[half:], report)
 }
 
 // reportChunks commits a list of any length, in reports that each take a part.
-func reportChunks[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
+func reportChunks[T any](ctx context.Context, m *member, list []T, report func([]T) fsm.Command) error {
 	for chunk := range slices.Chunk(list, stageChunk) {
-		if err := reportList(ctx, w, chunk, report); err != nil {
+		if err := reportList(ctx, m, chunk, report); err != nil {
 			return err
 		}
 	}
@@ -57,8 +57,8 @@ func reportChunks[T any](ctx context.Context, w *worker, list []T, report func([
 }
 
 // supports reports whether the finalized log format has a command, with the fields that are set.
-func (w *worker) supports(cmd fsm.Command) (ok bool) {
-	w.state.View(func(s *fsm.State) { ok = s.Supports(cmd) == nil })
+func (m *member) supports(cmd fsm.Command) (ok bool) {
+	m.state.View(func(s *fsm.State) { ok = s.Supports(cmd) == nil })
 	return ok
 }
 

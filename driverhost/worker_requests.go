@@ -19,15 +19,23 @@ type request struct {
 	done chan<- error // buffered, so that an answer never blocks
 }
 
-// queryDriver makes a call to the open driver that a freeze does not delay. It returns the gate's error if
-// the service may not serve.
-func (w *worker) queryDriver(ctx context.Context, call requestFunc) error {
-	return w.requestCall(ctx, fsm.CallLook, call)
+// requestServer passes calls from outside the worker, such as a connection or a drill, to the driver that is
+// open at the time.
+type requestServer struct {
+	*member
+
+	queue chan request // unbuffered, so a caller waits until a driver is open
 }
 
-// requestCall is [worker.queryDriver] for any kind of call. One that changes something may be a long copy.
-func (w *worker) requestCall(ctx context.Context, kind fsm.Call, call requestFunc) error {
-	done, err := w.submitRequest(ctx, kind, call)
+// queryDriver makes a call to the open driver that a freeze does not delay. It returns the gate's error if
+// the service may not serve.
+func (rs *requestServer) queryDriver(ctx context.Context, call requestFunc) error {
+	return rs.requestCall(ctx, fsm.CallLook, call)
+}
+
+// requestCall is [requestServer.queryDriver] for any kind of call. One that changes something may be a long copy.
+func (rs *requestServer) requestCall(ctx context.Context, kind fsm.Call, call requestFunc) error {
+	done, err := rs.submitRequest(ctx, kind, call)
 	if err != nil {
 		return err
 	}
@@ -35,29 +43,29 @@ func (w *worker) requestCall(ctx context.Context, kind fsm.Call, call requestFun
 }
 
 // submitRequest hands a call to the open driver. Unless that fails, the channel gets an answer.
-func (w *worker) submitRequest(ctx context.Context, kind fsm.Call, call requestFunc) (<-chan error, error) {
-	if err := w.resting(); err != nil {
+func (rs *requestServer) submitRequest(ctx context.Context, kind fsm.Call, call requestFunc) (<-chan error, error) {
+	if err := rs.checkNotPaused(); err != nil {
 		return nil, err
 	}
 	var svc fsm.Service
-	w.state.View(func(s *fsm.State) { svc, _ = s.Service(w.svc.Host) })
+	rs.state.View(func(s *fsm.State) { svc, _ = s.Service(rs.svc.Host) })
 	if svc.IsStandby() {
 		return nil, svc.Broken() // the caller asks another member
 	}
 	done := make(chan error, 1)
 	select {
-	case w.requests <- request{ctx: ctx, kind: kind, call: call, done: done}:
+	case rs.queue <- request{ctx: ctx, kind: kind, call: call, done: done}:
 		return done, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("service %s: its driver is not open: %w", w.svc.Host, context.Cause(ctx))
+		return nil, fmt.Errorf("service %s: its driver is not open: %w", rs.svc.Host, context.Cause(ctx))
 	}
 }
 
-// serveRequests forwards requests to the driver, several at once, until ctx ends.
-func (w *worker) serveRequests(ctx context.Context, driver Process) {
+// run forwards requests to the driver, several at once, until ctx ends.
+func (rs *requestServer) run(ctx context.Context, driver Process) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	slots := make(chan struct{}, w.cfg.Concurrency)
+	slots := make(chan struct{}, rs.cfg.Concurrency)
 	for {
 		select {
 		case slots <- struct{}{}:
@@ -65,9 +73,9 @@ func (w *worker) serveRequests(ctx context.Context, driver Process) {
 			return
 		}
 		select {
-		case q := <-w.requests:
+		case q := <-rs.queue:
 			wg.Go(func() {
-				q.done <- w.serveRequest(ctx, driver, q)
+				q.done <- rs.serveRequest(ctx, driver, q)
 				<-slots
 			})
 		case <-ctx.Done():
@@ -77,20 +85,20 @@ func (w *worker) serveRequests(ctx context.Context, driver Process) {
 }
 
 // serveRequest makes the call of a request. It passes the gate like all others.
-func (w *worker) serveRequest(ctx context.Context, driver Process, q request) error {
+func (rs *requestServer) serveRequest(ctx context.Context, driver Process, q request) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(context.Canceled)
 	stop := context.AfterFunc(q.ctx, func() { cancel(context.Cause(q.ctx)) }) //nolint:contextcheck // either ends the call
 	defer stop()
 
 	// A repeated export reopens the driver, so wait for the gate instead of failing.
-	w.gate.await(ctx, fsm.CallLook, func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveExporting })
-	admitted, token, leave, err := w.gate.enter(ctx, purpose{call: q.kind})
+	rs.gate.await(ctx, fsm.CallLook, func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveExporting })
+	admitted, token, leave, err := rs.gate.enter(ctx, purpose{call: q.kind})
 	if err != nil {
 		return err
 	}
 	if q.kind == fsm.CallVolume {
-		stopWatching := w.watchCopy(admitted, driver)
+		stopWatching := rs.watchCopy(admitted, driver)
 		defer stopWatching()
 	}
 	defer leave()

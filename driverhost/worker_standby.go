@@ -16,22 +16,6 @@ const standbyErrorHold = 5 * time.Minute
 // errRoleChanged ends a driver that was opened, or was about to be, for another role.
 var errRoleChanged = errors.New("the member's role has changed")
 
-func (w *worker) roleIn(s *fsm.State) fsm.Role {
-	svc, _ := s.Service(w.svc.Host)
-	return svc.Role
-}
-
-func (w *worker) role() (role fsm.Role) {
-	w.state.View(func(s *fsm.State) { role = w.roleIn(s) })
-	return role
-}
-
-// allowsStandbys reports whether an exclusive driver may move between the members. A backend
-// without replication targets may keep its volumes on the node itself, as LVM does.
-func (w *worker) allowsStandbys(s *fsm.State) bool {
-	return w.svc.Cluster != "" && len(w.svc.Targets) > 0 && s.Supports(fsm.ReportDriverMode{}) == nil
-}
-
 // runInRole waits as a standby, or runs one driver. It ends without an error when the role changes.
 func (w *worker) runInRole(ctx context.Context) error {
 	s := w.cfg.State.Applied()
@@ -75,19 +59,19 @@ func (w *worker) runExclusiveDriver(ctx context.Context) error {
 // waitAsStandby makes the reports that need no driver, until ctx ends.
 func (w *worker) waitAsStandby(ctx context.Context) {
 	w.logger.Info("waiting as a standby, because the driver runs on one member at a time")
-	w.forgetStats()
-	defer w.noteProblem("") // the next driver starts afresh
+	w.measurements.forgetStats()
+	defer w.status.noteProblem("") // the next driver starts afresh
 
 	began := time.Now()
 	for ctx.Err() == nil {
-		if w.problem() == nil || time.Since(began) >= standbyErrorHold {
-			w.noteProblem("")
+		if w.status.problem() == nil || time.Since(began) >= standbyErrorHold {
+			w.status.noteProblem("")
 		}
 		// Other members learn this when they open their next driver.
 		if w.svc.DriverEnded != nil && w.svc.DriverEnded() {
-			w.noteStuck(false)
+			w.status.noteStuck(false)
 		}
-		w.waitWithoutDriver(ctx, reportTimeout)
+		w.drainer.waitWithoutDriver(ctx, reportTimeout)
 	}
 }
 
@@ -109,7 +93,7 @@ func (w *worker) needsOtherRole(role fsm.Role, has Capabilities) bool {
 // leaveRole reports that the driver does not fit a role, and returns [errRoleChanged] on success.
 // The driver must be closed.
 func (w *worker) leaveRole(ctx context.Context, role fsm.Role) error {
-	w.noteProblem("")
+	w.status.noteProblem("")
 	if err := w.report(ctx, fsm.ReportDriverMode{Host: w.svc.Host, Exclusive: role == fsm.RoleShared}); err != nil {
 		return fmt.Errorf("report whether the driver supports active/active: %w", err)
 	}

@@ -48,19 +48,6 @@ func (v view) contextWhile(ctx context.Context, holds func(*fsm.State) bool) (co
 	}
 }
 
-// awaitLease waits for a lease and returns its context.
-func (w *worker) awaitLease(ctx context.Context) (context.Context, error) {
-	for {
-		held, changed := w.svc.Lease.Current()
-		if held != nil {
-			return held, nil
-		}
-		if !receive(ctx, changed) {
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
 // afterRunTime runs act once this process has run for d, unless the caller calls stop first. It counts
 // in steps, so a stall costs one step: whatever it waits for has probably stalled, too. stop
 // waits for an act that is running.

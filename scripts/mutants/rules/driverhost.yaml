@@ -83,7 +83,7 @@
 - name: hung-target-promoted
   guarantee: G9
   rule: a driver is not asked to promote a site that did not answer
-  new: 'if !w.isSiteUnreachable(sites, "") {'
+  new: 'if !p.isSiteUnreachable(sites, "") {'
   tests: [./driverhost NotPromoted]
 
 - name: worker-edge-triggered
@@ -91,9 +91,9 @@
   rule: a worker does what it owes, whether it saw the change or not
   lines: 2
   new: |
-    first, _, _ := w.nextTask()
+    first, _, _ := tr.tasks.nextTask()
     for ctx.Err() == nil {
-      task, due, changed := w.nextTask()
+      task, due, changed := tr.tasks.nextTask()
       due = due && task != first
   tests: [./driverhost TestG9_DriverErrorDecidesTheReport, ./driverhost, ./scripts/sim]
 
@@ -106,13 +106,13 @@
 - name: claim-outlives-its-lease
   guarantee: G16
   rule: the claim and the call belong to one unbroken lease
-  new: 'if now, _ := w.svc.Lease.Current(); err == nil && now == nil {'
+  new: 'if now, _ := p.svc.Lease.Current(); err == nil && now == nil {'
   tests: [./driverhost TestG16_ClaimAndCallBelongToOneLease, ./driverhost, ./scripts/sim]
 
 - name: promotion-outlives-the-claim
   guarantee: G16
   rule: the call of a promotion ends with its lease and its claim
-  new: 'claimed, forget := w.whileClaimed(context.WithoutCancel(leased), a)'
+  new: 'claimed, forget := p.whileClaimed(context.WithoutCancel(leased), a)'
   tests: [./driverhost TestG16_ClaimAndCallBelongToOneLease, ./driverhost, ./scripts/sim]
 
 - name: unknown-reported-as-refusal
@@ -130,7 +130,7 @@
 - name: one-request-for-every-claim
   guarantee: G16
   rule: no two calls of a promotion have the same token, however often its executor claims
-  new: 'if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewSHA1(uuid.Nil, []byte(task.Failover)).String(), cmd); err != nil {'
+  new: 'if _, err := p.cfg.Proposer.Propose(ctx, uuid.NewSHA1(uuid.Nil, []byte(task.Failover)).String(), cmd); err != nil {'
   tests: [./driverhost G16]
 
 - name: reopened-without-the-claim
@@ -142,7 +142,7 @@
 - name: operation-ends-at-a-later-epoch
   guarantee: G3
   rule: an operation is reported at the epoch under which its call was made
-  new: 'end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: w.gate.lastTold(), Update: update, Size: did.SizeGiB}'
+  new: 'end := fsm.EndOperation{Operation: op.ID, Host: r.svc.Host, Epoch: r.gate.lastTold(), Update: update, Size: did.SizeGiB}'
   tests: [./driverhost OperationIsRepeated]
 
 - name: told-although-cancelled
@@ -160,13 +160,13 @@
 - name: misplaced-service-not-shown
   guarantee: G11
   rule: a node whose service is registered in another cluster says so, also without a leader
-  new: 'problem = explain.Refusal(cmp.Or(s.Foreign(w.svc.Host)))'
+  new: 'problem = explain.Refusal(cmp.Or(s.Foreign(cr.svc.Host)))'
   tests: [./driverhost AnotherCluster]
 
 - name: lease-before-the-storage-is-known
   guarantee: G4, G10
   rule: a member on other storage asks for no lease and opens no driver
-  new: 'if problem == w.svc.Host {'
+  new: 'if problem == cr.svc.Host {'
   tests: [./driverhost ForeignStorage]
 
 - name: promotes-an-unknown-storage
@@ -178,13 +178,13 @@
 - name: told-an-unknown-storage
   guarantee: G10
   rule: a site that was unreachable is checked before the driver is told about it
-  new: 'if _, err := w.verifySites(ctx, driver); err != nil && ctx.Err() != nil {'
+  new: 'if _, err := sw.sites.verifySites(ctx, driver); err != nil && ctx.Err() != nil {'
   tests: [./driverhost SiteThatWasAway]
 
 - name: serving-not-said
   guarantee: G5
   rule: a member whose gate is open in spite of its error reports that
-  new: 'cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: sanitizeText(problem.Error())}'
+  new: 'cmd := fsm.MemberSwitched{Host: sm.svc.Host, Epoch: told, Error: sanitizeText(problem.Error())}'
   tests: [./driverhost SiteThatBecomesUnusable]
 
 - name: lost-volume-worked-on
@@ -202,7 +202,7 @@
 - name: stuck-for-ever
   guarantee: G5
   rule: a member is no longer stuck when no process of its driver is left
-  new: 'w.noteStuck(true)'
+  new: 'w.status.noteStuck(true)'
   tests: [./driverhost CannotBeOpened]
 
 - name: unwritable-target-reached
@@ -232,13 +232,13 @@
 - name: old-site-call-outlives-its-task
   guarantee: data
   rule: the resync of a site that turns out to be writable ends
-  new: 'admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})'
+  new: 'admitted, token, leave, err := rp.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})'
   tests: [./driverhost ResyncOfASite]
 
 - name: switch-waits-for-the-measurement
   guarantee: G5
   rule: a member reports the switch although a lost site holds up its measurement
-  new: 'problem = w.measureOnce(ctx, driver)'
+  new: 'problem = sw.monitor.measureOnce(ctx, driver)'
   tests: [./driverhost MeasurementThatHangs]
 
 - name: open-site-waits-for-a-lost-one
@@ -308,7 +308,7 @@
 - name: second-try-looks-new
   guarantee: G7
   rule: a member that makes a call again does not call it the first
-  new: 'first := w.untried(op, opened)'
+  new: 'first := r.isUntried(op, opened)'
   tests: [./driverhost TestOnlyTheFirstTry]
 
 - name: failover-without-types
@@ -398,7 +398,7 @@
 - name: slow-target-taken-for-lost
   guarantee: G5
   rule: a failover waits for a slow target
-  new: 'sites, err = w.verifySites(claimed, driver)'
+  new: 'sites, err = p.sites.verifySites(claimed, driver)'
   tests: [./driverhost SlowTarget]
 
 - name: broken-replica-hides-from-the-lag
@@ -416,7 +416,7 @@
 - name: contact-of-another-epoch
   guarantee: G17
   rule: a contact from an earlier epoch is not shown
-  new: 'case w.contact == nil && earlier != nil:'
+  new: 'case ck.last == nil && earlier != nil:'
   tests: [./driverhost ContactSurvives]
 
 - name: lapse-fails-the-attempt
