@@ -10,7 +10,7 @@ type Cause struct {
 	Subjects []string
 	Text     string // has CLUSTER where their own texts differ in the cluster's name
 
-	general string
+	general string // the text with CLUSTER in place of the name
 }
 
 // String names the moves and their cause.
@@ -24,9 +24,10 @@ func (all *Causes) Add(m *Move, text string) {
 	if text == "" {
 		return
 	}
-	i := all.index(m, text)
+	i := all.indexOf(m, text)
 	if i < 0 {
-		i, *all = len(*all), append(*all, Cause{Text: text, general: m.general(text)})
+		i = len(*all)
+		*all = append(*all, Cause{Text: text, general: m.generalize(text)})
 	}
 	c := &(*all)[i]
 	c.Subjects = append(c.Subjects, m.Subject())
@@ -41,11 +42,13 @@ func (all *Causes) Common() Causes {
 }
 
 // Has reports whether the reason of a move is among the causes.
-func (all *Causes) Has(m *Move, text string) bool { return all.index(m, text) >= 0 }
+func (all *Causes) Has(m *Move, text string) bool { return all.indexOf(m, text) >= 0 }
 
-func (all *Causes) index(m *Move, text string) int {
-	general := m.general(text)
+// indexOf returns the position of the cause that equals text, apart from the cluster's name, or -1.
+func (all *Causes) indexOf(m *Move, text string) int {
+	general := m.generalize(text)
 	return slices.IndexFunc(*all, func(c Cause) bool { return c.Text == text || c.general == general })
 }
 
-func (m *Move) general(text string) string { return strings.ReplaceAll(text, m.Cluster, "CLUSTER") }
+// generalize hides the name of the move's cluster, so that the reasons of several clusters can be compared.
+func (m *Move) generalize(text string) string { return strings.ReplaceAll(text, m.Cluster, "CLUSTER") }

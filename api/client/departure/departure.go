@@ -1,5 +1,5 @@
-// Package departure fails over all clusters and groups that work at one site. The log knows only
-// failovers of single clusters. This package decides which ones to request, to where, and in which order.
+// Package departure fails over all clusters and groups that are active at one site. The Raft log knows
+// only failovers of single clusters. This package decides which ones to request, to where, and in which order.
 //
 // A caller takes [Order.Moves], runs [Moves.Check], shows [Moves.Findings], and obeys [Moves.Veto].
 // After a confirmation it calls [Moves.Request] and [Moves.RequestRest]. It may repeat all that at any time.
@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Order is what an operator asks for.
+// Order is an operator's request to fail over a whole site.
 type Order struct {
 	client.RunOptions
 
@@ -53,29 +53,64 @@ func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cl
 	if err := o.Validate(clusters); err != nil {
 		return nil, err
 	}
+
+	// Find the target of each cluster that may be concerned, or the failover that has begun for it.
 	for _, cl := range clusters {
-		if (cl.ActiveBackendID == o.Site || underWay(cl) != "" || o.Servers && advice.ServersWait(cl)) && !slices.Contains(o.Except, cl.Name) {
-			moves = append(moves, &Move{Cluster: cl.Name, From: o.Site, Mode: o.Mode, Options: o.RunOptions, Before: cl, order: o})
+		if o.mayConcern(cl) {
+			moves = append(moves, &Move{
+				Cluster: cl.Name,
+				From:    o.Site,
+				Mode:    o.Mode,
+				Options: o.RunOptions,
+				Before:  cl,
+				order:   o,
+			})
 		}
 	}
-	moves.inParallel(looksAtOnce, func(m *Move) { m.look(ctx, c, o.Target) })
-	moves = slices.DeleteFunc(moves, func(m *Move) bool { return m.Begun.ID == "" && !m.resumes && m.Before.ActiveBackendID != o.Site })
-	moves.join()
+	moves.inParallel(plansAtOnce, func(m *Move) { m.chooseTarget(ctx, c, o.Target) })
+
+	// Drop the clusters that are active elsewhere, and have nothing left to do for this site.
+	moves = slices.DeleteFunc(moves, func(m *Move) bool {
+		return !m.hasBegun() && !m.serversOnly && m.Before.ActiveBackendID != o.Site
+	})
+	moves.linkRuns()
+
+	// Add the groups, and put the clusters with priority first.
 	moves = append(moves, o.groupMoves(clusters, moves)...)
-	slices.SortStableFunc(moves, func(x, y *Move) int { return rank(o.Priority, x.Cluster) - rank(o.Priority, y.Cluster) })
+	slices.SortStableFunc(moves, func(x, y *Move) int {
+		return positionIn(o.Priority, x.Cluster) - positionIn(o.Priority, y.Cluster)
+	})
 	return moves, nil
 }
 
-// groupMoves returns the failovers of the groups that work at a site without their cluster. They
+// mayConcern reports whether a cluster is active at the site, or may still be leaving it.
+func (o Order) mayConcern(cl client.Cluster) bool {
+	if slices.Contains(o.Except, cl.Name) {
+		return false
+	}
+	serversPending := o.Servers && advice.ServersWait(cl)
+	return cl.ActiveBackendID == o.Site || unfinishedFailover(cl) != "" || serversPending
+}
+
+// groupMoves returns the failovers of the groups that are active at a site without their cluster. They
 // join the cluster, unless the user names a target.
 func (o Order) groupMoves(clusters []client.Cluster, whole Moves) (moves Moves) {
 	for _, cl := range clusters {
-		if slices.Contains(o.Except, cl.Name) || slices.ContainsFunc(whole, func(m *Move) bool { return m.Cluster == cl.Name }) {
+		movesWhole := slices.ContainsFunc(whole, func(m *Move) bool { return m.Cluster == cl.Name })
+		if slices.Contains(o.Except, cl.Name) || movesWhole {
 			continue
 		}
 		for _, g := range cl.Groups {
 			if g.Site == o.Site { //mutant:site-failover-overlooks-groups
-				moves = append(moves, &Move{Cluster: cl.Name, Group: g.ID, From: o.Site, To: cmp.Or(o.Target, cl.ActiveBackendID), Mode: o.Mode, Before: cl, order: o})
+				moves = append(moves, &Move{
+					Cluster: cl.Name,
+					Group:   g.ID,
+					From:    o.Site,
+					To:      cmp.Or(o.Target, cl.ActiveBackendID),
+					Mode:    o.Mode,
+					Before:  cl,
+					order:   o,
+				})
 			}
 		}
 	}
@@ -110,8 +145,8 @@ func Sites(clusters []client.Cluster) (sites []string) {
 	return slices.Compact(sites)
 }
 
-// rank returns the place of a name in a list. The names that it lacks come last.
-func rank(list []string, name string) int {
+// positionIn returns the position of a name in a list. The names that it lacks come last.
+func positionIn(list []string, name string) int {
 	if i := slices.Index(list, name); i >= 0 {
 		return i
 	}
@@ -120,14 +155,16 @@ func rank(list []string, name string) int {
 
 // Stakes returns what an operator must know before confirming the moves of an order.
 func (o Order) Stakes(moves Moves) []string {
-	lines, switching := advice.ServerStakes(o.RunOptions), 0
+	lines := advice.ServerStakes(o.RunOptions)
+	switching := 0
 	for _, m := range moves {
-		if m.Due() && !m.resumes {
+		if m.Due() && !m.serversOnly {
 			switching++
 		}
 	}
 	if o.Mode == client.Forced && switching > 0 {
-		lines = append(lines, fmt.Sprintf("A forced failover of %s presumes site %s lost:", explain.Count(switching, "cluster"), o.Site),
+		lines = append(lines, fmt.Sprintf("A forced failover of %s presumes site %s lost:",
+			explain.Count(switching, "cluster"), o.Site),
 			"what has not been replicated yet stays behind.")
 	}
 	return lines

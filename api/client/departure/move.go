@@ -25,8 +25,8 @@ type Move struct {
 	Begun   client.Failover   `json:"-"` // without an ID if none has begun
 	Err     error             `json:"-"` // why none has begun
 
-	order   Order
-	resumes bool // it has left the site, and only its servers are to follow
+	order       Order
+	serversOnly bool // the cluster has left the site, and only its instances remain to be recovered
 }
 
 // RefusedError says why a failover was not even requested.
@@ -35,38 +35,50 @@ type RefusedError string
 // Error implements error.
 func (e RefusedError) Error() string { return string(e) }
 
-// look finds out where the cluster can go. If a failover
-// from the site is under way, look adopts it, unless its steps would delay a forced one.
-func (m *Move) look(ctx context.Context, c *client.Client, to string) {
-	if m.resume(ctx, c) {
+// chooseTarget finds out where the cluster can go. If a suitable failover from the site has begun already,
+// the move adopts it. An empty target stands for the cluster's only other site.
+func (m *Move) chooseTarget(ctx context.Context, c *client.Client, target string) {
+	serversOnly := m.resumeServers(ctx, c)
+	if serversOnly {
 		return
 	}
-	if id := underWay(m.Before); id != "" {
+	if id := unfinishedFailover(m.Before); id != "" {
 		f, err := c.Failover(ctx, id)
-		overtaken := f.Phase == client.PhasePreparing && m.Mode == client.Forced //mutant:site-failover-waits-for-a-step
-		ended := f.Phase == client.PhaseFailed || f.Phase == client.PhaseAborted
-		if err == nil && !ended && !overtaken && f.Group == "" && f.From == m.From && (to == "" || to == f.Target) {
-			m.Begun, m.To, m.Mode = f, f.Target, f.Mode
+		if err == nil && m.canAdopt(f, target) {
+			m.Begun = f
+			m.To = f.Target
+			m.Mode = f.Mode
 			return
 		}
 	}
 	if m.Before.ActiveBackendID == m.From {
-		m.To, m.Err = targetOf(m.Before, to)
+		m.To, m.Err = targetOf(m.Before, target)
 	}
 }
 
-// underWay returns the ID of a cluster's failover if that or its run has not ended.
-func underWay(cl client.Cluster) string {
-	if r := cl.Run; cl.Failover == "" && r != nil && r.Kind == client.KindFailover && !r.Finished() {
-		return r.ID
+// canAdopt reports whether a failover that has begun does what the move asks for.
+func (m *Move) canAdopt(f client.Failover, target string) bool {
+	// A forced failover replaces one that is still running its hooks, which would delay it.
+	overtaken := f.Phase == client.PhasePreparing && m.Mode == client.Forced //mutant:site-failover-waits-for-a-step
+	gaveUp := f.Phase == client.PhaseFailed || f.Phase == client.PhaseAborted
+	sameRoute := f.Group == "" && f.From == m.From && (target == "" || target == f.Target)
+	return !gaveUp && !overtaken && sameRoute
+}
+
+// unfinishedFailover returns the ID of a cluster's failover if that or its run has not ended, or else "".
+func unfinishedFailover(cl client.Cluster) string {
+	run := cl.Run
+	runIsOpen := run != nil && run.Kind == client.KindFailover && !run.Finished()
+	if cl.Failover == "" && runIsOpen {
+		return run.ID
 	}
 	return cl.Failover
 }
 
 // targetOf returns the site that a cluster can switch to. Unlike a node, it never takes
-// the site in use for the target.
+// the active site for the target.
 func targetOf(cl client.Cluster, to string) (string, error) {
-	others := slices.DeleteFunc(advice.SiteNames(cl), func(place string) bool { return place == cl.ActiveBackendID })
+	others := slices.DeleteFunc(advice.SiteNames(cl), func(site string) bool { return site == cl.ActiveBackendID })
 	list := strings.Join(others, ", ")
 	var problem string
 	switch {
@@ -97,12 +109,22 @@ func (m *Move) Subject() string {
 	return m.Cluster
 }
 
-// asked returns the request for the failover.
-func (m *Move) asked() client.RunRequest {
-	return client.RunRequest{RunOptions: m.Options, FailoverRequest: client.FailoverRequest{
-		Cluster: m.Cluster, BackendID: m.To, Mode: m.Mode, Reason: m.order.Reason, Group: m.Group, AllowAttached: m.Group != "",
-	}}
+// runRequest returns the request for the failover.
+func (m *Move) runRequest() client.RunRequest {
+	return client.RunRequest{
+		RunOptions: m.Options,
+		FailoverRequest: client.FailoverRequest{
+			Cluster:       m.Cluster,
+			BackendID:     m.To,
+			Mode:          m.Mode,
+			Reason:        m.order.Reason,
+			Group:         m.Group,
+			AllowAttached: m.Group != "",
+		},
+	}
 }
 
 // Due reports whether the failover must still be requested.
-func (m *Move) Due() bool { return m.Begun.ID == "" && m.Err == nil }
+func (m *Move) Due() bool { return !m.hasBegun() && m.Err == nil }
+
+func (m *Move) hasBegun() bool { return m.Begun.ID != "" }

@@ -13,16 +13,16 @@ import (
 
 const (
 	requestsAtOnce = 8  // a few milliseconds each
-	looksAtOnce    = 32 // a plan takes seconds if the nodes at the site are lost
+	plansAtOnce    = 32 // a plan takes seconds if the nodes at the site are lost
 	watchesAtOnce  = 64 // a node answers at most 128 blocking reads of one address
 )
 
-// Request requests the first move of each cluster. Each move keeps its own error. Request returns
-// one that leaves an outcome unknown, if there is any.
+// Request requests the first move of each cluster. Each move keeps its own error. If one of those
+// errors leaves the outcome of a request unknown, Request also returns it.
 func (moves Moves) Request(ctx context.Context, c *client.Client) error {
 	var first Moves
 	for i, m := range moves {
-		if moves.before(i) == nil {
+		if moves.predecessor(i) == nil {
 			first = append(first, m)
 		}
 	}
@@ -37,15 +37,15 @@ func (moves Moves) Request(ctx context.Context, c *client.Client) error {
 // so await must block until the failover of a move has ended.
 func (moves Moves) RequestRest(ctx context.Context, c *client.Client, await func(*Move)) {
 	for i, m := range moves {
-		if earlier := moves.before(i); earlier != nil {
+		if earlier := moves.predecessor(i); earlier != nil {
 			Moves{earlier}.Watch(await)
 			m.request(ctx, c)
 		}
 	}
 }
 
-// before returns the move that must end before move i, or nil. Those of one cluster are adjacent.
-func (moves Moves) before(i int) *Move {
+// predecessor returns the move that must end before move i, or nil. The moves of one cluster are adjacent.
+func (moves Moves) predecessor(i int) *Move {
 	if i == 0 || moves[i-1].Cluster != moves[i].Cluster {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (moves Moves) before(i int) *Move {
 // Watch calls await concurrently for the moves that have begun.
 func (moves Moves) Watch(await func(*Move)) {
 	moves.inParallel(watchesAtOnce, func(m *Move) {
-		if m.Begun.ID != "" {
+		if m.hasBegun() {
 			await(m)
 		}
 	})
@@ -71,27 +71,35 @@ func (m *Move) request(ctx context.Context, c *client.Client) {
 	switch {
 	case err != nil:
 		m.Err = err
-	case m.Group != "" && !slices.ContainsFunc(now.Groups, func(g client.GroupSite) bool { return g.ID == m.Group && g.Site == m.From }):
+	case m.Group != "" && !isGroupAt(now, m.Group, m.From):
 		m.Err = RefusedError(fmt.Sprintf("it has left %s in the meantime", m.From))
 	case m.Group == "" && now.Epoch != m.Before.Epoch: //mutant:site-failover-of-a-cluster-that-left
 		m.Err = RefusedError(fmt.Sprintf("it has switched to %s in the meantime", now.ActiveBackendID))
 	default:
-		m.Begun, m.Err = c.RequestRun(ctx, m.asked(), m.key(now.Index)) //mutant:site-failover-repeated-as-new
+		m.Begun, m.Err = c.RequestRun(ctx, m.runRequest(), m.idempotencyKey(now.Index)) //mutant:site-failover-repeated-as-new
 	}
 }
 
-// key returns the idempotency key of the request. Without [Order.Key], it is the same until the
-// cluster changes, which it does when a failover begins and when it ends. So a request that still travels
-// when the user repeats the command has no second effect, but a failover that has failed
-// can be repeated.
-func (m *Move) key(index uint64) string {
+func isGroupAt(cl client.Cluster, group, site string) bool {
+	return slices.ContainsFunc(cl.Groups, func(g client.GroupSite) bool { return g.ID == group && g.Site == site })
+}
+
+// idempotencyKey returns the idempotency key of the request, given the index of the cluster's last change.
+//
+// Without [Order.Key], the key stays the same until the cluster changes, which it does when a failover begins
+// and when it ends. So a request that is still in flight when the user repeats the command has no second
+// effect, but a failover that has failed can be repeated.
+func (m *Move) idempotencyKey(index uint64) string {
 	if m.order.Key != "" {
-		return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "%q", []string{m.order.Key, m.Cluster, m.Group})).String()
+		name := fmt.Appendf(nil, "%q", []string{m.order.Key, m.Cluster, m.Group})
+		return uuid.NewSHA1(uuid.NameSpaceURL, name).String()
 	}
-	if m.resumes && m.Before.Run != nil { // the cluster does not change
+	if m.serversOnly && m.Before.Run != nil { // recovering instances changes only the run, and not the cluster
 		index = m.Before.Run.Index
 	}
-	return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "lockstep site failover %q %d", []string{m.Cluster + m.Group, m.To, m.Mode, m.order.Reason}, index)).String()
+	request := []string{m.Cluster + m.Group, m.To, m.Mode, m.order.Reason}
+	name := fmt.Appendf(nil, "lockstep site failover %q %d", request, index)
+	return uuid.NewSHA1(uuid.NameSpaceURL, name).String()
 }
 
 // inParallel calls do for each move, for at most limit of them at once and in their order.

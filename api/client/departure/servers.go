@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
 
-// join tells the run of each cluster about the others, so that their servers move together.
-func (moves Moves) join() {
+// linkRuns tells the run of each cluster about the others, so that their instances are recovered together.
+func (moves Moves) linkRuns() {
 	for _, m := range moves {
 		for _, other := range moves {
 			if m.Options.Servers && other != m && other.Err == nil {
@@ -21,21 +21,29 @@ func (moves Moves) join() {
 	}
 }
 
-// resume reports whether a cluster has left the site, and its servers are still to follow. A request
-// for the site in use then moves only them, with the flags of this command.
-func (m *Move) resume(ctx context.Context, c *client.Client) bool {
+// resumeServers handles a cluster that has left the site while its instances are not recovered yet, and
+// reports whether the cluster is one. The move then targets the active site: such a request recovers only the
+// instances, with the flags of this command.
+func (m *Move) resumeServers(ctx context.Context, c *client.Client) bool {
 	cl := m.Before
 	if !m.Options.Servers || advice.WorksAt(cl, m.From) || cl.PreviousSite != m.From {
 		return false
 	}
-	if !advice.ServersWait(cl) { // an earlier command may have resumed it
-		f, err := c.Failover(ctx, underWay(cl))
-		if err != nil || !advice.Unneeded(f) && !f.Completes {
+
+	// If no instances are waiting, an earlier command may have resumed their recovery. Adopt its run.
+	if !advice.ServersWait(cl) {
+		f, err := c.Failover(ctx, unfinishedFailover(cl))
+		if err != nil {
+			return false
+		}
+		keepsActiveSite := advice.Unneeded(f) || f.Completes
+		if !keepsActiveSite {
 			return false
 		}
 		m.Begun = f
 	}
-	m.resumes, m.To = true, cl.ActiveBackendID
+	m.serversOnly = true
+	m.To = cl.ActiveBackendID
 	return true
 }
 
@@ -46,34 +54,43 @@ func (m *Move) plannedServers() []client.PlannedServer {
 	return m.Checked.Servers.Servers
 }
 
-// Veto refuses a planned failover in which only some clusters of a server would switch.
+// Veto refuses a planned failover in which only some clusters of an instance would switch.
 func (moves Moves) Veto() error {
-	going := map[string]*Move{} // by server
+	// Find the instances that a possible planned failover would move.
+	movedBy := map[string]*Move{} // by instance
 	for _, m := range moves {
 		for _, s := range m.plannedServers() {
 			if m.Checked.Possible && m.Mode == client.Planned && s.Outlook != client.ServerLeft {
-				going[s.ID] = m
+				movedBy[s.ID] = m
 			}
 		}
 	}
+
+	// None of them may also use a cluster whose failover is impossible.
 	for _, m := range moves {
-		all := m.plannedServers()
-		if i := slices.IndexFunc(all, func(s client.PlannedServer) bool { return going[s.ID] != nil }); i >= 0 && !m.Checked.Possible {
-			return RefusedError(fmt.Sprintf("nothing was stopped: instance %q uses %s, and also %s, whose failover would be refused: fix what the table names",
-				cmp.Or(all[i].Name, all[i].ID), going[all[i].ID].Cluster, m.Cluster))
+		for _, s := range m.plannedServers() {
+			if other := movedBy[s.ID]; other != nil && !m.Checked.Possible {
+				return RefusedError(fmt.Sprintf("nothing was stopped: instance %q uses %s, and also %s, "+
+					"whose failover would be refused: fix what the table names",
+					cmp.Or(s.Name, s.ID), other.Cluster, m.Cluster))
+			}
 		}
 	}
 	return nil
 }
 
-// asksMore reports whether this command says something about servers that the cluster's open run was not told.
-func (m *Move) asksMore() bool {
-	r, o := m.Before.Run, m.Options
-	return r != nil && !r.Finished() && o.Servers &&
-		(!r.Asked.Servers || !slices.Equal(advice.LostHosts(o), advice.LostHosts(r.Asked)) || !slices.Equal(o.Leave, r.Asked.Leave))
+// differsFromOpenRun reports whether this command has flags for instances that the cluster's open run lacks.
+func (m *Move) differsFromOpenRun() bool {
+	run := m.Before.Run
+	if run == nil || run.Finished() || !m.Options.Servers {
+		return false
+	}
+	sameLostHosts := slices.Equal(advice.LostHosts(m.Options), advice.LostHosts(run.Asked))
+	return !run.Asked.Servers || !sameLostHosts || !slices.Equal(m.Options.Leave, run.Asked.Leave)
 }
 
-// Servers returns the servers of all plans as one. It returns none if a plan lacks them, or the sum would mislead.
+// Servers merges the instances of all plans, the highest priority first. If one plan lacks its instances, the
+// result is empty, because a partial list would mislead.
 func (moves Moves) Servers() (all client.ServerPlan) {
 	seen := map[string]bool{}
 	for _, m := range moves {
@@ -84,14 +101,21 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			return client.ServerPlan{}
 		}
 		if p := m.Checked.Servers; len(p.AssumedLost) > 0 {
-			all.Cluster, all.From, all.Target, all.With, all.AssumedLost = p.Cluster, p.From, p.Target, p.With, p.AssumedLost
+			all.Cluster = p.Cluster
+			all.From = p.From
+			all.Target = p.Target
+			all.With = p.With
+			all.AssumedLost = p.AssumedLost
 		}
 		for _, s := range m.plannedServers() {
 			if !seen[s.ID] {
-				all.Servers, seen[s.ID] = append(all.Servers, s), true
+				all.Servers = append(all.Servers, s)
+				seen[s.ID] = true
 			}
 		}
 	}
-	slices.SortStableFunc(all.Servers, func(a, b client.PlannedServer) int { return cmp.Compare(b.Priority, a.Priority) })
+	slices.SortStableFunc(all.Servers, func(a, b client.PlannedServer) int {
+		return cmp.Compare(b.Priority, a.Priority)
+	})
 	return all
 }

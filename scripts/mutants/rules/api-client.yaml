@@ -13,7 +13,7 @@
 - name: site-failover-repeated-as-new
   guarantee: CLI
   rule: a repeated failover of a site begins nothing twice
-  new: 'm.Begun, m.Err = c.RequestRun(ctx, m.asked(), "")'
+  new: 'm.Begun, m.Err = c.RequestRun(ctx, m.runRequest(), "")'
   tests: [./cmd/internal/cli BeginsNothingTwice]
 
 - name: site-failover-of-a-cluster-that-left
