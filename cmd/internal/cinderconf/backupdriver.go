@@ -18,7 +18,9 @@ const (
 func backupDrivers() map[string]string {
 	all := map[string]string{}
 	for _, class := range []string{SwiftBackups, s3Backups, CephBackups, posixBackups, nfsBackups, glusterBackups} {
-		all[strings.ToLower(class)], all[class[:strings.LastIndex(class, ".")]] = class, class
+		module := class[:strings.LastIndex(class, ".")]
+		all[strings.ToLower(class)] = class
+		all[module] = class
 	}
 	return all
 }

@@ -30,19 +30,20 @@ func ReadCeph(files []File, section string) (Ceph, error) {
 	}
 	c := converter{files: files, all: all, warned: map[string]bool{}}
 	common := all.find(commonSection)
-	options := c.inherited(all.find(section))
-	if !IsCeph(c.optional(options["volume_driver"])) {
-		return Ceph{}, fmt.Errorf("no file configures Ceph in the section [%s]: pass the cinder.conf of its cinder-volume", section)
+	options := c.optionsWithDefaults(all.find(section))
+	if !IsCeph(c.valueOf(options["volume_driver"])) {
+		return Ceph{}, fmt.Errorf("no file configures Ceph in the section [%s]: "+
+			"pass the cinder.conf of its cinder-volume", section)
 	}
 
-	user := c.optional(options["rbd_user"])
+	user := c.valueOf(options["rbd_user"])
 	primary := CephSite{
-		Cluster: cmp.Or(c.optional(options["rbd_cluster_name"]), "ceph"),
-		Conf:    c.optional(options["rbd_ceph_conf"]),
+		Cluster: cmp.Or(c.valueOf(options["rbd_cluster_name"]), "ceph"),
+		Conf:    c.valueOf(options["rbd_ceph_conf"]),
 		User:    cmp.Or(user, "admin"),
 	}
 	ceph := Ceph{
-		Pool:             cmp.Or(c.optional(options["rbd_pool"]), "rbd"),
+		Pool:             cmp.Or(c.valueOf(options["rbd_pool"]), "rbd"),
 		VolumeTemplate:   cmp.Or(c.setting(common, "volume_name_template"), "volume-%s"),
 		SnapshotTemplate: cmp.Or(c.setting(common, "snapshot_name_template"), "snapshot-%s"),
 		Sites:            map[string]CephSite{fsm.DefaultBackendID: primary},
@@ -52,7 +53,7 @@ func ReadCeph(files []File, section string) (Ceph, error) {
 		return ceph, c.err
 	}
 	for _, line := range devices.values {
-		parts, err := c.device(devices, line)
+		parts, err := c.parseDevice(devices, line)
 		if err != nil {
 			return Ceph{}, fmt.Errorf("%s: replication_device: %w", line.place, err)
 		}

@@ -37,15 +37,16 @@ type Result struct {
 // converter holds one conversion.
 type converter struct {
 	Result
-	files           []File
-	all             sections
-	common          map[string]*option // what drivers read in [DEFAULT]
-	paths           string             // of all files, for messages
-	driver, secrets string
-	moveIn          *MoveIn // nil if only the configuration moves
-	warned          map[string]bool
-	work            int   // counts towards maxWork
-	err             error // the first failure; from then on, all values are empty
+	files   []File
+	all     sections
+	common  map[string]*option // what drivers read in [DEFAULT]
+	paths   string             // of all files, for messages
+	driver  string             // the program that hosts Cinder's drivers
+	secrets string             // the directory for the files of credentials
+	moveIn  *MoveIn            // nil if only the configuration moves
+	warned  map[string]bool    // the texts in Warnings
+	work    int                // counts towards maxWork
+	err     error              // the first failure; from then on, all values are empty
 }
 
 // Convert reads the files of cinder-volume, of which a later one wins. The program driver hosts
@@ -60,15 +61,25 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 	for _, file := range files {
 		paths = append(paths, file.Path)
 	}
-	c := converter{files: files, all: all, paths: strings.Join(paths, ", "), driver: driver, secrets: secrets, moveIn: moveIn, warned: map[string]bool{}}
-	c.Files, c.AwaitImport = map[string]string{}, moveIn != nil
-	common := all.find(commonSection)
-	c.common = maps.Clone(common.options)
+	c := converter{
+		files:   files,
+		all:     all,
+		paths:   strings.Join(paths, ", "),
+		driver:  driver,
+		secrets: secrets,
+		moveIn:  moveIn,
+		warned:  map[string]bool{},
+	}
+	c.Files = map[string]string{}
+	c.AwaitImport = moveIn != nil
+	c.common = maps.Clone(all.find(commonSection).options)
 	maps.DeleteFunc(c.common, func(name string, _ *option) bool { return !commonOption.MatchString(name) })
-	names := c.enabled()
-	c.Auth = c.keystone()
+
+	// Convert the backends. Keystone comes first, because their warnings depend on it.
+	names := c.enabledBackends()
+	c.Auth = c.convertKeystone()
 	for _, name := range names {
-		c.Backends = append(c.Backends, c.backend(name))
+		c.Backends = append(c.Backends, c.convertBackend(name))
 		if c.work > maxWork {
 			c.fail("%s: with [backend_defaults] put in, the options have more than %d MiB", c.paths, maxWork>>20)
 		}
@@ -76,27 +87,33 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 			break
 		}
 	}
-	c.OpenStack = c.openStack()
-	c.Placement, c.Notifications = c.placement(), c.notifications()
-	c.VolumeBackups = c.volumeBackups()
-	c.policy()
-	c.losses(names)
+
+	// Convert the settings of the whole cloud. Each may depend on those before it.
+	c.OpenStack = c.convertOpenStack()
+	c.Placement = c.convertPlacement()
+	c.Notifications = c.convertNotifications()
+	c.VolumeBackups = c.convertVolumeBackups()
+	c.copyPolicy()
+
+	// Warn of what the cloud would lose, and of what nothing above has used.
+	c.warnOfLosses(names)
 	if c.err != nil {
 		return Result{}, c.err
 	}
-	c.leftovers()
+	c.reportUnused()
 	return c.Result, nil
 }
 
-// enabled returns the names of the backends, each once.
-func (c *converter) enabled() (names []string) {
+// enabledBackends returns the names of the backends, each once.
+func (c *converter) enabledBackends() (names []string) {
 	common := c.all.find(commonSection)
-	listed, o := splitList(c.setting(common, "enabled_backends")), common.options["enabled_backends"]
+	listed := splitList(c.setting(common, "enabled_backends"))
+	o := common.options["enabled_backends"]
 	if len(listed) == 0 {
-		c.fail("%s: enabled_backends: names no backend%s", c.paths, c.misplaced())
+		c.fail("%s: enabled_backends: names no backend%s", c.paths, c.misplacedBackendsHint())
 		return nil
 	}
-	c.surprises(o)
+	c.warnOfPitfalls(o)
 	var taken []string
 	for _, name := range listed {
 		switch {
@@ -109,36 +126,39 @@ func (c *converter) enabled() (names []string) {
 			c.fail("%s: two backends would be called %s: rename one", o, validName(name))
 		case name == commonSection:
 			c.fail("%s: DEFAULT is not allowed: a backend needs a section of its own", o)
-		case c.all.has(name):
+		case c.all.has(name): // the normal case
 		case c.all.find(defaultsSection).options["volume_driver"] == nil:
-			c.fail("%s: %.128q has no section%s", o, name, c.padded(name))
+			c.fail("%s: %.128q has no section%s", o, name, c.paddedHeadingHint(name))
 		default:
-			c.warn("%s: %.128q has no section%s, so it has only the options of [backend_defaults]", o, name, c.padded(name))
+			c.warn("%s: %.128q has no section%s, so it has only the options of [backend_defaults]",
+				o, name, c.paddedHeadingHint(name))
 		}
 		if c.err != nil {
 			return nil
 		}
-		names, taken = append(names, name), append(taken, validName(name))
+		names = append(names, name)
+		taken = append(taken, validName(name))
 	}
 	return names
 }
 
-// misplaced returns where enabled_backends stands without effect, as the end of a message.
-func (c *converter) misplaced() string {
+// misplacedBackendsHint returns where enabled_backends stands without effect, as the end of a message.
+func (c *converter) misplacedBackendsHint() string {
 	for _, key := range sortedKeys(c.all) {
 		s := c.all[key]
 		for _, name := range sortedKeys(s.options) {
-			if strings.EqualFold(name, "enabled_backends") && (key != commonSection || name != "enabled_backends") {
-				return fmt.Sprintf(": %s has it in %s, but Cinder reads only enabled_backends in [DEFAULT], in this letter case and without spaces",
-					s.options[name].last().place, s.label())
+			isIgnored := key != commonSection || name != "enabled_backends"
+			if strings.EqualFold(name, "enabled_backends") && isIgnored {
+				return fmt.Sprintf(": %s has it in %s, but Cinder reads only enabled_backends in [DEFAULT], "+
+					"in this letter case and without spaces", s.options[name].last().place, s.label())
 			}
 		}
 	}
 	return ""
 }
 
-// padded returns where a heading differs from name only by spaces, as a part of a message.
-func (c *converter) padded(name string) string {
+// paddedHeadingHint returns where a heading differs from name only by spaces, as a part of a message.
+func (c *converter) paddedHeadingHint(name string) string {
 	for _, key := range []string{" " + name + " ", " " + name, name + " "} {
 		if c.all.has(key) {
 			return fmt.Sprintf(" (%s has spaces in the brackets, which count in Cinder)", c.all.find(key).place)
@@ -150,7 +170,8 @@ func (c *converter) padded(name string) string {
 // warn adds a warning, once.
 func (c *converter) warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !c.warned[text] {
-		c.warned[text], c.Warnings = true, append(c.Warnings, text)
+		c.warned[text] = true
+		c.Warnings = append(c.Warnings, text)
 	}
 }
 

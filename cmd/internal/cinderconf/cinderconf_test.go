@@ -3,6 +3,7 @@ package cinderconf_test
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,7 +60,8 @@ func TestConvert(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	ceph, array := cfg.Backends[0], cfg.Backends[1]
-	if strings.Join(ceph.Targets, " ") != "site-b site-c" || ceph.Cluster != "prod@ceph" || array.Secrets["san_password"] != "/etc/secrets/array-san_password" {
+	if !slices.Equal(ceph.Targets, []string{"site-b", "site-c"}) || ceph.Cluster != "prod@ceph" ||
+		array.Secrets["san_password"] != "/etc/secrets/array-san_password" {
 		t.Errorf("got %+v and %+v", ceph, array)
 	}
 	if ceph.Driver != "/usr/libexec/rbddriver.py" || array.Driver != "/usr/libexec/driver.py" {

@@ -11,27 +11,29 @@ type MoveIn struct {
 // cluster or a host of Cinder.
 func ClusterName(owner, section string) string { return validName(owner) + "@" + validName(section) }
 
-// cluster returns the cluster of a backend with the given options, or "". Imported volumes need
+// clusterOf returns the cluster of a backend with the given options, or "". Imported volumes need
 // one, because the nodes have other names than Cinder's hosts.
-func (c *converter) cluster(section string, options map[string]*option) string {
+func (c *converter) clusterOf(section string, options map[string]*option) string {
 	common := c.all.find(commonSection)
 	owner := strip(c.setting(common, "cluster"))
 	if o := options["backend_host"]; o != nil {
 		if owner == "" && c.moveIn != nil {
 			owner = strip(c.setting(o.section, o.name))
 		} else {
-			c.warn("%s has no effect: a service is called NODE@BACKEND, and those with the same cluster share their volumes", o)
+			c.warn("%s has no effect: a service is called NODE@BACKEND, "+
+				"and those with the same cluster share their volumes", o)
 		}
 	}
 	if owner == "" && c.moveIn != nil {
 		host := strip(c.setting(common, "host"))
 		owner = cmp.Or(host, c.moveIn.Hostname)
 		if host == "" {
-			c.warn("clusters are named after this machine, %s: if cinder-volume runs on another, use the names that 'lockstep import FILE --dry-run' lists", owner)
+			c.warn("clusters are named after this machine, %s: "+
+				"if cinder-volume runs on another, use the names that 'lockstep import FILE --dry-run' lists", owner)
 		}
 	}
 	if owner == "" {
 		return ""
 	}
-	return ClusterName(c.rename("cluster", owner), section)
+	return ClusterName(c.sanitizeName("cluster", owner), section)
 }

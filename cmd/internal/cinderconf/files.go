@@ -28,7 +28,7 @@ func Read(paths []string) (files []File, notes []string, err error) {
 	if !slices.ContainsFunc(paths, isDir) {
 		paths, notes = withDirectories(paths)
 	}
-	names, err := expand(paths)
+	names, err := expandDirectories(paths)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -38,9 +38,10 @@ func Read(paths []string) (files []File, notes []string, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		files, room = append(files, File{Path: name, Content: content}), room-len(content)
+		files = append(files, File{Path: name, Content: content})
+		room -= len(content)
 	}
-	return files, append(notes, passedOver(paths)...), nil
+	return files, append(notes, skippedFileNotes(paths)...), nil
 }
 
 func isDir(path string) bool {
@@ -60,15 +61,15 @@ func withDirectories(paths []string) (all, notes []string) {
 	return all, notes
 }
 
-// passedOver names the files beside or in the given paths that Cinder reads or not, depending
+// skippedFileNotes names the files beside or in the given paths that Cinder reads or not, depending
 // on its command line.
-func passedOver(paths []string) (notes []string) {
+func skippedFileNotes(paths []string) (notes []string) {
 	known := map[string]bool{}
 	for _, path := range paths {
 		known[filepath.Clean(path)] = true
 	}
 	for _, path := range paths {
-		for _, other := range neighbours(path) {
+		for _, other := range otherConfigPaths(path) {
 			if _, err := os.Stat(other); err == nil && !known[other] {
 				known[other] = true
 				notes = append(notes, other+" is not read: add it to the arguments if cinder-volume reads it")
@@ -78,8 +79,8 @@ func passedOver(paths []string) (notes []string) {
 	return notes
 }
 
-// neighbours returns where Cinder may have more files than path stands for.
-func neighbours(path string) (others []string) {
+// otherConfigPaths returns where Cinder may have more files than path stands for.
+func otherConfigPaths(path string) (others []string) {
 	if isDir(path) {
 		others = []string{filepath.Join(path, "cinder.conf.d"), filepath.Join(path, "cinder-volume.conf.d")}
 	}
@@ -89,8 +90,8 @@ func neighbours(path string) (others []string) {
 	return others
 }
 
-// expand replaces each directory by its files, sorted by name.
-func expand(paths []string) (names []string, err error) {
+// expandDirectories replaces each directory by its files, sorted by name.
+func expandDirectories(paths []string) (names []string, err error) {
 	for _, path := range paths {
 		if !isDir(path) {
 			names = append(names, path)

@@ -45,24 +45,26 @@ type Keystone struct {
 // every user, whereas without a section auth it would let everybody in.
 const noPassword = "replace this line by the password or secret of the account at Keystone"
 
-// keystone converts [keystone_authtoken]. It returns nil if that has no usable address.
-func (c *converter) keystone() *Auth {
+// convertKeystone converts [keystone_authtoken]. It returns nil if that has no usable address.
+func (c *converter) convertKeystone() *Auth {
 	middleware := c.all.find("keystone_authtoken")
 	account := middleware
 	if name := c.setting(middleware, "auth_section"); name != "" {
 		account = c.all.find(name)
 	}
-	open := strings.HasPrefix(c.setting(c.all.find(commonSection), "auth_strategy"), "noauth")
-	public := c.address(middleware, "www_authenticate_uri", "auth_uri")
-	k := Keystone{AuthURL: cmp.Or(c.address(account, "auth_url", "identity_uri"), c.addressInParts(account), public)}
+	noAuth := strings.HasPrefix(c.setting(c.all.find(commonSection), "auth_strategy"), "noauth")
+	public := c.firstURL(middleware, "www_authenticate_uri", "auth_uri")
+	k := Keystone{AuthURL: cmp.Or(c.firstURL(account, "auth_url", "identity_uri"), c.urlFromParts(account), public)}
 	if k.AuthURL == "" {
-		if !open {
-			c.warn("[keystone_authtoken] has no usable auth_url, so the output has no section auth: add one, or the node takes everybody for an administrator")
+		if !noAuth {
+			c.warn("[keystone_authtoken] has no usable auth_url, so the output has no section auth: " +
+				"add one, or the node takes everybody for an administrator")
 		}
 		return nil
 	}
-	if open {
-		c.warn("auth_strategy is noauth, but the output uses the Keystone of [keystone_authtoken]: remove the section auth to let everybody in")
+	if noAuth {
+		c.warn("auth_strategy is noauth, but the output uses the Keystone of [keystone_authtoken]: " +
+			"remove the section auth to let everybody in")
 	}
 	if public != k.AuthURL {
 		k.PublicURL = public
@@ -71,27 +73,27 @@ func (c *converter) keystone() *Auth {
 	if roles := splitList(c.setting(middleware, "service_token_roles")); len(roles) > 0 {
 		k.ServiceRoles = roles
 	}
-	c.account(&k, account)
+	c.convertAccount(&k, account)
 	return &Auth{Mode: "keystone", Keystone: k}
 }
 
-// address returns the first URL of Keystone that a node can use, or "".
-func (c *converter) address(s *section, names ...string) string {
+// firstURL returns the first URL among some options that a node can use, or "".
+func (c *converter) firstURL(s *section, names ...string) string {
 	for _, name := range names {
-		if text := c.usable(s.options[name], c.setting(s, name)); text != "" {
+		if text := c.normalizeURL(s.options[name], c.setting(s, name)); text != "" {
 			return text
 		}
 	}
 	return ""
 }
 
-// usable returns the URL from an option in the form that a node takes, or "".
-func (c *converter) usable(o *option, text string) string {
+// normalizeURL returns the URL from an option in the form that a node takes, or "".
+func (c *converter) normalizeURL(o *option, text string) string {
 	if text == "" {
 		return ""
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(u.Host+u.Path, "$@ ") {
+	if err != nil || !isUsableURL(u) {
 		c.warn("%s is not converted: it gives no URL of the form https://keystone.example.org:5000/v3", o)
 		return ""
 	}
@@ -105,18 +107,30 @@ func (c *converter) usable(o *option, text string) string {
 	return base.String()
 }
 
-// addressInParts returns the URL from the options that came before identity_uri, or "".
-func (c *converter) addressInParts(s *section) string {
+// isUsableURL reports whether a URL is for HTTP or HTTPS, has a host, and has no unresolved reference and no
+// stray part of a login.
+func isUsableURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	return isHTTP && u.Host != "" && !strings.ContainsAny(u.Host+u.Path, "$@ ")
+}
+
+// urlFromParts returns the URL from the options that came before identity_uri, or "".
+func (c *converter) urlFromParts(s *section) string {
 	if s.options["auth_url"] != nil || s.options["identity_uri"] != nil || s.options["auth_host"] == nil {
 		return ""
 	}
-	host := net.JoinHostPort(strings.Trim(c.setting(s, "auth_host"), "[]"), cmp.Or(c.setting(s, "auth_port"), "35357"))
-	u := url.URL{Scheme: cmp.Or(c.setting(s, "auth_protocol"), "https"), Host: host, Path: c.setting(s, "auth_admin_prefix")}
-	return c.usable(s.options["auth_host"], u.String())
+	name := strings.Trim(c.setting(s, "auth_host"), "[]")
+	host := net.JoinHostPort(name, cmp.Or(c.setting(s, "auth_port"), "35357"))
+	u := url.URL{
+		Scheme: cmp.Or(c.setting(s, "auth_protocol"), "https"),
+		Host:   host,
+		Path:   c.setting(s, "auth_admin_prefix"),
+	}
+	return c.normalizeURL(s.options["auth_host"], u.String())
 }
 
-// account converts the login of the service.
-func (c *converter) account(k *Keystone, s *section) {
+// convertAccount converts the login of the service.
+func (c *converter) convertAccount(k *Keystone, s *section) {
 	method := c.setting(s, "auth_type", "auth_plugin")
 	if method == "" && s.options["application_credential_secret"] != nil && s.options["password"] == nil {
 		method = "v3applicationcredential"
@@ -124,57 +138,65 @@ func (c *converter) account(k *Keystone, s *section) {
 	switch method {
 	case "", "password", "v2password", "v3password":
 		k.PasswordFile = c.accountSecret(s, "keystone-password", "password", "admin_password")
-		c.user(k, s)
-		c.project(k, s)
+		c.convertUser(k, s)
+		c.convertProject(k, s)
 	case "v3applicationcredential":
 		c.applicationCredential(k, s)
 	default:
-		c.noAccount(k, fmt.Sprintf("the login to Keystone by %.40q is not converted, since a node logs in with a password or an application credential", method))
+		c.requireManualAccount(k,
+			fmt.Sprintf("the login to Keystone by %.40q is not converted, "+
+				"since a node logs in with a password or an application credential", method))
 	}
 }
 
-// noAccount leaves the account to the operator, and says why.
-func (c *converter) noAccount(k *Keystone, why string) {
-	k.PasswordFile = c.hide("keystone-password", noPassword)
-	c.warn("%s: set auth.keystone.username and project, and put the password into %s. Until then the node refuses every user", why, k.PasswordFile)
+// requireManualAccount leaves the account to the operator, and says why.
+func (c *converter) requireManualAccount(k *Keystone, why string) {
+	k.PasswordFile = c.addSecretFile("keystone-password", noPassword)
+	c.warn("%s: set auth.keystone.username and project, and put the password into %s. "+
+		"Until then the node refuses every user", why, k.PasswordFile)
 }
 
 // accountSecret puts the first of the options into a file, and returns its path.
 func (c *converter) accountSecret(s *section, file string, options ...string) string {
 	text := strings.TrimRight(c.setting(s, options...), "\n")
-	path := c.hide(file, cmp.Or(text, noPassword))
+	path := c.addSecretFile(file, cmp.Or(text, noPassword))
 	if text == "" {
-		c.warn("the account at Keystone has no %s: put it into %s. Until then the node refuses every user", options[0], path)
+		c.warn("the account at Keystone has no %s: put it into %s. Until then the node refuses every user",
+			options[0], path)
 	}
 	return path
 }
 
 // applicationCredential converts such a login. The credential has its own project.
 func (c *converter) applicationCredential(k *Keystone, s *section) {
-	k.CredentialID, k.CredentialName = c.setting(s, "application_credential_id"), c.setting(s, "application_credential_name")
+	k.CredentialID = c.setting(s, "application_credential_id")
+	k.CredentialName = c.setting(s, "application_credential_name")
 	if k.CredentialID == "" && k.CredentialName == "" {
-		c.noAccount(k, "the login to Keystone is not converted, since it has no application_credential_id or application_credential_name")
+		c.requireManualAccount(k, "the login to Keystone is not converted, "+
+			"since it has no application_credential_id or application_credential_name")
 		return
 	}
 	k.CredentialSecretFile = c.accountSecret(s, "keystone-application-credential", "application_credential_secret")
 	if k.CredentialID == "" { // a name is unique only for its user
-		c.user(k, s)
+		c.convertUser(k, s)
 	}
 }
 
-func (c *converter) user(k *Keystone, s *section) {
-	k.Username, k.UserID = c.setting(s, "username", "user_name", "user-name", "admin_user"), c.setting(s, "user_id")
+func (c *converter) convertUser(k *Keystone, s *section) {
+	k.Username = c.setting(s, "username", "user_name", "user-name", "admin_user")
+	k.UserID = c.setting(s, "user_id")
 	if k.Username == "" && k.UserID == "" {
 		c.warn("the account at Keystone has no username or user_id: set auth.keystone.username")
 	}
 	k.UserDomain, k.UserDomainID = c.domain(s, "user_domain")
 }
 
-func (c *converter) project(k *Keystone, s *section) {
+func (c *converter) convertProject(k *Keystone, s *section) {
 	k.Project = c.setting(s, "project_name", "tenant_name", "tenant-name", "admin_tenant_name")
 	k.ProjectID = c.setting(s, "project_id", "tenant_id", "tenant-id")
 	if k.Project == "" && k.ProjectID == "" {
-		c.warn("the account at Keystone has no project_name or project_id, and a node cannot log in with another scope: set auth.keystone.project")
+		c.warn("the account at Keystone has no project_name or project_id, " +
+			"and a node cannot log in with another scope: set auth.keystone.project")
 	}
 	k.ProjectDomain, k.ProjectDomainID = c.domain(s, "project_domain")
 }

@@ -10,8 +10,9 @@ const EachBackend = "*"
 
 // Loss is an option of Cinder that changes what a cloud does, and that Lockstep does not follow.
 type Loss struct {
-	Section, Option string // its value is no secret
-	Then            string // what the cloud does after the move
+	Section string
+	Option  string // its value is no secret
+	Then    string // what the cloud does after the move
 
 	harmless []string // values with which nothing changes, in lower case
 }
@@ -22,65 +23,214 @@ func (l Loss) Applies(value string) bool {
 	return value != "" && !slices.Contains(l.harmless, value)
 }
 
-func off() []string { return []string{"false", "no", "off", "0"} }
-func on() []string  { return []string{"true", "yes", "on", "1"} }
+func falseValues() []string { return []string{"false", "no", "off", "0"} }
+func trueValues() []string  { return []string{"true", "yes", "on", "1"} }
 
 // IsTrue reports whether oslo.config takes a value for true.
-func IsTrue(value string) bool { return slices.Contains(on(), strings.ToLower(strip(value))) }
+func IsTrue(value string) bool { return slices.Contains(trueValues(), strings.ToLower(strip(value))) }
 
 // Losses returns all that both the conversion and the plan of an import look for.
 func Losses() []Loss {
-	const proxies = "links and the audit follow forwarded headers only from api.trusted_proxies, so put your load balancers there"
+	const proxies = "links and the audit follow forwarded headers only from api.trusted_proxies, " +
+		"so put your load balancers there"
+	keyManagers := []string{
+		"barbican",
+		"castellan.key_manager.barbican_key_manager.barbicankeymanager",
+		"cinder.keymgr.conf_key_mgr.confkeymanager",
+	}
 	return slices.Concat([]Loss{
-		{commonSection, "backup_driver", "nodes keep backups only in a directory, S3, Swift or Ceph", sortedKeys(backupDrivers())},
-		{"key_manager", "backend", "nodes keep keys only in Barbican", []string{
-			"barbican", "castellan.key_manager.barbican_key_manager.barbicankeymanager", "cinder.keymgr.conf_key_mgr.confkeymanager",
-		}},
-		{commonSection, "no_snapshot_gb_quota", "snapshots will count as gigabytes, so raise those limits", off()},
-		{commonSection, "quota_driver", "only the limits in the database will count", []string{"cinder.quota.dbquotadriver"}},
-		{commonSection, "default_group_type", "there will be no default", nil},
-		{commonSection, "enable_new_services", "new members start enabled", on()},
-		{commonSection, "message_ttl", "a message lasts as long as its failure", []string{"2592000"}},
-		{commonSection, "osapi_max_limit", "a page of a list has up to 1000 entries", []string{"1000"}},
-		{commonSection, "resource_query_filters_file", "users get a fixed set of filters", []string{"/etc/cinder/resource_filters.json"}},
-		{commonSection, "public_endpoint", proxies, nil},
-		{commonSection, "use_forwarded_for", proxies, off()},
-		{"oslo_middleware", "enable_proxy_headers_parsing", proxies, off()},
-		{"cors", "allowed_origin", "pages of other origins cannot call the API, unless your load balancer adds the headers", nil},
-		{"audit_middleware_notifications", "driver", "nodes send no CADF events, but write audit files", []string{"noop"}},
-		{"profiler", "enabled", "nodes trace only failovers, with OpenTelemetry", off()},
+		{
+			Section:  commonSection,
+			Option:   "backup_driver",
+			Then:     "nodes keep backups only in a directory, S3, Swift or Ceph",
+			harmless: sortedKeys(backupDrivers()),
+		},
+		{
+			Section:  "key_manager",
+			Option:   "backend",
+			Then:     "nodes keep keys only in Barbican",
+			harmless: keyManagers,
+		},
+		{
+			Section:  commonSection,
+			Option:   "no_snapshot_gb_quota",
+			Then:     "snapshots will count as gigabytes, so raise those limits",
+			harmless: falseValues(),
+		},
+		{
+			Section:  commonSection,
+			Option:   "quota_driver",
+			Then:     "only the limits in the database will count",
+			harmless: []string{"cinder.quota.dbquotadriver"},
+		},
+		{
+			Section: commonSection,
+			Option:  "default_group_type",
+			Then:    "there will be no default",
+		},
+		{
+			Section:  commonSection,
+			Option:   "enable_new_services",
+			Then:     "new members start enabled",
+			harmless: trueValues(),
+		},
+		{
+			Section:  commonSection,
+			Option:   "message_ttl",
+			Then:     "a message lasts as long as its failure",
+			harmless: []string{"2592000"},
+		},
+		{
+			Section:  commonSection,
+			Option:   "osapi_max_limit",
+			Then:     "a page of a list has up to 1000 entries",
+			harmless: []string{"1000"},
+		},
+		{
+			Section:  commonSection,
+			Option:   "resource_query_filters_file",
+			Then:     "users get a fixed set of filters",
+			harmless: []string{"/etc/cinder/resource_filters.json"},
+		},
+		{
+			Section: commonSection,
+			Option:  "public_endpoint",
+			Then:    proxies,
+		},
+		{
+			Section:  commonSection,
+			Option:   "use_forwarded_for",
+			Then:     proxies,
+			harmless: falseValues(),
+		},
+		{
+			Section:  "oslo_middleware",
+			Option:   "enable_proxy_headers_parsing",
+			Then:     proxies,
+			harmless: falseValues(),
+		},
+		{
+			Section: "cors",
+			Option:  "allowed_origin",
+			Then:    "pages of other origins cannot call the API, unless your load balancer adds the headers",
+		},
+		{
+			Section:  "audit_middleware_notifications",
+			Option:   "driver",
+			Then:     "nodes send no CADF events, but write audit files",
+			harmless: []string{"noop"},
+		},
+		{
+			Section:  "profiler",
+			Option:   "enabled",
+			Then:     "nodes trace only failovers, with OpenTelemetry",
+			harmless: falseValues(),
+		},
 	}, placementLosses(), imageLosses(), codeLosses())
 }
 
 func placementLosses() []Loss {
 	const stays = "a copy always stays on the backend of its source"
 	return []Loss{
-		{commonSection, "scheduler_max_attempts", "a creation that fails is not tried on another backend", []string{"1"}},
-		{commonSection, "scheduler_weight_handler", "the greatest weight always wins", []string{"cinder.scheduler.weights.orderedhostweighthandler"}},
-		{commonSection, "scheduler_json_config_location", "no filter reads that file", nil},
-		{commonSection, "snapshot_same_host", stays, on()},
-		{commonSection, "cloned_volume_same_az", stays, on()},
+		{
+			Section:  commonSection,
+			Option:   "scheduler_max_attempts",
+			Then:     "a creation that fails is not tried on another backend",
+			harmless: []string{"1"},
+		},
+		{
+			Section:  commonSection,
+			Option:   "scheduler_weight_handler",
+			Then:     "the greatest weight always wins",
+			harmless: []string{"cinder.scheduler.weights.orderedhostweighthandler"},
+		},
+		{
+			Section: commonSection,
+			Option:  "scheduler_json_config_location",
+			Then:    "no filter reads that file",
+		},
+		{
+			Section:  commonSection,
+			Option:   "snapshot_same_host",
+			Then:     stays,
+			harmless: trueValues(),
+		},
+		{
+			Section:  commonSection,
+			Option:   "cloned_volume_same_az",
+			Then:     stays,
+			harmless: trueValues(),
+		},
 	}
 }
 
 func imageLosses() []Loss {
 	return []Loss{
-		{commonSection, "enable_force_upload", "users can upload an attached volume with force, unless a policy forbids uploads", on()},
-		{commonSection, "vmdk_allowed_types", "the kinds of images that nodes accept are fixed", []string{"streamoptimized,monolithicsparse"}},
-		{commonSection, "reserved_image_namespaces", "an upload keeps the properties of these namespaces", nil},
-		{commonSection, "allow_compression_on_image_upload", "nodes upload no compressed containers", off()},
-		{commonSection, "allowed_direct_url_schemes", "images come through Glance, unless the driver clones them", nil},
-		{commonSection, "glance_api_insecure", "nodes always check Glance's certificate, so set openstack.ca", off()},
-		{commonSection, "glance_certfile", "nodes show Glance no certificate of their own", nil},
-		{EachBackend, "image_upload_use_cinder_backend", "an upload copies the data to Glance", off()},
+		{
+			Section:  commonSection,
+			Option:   "enable_force_upload",
+			Then:     "users can upload an attached volume with force, unless a policy forbids uploads",
+			harmless: trueValues(),
+		},
+		{
+			Section:  commonSection,
+			Option:   "vmdk_allowed_types",
+			Then:     "the kinds of images that nodes accept are fixed",
+			harmless: []string{"streamoptimized,monolithicsparse"},
+		},
+		{
+			Section: commonSection,
+			Option:  "reserved_image_namespaces",
+			Then:    "an upload keeps the properties of these namespaces",
+		},
+		{
+			Section:  commonSection,
+			Option:   "allow_compression_on_image_upload",
+			Then:     "nodes upload no compressed containers",
+			harmless: falseValues(),
+		},
+		{
+			Section: commonSection,
+			Option:  "allowed_direct_url_schemes",
+			Then:    "images come through Glance, unless the driver clones them",
+		},
+		{
+			Section:  commonSection,
+			Option:   "glance_api_insecure",
+			Then:     "nodes always check Glance's certificate, so set openstack.ca",
+			harmless: falseValues(),
+		},
+		{
+			Section: commonSection,
+			Option:  "glance_certfile",
+			Then:    "nodes show Glance no certificate of their own",
+		},
+		{
+			Section:  EachBackend,
+			Option:   "image_upload_use_cinder_backend",
+			Then:     "an upload copies the data to Glance",
+			harmless: falseValues(),
+		},
 	}
 }
 
 // codeLosses are the options by which a cloud runs Python of its own.
 func codeLosses() []Loss {
 	const then = "nodes run no Python but that of drivers"
-	all := []Loss{{commonSection, "monkey_patch", then, off()}, {commonSection, "osapi_volume_ext_list", "all extensions are on", nil}}
-	for _, class := range [][2]string{
+	all := []Loss{
+		{
+			Section:  commonSection,
+			Option:   "monkey_patch",
+			Then:     then,
+			harmless: falseValues(),
+		},
+		{
+			Section: commonSection,
+			Option:  "osapi_volume_ext_list",
+			Then:    "all extensions are on",
+		},
+	}
+	for _, class := range []struct{ option, standard string }{
 		{"osapi_volume_extension", "api.contrib.standard_extensions"},
 		{"volume_api_class", "volume.api.api"},
 		{"volume_manager", "volume.manager.volumemanager"},
@@ -91,13 +241,18 @@ func codeLosses() []Loss {
 		{"transfer_api_class", "transfer.api.api"},
 		{"compute_api_class", "compute.nova.api"},
 	} {
-		all = append(all, Loss{commonSection, class[0], then, []string{"cinder." + class[1]}})
+		all = append(all, Loss{
+			Section:  commonSection,
+			Option:   class.option,
+			Then:     then,
+			harmless: []string{"cinder." + class.standard},
+		})
 	}
 	return all
 }
 
-// losses warns of each option that the cloud would lose.
-func (c *converter) losses(backends []string) {
+// warnOfLosses warns of each option that the cloud would lose.
+func (c *converter) warnOfLosses(backends []string) {
 	for _, l := range Losses() {
 		sections := []string{l.Section}
 		if l.Section == EachBackend {
@@ -105,10 +260,11 @@ func (c *converter) losses(backends []string) {
 		}
 		for _, name := range sections {
 			if o := c.all.find(name).options[l.Option]; o != nil && l.Applies(c.resolve(o, o.last()).plain) {
-				c.lose(o, l.Then)
+				c.warnLost(o, l.Then)
 			}
 		}
 	}
 }
 
-func (c *converter) lose(o *option, then string) { c.warn("%s is lost: %s", o, then) }
+// warnLost warns that an option has no effect in Lockstep, and says what happens instead.
+func (c *converter) warnLost(o *option, then string) { c.warn("%s is lost: %s", o, then) }

@@ -31,11 +31,15 @@ type Staging struct {
 	RawOnly   bool   `yaml:"raw_only,omitempty"`
 }
 
-// openStack converts the options about other services. With Keystone, Cinder uses Glance and
+// convertOpenStack converts the options about other services. With Keystone, Cinder uses Glance and
 // Nova even if no option names them.
-func (c *converter) openStack() OpenStack {
-	common, nova := c.all.find(commonSection), c.all.find("nova")
-	o := OpenStack{DefaultZone: c.defaultZone(common), ZoneFallback: IsTrue(c.setting(common, "allow_availability_zone_fallback"))}
+func (c *converter) convertOpenStack() OpenStack {
+	common := c.all.find(commonSection)
+	nova := c.all.find("nova")
+	o := OpenStack{
+		DefaultZone:  c.defaultZone(common),
+		ZoneFallback: IsTrue(c.setting(common, "allow_availability_zone_fallback")),
+	}
 	if strings.EqualFold(c.setting(common, "verify_glance_signatures"), "disabled") {
 		o.Signatures = new(false)
 	}
@@ -43,24 +47,28 @@ func (c *converter) openStack() OpenStack {
 	if c.Auth == nil {
 		return o
 	}
-	o.Glance, o.Nova = c.glance(common), config.FromCatalog
+	o.Glance = c.glanceEndpoint(common)
+	o.Nova = config.FromCatalog
 	if at := c.setting(c.all.find("barbican"), "barbican_endpoint"); config.ValidService(at) {
 		o.Barbican = at
 	}
-	o.Region = c.optional(cmp.Or(nova.options["region_name"], c.all.find("keystone_authtoken").options["region_name"]))
+	middleware := c.all.find("keystone_authtoken")
+	o.Region = c.valueOf(cmp.Or(nova.options["region_name"], middleware.options["region_name"]))
 	o.Interface = c.catalogInterface(cmp.Or(nova.options["interface"], common.options["glance_catalog_info"]))
-	o.CA = c.optional(cmp.Or(common.options["glance_ca_certificates_file"], nova.options["cafile"]))
-	if dir := c.optional(common.options["image_conversion_dir"]); filepath.IsAbs(dir) {
+	o.CA = c.valueOf(cmp.Or(common.options["glance_ca_certificates_file"], nova.options["cafile"]))
+	if dir := c.valueOf(common.options["image_conversion_dir"]); filepath.IsAbs(dir) {
 		o.Staging.Directory = dir
 	}
 	if nova.options["auth_type"] != nil {
-		c.warn("the login of [nova] is not converted: a node uses the account of auth.keystone for Nova and Glance too, so give it the roles admin and service")
+		c.warn("the login of [nova] is not converted: " +
+			"a node uses the account of auth.keystone for Nova and Glance too, so give it the roles admin and service")
 	}
 	return o
 }
 
-// defaultZone returns the zone of a volume that asks for none. Cinder falls back on the zone in the
-// file of its API. Each machine may have another there, so that counts only if a backend here differs.
+// defaultZone returns the zone of a volume that asks for none. Without default_availability_zone, Cinder
+// uses the storage_availability_zone of its API's machine. That option may differ between machines, so it becomes
+// the default only if a backend in these files has another zone.
 func (c *converter) defaultZone(common *section) string {
 	if zone := c.zone(common.options["default_availability_zone"]); zone != "" {
 		return zone
@@ -71,27 +79,29 @@ func (c *converter) defaultZone(common *section) string {
 		return own
 	}
 	if own != "nova" {
-		c.warn("%s is also Cinder's zone for a volume that asks for none: if other machines have other zones, set openstack.default_availability_zone", o)
+		c.warn("%s is also Cinder's zone for a volume that asks for none: "+
+			"if other machines have other zones, set openstack.default_availability_zone", o)
 	}
 	return ""
 }
 
-// optional returns the value of an option that may be nil.
-func (c *converter) optional(o *option) string {
+// valueOf returns the value of an option that may be nil.
+func (c *converter) valueOf(o *option) string {
 	if o == nil {
 		return ""
 	}
 	return c.setting(o.section, o.name)
 }
 
-func (c *converter) glance(common *section) string {
+func (c *converter) glanceEndpoint(common *section) string {
 	o := common.options["glance_api_servers"]
-	servers := splitList(c.optional(o))
+	servers := splitList(c.valueOf(o))
 	switch {
 	case len(servers) == 0:
 		return config.FromCatalog
 	case len(servers) > 1 || !config.ValidService(servers[0]):
-		c.warn("%s is not converted, since it is not one URL: the node takes Glance from Keystone's catalog, unless you set openstack.glance", o)
+		c.warn("%s is not converted, since it is not one URL: "+
+			"the node takes Glance from Keystone's catalog, unless you set openstack.glance", o)
 		return config.FromCatalog
 	}
 	return servers[0]
@@ -99,7 +109,7 @@ func (c *converter) glance(common *section) string {
 
 // catalogInterface converts a value such as internal, or image:glance:internalURL.
 func (c *converter) catalogInterface(o *option) string {
-	text := c.optional(o)
+	text := c.valueOf(o)
 	name := strings.TrimSuffix(text[strings.LastIndex(text, ":")+1:], "URL")
 	if slices.Contains([]string{"internal", "admin"}, name) {
 		return name
@@ -109,7 +119,7 @@ func (c *converter) catalogInterface(o *option) string {
 
 // zone returns the availability zone that an option names, or "". The option may be nil.
 func (c *converter) zone(o *option) string {
-	name := c.optional(o)
+	name := c.valueOf(o)
 	if name != "" && !config.ValidZone(name) {
 		c.warn("%s is not converted: the name of a zone has up to %d bytes, and no ',' or ':'", o, maxName)
 		return ""
@@ -117,16 +127,20 @@ func (c *converter) zone(o *option) string {
 	return name
 }
 
-// imageCache takes the options of the cache from those of a driver. Cinder's may have any number of images.
+// imageCache converts the options of the image cache, and removes them from those of the driver. Cinder's cache
+// is unlimited by default, and Lockstep's always has a limit.
 func (c *converter) imageCache(options map[string]*option) (cache config.ImageCache) {
 	take := func(name string) string {
 		defer delete(options, "image_volume_cache_"+name)
-		return c.optional(options["image_volume_cache_"+name])
+		return c.valueOf(options["image_volume_cache_"+name])
 	}
 	images, _ := strconv.Atoi(take("max_count")) // Cinder would not have started
 	size, _ := strconv.Atoi(take("max_size_gb"))
 	if !IsTrue(take("enabled")) {
 		return cache
 	}
-	return config.ImageCache{Images: min(cmp.Or(max(images, 0), fsm.MaxCachedImages), fsm.MaxCachedImages), Size: max(size, 0)}
+	if images <= 0 || images > fsm.MaxCachedImages {
+		images = fsm.MaxCachedImages
+	}
+	return config.ImageCache{Images: images, Size: max(size, 0)}
 }

@@ -16,21 +16,25 @@ var (
 	stray = regexp.MustCompile(`^([#;]|\w+\s*=|\[[\w.-]+\]$)`)
 )
 
-// several reports whether every line of an option counts, and not only the last. SEVERAL in
+// isMultiValued reports whether every line of an option counts, and not only the last. SEVERAL in
 // driverhost/cinder/surroundings.py has the same names.
-func several(name string) bool {
+func isMultiValued(name string) bool {
 	return slices.Contains([]string{
-		"replication_device", "netapp_replication_aggregate_map", "excluded_domain_ip", "vmware_cluster_name", "vmware_storage_profile",
-		"u4p_failover_target",
+		"replication_device", "netapp_replication_aggregate_map", "excluded_domain_ip",
+		"vmware_cluster_name", "vmware_storage_profile", "u4p_failover_target",
 	}, name)
 }
 
-// inherited returns the options of a section, and those that it leaves to [backend_defaults].
-func (c *converter) inherited(s *section) map[string]*option {
+// optionsWithDefaults returns the options of a section, and those that it leaves to [backend_defaults].
+func (c *converter) optionsWithDefaults(s *section) map[string]*option {
 	// Cinder still reads these older names, so a section that has one does not inherit the newer.
 	older := map[string]string{
-		"target_ip_address": "iscsi_ip_address", "target_port": "iscsi_port", "target_helper": "iscsi_helper", "target_prefix": "iscsi_target_prefix",
-		"target_protocol": "iscsi_protocol", "target_secondary_ip_addresses": "iscsi_secondary_ip_addresses",
+		"target_ip_address":             "iscsi_ip_address",
+		"target_port":                   "iscsi_port",
+		"target_helper":                 "iscsi_helper",
+		"target_prefix":                 "iscsi_target_prefix",
+		"target_protocol":               "iscsi_protocol",
+		"target_secondary_ip_addresses": "iscsi_secondary_ip_addresses",
 	}
 	options := map[string]*option{}
 	for name, o := range c.all.find(defaultsSection).options {
@@ -43,9 +47,9 @@ func (c *converter) inherited(s *section) map[string]*option {
 	return options
 }
 
-// carry returns options in the form that the host of Cinder's drivers takes. It gives the
+// driverOptions returns options in the form that the host of Cinder's drivers takes. It gives the
 // credentials to the backend's secrets, with prefix before their names.
-func (c *converter) carry(b *Backend, prefix string, options map[string]*option) map[string]any {
+func (c *converter) driverOptions(b *Backend, prefix string, options map[string]*option) map[string]any {
 	carried := map[string]any{}
 	for _, name := range sortedKeys(options) {
 		o := options[name]
@@ -53,15 +57,16 @@ func (c *converter) carry(b *Backend, prefix string, options map[string]*option)
 		case c.err != nil:
 			return carried
 		case !optionName.MatchString(name):
-			o.used, c.work = true, c.work+optionWork
+			o.used = true
+			c.work += optionWork
 			c.warn("%s is left out: the text before its = or : is not the name of an option", o)
 			continue
-		case several(name):
+		case isMultiValued(name):
 			c.putLines(b, carried, prefix, o)
 		default:
-			c.put(b, carried, prefix, name, c.resolve(o, o.last()))
+			c.putOption(b, carried, prefix, name, c.resolve(o, o.last()))
 		}
-		c.surprises(o)
+		c.warnOfPitfalls(o)
 	}
 	return carried
 }
@@ -72,7 +77,8 @@ func (c *converter) putLines(b *Backend, into map[string]any, prefix string, o *
 	hidden := false
 	for _, a := range o.values {
 		v := c.resolve(o, a)
-		lines, hidden = append(lines, v.template), hidden || v.secretIn(o.name)
+		lines = append(lines, v.template)
+		hidden = hidden || v.secretIn(o.name)
 	}
 	if !hidden {
 		into[o.name] = lines
@@ -80,15 +86,16 @@ func (c *converter) putLines(b *Backend, into map[string]any, prefix string, o *
 	}
 	for i, line := range slices.DeleteFunc(lines, func(line string) bool { return strip(line) == "" }) {
 		name := prefix + o.name + "." + strconv.Itoa(i+1)
-		b.Secrets[name] = c.hide(b.Name+"-"+name, line)
+		b.Secrets[name] = c.addSecretFile(b.Name+"-"+name, line)
 	}
 }
 
-// surprises warns where Cinder reads an option otherwise than its author may think.
-func (c *converter) surprises(o *option) {
+// warnOfPitfalls warns where Cinder may read an option differently from what its author intended.
+func (c *converter) warnOfPitfalls(o *option) {
 	last := o.last()
 	c.work += len(o.values)
-	if !several(o.name) && slices.ContainsFunc(o.values, func(a *assignment) bool { return !slices.Equal(a.lines, last.lines) }) {
+	differsFromLast := func(a *assignment) bool { return !slices.Equal(a.lines, last.lines) }
+	if !isMultiValued(o.name) && slices.ContainsFunc(o.values, differsFromLast) {
 		c.warn("%s is set more than once: as in Cinder, this last value counts", o)
 	}
 	if slices.ContainsFunc(last.lines[1:], stray.MatchString) {

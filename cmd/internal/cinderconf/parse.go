@@ -117,6 +117,7 @@ func (p *parser) read(line string) error {
 	return nil
 }
 
+// heading reads a line of the form [section].
 func (p *parser) heading(line string) error {
 	name, closed := strings.CutSuffix(line[1:], "]")
 	if !closed || name == "" {
@@ -126,10 +127,12 @@ func (p *parser) heading(line string) error {
 	if p.all[key] == nil {
 		p.all[key] = &section{place: p.at, name: name, options: map[string]*option{}}
 	}
-	p.section, p.open = p.all[key], nil
+	p.section = p.all[key]
+	p.open = nil
 	return nil
 }
 
+// assign reads a line of the form "option = value" or "option: value".
 func (p *parser) assign(line string) error {
 	at := strings.IndexAny(line, "=:")
 	if at < 0 || strip(line[:at]) == "" {
@@ -152,7 +155,8 @@ func (p *parser) assign(line string) error {
 // unquote removes one pair of quotes. Nothing between them is an escape, and a single quote
 // character is both ends of an empty value.
 func unquote(value string) string {
-	if value == "" || value[0] != value[len(value)-1] || value[0] != '"' && value[0] != '\'' {
+	startsWithQuote := strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'")
+	if !startsWithQuote || value[0] != value[len(value)-1] {
 		return value
 	}
 	return value[1:max(1, len(value)-1)]
@@ -170,6 +174,7 @@ func splitList(text string) (entries []string) {
 }
 
 // isSpace reports whether Python strips a character. It counts four more than Go does.
-func isSpace(r rune) bool { return unicode.IsSpace(r) || r >= 0x1c && r <= 0x1f }
+func isSpace(r rune) bool { return unicode.IsSpace(r) || (r >= 0x1c && r <= 0x1f) }
 
+// strip is Python's str.strip.
 func strip(text string) string { return strings.TrimFunc(text, isSpace) }

@@ -21,31 +21,35 @@ type Placement struct {
 // number is a text that YAML gets without quotes.
 type number string
 
-// placement must follow openStack, because one filter needs Nova.
-func (c *converter) placement() Placement {
-	options, filters := c.all.find(commonSection).options, scheduler.Filters()
+// convertPlacement converts the options of the scheduler. It must follow convertOpenStack, because
+// one filter needs Nova.
+func (c *converter) convertPlacement() Placement {
+	options := c.all.find(commonSection).options
+	filters := scheduler.Filters()
 	if c.OpenStack.Nova == "" {
 		filters = slices.DeleteFunc(filters, func(name string) bool { return name == scheduler.LocalityFilter })
 	}
 	return Placement{
-		Filters: c.classes(options["scheduler_default_filters"], filters), Weighers: c.classes(options["scheduler_default_weighers"], scheduler.Weighers()),
-		Capacity: c.multiplier(options["capacity_weight_multiplier"]), Allocated: c.multiplier(options["allocated_capacity_weight_multiplier"]),
-		Number: c.multiplier(options["volume_number_multiplier"]),
+		Filters:   c.knownClasses(options["scheduler_default_filters"], filters),
+		Weighers:  c.knownClasses(options["scheduler_default_weighers"], scheduler.Weighers()),
+		Capacity:  c.multiplier(options["capacity_weight_multiplier"]),
+		Allocated: c.multiplier(options["allocated_capacity_weight_multiplier"]),
+		Number:    c.multiplier(options["volume_number_multiplier"]),
 	}
 }
 
-// classes returns the filters or weighers of an option that Lockstep has. The option may be nil.
-func (c *converter) classes(o *option, known []string) []string {
+// knownClasses returns the filters or weighers of an option that Lockstep has. The option may be nil.
+func (c *converter) knownClasses(o *option, known []string) []string {
 	if o == nil {
 		return nil
 	}
 	names := []string{}
-	for _, name := range splitList(c.optional(o)) {
+	for _, name := range splitList(c.valueOf(o)) {
 		if slices.Contains(known, name) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
-	for _, name := range UnknownClasses(c.optional(o), known) {
+	for _, name := range UnknownClasses(c.valueOf(o), known) {
 		c.warn("%s: %.80q is lost: volumes will be placed without it", o, name)
 	}
 	return names
@@ -54,17 +58,20 @@ func (c *converter) classes(o *option, known []string) []string {
 // UnknownClasses returns the filters or weighers in the value of an option that the cloud would lose.
 func UnknownClasses(value string, known []string) []string {
 	const secondAttempt = "IgnoreAttemptedHostsFilter" // Lockstep makes none
-	return slices.DeleteFunc(splitList(value), func(name string) bool { return name == secondAttempt || slices.Contains(known, name) })
+	return slices.DeleteFunc(splitList(value), func(name string) bool {
+		return name == secondAttempt || slices.Contains(known, name)
+	})
 }
 
 func (c *converter) multiplier(o *option) number {
-	text := strip(c.optional(o))
+	text := strip(c.valueOf(o))
 	if text == "" {
 		return ""
 	}
 	value, err := strconv.ParseFloat(text, 64)
-	if err != nil || !(math.Abs(value) <= scheduler.MaxMultiplier) {
-		c.lose(o, fmt.Sprintf("a multiplier is a number from %d to %d", -scheduler.MaxMultiplier, scheduler.MaxMultiplier))
+	if err != nil || !(math.Abs(value) <= scheduler.MaxMultiplier) { // the negation also rejects NaN
+		c.warnLost(o,
+			fmt.Sprintf("a multiplier is a number from %d to %d", -scheduler.MaxMultiplier, scheduler.MaxMultiplier))
 		return ""
 	}
 	return number(strconv.FormatFloat(value, 'f', -1, 64))

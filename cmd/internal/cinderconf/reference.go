@@ -21,7 +21,7 @@ var reference = regexp.MustCompile(`\$(?:\$|([A-Za-z_][\w.]*)|\{([A-Za-z_][\w.]*
 
 // value is the text of an option, with other options put in.
 type value struct {
-	plain    string   // what Cinder's code gets; an open reference is as it was typed
+	plain    string   // what Cinder's code gets; an unresolved reference is as it was typed
 	template string   // the same for a reader that resolves references, with \$ for a dollar sign
 	secrets  []string // the credentials that references have put in
 }
@@ -38,10 +38,12 @@ type resolver struct {
 func (c *converter) resolve(o *option, a *assignment) value {
 	r := resolver{converter: c, option: o}
 	r.expand(o, a, 0)
-	r.result.plain, r.result.template = r.plain.String(), r.template.String()
+	r.result.plain = r.plain.String()
+	r.result.template = r.template.String()
 	return r.result
 }
 
+// expand appends the text of an assignment, with its references replaced by their values.
 func (r *resolver) expand(o *option, a *assignment, depth int) {
 	if r.err != nil {
 		return
@@ -53,7 +55,8 @@ func (r *resolver) expand(o *option, a *assignment, depth int) {
 		r.fail("%s: its references form a circle, or a chain of more than %d", r.option, maxDepth)
 	}
 	if r.work > maxWork {
-		r.fail("%s: with references and [backend_defaults] put in, the options have more than %d MiB", r.option, maxWork>>20)
+		r.fail("%s: with references and [backend_defaults] put in, the options have more than %d MiB",
+			r.option, maxWork>>20)
 	}
 	for r.err == nil {
 		at := reference.FindStringIndex(text)
@@ -63,9 +66,12 @@ func (r *resolver) expand(o *option, a *assignment, depth int) {
 		r.write(text[:at[0]])
 		typed := text[at[0]:at[1]]
 		text = text[at[1]:]
-		if r.follow(o, typed, depth) {
+		resolved := r.expandReference(o, typed, depth)
+		if resolved {
 			continue
 		}
+
+		// Keep an unresolved reference, for which the driver may have a default.
 		r.plain.WriteString(typed)
 		if depth > 0 || strings.HasPrefix(text, "$") { // what follows may look like more of the name
 			typed = "${" + strings.Trim(typed, "${}") + "}"
@@ -75,14 +81,15 @@ func (r *resolver) expand(o *option, a *assignment, depth int) {
 	r.write(text)
 }
 
+// write appends text that has no references.
 func (r *resolver) write(text string) {
 	r.plain.WriteString(text)
 	r.template.WriteString(strings.ReplaceAll(text, "$", `\$`))
 }
 
-// follow puts in what a match of [reference] in the option from stands for. It returns false
-// if the reference stays open.
-func (r *resolver) follow(from *option, typed string, depth int) bool {
+// expandReference appends the value of one match of [reference], which is in the option from. It returns
+// false if the reference stays unresolved.
+func (r *resolver) expandReference(from *option, typed string, depth int) bool {
 	if typed == "$$" {
 		r.write("$")
 		return true
@@ -90,11 +97,11 @@ func (r *resolver) follow(from *option, typed string, depth int) bool {
 	name := strings.Trim(typed, "${}")
 	target := r.target(from, name)
 	if target == nil {
-		return r.unset(from, name)
+		return r.warnUnresolved(from, name)
 	}
 	start := r.plain.Len()
 	r.expand(target, target.last(), depth+1)
-	if added := r.plain.String()[start:]; r.err == nil && secret(target.name, added) {
+	if added := r.plain.String()[start:]; r.err == nil && isSecret(target.name, added) {
 		r.result.secrets = append(r.result.secrets, added)
 	}
 	return true
@@ -111,19 +118,20 @@ func (r *resolver) target(from *option, name string) *option {
 	return r.all.find(commonSection).options[name]
 }
 
-// unset warns of a reference without a target, and reports whether it stands for nothing. The
+// warnUnresolved warns of a reference without a target, and reports whether it stands for nothing. The
 // warnings do not show the name, which may be the end of a password.
-func (r *resolver) unset(from *option, name string) (empty bool) {
+func (r *resolver) warnUnresolved(from *option, name string) (empty bool) {
 	r.work += optionWork
 	if from.section.name != commonSection && from.name != name && r.all.find(defaultsSection).options[name] != nil {
 		r.warn("%s refers to an option of [backend_defaults], for which Cinder puts in nothing", r.option)
 		return true
 	}
 	switch {
-	case literal(r.option.name):
+	case takesDollarLiterally(r.option.name):
 		r.warn("%s refers to an option that no file sets: the $ is kept as a character, so check the value", r.option)
 	case !slices.Contains([]string{"state_path", "my_ip", "host", "pybasedir"}, name): // Cinder has defaults for them
-		r.warn("%s refers to an option that no file sets: check that Cinder has a default for it, or write $$ for a dollar sign", r.option)
+		r.warn("%s refers to an option that no file sets: "+
+			"check that Cinder has a default for it, or write $$ for a dollar sign", r.option)
 	}
 	return false
 }
@@ -137,8 +145,12 @@ func (c *converter) setting(s *section, names ...string) string {
 			continue
 		}
 		v := c.resolve(o, o.last())
-		shown := !literal(name) || name == "application_credential_id" || name == "application_credential_name"
-		if shown && (len(v.secrets) > 0 || len(o.last().lines) > 1 && secret(name, v.plain)) {
+
+		// A value that appears in the output must not contain a credential.
+		isCredentialLabel := name == "application_credential_id" || name == "application_credential_name"
+		shown := !takesDollarLiterally(name) || isCredentialLabel
+		secretInNextLines := len(o.last().lines) > 1 && isSecret(name, v.plain)
+		if shown && (len(v.secrets) > 0 || secretInNextLines) {
 			c.fail("%s holds a credential, through a reference or an indented line: write its value on one line", o)
 			return ""
 		}

@@ -13,9 +13,9 @@ var (
 // one is Cinder's default.
 func NeedsRoot(driver string) bool { return driver == "" || rootDriver.MatchString(driver) }
 
-// rootWork tells of a hosted driver's need for root, and adds the sections that such work reads.
-// Only Nova can take a snapshot of a file that a server has open.
-func (c *converter) rootWork(b *Backend, into map[string]map[string]*option) {
+// addRootSections warns if a Cinder driver needs root, and adds the sections that it reads for such work.
+// Those include [nova], because only Nova can take a snapshot of a file that an instance has open.
+func (c *converter) addRootSections(b *Backend, into map[string]map[string]*option) {
 	const how = `follow "Drivers that need root" in docs/cinder-drivers.md`
 	for key, s := range c.all {
 		if rootSection.MatchString(key) {
@@ -25,7 +25,8 @@ func (c *converter) rootWork(b *Backend, into map[string]map[string]*option) {
 	driver, _ := b.Options["volume_driver"].(string)
 	if !NeedsRoot(driver) && b.Options["nfs_shares_config"] == nil && b.Options["nas_share_path"] == nil {
 		if c.Auth != nil {
-			c.warn("backend %s needs root if its driver attaches a volume to copy an image, as most do: %s", b.Name, how)
+			c.warn("backend %s needs root if its driver attaches a volume to copy an image, as most do: %s",
+				b.Name, how)
 		}
 		return
 	}

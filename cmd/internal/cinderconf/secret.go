@@ -22,41 +22,46 @@ var (
 	innerName = regexp.MustCompile(`([\w-]+)["']?\s*[=:]`)
 )
 
-// keyPath reports whether an option holds the path of a key, and not the key.
-func keyPath(name string) bool {
+// isKeyPath reports whether an option holds the path of a key, and not the key.
+func isKeyPath(name string) bool {
 	return strings.HasSuffix(name, "private_key") || strings.HasSuffix(name, "cert_key")
 }
 
-// literal reports whether the host of Cinder's drivers takes $ in an option as a character.
-func literal(name string) bool { return hostLiteral.MatchString(name) && !keyPath(name) }
+// takesDollarLiterally reports whether the host of Cinder's drivers takes $ in an option as a character.
+func takesDollarLiterally(name string) bool { return hostLiteral.MatchString(name) && !isKeyPath(name) }
 
-func credential(name string) bool { return process.IsSecret(name) && !keyPath(name) }
+// isCredentialName reports whether the name of an option says that its value is a credential.
+func isCredentialName(name string) bool { return process.IsSecret(name) && !isKeyPath(name) }
 
-// secret reports whether an option must go into a file.
-func secret(name, text string) bool {
+// isSecret reports whether an option must go into a file.
+func isSecret(name, text string) bool {
 	if strings.Trim(text, "\n") == "" { // the agent refuses an empty file
 		return false
 	}
-	return credential(name) || embedded.MatchString(text) ||
-		slices.ContainsFunc(innerName.FindAllStringSubmatch(text, -1), func(match []string) bool { return credential(match[1]) })
+	return isCredentialName(name) || embedded.MatchString(text) ||
+		slices.ContainsFunc(innerName.FindAllStringSubmatch(text, -1), func(match []string) bool {
+			return isCredentialName(match[1])
+		})
 }
 
 // secretIn reports whether the value of an option is a credential, or has one in it.
 func (v value) secretIn(name string) bool {
-	return secret(name, v.plain) ||
-		slices.ContainsFunc(v.secrets, func(s string) bool { return strip(s) != "" && strings.Contains(v.plain, strip(s)) })
+	return isSecret(name, v.plain) ||
+		slices.ContainsFunc(v.secrets, func(s string) bool {
+			return strip(s) != "" && strings.Contains(v.plain, strip(s))
+		})
 }
 
 // forHost returns the text from which the host of Cinder's drivers gets the value back.
 func (v value) forHost(name string) string {
-	if literal(name) {
+	if takesDollarLiterally(name) {
 		return v.plain
 	}
 	return v.template
 }
 
-// hide puts a credential into a file of its own, and returns the path.
-func (c *converter) hide(name, text string) string {
+// addSecretFile puts a credential into a file of its own, and returns the path.
+func (c *converter) addSecretFile(name, text string) string {
 	path := filepath.Join(c.secrets, url.PathEscape(name))
 	for c.Files[path] != "" { // backend a with option b-c, and backend a-b with option c
 		path += "+"
@@ -65,11 +70,11 @@ func (c *converter) hide(name, text string) string {
 	return path
 }
 
-// put adds an option to into. A credential goes to the backend's secrets, with prefix before
+// putOption adds an option to into. A credential goes to the backend's secrets, with prefix before
 // its name, by which the host finds its place.
-func (c *converter) put(b *Backend, into map[string]any, prefix, name string, v value) {
+func (c *converter) putOption(b *Backend, into map[string]any, prefix, name string, v value) {
 	if v.secretIn(name) {
-		b.Secrets[prefix+name] = c.hide(b.Name+"-"+prefix+name, v.forHost(name))
+		b.Secrets[prefix+name] = c.addSecretFile(b.Name+"-"+prefix+name, v.forHost(name))
 		return
 	}
 	into[name] = v.forHost(name)
