@@ -12,21 +12,26 @@ func TestZoneIsThatOfTheSite(t *testing.T) {
 	l.replicationGroup("g1", "grouped")
 	l.volume("v", true)
 	l.volume("local", false)
-	zones := func() string {
-		return l.s.ZoneOf(new(l.vol("v"))) + " " + l.s.ZoneOf(new(l.vol("local"))) + " " + l.s.ZoneOfGroup(new(l.g1()))
+	type zones struct{ replicated, local, group string }
+	current := func() zones {
+		return zones{
+			replicated: l.s.ZoneOf(new(l.vol("v"))),
+			local:      l.s.ZoneOf(new(l.vol("local"))),
+			group:      l.s.ZoneOfGroup(new(l.g1())),
+		}
 	}
-	equal(t, "without a report", zones(), "nova nova nova")
+	equal(t, "without a report", current(), zones{replicated: "nova", local: "nova", group: "nova"})
 	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Images: true}}, fsm.ReportAbilities{Host: n2, Abilities: fsm.Abilities{
 		Images: true, Revert: true, Zones: []fsm.KeyValue{{Key: "default", Value: "a"}, {Key: "site-b", Value: "b"}},
 	}})
 	offered, _ := l.s.Abilities(dev)
 	equal(t, "only calls of all members count", offered.Images && !offered.Revert, true)
 	l.groupFailsOver("f1", "site-b")
-	equal(t, "after the group's failover", zones(), "a a b")
+	equal(t, "after the group's failover", current(), zones{replicated: "a", local: "a", group: "b"})
 	l.failsOver("f2", "site-b")
-	equal(t, "after the cluster's", zones(), "b a b")
+	equal(t, "after the cluster's", current(), zones{replicated: "b", local: "a", group: "b"})
 	l.failsOver("f3", "site-c")
-	equal(t, "at a site without its own", zones(), "a a a")
+	equal(t, "at a site without its own", current(), zones{replicated: "a", local: "a", group: "a"})
 }
 
 func TestUnplacedVolumeNeedsNoMember(t *testing.T) {

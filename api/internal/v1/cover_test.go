@@ -2,8 +2,8 @@ package v1_test
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,17 +49,24 @@ func mixedCloud(t *testing.T) (*apitest.Node, *novatest.Nova) {
 	return n, nova
 }
 
-func wantServers(t *testing.T, p client.Protection, want map[string]string) {
+// judged is the verdict on a server, with the codes of its causes.
+type judged struct {
+	verdict string
+	causes  []string
+}
+
+func wantServers(t *testing.T, p client.Protection, want map[string]judged) {
 	t.Helper()
-	got := map[string]string{}
+	got := map[string]judged{}
 	for _, s := range p.Servers {
-		got[s.ID] += s.Verdict
+		one := judged{verdict: s.Verdict}
 		for _, c := range s.Causes {
-			got[s.ID] += " " + c.Code
+			one.causes = append(one.causes, c.Code)
 		}
+		got[s.ID] = one
 	}
-	if !maps.Equal(got, want) {
-		t.Errorf("got the servers %q, want %q", got, want)
+	if len(p.Servers) != len(want) || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %d servers, %+v, want %+v", len(p.Servers), got, want)
 	}
 }
 
@@ -71,7 +78,12 @@ func TestProtectionJoinsTheVerdictsOnVolumesAndServers(t *testing.T) {
 	n.Do(t, volumeOf("new", "lab", true))
 	c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) { cfg.Compute = nova }))
 	p := must(c.WholeProtection(t.Context(), client.ProtectionQuery{All: true, Limit: 1}, time.Minute))
-	wantServers(t, p, map[string]string{"web": "protected", "cache": "unprotected unreplicated", "vault": "unprotected vtpm", "bare": "unprotected no_volumes"})
+	wantServers(t, p, map[string]judged{
+		"web":   {verdict: "protected"},
+		"cache": {verdict: "unprotected", causes: []string{"unreplicated"}},
+		"vault": {verdict: "unprotected", causes: []string{"vtpm"}},
+		"bare":  {verdict: "unprotected", causes: []string{"no_volumes"}},
+	})
 	want := advice.Sentence{Level: advice.Bad, Text: "2 volumes and 3 instances are not protected.", More: "2 volumes and 1 instance are protected. 1 volume is without data."}
 	if got := advice.Protection(p); got != want || len(p.Volumes) != 5 {
 		t.Errorf("got %+v and %d volumes, want %+v and 5", got, len(p.Volumes), want)
@@ -79,17 +91,33 @@ func TestProtectionJoinsTheVerdictsOnVolumesAndServers(t *testing.T) {
 	if first := p.Causes[0]; first.Volumes != 1 || first.Servers != 1 || !strings.Contains(first.Remedy, "--type") || p.Causes[1].Code != "no_target" {
 		t.Errorf("got the causes %+v", p.Causes)
 	}
-	for q, want := range map[client.ProtectionQuery]string{
-		{Cluster: apitest.ClusterAA}: "1 2, 1 2", {Project: "lab"}: "1 0, 1 0", {Cause: "vtpm"}: "2 3, 0 1", {Search: "CACH"}: "2 3, 1 1",
+
+	// A cluster or a project narrows what is counted. A cause or a search only narrows what is listed.
+	type totals struct{ unprotectedVolumes, unprotectedServers, listedVolumes, listedServers int }
+	for q, want := range map[client.ProtectionQuery]totals{
+		{Cluster: apitest.ClusterAA}: {unprotectedVolumes: 1, unprotectedServers: 2, listedVolumes: 1, listedServers: 2},
+		{Project: "lab"}:             {unprotectedVolumes: 1, unprotectedServers: 0, listedVolumes: 1, listedServers: 0},
+		{Cause: "vtpm"}:              {unprotectedVolumes: 2, unprotectedServers: 3, listedVolumes: 0, listedServers: 1},
+		{Search: "CACH"}:             {unprotectedVolumes: 2, unprotectedServers: 3, listedVolumes: 1, listedServers: 1},
 	} {
 		p := must(c.Protection(t.Context(), q, time.Minute))
-		if got := fmt.Sprintf("%d %d, %d %d", p.VolumeCounts.Unprotected, p.ServerCounts.Unprotected, len(p.Volumes), len(p.Servers)); got != want {
-			t.Errorf("%+v: counted and listed %s, want %s", q, got, want)
+		got := totals{
+			unprotectedVolumes: p.VolumeCounts.Unprotected,
+			unprotectedServers: p.ServerCounts.Unprotected,
+			listedVolumes:      len(p.Volumes),
+			listedServers:      len(p.Servers),
+		}
+		if got != want {
+			t.Errorf("%+v: got %+v, want %+v", q, got, want)
 		}
 	}
+
 	n.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
 	n.Finish(t, "")
-	wantServers(t, must(c.Protection(t.Context(), client.ProtectionQuery{Search: "web"}, time.Minute)), map[string]string{"web": "unprotected not_measured old_connection"})
+	p = must(c.Protection(t.Context(), client.ProtectionQuery{Search: "web"}, time.Minute))
+	wantServers(t, p, map[string]judged{
+		"web": {verdict: "unprotected", causes: []string{"not_measured", "old_connection"}},
+	})
 }
 
 func TestAnInstanceOnADeadComputeHostIsAtRisk(t *testing.T) {
@@ -100,7 +128,9 @@ func TestAnInstanceOnADeadComputeHostIsAtRisk(t *testing.T) {
 		<-time.After(5 * time.Minute)
 		c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) { cfg.Compute = nova }))
 		p := must(c.Protection(t.Context(), client.ProtectionQuery{Search: "web"}, time.Minute))
-		wantServers(t, p, map[string]string{"web": "unprotected host_down compute_host_down"})
+		wantServers(t, p, map[string]judged{
+			"web": {verdict: "unprotected", causes: []string{"host_down", "compute_host_down"}},
+		})
 		if !strings.Contains(fmt.Sprint(p.Warnings), "1 compute host down: c1") {
 			t.Errorf("got the warnings %q", p.Warnings)
 		}
@@ -114,7 +144,11 @@ func TestAServerThatWasNotCheckedIsNeverProtected(t *testing.T) {
 		for cause, nova := range map[string]servers.Compute{"no_nova": nil, "nova_silent": silentNova{}, "not_in_nova": novatest.New(nil)} {
 			c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) { cfg.Compute = nova }))
 			p := must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
-			wantServers(t, p, map[string]string{"web": "unknown " + cause, "vault": "unknown " + cause, "cache": "unprotected unreplicated " + cause})
+			wantServers(t, p, map[string]judged{
+				"web":   {verdict: "unknown", causes: []string{cause}},
+				"vault": {verdict: "unknown", causes: []string{cause}},
+				"cache": {verdict: "unprotected", causes: []string{"unreplicated", cause}},
+			})
 			p = must(c.Protection(t.Context(), client.ProtectionQuery{Project: "without volumes"}, time.Minute))
 			if p.Verdict != client.ProtectionUnknown || p.Causes[0].Code != client.CauseEmptyProject {
 				t.Errorf("%s: a project without volumes is %s", cause, p.Verdict)
