@@ -245,7 +245,7 @@ func (old oldFailover) converted() Failover {
 	old.Error = driverError(old.Text)
 	for _, member := range old.OldMembers {
 		member.Error = driverError(member.Text)
-		if member.Text == "no answer" {
+		if member.Text == "no answer" { // log format 1 stored only this text, and no reason
 			member.Error = refuse(ErrConflict, NoAnswer)
 		}
 		old.Members = append(old.Members, member.Member)

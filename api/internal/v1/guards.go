@@ -56,7 +56,7 @@ func (h *Handlers) listGuards(x *web.Exchange) (any, error) {
 func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
 	guards := []client.Guard{}
 	for g := range state.Guards() {
-		if h.GuardIsDown != nil && h.GuardIsDown(g.Host) {
+		if h.isGuardDown(g.Host) {
 			g.Problem = guardDown
 		}
 		guards = append(guards, client.Guard{
@@ -66,13 +66,16 @@ func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
 	return guards
 }
 
+func (h *Handlers) isGuardDown(host string) bool { return h.GuardIsDown != nil && h.GuardIsDown(host) }
+
 // GuardCounts sums up the guards, as this node sees them.
 func (h *Handlers) GuardCounts(state *fsm.State) client.GuardCounts {
 	var counts client.GuardCounts
-	for _, g := range h.describeGuards(state) {
-		if fsm.GuardMode(g.Mode) == fsm.GuardFenced {
+	for g := range state.Guards() {
+		isDown := h.isGuardDown(g.Host)
+		if g.Mode == fsm.GuardFenced {
 			counts.Fenced++
-			if g.Problem != "" && g.Problem != guardDown { // a fenced host may well be off
+			if g.Problem != "" && !isDown { // a fenced host may well be off
 				counts.Faulty++
 			}
 			continue
@@ -80,7 +83,7 @@ func (h *Handlers) GuardCounts(state *fsm.State) client.GuardCounts {
 		if g.Enforcing {
 			counts.Enforcing++
 		}
-		if g.Problem != "" {
+		if g.Problem != "" || isDown {
 			counts.Faulty++
 		}
 	}

@@ -157,3 +157,16 @@ func TestMissingOptionsAreReportedBeforeTheWait(t *testing.T) {
 		}
 	}
 }
+
+func TestALackOfCapacityHasOnlyTheRemedyOfAnAssessment(t *testing.T) {
+	c := newCloud()
+	c.spare = 0
+	r, err := c.assess(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cause := r.Causes[0]
+	if !strings.HasSuffix(cause.Message, "GiB of local disk") || !strings.Contains(cause.Remedy, "add a compute host") {
+		t.Errorf("got the message %q and the remedy %q", cause.Message, cause.Remedy)
+	}
+}

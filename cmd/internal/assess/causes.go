@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -72,7 +73,7 @@ var wordings = map[string]wording{
 func (a *assessment) reword(c *client.Cause) {
 	c.Message = cmp.Or(strings.ReplaceAll(wordings[c.Code].message, "SITE", c.Site), c.Message)
 	if c.Code == causeNoRoom {
-		c.Message, _, _ = strings.Cut(c.Message, ": free capacity")
+		c.Message = servers.Note{Code: c.Code, Message: c.Message}.Problem()
 	}
 	if c.Code == string(preflight.NotMeasured) {
 		c.Detail = a.backends[c.Cluster].unmeasured[c.Site]
