@@ -19,52 +19,54 @@ import (
 
 var _ driverhost.Discarder = (*Driver)(nil)
 
-// asidePrefix begins the name of an image that has made way for a replica. Its former name and its id follow.
-const asidePrefix = "aside-"
+// quarantinePrefix begins the name of an image that has made way for a replica. Its former name and its id follow.
+const quarantinePrefix = "aside-"
 
-// originOf returns the name that an image had before it was set aside.
-func originOf(image string) string {
-	rest, ok := strings.CutPrefix(image, asidePrefix)
+// nameBeforeQuarantine returns the name that an image had before it was set aside.
+func nameBeforeQuarantine(image string) string {
+	rest, ok := strings.CutPrefix(image, quarantinePrefix)
 	if end := strings.LastIndex(rest, "-"); ok && end >= 0 {
 		return rest[:end]
 	}
 	return image
 }
 
-func (n naming) isAside(image string) bool { return !n.isVolume(image) && n.isVolume(originOf(image)) }
+func (n naming) isQuarantined(image string) bool {
+	return !n.isVolume(image) && n.isVolume(nameBeforeQuarantine(image))
+}
 
-// mirroredWithin is how long a replica that rbd-mirror creates may look like an image without mirroring.
-const mirroredWithin = 10 * time.Second
+// replicaCreationTime is how long a replica that rbd-mirror creates may look like an image without mirroring.
+const replicaCreationTime = 10 * time.Second
 
-// isNamesake reports whether an image has the name of a replicated volume at home without being its
+// isNameConflict reports whether an image has the name of a replicated volume at home without being its
 // replica, as after a creation that was repeated there. rbd-mirror cannot copy the volume then. In
 // doubt, it returns false.
-func (p *pool) isNamesake(name string, home *pool) bool {
-	here, err := p.mirroring(name)
+func (p *pool) isNameConflict(name string, home *pool) bool {
+	here, err := p.readMirrorInfo(name)
 	if err != nil {
 		return false
 	}
-	if volume, err := home.mirroring(name); err != nil || !volume.Primary || volume.GlobalID == here.GlobalID {
+	if volume, err := home.readMirrorInfo(name); err != nil || !volume.Primary || volume.GlobalID == here.GlobalID {
 		return false
 	}
 	if here.State != rbd.MirrorImageDisabled {
 		return here.State == rbd.MirrorImageEnabled
 	}
-	created, err := p.created(name) // a replica that a resync has just removed looks unmirrored too, but has lost its name
-	return err == nil && time.Since(created) > mirroredWithin
+	created, err := p.creationTime(name) // a replica that a resync has just removed looks unmirrored too, but has lost its name
+	return err == nil && time.Since(created) > replicaCreationTime
 }
 
-// setAside takes an image from its clients and out of mirroring, and returns its new name. An
+// quarantine takes an image from its clients and out of mirroring, and returns its new name. An
 // interrupted call leaves a namesake.
-func (d *Driver) setAside(ctx context.Context, p *pool, name string) (aside string, err error) {
+func (d *Driver) quarantine(ctx context.Context, p *pool, name string) (aside string, err error) {
 	d.log.Warn("setting an image aside", "image", name)
-	err = d.withoutClients(ctx, p, []string{name}, func() error {
-		return p.with(name, func(i *rbd.Image) error {
+	err = d.withClientsBlocklisted(ctx, p, []string{name}, func() error {
+		return p.withImage(name, func(i *rbd.Image) error {
 			id, err := i.GetId()
-			if aside = asidePrefix + name + "-" + id; err != nil {
+			if aside = quarantinePrefix + name + "-" + id; err != nil {
 				return err
 			}
-			return unmirror(i)
+			return forceDisableMirroring(i)
 		})
 	})
 	if err = cmp.Or(err, driverhost.Allowed(ctx)); err == nil {
@@ -73,15 +75,15 @@ func (d *Driver) setAside(ctx context.Context, p *pool, name string) (aside stri
 	if err != nil {
 		return "", fmt.Errorf("set %s aside: %w", name, err)
 	}
-	return aside, p.withdraw(name)
+	return aside, p.removeFromRoster(name)
 }
 
-// unmirror ends the mirroring of an image at either site. That drops the journal, so it first takes
+// forceDisableMirroring ends the mirroring of an image at either site. That drops the journal, so it first takes
 // the lock, which replays the last writes of a client that was cut off.
-func unmirror(image *rbd.Image) error {
+func forceDisableMirroring(image *rbd.Image) error {
 	info, err := image.GetMirrorImageInfo()
 	if err == nil && info.Primary {
-		err = prove(image)
+		err = checkExclusiveLock(image)
 	}
 	if err != nil || info.State == rbd.MirrorImageDisabled {
 		return err
@@ -89,9 +91,9 @@ func unmirror(image *rbd.Image) error {
 	return image.MirrorDisable(true)
 }
 
-// aside describes the renamed images of a site, and those that groups have left there with data of
+// describeQuarantined describes the renamed images of a site, and those that groups have left there with data of
 // their own. The latter stay where they are, read-only, because rbd-mirror refuses to overwrite them.
-func (all places) aside(renamed []string) driverhost.Aside {
+func (all groupLocations) describeQuarantined(renamed []string) driverhost.Aside {
 	images, mark := slices.Clone(renamed), sha256.New()
 	_, _ = fmt.Fprint(mark, strings.Join(renamed, " ")) // a hash takes every write
 	for _, group := range slices.Sorted(maps.Keys(all)) {
@@ -116,33 +118,33 @@ func (d *Driver) Discard(ctx context.Context, req driverhost.DiscardRequest) err
 	if err != nil {
 		return err
 	}
-	home := d.otherThan(s.id)
+	home := d.otherSite(s.id)
 	if home == nil {
 		return nil
 	}
 	for _, one := range []*site{s, home} {
-		if err := answers(ctx, one); err != nil {
+		if err := checkReachable(ctx, one); err != nil {
 			return fmt.Errorf("site %s: %w", one.id, err)
 		}
 	}
-	return s.use(ctx, func(p *pool) error {
-		return p.alone(func() error { return d.discard(ctx, p, s, home, req.Mark) })
+	return s.withPool(ctx, func(p *pool) error {
+		return p.withTendLock(func() error { return d.discardQuarantined(ctx, p, s, home, req.Mark) })
 	})
 }
 
-func (d *Driver) discard(ctx context.Context, p *pool, s, home *site, mark string) error {
-	gone, here, err := d.left(ctx, s, home)
+func (d *Driver) discardQuarantined(ctx context.Context, p *pool, s, home *site, mark string) error {
+	gone, here, err := d.departedGroups(ctx, s, home)
 	if err != nil {
 		return err
 	}
-	_, renamed, err := p.contents()
-	if err != nil || here.aside(renamed).Mark != mark {
+	_, renamed, err := p.listImages()
+	if err != nil || here.describeQuarantined(renamed).Mark != mark {
 		return err
 	}
-	if err := p.removeAll(ctx, renamed); err != nil {
+	if err := p.removeCopies(ctx, renamed); err != nil {
 		return err
 	}
-	old, err := s.images(ctx)
+	old, err := s.readMirrored(ctx)
 	if err != nil {
 		return err
 	}
@@ -150,9 +152,9 @@ func (d *Driver) discard(ctx context.Context, p *pool, s, home *site, mark strin
 		if len(one.Aside) == 0 {
 			continue
 		}
-		split, err := diverged(ctx, home, (*site).look, old, one)
+		split, err := divergedImages(ctx, home, (*site).readView, old, one)
 		if err == nil {
-			err = d.startAgain(ctx, p, only(one.Aside).of(split))
+			err = d.requestResync(ctx, p, only(one.Aside).filter(split))
 		}
 		if err != nil {
 			return err
@@ -163,5 +165,5 @@ func (d *Driver) discard(ctx context.Context, p *pool, s, home *site, mark strin
 	if err := driverhost.Allowed(ctx); err != nil || len(gone) == 0 {
 		return err
 	}
-	return p.note(gone)
+	return p.writeGroupLocations(gone)
 }

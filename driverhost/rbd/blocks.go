@@ -46,8 +46,8 @@ func (d disk) read(block []byte, at int64) error {
 	return err
 }
 
-// noteUsed adds the offsets of the blocks of one span that may hold data.
-func (d disk) noteUsed(span int64, used map[int64]bool) error {
+// addAllocatedBlocks adds the offsets of the blocks of one span that may hold data.
+func (d disk) addAllocatedBlocks(span int64, used map[int64]bool) error {
 	length := min(spanSize, d.size-span)
 	if length <= 0 {
 		return nil
@@ -65,14 +65,14 @@ func (d disk) noteUsed(span int64, used map[int64]bool) error {
 	return nil
 }
 
-// overwrite turns what w has into what is wanted. It writes only the blocks that differ, so holes
+// writeDifferences turns what w has into what is wanted. It writes only the blocks that differ, so holes
 // stay, and a repeated call skips what is done. Unlike a flatten or a rollback, it can be cancelled.
-func overwrite(ctx context.Context, w io.WriterAt, has, wanted disk) error {
-	return differences(ctx, has, wanted, func(block []byte, at int64) error { _, err := w.WriteAt(block, at); return err })
+func writeDifferences(ctx context.Context, w io.WriterAt, has, wanted disk) error {
+	return forEachDifferentBlock(ctx, has, wanted, func(block []byte, at int64) error { _, err := w.WriteAt(block, at); return err })
 }
 
-// differences calls found with each block of wanted that differs. It reads no common hole.
-func differences(ctx context.Context, has, wanted disk, found func(block []byte, at int64) error) error {
+// forEachDifferentBlock calls found with each block of wanted that differs. It reads no common hole.
+func forEachDifferentBlock(ctx context.Context, has, wanted disk, found func(block []byte, at int64) error) error {
 	size := max(has.size, wanted.size)
 	old, fresh := make([]byte, blockSize), make([]byte, blockSize)
 	compareBlock := func(at int64) error {
@@ -85,7 +85,7 @@ func differences(ctx context.Context, has, wanted disk, found func(block []byte,
 	}
 	for span := int64(0); span < size; span += spanSize {
 		used := map[int64]bool{}
-		if err := errors.Join(has.noteUsed(span, used), wanted.noteUsed(span, used), driverhost.Allowed(ctx)); err != nil {
+		if err := errors.Join(has.addAllocatedBlocks(span, used), wanted.addAllocatedBlocks(span, used), driverhost.Allowed(ctx)); err != nil {
 			return err
 		}
 		for _, at := range slices.Sorted(maps.Keys(used)) {
@@ -99,11 +99,11 @@ func differences(ctx context.Context, has, wanted disk, found func(block []byte,
 	return nil
 }
 
-// fill gives an image the bytes of a source that is not larger.
-func fill(ctx context.Context, image *rbd.Image, source disk) error {
+// fillImage gives an image the bytes of a source that is not larger.
+func fillImage(ctx context.Context, image *rbd.Image, source disk) error {
 	has, err := diskOf(image)
 	if err == nil {
-		err = overwrite(ctx, image, has, source)
+		err = writeDifferences(ctx, image, has, source)
 	}
 	if err == nil {
 		err = image.Flush()

@@ -14,16 +14,16 @@ import (
 const dataPoolOption = "rbd_default_data_pool"
 
 // dataPool returns the name of the separate data pool, or "" without one.
-func (p *pool) dataPool() (string, error) { return p.option(dataPoolOption) }
+func (p *pool) dataPool() (string, error) { return p.librbdOption(dataPoolOption) }
 
-// capacity reads the capacity of the named pool, or of its separate data pool, as users see it:
+// readCapacity reads the capacity of the named pool, or of its separate data pool, as users see it:
 // without Ceph's redundancy, and within the quota.
-func (p *pool) capacity(name string, stats *driverhost.Stats) error {
+func (p *pool) readCapacity(name string, stats *driverhost.Stats) error {
 	dataPool, err := p.dataPool()
 	if err != nil {
 		return fmt.Errorf("read %s: %w", dataPoolOption, err)
 	}
-	usage, err := p.usage(cmp.Or(dataPool, name))
+	usage, err := p.readUsage(cmp.Or(dataPool, name))
 	if err != nil {
 		return fmt.Errorf("read the capacity: %w", err)
 	}
@@ -41,7 +41,7 @@ type poolUsage struct {
 	Quota float64 `json:"quota_bytes"` // 0 if none
 }
 
-func (p *pool) usage(name string) (poolUsage, error) {
+func (p *pool) readUsage(name string) (poolUsage, error) {
 	var df struct {
 		Pools []struct {
 			Name  string    `json:"name"`

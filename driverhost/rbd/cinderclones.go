@@ -18,14 +18,14 @@ const (
 	deletedSuffix = ".deleted"    // ends the name of a deleted volume that has such snapshots
 )
 
-// isCinders reports whether Cinder has taken a snapshot for a clone or a backup.
-func isCinders(s rbd.SnapInfo) bool {
+// isCinderSnapshot reports whether Cinder has taken a snapshot for a clone or a backup.
+func isCinderSnapshot(s rbd.SnapInfo) bool {
 	return strings.HasSuffix(s.Name, cloneSuffix) || strings.HasPrefix(s.Name, "backup.") && strings.Contains(s.Name, ".snap.")
 }
 
-// parentOf returns the snapshot that Cinder has taken to make an image, or nil.
-func (p *pool) parentOf(name string) (parent *rbd.ParentInfo) {
-	err := p.view(name, func(i *rbd.Image) (err error) {
+// cinderParentOf returns the snapshot that Cinder has taken to make an image, or nil.
+func (p *pool) cinderParentOf(name string) (parent *rbd.ParentInfo) {
+	err := p.viewImage(name, func(i *rbd.Image) (err error) {
 		parent, err = i.GetParent()
 		return err
 	})
@@ -35,22 +35,22 @@ func (p *pool) parentOf(name string) (parent *rbd.ParentInfo) {
 	return parent
 }
 
-// release removes the snapshot of a clone that is gone, and each deleted ancestor that has no other.
-func (p *pool) release(ctx context.Context, parent *rbd.ParentInfo) error {
+// releaseCinderParent removes the snapshot of a clone that is gone, and each deleted ancestor that has no other.
+func (p *pool) releaseCinderParent(ctx context.Context, parent *rbd.ParentInfo) error {
 	if parent == nil {
 		return nil
 	}
 	name := parent.Image.ImageName
 	err := driverhost.Allowed(ctx)
 	if err == nil {
-		err = p.with(name, func(i *rbd.Image) error { return removeSnapshot(i, parent.Snap.SnapName) })
+		err = p.withImage(name, func(i *rbd.Image) error { return removeSnapshot(i, parent.Snap.SnapName) })
 	}
 	if err != nil || !strings.HasSuffix(name, deletedSuffix) || p.hasClones(name) {
 		return err
 	}
-	next := p.parentOf(name)
-	if err := p.remove(ctx, name, removeWithin); err != nil {
+	next := p.cinderParentOf(name)
+	if err := p.removeImage(ctx, name, removeWithin); err != nil {
 		return fmt.Errorf("delete %s: %w", name, err)
 	}
-	return p.release(ctx, next)
+	return p.releaseCinderParent(ctx, next)
 }

@@ -55,7 +55,7 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 	var mu sync.Mutex
 	clients := map[string]bool{}
 	var unreadable error
-	err := errors.Join(each(images, step(ctx, func(name string) error {
+	err := errors.Join(inParallel(images, withProgress(ctx, func(name string) error {
 		found, err := unlessUnreadable(ctx, p, name, func(context.Context) ([]string, error) { return p.clientsOf(name, readers) })
 		mu.Lock()
 		defer mu.Unlock()
@@ -74,7 +74,7 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 
 	// The monitors put commands that arrive together into one map.
 	addresses := slices.Sorted(maps.Keys(clients))
-	err = cmp.Or(eachAtOnce(blocklistAtOnce, addresses, step(ctx, func(address string) error {
+	err = cmp.Or(inParallelN(blocklistAtOnce, addresses, withProgress(ctx, func(address string) error {
 		d.log.Info("blocklisting a client of the volumes", "address", address)
 		return p.blocklist(address, role.blocklistDuration())
 	}))...)
@@ -98,7 +98,7 @@ func (p *pool) daemonsWatching(object string) (map[uint64]bool, error) {
 	for _, daemon := range late {
 		daemons[uint64(daemon.NotifierID)] = true
 	}
-	if len(daemons) > 0 || code(err) == codeNotFound {
+	if len(daemons) > 0 || cephCode(err) == codeNotFound {
 		return daemons, nil
 	}
 	return nil, err
@@ -108,7 +108,7 @@ func (p *pool) daemonsWatching(object string) (map[uint64]bool, error) {
 // It omits readers that hold no lock, and returns none if the image does not exist.
 func (p *pool) clientsOf(name string, readers map[uint64]bool) (addresses []string, err error) {
 	own := p.conn.GetInstanceID()
-	err = p.view(name, func(i *rbd.Image) error {
+	err = p.viewImage(name, func(i *rbd.Image) error {
 		_, owners, err := i.ListLockers()
 		if err != nil {
 			return fmt.Errorf("list the locks of %s: %w", name, err)
@@ -129,7 +129,7 @@ func (p *pool) clientsOf(name string, readers map[uint64]bool) (addresses []stri
 		}
 		return nil
 	})
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		err = nil
 	}
 	return addresses, err

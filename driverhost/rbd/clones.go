@@ -43,7 +43,7 @@ func (d *Driver) flattenUnlessShared(ctx context.Context, p *pool, image *rbd.Im
 func (p *pool) hasSuitableAncestors(image *rbd.Image, limit int) (bool, error) {
 	link, err := image.GetParent()
 	switch {
-	case code(err) == codeNotFound:
+	case cephCode(err) == codeNotFound:
 		return true, nil
 	case err != nil:
 		return false, err
@@ -69,7 +69,7 @@ func (p *pool) hasSuitableAncestors(image *rbd.Image, limit int) (bool, error) {
 // hasClones reports whether others are known to share the data of an image.
 func (p *pool) hasClones(name string) bool {
 	var clones []string
-	_ = p.view(name, func(i *rbd.Image) (err error) { // Ceph itself removes no parent
+	_ = p.viewImage(name, func(i *rbd.Image) (err error) { // Ceph itself removes no parent
 		_, clones, err = i.ListChildren()
 		return err
 	})
@@ -80,7 +80,7 @@ func (p *pool) hasClones(name string) bool {
 // data. Those of format 1, which Cinder may have made, are flattened first.
 func (p *pool) removeParentSnapshot(ctx context.Context, image *rbd.Image, snapshot string) error {
 	err := removeSnapshot(image, snapshot)
-	if code(err) != codeBusy {
+	if cephCode(err) != codeBusy {
 		return err
 	}
 	if err := p.flattenClones(ctx, image.GetName(), snapshot); err != nil {

@@ -76,8 +76,8 @@ var errNoReplica = errors.New("the image at the target is not its replica")
 // not delay a failover. It waits only for a write to the replica, and no further write begins.
 func compareImage[T any](ctx context.Context, from, to *site, name string, do func(*comparison) (T, error)) (T, error) {
 	var writing sync.Mutex
-	result, err := ask(ctx, func() (result T, err error) {
-		err = both(ctx, from, to, func(source, target *pool) error {
+	result, err := runCancellable(ctx, func() (result T, err error) {
+		err = withBothPools(ctx, from, to, func(source, target *pool) error {
 			c, err := newComparison(source, target, name)
 			if err != nil {
 				return err
@@ -99,7 +99,7 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 	}
 	c := &comparison{name: name, maxWork: math.MaxInt64}
 	var globalID string
-	err := from.view(name, func(image *rbd.Image) error {
+	err := from.viewImage(name, func(image *rbd.Image) error {
 		info, err := image.GetMirrorImageInfo()
 		if err != nil {
 			return err
@@ -114,7 +114,7 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = to.view(name, func(image *rbd.Image) error {
+	err = to.viewImage(name, func(image *rbd.Image) error {
 		info, err := image.GetMirrorImageInfo()
 		if err != nil {
 			return err
@@ -122,7 +122,7 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 		if c.mode == "" || info.Primary || info.State != rbd.MirrorImageEnabled || info.GlobalID != globalID {
 			return errNoReplica
 		}
-		if err := whole(image, true); err != nil {
+		if err := checkComplete(image, true); err != nil {
 			return err
 		}
 		c.replica, err = to.copyOf(image)
@@ -171,7 +171,7 @@ func (c *comparison) compareVolume(ctx context.Context, first uint64, selected s
 		if next != before {
 			advanced = time.Now()
 		}
-		if !errors.Is(err, errCopying) && code(err) != codeNotFound { // rbd-mirror removes snapshots and their maps
+		if !errors.Is(err, errCopying) && cephCode(err) != codeNotFound { // rbd-mirror removes snapshots and their maps
 			return false, err
 		}
 		return time.Since(advanced) < callWithin || wait.continues(ctx, c.replica.p, []string{c.name}, lastDataStall), err
@@ -195,7 +195,7 @@ func (c *comparison) compareAtLatestPoint(ctx context.Context, first uint64, sel
 		if err := c.checkPoint(pt); err != nil {
 			return first, err
 		}
-		c.damage = c.damaged(fmt.Sprintf("it has %d bytes, not %d", pt.replica.Size, pt.source.Size))
+		c.damage = c.damageError(fmt.Sprintf("it has %d bytes, not %d", pt.replica.Size, pt.source.Size))
 		return volumeDone, nil
 	}
 	next, err := c.compareFrom(ctx, pt, first, selected)
@@ -219,7 +219,7 @@ func (c *comparison) afterExtension(ctx context.Context, before point) (point, e
 
 // awaitReplica waits until the replica has caught up. It leaves a paused server alone, which librbd would blocklist.
 func (c *comparison) awaitReplica(ctx context.Context) error {
-	if err := c.source.p.view(c.name, c.source.p.refuseSilentOwner); err != nil {
+	if err := c.source.p.viewImage(c.name, c.source.p.refuseSilentOwner); err != nil {
 		return err
 	}
 	return catchUp(ctx, c.source.p, c.replica.p, c.name)
@@ -304,12 +304,12 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 		}
 	}
 	if pt.live() {
-		if differing, err = c.confirm(ctx, pt, differing); err != nil {
+		if differing, err = c.confirmDifferences(ctx, pt, differing); err != nil {
 			return 0, err
 		}
 	}
 	for _, pair := range differing {
-		if err := c.resolve(ctx, pt, pair, known); err != nil {
+		if err := c.repairOrReport(ctx, pt, pair, known); err != nil {
 			return 0, err
 		}
 	}
@@ -354,7 +354,7 @@ func (c *comparison) checksumPairs(pt point, pairs []objectPair) ([]objectPair, 
 		pair objectPair
 		err  error
 	}
-	outcomes := eachAtOnce(checksumsAtOnce, pairs, func(pair objectPair) outcome {
+	outcomes := inParallelN(checksumsAtOnce, pairs, func(pair objectPair) outcome {
 		// The replica comes first. A repair then writes no older data than the replica has.
 		copied, err := pt.replica.checksum(pair.number, pair.Replica)
 		if err != nil {
@@ -392,8 +392,8 @@ func (c *comparison) compareAgain(pt point, pairs []objectPair) ([]objectPair, e
 	return c.checksumPairs(pt, latest)
 }
 
-// confirm tells damage from writes that were on their way to the replica.
-func (c *comparison) confirm(ctx context.Context, pt point, doubts []objectPair) ([]objectPair, error) {
+// confirmDifferences tells damage from writes that were on their way to the replica.
+func (c *comparison) confirmDifferences(ctx context.Context, pt point, doubts []objectPair) ([]objectPair, error) {
 	for round := 0; round < confirmations && len(doubts) > 0; round++ {
 		if err := c.awaitReplica(ctx); err != nil {
 			return nil, err

@@ -90,8 +90,8 @@ func (r *comparisonRecord) mergeSnapshots(found map[string]snapshotProgress) {
 	}
 }
 
-// describe names a value of the source and one of the replica, the same way in both directions.
-func (r *comparisonRecord) describe(atSource, atReplica uint64) string {
+// pairKey names a value of the source and one of the replica, the same way in both directions.
+func (r *comparisonRecord) pairKey(atSource, atReplica uint64) string {
 	source := fmt.Sprintf("%s@%x", r.source.id, atSource)
 	replica := fmt.Sprintf("%s@%x", r.replica.id, atReplica)
 	return min(source, replica) + "=" + max(source, replica)
@@ -162,12 +162,12 @@ func wholePage(stored []byte) []byte {
 
 func slotOf(page []byte, object uint64) []byte { return page[object%pageObjects*fingerprintSize:] }
 
-// differs is the fingerprint of an object that was found to differ. A disk can change the bytes of an
+// fingerprintDiffers is the fingerprint of an object that was found to differ. A disk can change the bytes of an
 // object without a new version, so the older fingerprint at the source must no longer count.
-const differs = 1
+const fingerprintDiffers = 1
 
 func (f *fingerprints) of(pair objectPair) uint64 {
-	sum := sha256.Sum256([]byte(f.record.describe(pair.Source.Version, pair.Replica.Version)))
+	sum := sha256.Sum256([]byte(f.record.pairKey(pair.Source.Version, pair.Replica.Version)))
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
@@ -176,11 +176,11 @@ func (f *fingerprints) has(pair objectPair) bool {
 	latest := binary.LittleEndian.Uint64(slotOf(f.atReplica, pair.number))
 	earlier := binary.LittleEndian.Uint64(slotOf(f.atSource, pair.number))
 	want := f.of(pair)
-	return latest == want || (earlier == want && latest != differs)
+	return latest == want || (earlier == want && latest != fingerprintDiffers)
 }
 
 func (f *fingerprints) add(pair objectPair)  { f.set(pair.number, f.of(pair)) }
-func (f *fingerprints) forget(object uint64) { f.set(object, differs) }
+func (f *fingerprints) forget(object uint64) { f.set(object, fingerprintDiffers) }
 
 func (f *fingerprints) set(object, fingerprint uint64) {
 	slot := slotOf(f.atReplica, object)

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
-func (c *comparison) damaged(detail string) error {
+func (c *comparison) damageError(detail string) error {
 	pool, _ := c.replica.p.io.GetPoolName() // the advice is clear without it
 	return fmt.Errorf("its replica is damaged: %s: run rbd mirror image resync %s/%s at the target", detail, pool, c.name)
 }
@@ -30,7 +30,7 @@ func offsetOf(pt point, pair objectPair) uint64 {
 
 func (c *comparison) noteDamage(pt point, pair objectPair) {
 	if c.damage == nil {
-		c.damage = c.damaged(fmt.Sprintf("it differs from the volume near byte %d", offsetOf(pt, pair)))
+		c.damage = c.damageError(fmt.Sprintf("it differs from the volume near byte %d", offsetOf(pt, pair)))
 	}
 }
 
@@ -88,24 +88,24 @@ func (c *comparison) markChanged(ctx context.Context, pt point, object uint64) e
 	}
 	for _, snapshot := range snapshots {
 		name := cls.ObjectMapName(c.replica.id, snapshot)
-		err := c.write(ctx, func() error {
+		err := c.writeToReplica(ctx, func() error {
 			return native.Write(c.replica.p.io, name, nil, cls.SetObjectStates(object, object+1, cls.ObjectChanged))
 		})
-		if err != nil && code(err) != codeNotFound { // an image need not have a map
+		if err != nil && cephCode(err) != codeNotFound { // an image need not have a map
 			return fmt.Errorf("update %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// resolve repairs an object that differs, or notes the damage.
-func (c *comparison) resolve(ctx context.Context, pt point, pair objectPair, known *fingerprints) error {
+// repairOrReport repairs an object that differs, or notes the damage.
+func (c *comparison) repairOrReport(ctx context.Context, pt point, pair objectPair, known *fingerprints) error {
 	if pt.ofSnapshot {
 		return c.resolveSnapshot(pt, pair)
 	}
 	known.forget(pair.number)
 	switch {
-	case c.mayBeBetter(pt, pair):
+	case c.replicaMayBeIntact(pt, pair):
 		c.damage = fmt.Errorf("it differs from its former primary near byte %d, which may be the intact copy: "+
 			"check the volume's data, then run lockstep cluster verification start CLUSTER VOLUME --trust-volume", offsetOf(pt, pair))
 		return nil
@@ -114,12 +114,12 @@ func (c *comparison) resolve(ctx context.Context, pt point, pair objectPair, kno
 		return nil
 	}
 
-	err := c.overwrite(ctx, pt, pair)
+	err := c.repairObject(ctx, pt, pair)
 	if errors.Is(err, native.ErrChanged) {
 		c.incomplete = true
 		return nil
 	}
-	if err != nil && driverhost.Allowed(ctx) == nil && !replaced(err) { // the difference is certain, whatever keeps it
+	if err != nil && driverhost.Allowed(ctx) == nil && !isBlocklisted(err) { // the difference is certain, whatever keeps it
 		c.damage = fmt.Errorf("its replica differs near byte %d, and cannot be repaired now: %w", offsetOf(pt, pair), err)
 		return nil
 	}
@@ -141,10 +141,10 @@ func (c *comparison) resolve(ctx context.Context, pt point, pair objectPair, kno
 	return nil
 }
 
-// mayBeBetter reports whether the replica may have the only good copy of an object. That is so for
+// replicaMayBeIntact reports whether the replica may have the only good copy of an object. That is so for
 // a former primary, if the promoted image was never found equal to it, and no server has changed the
 // object since.
-func (c *comparison) mayBeBetter(pt point, pair objectPair) bool {
+func (c *comparison) replicaMayBeIntact(pt point, pair objectPair) bool {
 	demotion := c.record.unverifiedDemotion
 	if c.trustSource || demotion == nil || pair.number < demotion.VerifiedObjects {
 		return false
@@ -155,9 +155,9 @@ func (c *comparison) mayBeBetter(pt point, pair objectPair) bool {
 	return pair.Source.Written <= demotion.At
 }
 
-// overwrite gives the differing chunks of the replica the data of the source, in one transaction.
+// repairObject gives the differing chunks of the replica the data of the source, in one transaction.
 // The replica stays usable throughout, unlike during a resync.
-func (c *comparison) overwrite(ctx context.Context, pt point, pair objectPair) error {
+func (c *comparison) repairObject(ctx context.Context, pt point, pair objectPair) error {
 	patch := native.Patch{Expected: pair.Replica, Remove: !pair.Source.Exists}
 	var err error
 	if pair.Source.Exists {
@@ -173,15 +173,15 @@ func (c *comparison) overwrite(ctx context.Context, pt point, pair objectPair) e
 			return err
 		}
 	}
-	return c.apply(ctx, pt, pair, patch)
+	return c.applyPatch(ctx, pt, pair, patch)
 }
 
-// apply writes a patch. With journal mirroring, the replica of a busy object changes all the time, so
+// applyPatch writes a patch. With journal mirroring, the replica of a busy object changes all the time, so
 // the patch is repeated for the newer version while the damaged chunks are still the same.
-func (c *comparison) apply(ctx context.Context, pt point, pair objectPair, patch native.Patch) error {
+func (c *comparison) applyPatch(ctx context.Context, pt point, pair objectPair, patch native.Patch) error {
 	const tries = 32
 	for try := 1; ; try++ {
-		err := c.write(ctx, func() error { return pt.replica.Apply(pair.number, patch) })
+		err := c.writeToReplica(ctx, func() error { return pt.replica.Apply(pair.number, patch) })
 		if !errors.Is(err, native.ErrChanged) || !pt.live() || patch.Remove || try == tries {
 			return err
 		}
@@ -195,8 +195,8 @@ func (c *comparison) apply(ctx context.Context, pt point, pair objectPair, patch
 	}
 }
 
-// write sends one request that changes the replica, unless the call has ended.
-func (c *comparison) write(ctx context.Context, request func() error) error {
+// writeToReplica sends one request that changes the replica, unless the call has ended.
+func (c *comparison) writeToReplica(ctx context.Context, request func() error) error {
 	if err := c.replica.p.refuseIfFull(siteSpace.blocksData); err != nil {
 		return err
 	}

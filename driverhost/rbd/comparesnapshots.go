@@ -28,18 +28,18 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 	}
 	done = true
 	progress := map[string]snapshotProgress{}
-	for _, copied := range c.arrived(atReplica) {
+	for _, copied := range c.copiedSnapshots(atReplica) {
 		id := c.source.p.snapshotID(copied.Name)
 		original, found := userSnapshot(atSource, copied.Name)
 		if id == "" || !found {
 			continue
 		}
-		key := c.record.describe(original.ID, copied.ID)
+		key := c.record.pairKey(original.ID, copied.ID)
 		state, err := c.compareSnapshot(ctx, original, copied, c.record.snapshots[key])
 		switch {
 		case errors.Is(err, errAwaitsRepair):
 			c.incomplete = true
-		case errors.Is(err, errCopying), code(err) == codeNotFound:
+		case errors.Is(err, errCopying), cephCode(err) == codeNotFound:
 			continue // it is being deleted
 		case err != nil:
 			return nil, false, fmt.Errorf("compare snapshot %s: %w", copied.Name, err)
@@ -54,8 +54,8 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 	return changed, done, c.record.saveSnapshots(progress)
 }
 
-// arrived returns the user snapshots whose data are at the replica.
-func (c *comparison) arrived(snapshots []cls.Snapshot) []cls.Snapshot {
+// copiedSnapshots returns the user snapshots whose data are at the replica.
+func (c *comparison) copiedSnapshots(snapshots []cls.Snapshot) []cls.Snapshot {
 	lastComplete := cls.Head
 	if c.mode == Snapshot {
 		plan, _ := replica.PlanRollback(snapshots) // without a plan, none has arrived
@@ -95,7 +95,7 @@ func (c *comparison) resolveSnapshot(pt point, pair objectPair) error {
 		return nil
 	}
 	volume, err := c.volumePoint()
-	if errors.Is(err, errCopying) || code(err) == codeNotFound {
+	if errors.Is(err, errCopying) || cephCode(err) == codeNotFound {
 		return errAwaitsRepair
 	}
 	if err != nil {

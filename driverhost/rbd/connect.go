@@ -43,14 +43,14 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 	if err != nil {
 		return nil, err
 	}
-	return s.connection(ctx, d.imageOf(req.Volume), req.Volume.ID)
+	return s.connectionInfo(ctx, d.imageOf(req.Volume), req.Volume.ID)
 }
 
-// connection returns the connection info of an image that has the data of a volume.
-func (s *site) connection(ctx context.Context, name, volumeID string) (json.RawMessage, error) {
-	return ask(ctx, func() (info json.RawMessage, err error) {
-		err = s.use(ctx, func(p *pool) error {
-			if err := p.view(name, s.acceptsWrites); err != nil {
+// connectionInfo returns the connection info of an image that has the data of a volume.
+func (s *site) connectionInfo(ctx context.Context, name, volumeID string) (json.RawMessage, error) {
+	return runCancellable(ctx, func() (info json.RawMessage, err error) {
+		err = s.withPool(ctx, func(p *pool) error {
+			if err := p.viewImage(name, s.refuseReplica); err != nil {
 				return err
 			}
 			data := connectionData{
@@ -63,7 +63,7 @@ func (s *site) connection(ctx context.Context, name, volumeID string) (json.RawM
 				return fmt.Errorf("read the id of the cluster: %w", err)
 			}
 			data.SecretUUID = cmp.Or(s.cfg.SecretUUID, fsid)
-			if data.Hosts, data.Ports, err = p.monitors(); err != nil {
+			if data.Hosts, data.Ports, err = p.monitorAddresses(); err != nil {
 				return err
 			}
 			info, err = json.Marshal(connection{Type: "rbd", Data: data})
@@ -73,7 +73,7 @@ func (s *site) connection(ctx context.Context, name, volumeID string) (json.RawM
 	})
 }
 
-func (s *site) acceptsWrites(image *rbd.Image) error {
+func (s *site) refuseReplica(image *rbd.Image) error {
 	info, err := image.GetMirrorImageInfo()
 	if err == nil && info.State == rbd.MirrorImageEnabled && !info.Primary {
 		return fmt.Errorf("%s is read-only at site %s: %w", image.GetName(), s.id, errStray)
@@ -84,8 +84,8 @@ func (s *site) acceptsWrites(image *rbd.Image) error {
 // TerminateConnection implements [driverhost.Driver]. There is nothing to take away.
 func (*Driver) TerminateConnection(context.Context, driverhost.ConnectionRequest) error { return nil }
 
-// monitors returns the addresses of the cluster's monitors.
-func (p *pool) monitors() (hosts, ports []string, err error) {
+// monitorAddresses returns the addresses of the cluster's monitors.
+func (p *pool) monitorAddresses() (hosts, ports []string, err error) {
 	out, _, err := p.conn.MonCommand([]byte(`{"prefix": "mon dump", "format": "json"}`))
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the monitors: %w", err)

@@ -20,8 +20,8 @@ const copyPrefix = "copy-"
 // its parent. librbd creates the image first, so one without the key may be empty.
 const clonedKey = "lockstep.cloned"
 
-// forgetWithin is how long Ceph may believe that a killed driver still uses an image.
-const forgetWithin = 45 * time.Second
+// deadClientTimeout is how long Ceph may believe that a killed driver still uses an image.
+const deadClientTimeout = 45 * time.Second
 
 // cloneFormat is the format of clones whose parent needs no protected snapshot.
 const cloneFormat = 2
@@ -29,26 +29,26 @@ const cloneFormat = 2
 // CreateVolumeFrom implements [driverhost.Driver]. The new volume is a copy-on-write clone if
 // neither volume is replicated, unless [Config.FullCopies] is set or the chain of clones is too long.
 func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyRequest) (driverhost.VolumeUpdate, error) {
-	if err := errors.Join(feasible(req.Volume), d.together(req)); err != nil {
+	if err := errors.Join(checkSupported(req.Volume), d.checkSameSite(req)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	name := d.imageOf(req.Volume)
-	err := d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
 		if req.Snapshot != nil {
-			return d.copy(ctx, p, req.Snapshot.Volume, d.snapshotOf(*req.Snapshot), req.Volume)
+			return d.copyFromSnapshot(ctx, p, req.Snapshot.Volume, d.snapshotOf(*req.Snapshot), req.Volume)
 		}
 		source, snap := d.imageOf(*req.Source), copyPrefix+req.Volume.ID
 		err := p.takeSnapshot(ctx, snapshotRequest{image: source, name: snap})
-		if err != nil && code(err) != codeNotFound { // the copy may be complete, and the source deleted
+		if err != nil && cephCode(err) != codeNotFound { // the copy may be complete, and the source deleted
 			return err
 		}
-		copied := d.copy(ctx, p, *req.Source, snap, req.Volume)
+		copied := d.copyFromSnapshot(ctx, p, *req.Source, snap, req.Volume)
 		if err := driverhost.Allowed(ctx); err != nil { // the call will be repeated
 			return errors.Join(copied, err)
 		}
 		// Also after a failure, or the snapshot would keep the source from being deleted.
 		// Ceph keeps the data of a removed snapshot for as long as a clone needs them.
-		if err := p.with(source, func(i *rbd.Image) error { return removeSnapshot(i, snap) }); code(err) != codeNotFound {
+		if err := p.withImage(source, func(i *rbd.Image) error { return removeSnapshot(i, snap) }); cephCode(err) != codeNotFound {
 			return errors.Join(copied, err)
 		}
 		return copied
@@ -56,8 +56,8 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }
 
-// copy makes a volume from a snapshot, or completes what an earlier attempt has begun.
-func (d *Driver) copy(ctx context.Context, p *pool, source driverhost.Volume, snapshot string, v driverhost.Volume) error {
+// copyFromSnapshot makes a volume from a snapshot, or completes what an earlier attempt has begun.
+func (d *Driver) copyFromSnapshot(ctx context.Context, p *pool, source driverhost.Volume, snapshot string, v driverhost.Volume) error {
 	cloned, err := p.isCloned(d.imageOf(v), v)
 	if err == nil && !cloned {
 		err = d.cloneIncoming(ctx, p, d.imageOf(source), snapshot, v)
@@ -65,25 +65,25 @@ func (d *Driver) copy(ctx context.Context, p *pool, source driverhost.Volume, sn
 	if err != nil {
 		return err
 	}
-	return p.with(d.imageOf(v), func(i *rbd.Image) error {
+	return p.withImage(d.imageOf(v), func(i *rbd.Image) error {
 		// An earlier release may have left an unfinished clone under the volume's name.
 		if err := d.flattenUnlessShared(ctx, p, i, v); err != nil {
 			return err
 		}
-		if err := grow(ctx, i, v.SizeGiB); err != nil {
+		if err := growImage(ctx, i, v.SizeGiB); err != nil {
 			return err
 		}
-		return errors.Join(dropLimits(i, source.Type, v.Type), d.conform(ctx, p, i, v))
+		return errors.Join(dropLimits(i, source.Type, v.Type), d.applyVolumeType(ctx, p, i, v))
 	})
 }
 
 func (p *pool) isCloned(name string, v driverhost.Volume) (bool, error) {
 	var of string
-	err := p.view(name, func(i *rbd.Image) (err error) {
+	err := p.viewImage(name, func(i *rbd.Image) (err error) {
 		of, err = i.GetMetadata(clonedKey)
 		return err
 	})
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return false, nil
 	}
 	return of == v.ID, err // a clone inherits the key of its source
@@ -96,7 +96,7 @@ func (d *Driver) cloneIncoming(ctx context.Context, p *pool, source, snapshot st
 	}
 	cloned, err := p.isCloned(incomingPrefix+v.ID, v)
 	if err == nil && !cloned {
-		err = clone(ctx, p, source, snapshot, incomingPrefix+v.ID)
+		err = cloneSnapshot(ctx, p, source, snapshot, incomingPrefix+v.ID)
 	}
 	if err != nil {
 		return err
@@ -109,8 +109,8 @@ func (d *Driver) cloneIncoming(ctx context.Context, p *pool, source, snapshot st
 	})
 }
 
-// clone makes an image from a snapshot. It replaces what an interrupted clone has left.
-func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
+// cloneSnapshot makes an image from a snapshot. It replaces what an interrupted clone has left.
+func cloneSnapshot(ctx context.Context, p *pool, source, snapshot, name string) error {
 	options, err := newOptions()
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
 
 // removeIncomplete removes what an interrupted clone has left under a name, if anything.
 func (p *pool) removeIncomplete(ctx context.Context, name string) error {
-	if err := p.remove(ctx, name, forgetWithin); err != nil && code(err) != codeNotFound {
+	if err := p.removeImage(ctx, name, deadClientTimeout); err != nil && cephCode(err) != codeNotFound {
 		return fmt.Errorf("remove the incomplete clone %s: %w", name, err)
 	}
 	return nil

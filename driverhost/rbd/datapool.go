@@ -7,7 +7,7 @@ import "fmt"
 // explainDataPool names the separate data pool if Ceph has denied the creation of an image. The
 // driver has just written its token to the image's own pool, so that one is not the cause.
 func (p *pool) explainDataPool(err error) error {
-	if code(err) != codeDenied {
+	if cephCode(err) != codeDenied {
 		return err
 	}
 	name, unread := p.dataPool()

@@ -75,7 +75,7 @@ func (p *pool) refuseBlockedOwner(v driverhost.Volume, space siteSpace) error {
 		return nil
 	}
 	var owners []string
-	err := p.view(p.imageOf(v), func(i *rbd.Image) error {
+	err := p.viewImage(p.imageOf(v), func(i *rbd.Image) error {
 		answering, silent, err := p.lockOwners(i)
 		owners = answering
 		if v.Status == "in-use" {
@@ -86,7 +86,7 @@ func (p *pool) refuseBlockedOwner(v driverhost.Volume, space siteSpace) error {
 	if len(owners) > 0 {
 		return fmt.Errorf("%w: %s holds the lock of %s, and waits for space: %s", driverhost.ErrBusy, owners[0], p.imageOf(v), full.Error())
 	}
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return nil
 	}
 	return err
@@ -101,7 +101,7 @@ func (p *pool) deleteSnapshot(ctx context.Context, v driverhost.Volume, snapshot
 	if err := p.refuseBlockedOwner(v, before); err != nil {
 		return err
 	}
-	return p.deletions.with(p.imageOf(v), func(i *rbd.Image) error {
+	return p.deletions.withImage(p.imageOf(v), func(i *rbd.Image) error {
 		entry, err := resendEntry(i, snapshot)
 		if err != nil {
 			return err
@@ -163,14 +163,14 @@ func (p *pool) noteResend(entry map[string][]byte, space siteSpace) error {
 
 // resendDeletions tells the replicas of the deletions in [resendObject], once a site has space again.
 func (d *Driver) resendDeletions(ctx context.Context, s *site, token driverhost.Token) error {
-	groupSites := slices.Collect(maps.Values(*cmp.Or(d.lastTold().Groups, &driverhost.GroupSites{})))
-	isInUse := s == d.current() || slices.Contains(groupSites, s.id)
-	if !isInUse || s.silent() {
+	groupSites := slices.Collect(maps.Values(*cmp.Or(d.lastCompleted().Groups, &driverhost.GroupSites{})))
+	isInUse := s == d.activeSite() || slices.Contains(groupSites, s.id)
+	if !isInUse || s.isOverdue() {
 		return nil
 	}
-	pending, err := ask(ctx, func() (pending map[string]string, err error) {
-		err = s.use(ctx, func(p *pool) error {
-			pending, err = p.entries(resendObject)
+	pending, err := runCancellable(ctx, func() (pending map[string]string, err error) {
+		err = s.withPool(ctx, func(p *pool) error {
+			pending, err = p.readOmap(resendObject)
 			return err
 		})
 		return pending, err
@@ -178,25 +178,25 @@ func (d *Driver) resendDeletions(ctx context.Context, s *site, token driverhost.
 	if err != nil || len(pending) == 0 {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	return s.use(ctx, func(p *pool) error {
+	return s.withPool(ctx, func(p *pool) error {
 		if space, err := p.readSpace(); err != nil || space.blocksData() != nil {
 			return err
 		}
-		if err := p.is(s.bound()); err != nil {
+		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
 		}
-		return p.alone(func() error { return p.resendAll(ctx, token) })
+		return p.withTendLock(func() error { return p.resendAll(ctx, token) })
 	})
 }
 
 func (p *pool) resendAll(ctx context.Context, token driverhost.Token) error {
-	if err := p.admit(ctx, token, nil); err != nil {
+	if err := p.admitToken(ctx, token, nil); err != nil {
 		return err
 	}
-	pending, err := p.entries(resendObject)
+	pending, err := p.readOmap(resendObject)
 	errs := []error{err}
 	for key, snapshotID := range pending {
-		errs = append(errs, step(ctx, func(key string) error {
+		errs = append(errs, withProgress(ctx, func(key string) error {
 			if err := p.resend(key, snapshotID); err != nil {
 				return fmt.Errorf("replicate the deletion of %s: %w", key, err)
 			}
@@ -211,7 +211,7 @@ func (p *pool) resendAll(ctx context.Context, token driverhost.Token) error {
 func (p *pool) resend(key, deletedID string) error {
 	imageID, name, _ := strings.Cut(key, "@")
 	image, err := rbd.OpenImageById(p.io, imageID, rbd.NoSnapshot)
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return nil
 	}
 	if err != nil {
@@ -231,10 +231,10 @@ func (p *pool) resend(key, deletedID string) error {
 		return err
 	}
 	// This snapshot is never read, so it needs none of the precautions of takeSnapshot.
-	if _, err := image.CreateSnapshot(name); err != nil && code(err) != codeExists {
+	if _, err := image.CreateSnapshot(name); err != nil && cephCode(err) != codeExists {
 		return err
 	}
-	if err := image.GetSnapshot(name).Protect(); err != nil && code(err) != codeBusy {
+	if err := image.GetSnapshot(name).Protect(); err != nil && cephCode(err) != codeBusy {
 		return err
 	}
 	return removeSnapshot(image, name)

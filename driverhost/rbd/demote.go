@@ -24,11 +24,11 @@ import (
 // already closed. What the daemon reports may be 30 s old, so Demote marks each image, and
 // waits until the mark arrives.
 func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
-	h, err := d.handOver(ctx, req)
+	h, err := d.newSwitchover(ctx, req)
 	if err != nil {
 		return err
 	}
-	if err := h.awaitFollower(ctx); err != nil {
+	if err := h.awaitReplicas(ctx); err != nil {
 		return err
 	}
 	if err = h.refuseDiverged(ctx); err == nil {
@@ -37,8 +37,8 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 	if err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
-	return h.from.use(ctx, func(p *pool) error {
-		if err := p.admit(ctx, req.Token, func(r *record) { r.Open = r.Open && req.Group != "" }); err != nil {
+	return h.from.withPool(ctx, func(p *pool) error {
+		if err := p.admitToken(ctx, req.Token, func(r *siteRecord) { r.Open = r.Open && req.Group != "" }); err != nil {
 			return err
 		}
 		return d.demoteAll(ctx, p, h.images, req.ID)
@@ -49,31 +49,31 @@ var _ driverhost.Preparer = (*Driver)(nil)
 
 // Prepare implements [driverhost.Preparer]. It sends the marks that Demote waits for.
 func (d *Driver) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
-	h, err := d.handOver(ctx, req)
+	h, err := d.newSwitchover(ctx, req)
 	if err == nil {
-		err = h.mark(ctx, h.images)
+		err = h.sendMarks(ctx, h.images)
 	}
 	if err != nil {
 		return err
 	}
-	_, err = h.unmarked(ctx, h.images, callWithin)
+	_, err = h.awaitMarks(ctx, h.images, callWithin)
 	return err
 }
 
-// handOver is the part of a planned failover before the promotion.
-type handOver struct {
+// switchover is the part of a planned failover before the promotion.
+type switchover struct {
 	d            *Driver
 	req          driverhost.DemoteRequest
 	from, target *site
 	images       []string // those that leave from
 }
 
-func (d *Driver) handOver(ctx context.Context, req driverhost.DemoteRequest) (h handOver, err error) {
+func (d *Driver) newSwitchover(ctx context.Context, req driverhost.DemoteRequest) (h switchover, err error) {
 	if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
 		return h, fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
-	elsewhere := d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
-	h = handOver{d: d, req: req, images: allBut(elsewhere).of(d.imagesOf(req.Volumes))}
+	elsewhere := d.imagesOfGroups(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
+	h = switchover{d: d, req: req, images: allBut(elsewhere).filter(d.imagesOf(req.Volumes))}
 	if h.from, err = d.site(req.From); err == nil {
 		h.target, err = d.site(req.Target)
 	}
@@ -101,8 +101,8 @@ func (d *Driver) withoutDeleted(ctx context.Context, volumes []driverhost.Volume
 		if err != nil {
 			return nil, err
 		}
-		err = s.use(ctx, func(p *pool) error {
-			deleted[v.ID] = !p.mayHave(d.imageOf(v))
+		err = s.withPool(ctx, func(p *pool) error {
+			deleted[v.ID] = !p.mayExist(d.imageOf(v))
 			return nil
 		})
 		if err != nil {
@@ -112,33 +112,33 @@ func (d *Driver) withoutDeleted(ctx context.Context, volumes []driverhost.Volume
 	return slices.DeleteFunc(slices.Clone(volumes), func(v driverhost.Volume) bool { return deleted[v.ID] }), nil
 }
 
-// awaitFollower returns an error, and has changed nothing of importance, unless the target
+// awaitReplicas returns an error, and has changed nothing of importance, unless the target
 // follows with all images.
-func (h handOver) awaitFollower(ctx context.Context) error {
-	left, _ := h.unmarked(ctx, h.images, 0) // the second look reports why
-	if err := h.mark(ctx, left); err != nil {
+func (h switchover) awaitReplicas(ctx context.Context) error {
+	left, _ := h.awaitMarks(ctx, h.images, 0) // the second look reports why
+	if err := h.sendMarks(ctx, left); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
-	left, err := h.unmarked(ctx, left, callWithin)
+	left, err := h.awaitMarks(ctx, left, callWithin)
 	if err == nil {
 		h.d.endWait(h.req.ID)
 		return nil
 	}
-	if h.d.mayWait(ctx, h.req.ID, h.target, left, dataStall) {
-		return driverhost.RetryAfter(time.Second, h.notFollowing(err))
+	if h.d.keepWaiting(ctx, h.req.ID, h.target, left, dataStall) {
+		return driverhost.RetryAfter(time.Second, h.notReplicatingError(err))
 	}
-	return h.notFollowing(cmp.Or(h.findSplitBrain(ctx, left), err))
+	return h.notReplicatingError(cmp.Or(h.findSplitBrain(ctx, left), err))
 }
 
-func (h handOver) notFollowing(cause error) error {
+func (h switchover) notReplicatingError(cause error) error {
 	return fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, h.target.id, cause)
 }
 
 // findSplitBrain returns an error if the target's mirror daemon has given up on one of the images.
-func (h handOver) findSplitBrain(ctx context.Context, images []string) error {
-	replicas, _ := h.target.images(ctx) // the caller has a less specific error
+func (h switchover) findSplitBrain(ctx context.Context, images []string) error {
+	replicas, _ := h.target.readMirrored(ctx) // the caller has a less specific error
 	for _, name := range images {
-		if replicas[name].split() {
+		if replicas[name].isSplitBrain() {
 			return fmt.Errorf("its mirror daemon reports split-brain for %s: run lockstep reprotect if lockstep status "+
 				"advises that, or else run rbd mirror image resync %s/%[1]s at that site", name, h.target.cfg.Pool)
 		}
@@ -146,22 +146,22 @@ func (h handOver) findSplitBrain(ctx context.Context, images []string) error {
 	return nil
 }
 
-func (h handOver) mark(ctx context.Context, images []string) error {
-	return h.from.use(ctx, func(p *pool) error {
-		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return p.mark(ctx, i, h.req.ID) })
+func (h switchover) sendMarks(ctx context.Context, images []string) error {
+	return h.from.withPool(ctx, func(p *pool) error {
+		return p.forEachPrimary(ctx, images, func(i *rbd.Image) error { return p.sendMarkOnce(ctx, i, h.req.ID) })
 	})
 }
 
-// unmarked returns the images whose marks are not at the target after a while, and why. What Prepare
+// awaitMarks returns the images whose marks are not at the target after a while, and why. What Prepare
 // has seen does not count for Demote, which has another token.
-func (h handOver) unmarked(ctx context.Context, images []string, stall time.Duration) (left []string, err error) {
+func (h switchover) awaitMarks(ctx context.Context, images []string, stall time.Duration) (left []string, err error) {
 	left = images
-	err = h.target.use(ctx, func(p *pool) error {
+	err = h.target.withPool(ctx, func(p *pool) error {
 		var errs []error
-		left, errs = h.d.followed.advance(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
+		left, errs = h.d.marksArrived.runStep(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
 			return retryEach(ctx, unseen, stall, func(name string) (bool, error) {
-				err := p.view(name, func(i *rbd.Image) error { return arrived(i, h.req.ID) })
-				return !replaced(err), err
+				err := p.viewImage(name, func(i *rbd.Image) error { return checkMarkArrived(i, h.req.ID) })
+				return !isBlocklisted(err), err
 			})
 		})
 		return errors.Join(errs...)
@@ -172,18 +172,18 @@ func (h handOver) unmarked(ctx context.Context, images []string, stall time.Dura
 // refuseDiverged returns an error if an image is open at the target without all data of the old
 // site. Failover would take it for promoted. It was forced open by hand, or its group has left the
 // target, which Tend has not closed yet.
-func (h handOver) refuseDiverged(ctx context.Context) error {
+func (h switchover) refuseDiverged(ctx context.Context) error {
 	if h.from == h.target {
 		return nil
 	}
-	there, err := h.target.images(ctx)
-	open := scope(func(name string) bool { return there[name].primary }).of(h.images)
+	there, err := h.target.readMirrored(ctx)
+	open := imageSet(func(name string) bool { return there[name].primary }).filter(h.images)
 	if err != nil || len(open) == 0 {
 		return err
 	}
-	from := h.from.look(ctx)
+	from := h.from.readView(ctx)
 	for _, name := range open {
-		if _, listed := from.roster[name]; from.images[name].primary || listed && from.images[name].split() {
+		if _, listed := from.roster[name]; from.images[name].primary || listed && from.images[name].isSplitBrain() {
 			return fmt.Errorf("%s is open at site %s, and may lack writes of site %s: run lockstep cluster settle", name, h.target.id, h.from.id)
 		}
 	}
@@ -198,8 +198,8 @@ const markKey = "lockstep.failover"
 // replica. The mark alone does not prove that: a driver can crash before it takes the mirror snapshot.
 const sentAttribute = "lockstep.sent"
 
-// mark notes a failover in an image that accepts writes.
-func (p *pool) mark(ctx context.Context, image *rbd.Image, failover string) error {
+// sendMarkOnce notes a failover in an image that accepts writes.
+func (p *pool) sendMarkOnce(ctx context.Context, image *rbd.Image, failover string) error {
 	if p.hasSentMark(image, failover) {
 		return nil
 	}
@@ -216,7 +216,7 @@ func (p *pool) hasSentMark(image *rbd.Image, mark string) bool {
 	if current != mark {
 		return false
 	}
-	sent, _ := p.attribute(image, sentAttribute)
+	sent, _ := p.headerAttribute(image, sentAttribute)
 	return sent == mark
 }
 
@@ -225,14 +225,14 @@ func (p *pool) sendMark(ctx context.Context, image *rbd.Image, mark string) erro
 	if err != nil {
 		return err
 	}
-	if err := p.send(ctx, image, markKey, mark); err != nil {
+	if err := p.replicateMetadata(ctx, image, markKey, mark); err != nil {
 		return err
 	}
 	return p.io.SetXattr(cls.Header(id), sentAttribute, []byte(mark))
 }
 
-// send sets metadata of an image, which reach the replica after all earlier writes.
-func (p *pool) send(ctx context.Context, image *rbd.Image, key, value string) error {
+// replicateMetadata sets metadata of an image, which reach the replica after all earlier writes.
+func (p *pool) replicateMetadata(ctx context.Context, image *rbd.Image, key, value string) error {
 	mode, err := modeOf(image)
 	if err == nil {
 		err = image.SetMetadata(key, value)
@@ -243,19 +243,19 @@ func (p *pool) send(ctx context.Context, image *rbd.Image, key, value string) er
 	return err
 }
 
-// arrived returns an error unless an image has followed the old site since a failover has
+// checkMarkArrived returns an error unless an image has followed the old site since a failover has
 // begun, or is promoted already.
 //
 // Ceph promotes an image without force once it is demoted everywhere. It also does so if the
 // image was demoted itself a moment ago, in an earlier failover, and has not followed the
 // other site since. That would lose what was written there.
-func arrived(image *rbd.Image, failover string) error {
+func checkMarkArrived(image *rbd.Image, failover string) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil || info.Primary {
 		return err
 	}
 	mark, err := image.GetMetadata(markKey)
-	if code(err) == codeNotFound || err == nil && mark != failover {
+	if cephCode(err) == codeNotFound || err == nil && mark != failover {
 		return fmt.Errorf("%s lacks the last data", image.GetName())
 	}
 	return err
@@ -264,13 +264,13 @@ func arrived(image *rbd.Image, failover string) error {
 // demoteAll makes images read-only for everybody but the mirror daemon. The failover is empty
 // if no promotion follows.
 func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failover string) error {
-	err := p.onPrimary(ctx, images, func(i *rbd.Image) error {
+	err := p.forEachPrimary(ctx, images, func(i *rbd.Image) error {
 		if was, _ := i.GetMetadata(markKey); failover != "" && was != failover {
 			if err := i.SetMetadata(markKey, failover); err != nil {
 				return err
 			}
 		}
-		if err := d.demote(ctx, p, i, failover); err != nil {
+		if err := d.demoteImage(ctx, p, i, failover); err != nil {
 			return err
 		}
 		driverhost.ReportProgress(ctx)
@@ -279,15 +279,15 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 	if err != nil {
 		return err
 	}
-	return p.withdraw(images...)
+	return p.removeFromRoster(images...)
 }
 
-// demote makes one image read-only.
+// demoteImage makes one image read-only.
 //
 // With snapshot mirroring, a write that waits for the lock during Ceph's demotion succeeds after the
 // last mirror snapshot, and is never replicated. So demote first takes the lock, which makes the
 // clients flush their writes, and then blocklists them.
-func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image, failover string) error {
+func (d *Driver) demoteImage(ctx context.Context, p *pool, image *rbd.Image, failover string) error {
 	mode, err := modeOf(image)
 	if err != nil {
 		return err
@@ -306,13 +306,13 @@ func (d *Driver) demote(ctx context.Context, p *pool, image *rbd.Image, failover
 	return image.MirrorDemote()
 }
 
-// onPrimary calls do for those of the images that accept writes.
-func (p *pool) onPrimary(ctx context.Context, images []string, do func(*rbd.Image) error) error {
-	return errors.Join(eachAtOnce(parallelCommits, images, func(name string) error {
+// forEachPrimary calls do for those of the images that accept writes.
+func (p *pool) forEachPrimary(ctx context.Context, images []string, do func(*rbd.Image) error) error {
+	return errors.Join(inParallelN(parallelCommits, images, func(name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		err := p.with(name, func(i *rbd.Image) error {
+		err := p.withImage(name, func(i *rbd.Image) error {
 			info, err := i.GetMirrorImageInfo()
 			if err != nil || info.State != rbd.MirrorImageEnabled || !info.Primary {
 				return err

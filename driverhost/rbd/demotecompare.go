@@ -26,15 +26,15 @@ const forcedComparisonWithin = 10 * time.Second
 
 var errStillChanging = errors.New("its replica has changed during a repair")
 
-// handOverNotes is what this driver has learnt about the images of the latest failover. Another
+// comparisonNotes is what this driver has learnt about the images of the latest failover. Another
 // member continues the failover without notes, which only makes its comparisons longer.
-type handOverNotes struct {
+type comparisonNotes struct {
 	mu       sync.Mutex
 	failover string
-	images   map[string]handOverNote
+	images   map[string]comparisonNote
 }
 
-type handOverNote struct {
+type comparisonNote struct {
 	source           string      // identity of the pool that a planned failover leaves
 	equalAt          uint64      // the snapshot of the source at which the replica was found equal, or 0
 	uncompared       lastChanges // between that snapshot and the demotion
@@ -42,7 +42,7 @@ type handOverNote struct {
 }
 
 // verified reports whether the replica will equal the demoted image without another comparison.
-func (n handOverNote) verified() bool { return n.uncompared.known && len(n.uncompared.objects) == 0 }
+func (n comparisonNote) verified() bool { return n.uncompared.known && len(n.uncompared.objects) == 0 }
 
 // lastChanges are the objects that have changed since a comparison. The zero value means that any
 // object may have.
@@ -58,27 +58,27 @@ func (c lastChanges) selection() selection {
 	return someObjects(c.objects)
 }
 
-func (n *handOverNotes) get(failover, image string) handOverNote {
+func (n *comparisonNotes) get(failover, image string) comparisonNote {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.failover != failover {
-		return handOverNote{}
+		return comparisonNote{}
 	}
 	return n.images[image]
 }
 
-func (n *handOverNotes) set(failover, image string, note handOverNote) {
+func (n *comparisonNotes) set(failover, image string, note comparisonNote) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.failover != failover || n.images == nil {
 		n.failover = failover
-		n.images = map[string]handOverNote{}
+		n.images = map[string]comparisonNote{}
 	}
 	n.images[image] = note
 }
 
 // changedSnapshots returns the ids of all snapshots that differ at the target.
-func (n *handOverNotes) changedSnapshots(failover string) []string {
+func (n *comparisonNotes) changedSnapshots(failover string) []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.failover != failover {
@@ -113,7 +113,7 @@ func (d *Driver) repairAll(ctx context.Context, c *comparison, selected selectio
 
 // repairReplicas compares the replicas that may differ: all with snapshot mirroring, and those that a
 // drill or a verification has found faulty.
-func (h handOver) repairReplicas(ctx context.Context) error {
+func (h switchover) repairReplicas(ctx context.Context) error {
 	if h.from == h.target {
 		return nil
 	}
@@ -121,15 +121,15 @@ func (h handOver) repairReplicas(ctx context.Context) error {
 	for _, v := range h.req.Volumes {
 		suspect[h.d.imageOf(v)] = v.Suspect
 	}
-	return h.from.use(ctx, func(from *pool) error {
+	return h.from.withPool(ctx, func(from *pool) error {
 		images, err := from.listMirrored()
 		if err != nil {
 			return err
 		}
-		return errors.Join(each(h.images, step(ctx, func(name string) error {
+		return errors.Join(inParallel(h.images, withProgress(ctx, func(name string) error {
 			image, isMirrored := images[name]
 			if !isMirrored || (image.Journal && !suspect[name]) {
-				h.d.notes.set(h.req.ID, name, handOverNote{source: from.identity})
+				h.d.notes.set(h.req.ID, name, comparisonNote{source: from.identity})
 				return nil
 			}
 			if primary, err := from.isPrimary(image); err != nil || !primary { // an earlier call has compared and demoted it
@@ -143,8 +143,8 @@ func (h handOver) repairReplicas(ctx context.Context) error {
 	})
 }
 
-func (h handOver) repairReplica(ctx context.Context, name string, suspect bool) error {
-	note, err := compareImage(ctx, h.from, h.target, name, func(c *comparison) (note handOverNote, err error) {
+func (h switchover) repairReplica(ctx context.Context, name string, suspect bool) error {
+	note, err := compareImage(ctx, h.from, h.target, name, func(c *comparison) (note comparisonNote, err error) {
 		c.full = suspect
 		if note.changedSnapshots, err = h.d.repairAll(ctx, c, allObjects); err != nil {
 			return note, err
@@ -262,7 +262,7 @@ func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, selec
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, err
 	}
-	from := d.otherThan(to.id)
+	from := d.otherSite(to.id)
 	changedSnapshots, err = compareImage(ctx, from, to, name, func(c *comparison) ([]string, error) {
 		snapshots, err := d.repairAll(ctx, c, selected)
 		if err != nil {

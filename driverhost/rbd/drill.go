@@ -30,20 +30,20 @@ var _ driverhost.Driller = (*Driver)(nil)
 
 var errNotMirrored = errors.New("it is no longer mirrored: run rbd mirror image enable POOL/IMAGE journal (or snapshot) at the volume's site")
 
-func isDrills(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, drillPrefix) }
+func isDrillSnapshot(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, drillPrefix) }
 
-// drilling is one call of BeginDrill.
-type drilling struct {
+// drillRun is one call of BeginDrill.
+type drillRun struct {
 	naming
 
 	req      driverhost.DrillRequest
 	from, to *pool
 	snapshot string
-	own      ledger
+	ledger   drillLedger
 }
 
-// marked is a volume whose snapshot is on its way.
-type marked struct {
+// drillVolume is a volume whose snapshot is on its way.
+type drillVolume struct {
 	driverhost.DrillCopy
 
 	volume driverhost.Volume
@@ -70,11 +70,11 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) (c
 	if _, err := target.connect(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
-	o := &drilling{naming: d.naming, req: req, snapshot: drillPrefix + rand.Text()}
-	err = d.change(ctx, req.Token, some, func(from *pool) error {
-		return target.use(ctx, func(to *pool) error {
+	o := &drillRun{naming: d.naming, req: req, snapshot: drillPrefix + rand.Text()}
+	err = d.withToken(ctx, req.Token, some, func(from *pool) error {
+		return target.withPool(ctx, func(to *pool) error {
 			o.from, o.to = from, to
-			if err := cmp.Or(to.is(target.bound()), o.fits(target)); err != nil {
+			if err := cmp.Or(to.checkIdentity(target.boundIdentity()), o.checkCapacity(target)); err != nil {
 				return err
 			}
 			copies, err = o.run(ctx)
@@ -84,35 +84,35 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) (c
 	return copies, err
 }
 
-// fits counts one object for each copy, which shares all others with its replica.
-func (o *drilling) fits(target *site) error {
+// checkCapacity counts one object for each copy, which shares all others with its replica.
+func (o *drillRun) checkCapacity(target *site) error {
 	var space driverhost.Stats
-	if err := o.to.capacity(target.cfg.Pool, &space); err != nil {
+	if err := o.to.readCapacity(target.cfg.Pool, &space); err != nil {
 		return err
 	}
 	return o.req.Fits(float64(len(o.req.Volumes))*blockSize/gib, space.FreeCapacityGiB, space.TotalCapacityGiB)
 }
 
-func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err error) {
-	images, byImage, entries := o.imagesOf(o.req.Volumes), map[string]*marked{}, ledger{}
+func (o *drillRun) run(ctx context.Context) (copies []driverhost.DrillCopy, err error) {
+	images, byImage, entries := o.imagesOf(o.req.Volumes), map[string]*drillVolume{}, drillLedger{}
 	for i, v := range o.req.Volumes {
-		byImage[images[i]], entries[o.req.NameOf(v)] = &marked{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}, images[i]
+		byImage[images[i]], entries[o.req.NameOf(v)] = &drillVolume{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}, images[i]
 	}
-	if o.own, err = o.from.enter(entries); err == nil {
-		_, err = o.to.enter(entries)
+	if o.ledger, err = o.from.addToLedger(entries); err == nil {
+		_, err = o.to.addToLedger(entries)
 	}
 	if err != nil {
 		return nil, err
 	}
-	for i, err := range each(images, step(ctx, func(name string) error { return o.mark(ctx, byImage[name]) })) {
+	for i, err := range inParallel(images, withProgress(ctx, func(name string) error { return o.takeDrillSnapshot(ctx, byImage[name]) })) {
 		byImage[images[i]].err = err
 	}
 	for i, err := range retryEach(ctx, images, o.req.Within, func(name string) (bool, error) { return o.checkArrival(byImage[name]) }) {
 		m := byImage[images[i]]
 		m.err = cmp.Or(m.err, err)
 	}
-	errs := each(images, step(ctx, func(name string) error { return o.test(ctx, byImage[name]) }))
-	if i := slices.IndexFunc(errs, replaced); i >= 0 {
+	errs := inParallel(images, withProgress(ctx, func(name string) error { return o.testCopy(ctx, byImage[name]) }))
+	if i := slices.IndexFunc(errs, isBlocklisted); i >= 0 {
 		return nil, errs[i]
 	}
 	for i, name := range images {
@@ -123,15 +123,15 @@ func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	return copies, driverhost.Allowed(ctx)
 }
 
-// mark takes the snapshot of a volume, and sends it on its way.
-func (o *drilling) mark(ctx context.Context, m *marked) error {
+// takeDrillSnapshot takes the snapshot of a volume, and sends it on its way.
+func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error {
 	name := o.imageOf(m.volume)
-	err := o.from.view(name, func(i *rbd.Image) error {
+	err := o.from.viewImage(name, func(i *rbd.Image) error {
 		mode, err := modeOf(i)
 		if err != nil || mode == "" {
 			return cmp.Or(err, errNotMirrored)
 		}
-		if err := o.own.mayLock(o.from, i); err != nil {
+		if err := o.ledger.refuseSilentServer(o.from, i); err != nil {
 			return err
 		}
 		m.mode = mode
@@ -163,24 +163,24 @@ func sinceMirrorSnapshot(image *rbd.Image) time.Duration {
 }
 
 // checkArrival looks for the snapshot of a volume. Without a snapshot, it still looks whether the replica would follow.
-func (o *drilling) checkArrival(m *marked) (again bool, err error) {
-	err = o.to.view(o.imageOf(m.volume), func(i *rbd.Image) error { return o.received(i, m) })
-	if code(err) == codeNotFound {
+func (o *drillRun) checkArrival(m *drillVolume) (again bool, err error) {
+	err = o.to.viewImage(o.imageOf(m.volume), func(i *rbd.Image) error { return o.checkReplica(i, m) })
+	if cephCode(err) == codeNotFound {
 		m.Follows, err = false, fmt.Errorf("site %s has no replica of it: see rbd mirror image status", o.req.Target)
 	}
 	if err == nil && m.err == nil {
 		m.Age = m.unsent + time.Since(m.at)
 	}
-	return m.err == nil && !errors.Is(err, errSplit) && !replaced(err), err
+	return m.err == nil && !errors.Is(err, errSplitBrain) && !isBlocklisted(err), err
 }
 
-// test examines a clone of the snapshot that has arrived.
-func (o *drilling) test(ctx context.Context, m *marked) error {
+// testCopy examines a clone of the snapshot that has arrived.
+func (o *drillRun) testCopy(ctx context.Context, m *drillVolume) error {
 	if err := cmp.Or(m.err, driverhost.Allowed(ctx)); err != nil {
 		return err
 	}
 	name, copied := o.imageOf(m.volume), o.req.NameOf(m.volume)
-	if err := clone(ctx, o.to, name, o.snapshot, copied); err != nil {
+	if err := cloneSnapshot(ctx, o.to, name, o.snapshot, copied); err != nil {
 		return err
 	}
 	pool, err := o.to.io.GetPoolName()
@@ -189,10 +189,12 @@ func (o *drilling) test(ctx context.Context, m *marked) error {
 	}
 	var offsets []int64
 	err = viewSnapshot(o.from.io, name, o.snapshot, func(source disk) (err error) {
-		if offsets, err = source.sample(ctx); err != nil {
+		if offsets, err = source.sampleOffsets(ctx); err != nil {
 			return fmt.Errorf("choose samples: %w", err)
 		}
-		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, offsets, o.racerOf(name), &m.DrillCopy) })
+		return o.to.withImage(copied, func(i *rbd.Image) error {
+			return testClone(ctx, i, source, offsets, o.raceCheckFor(name), &m.DrillCopy)
+		})
 	})
 	if err != nil || m.mode != Snapshot {
 		return err
@@ -200,16 +202,16 @@ func (o *drilling) test(ctx context.Context, m *marked) error {
 	return o.examinePromotion(ctx, name, offsets, &m.DrillCopy)
 }
 
-// received returns an error unless a replica is complete, and has the snapshot with its data.
-func (o *drilling) received(replica *rbd.Image, m *marked) error {
+// checkReplica returns an error unless a replica is complete, and has the snapshot with its data.
+func (o *drillRun) checkReplica(replica *rbd.Image, m *drillVolume) error {
 	info, err := replica.GetMirrorImageInfo()
 	if err != nil {
 		return err
 	}
 	if m.Follows = info.Primary; info.Primary {
-		return fmt.Errorf("its replica %w", errSplit)
+		return fmt.Errorf("its replica %w", errSplitBrain)
 	}
-	if err := whole(replica, m.volume.Rewriting); err != nil {
+	if err := checkComplete(replica, m.volume.Rewriting); err != nil {
 		return err
 	}
 	m.Follows = info.State == rbd.MirrorImageEnabled
@@ -227,11 +229,11 @@ func (d *Driver) ConnectDrill(ctx context.Context, req driverhost.DrillRequest) 
 	}
 	all := make([]json.RawMessage, len(req.Volumes))
 	for i, v := range req.Volumes {
-		err = target.use(ctx, func(p *pool) error { return p.view(req.NameOf(v), func(*rbd.Image) error { return nil }) })
+		err = target.withPool(ctx, func(p *pool) error { return p.viewImage(req.NameOf(v), func(*rbd.Image) error { return nil }) })
 		if err != nil {
 			return nil, fmt.Errorf("connect the copy of volume %s: %w", v.ID, err)
 		}
-		if all[i], err = target.connection(ctx, req.NameOf(v), v.ID); err != nil {
+		if all[i], err = target.connectionInfo(ctx, req.NameOf(v), v.ID); err != nil {
 			return nil, err
 		}
 	}

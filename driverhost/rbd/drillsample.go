@@ -16,43 +16,43 @@ import (
 )
 
 const (
-	sectorSize = 512
-	sampleSize = 64 << 10 // bytes in one piece
-	samples    = 8        // pieces at random places, beside the first
+	sectorSize    = 512
+	sampleSize    = 64 << 10 // bytes in one piece
+	randomSamples = 8        // pieces at random places, beside the first
 )
 
 // A racer reports whether a write has raced with the snapshot in a piece that the source's snapshot
 // has as want. The snapshots of the two sites can differ there, although the replica is sound.
-type racer func(at int64, want []byte) (bool, error)
+type raceCheck func(at int64, want []byte) (bool, error)
 
-// racerOf takes a piece for raced if the volume no longer has it, or if the replica has it by now.
-func (o *drilling) racerOf(name string) racer {
+// raceCheckFor takes a piece for raced if the volume no longer has it, or if the replica has it by now.
+func (o *drillRun) raceCheckFor(name string) raceCheck {
 	return func(at int64, want []byte) (bool, error) {
-		unchanged, err := o.from.hasPiece(name, at, want)
+		unchanged, err := o.from.hasBytesAt(name, at, want)
 		if err != nil || !unchanged {
 			return err == nil, err
 		}
-		return o.to.hasPiece(name, at, want)
+		return o.to.hasBytesAt(name, at, want)
 	}
 }
 
-// hasPiece reports whether an image now has the wanted bytes at an offset.
-func (p *pool) hasPiece(name string, at int64, want []byte) (bool, error) {
+// hasBytesAt reports whether an image now has the wanted bytes at an offset.
+func (p *pool) hasBytesAt(name string, at int64, want []byte) (bool, error) {
 	piece := make([]byte, len(want))
-	err := p.view(name, func(i *rbd.Image) error {
+	err := p.viewImage(name, func(i *rbd.Image) error {
 		_, err := i.ReadAt(piece, at)
 		return err
 	})
 	return err == nil && bytes.Equal(piece, want), err
 }
 
-// examine compares pieces of a copy with its source, and writes to it.
-func examine(ctx context.Context, image *rbd.Image, source disk, offsets []int64, racing racer, found *driverhost.DrillCopy) error {
+// testClone compares pieces of a copy with its source, and writes to it.
+func testClone(ctx context.Context, image *rbd.Image, source disk, offsets []int64, racing raceCheck, found *driverhost.DrillCopy) error {
 	has, err := diskOf(image)
 	if err != nil {
 		return err
 	}
-	differs, err := compare(ctx, has, source, offsets, racing, found)
+	differs, err := compareSamples(ctx, has, source, offsets, racing, found)
 	if err != nil {
 		return fmt.Errorf("compare its copy: %w", err)
 	}
@@ -72,7 +72,7 @@ func examine(ctx context.Context, image *rbd.Image, source disk, offsets []int64
 
 // examinePromotion compares the bytes that a forced promotion would yield with the mirror snapshot
 // that they are a copy of. With snapshot mirroring, those are not the bytes of the drill's snapshot.
-func (o *drilling) examinePromotion(ctx context.Context, name string, offsets []int64, found *driverhost.DrillCopy) error {
+func (o *drillRun) examinePromotion(ctx context.Context, name string, offsets []int64, found *driverhost.DrillCopy) error {
 	c, err := newComparison(o.from, o.to, name)
 	if err == nil {
 		c.full = true
@@ -102,8 +102,8 @@ func damagedAt(offset int64) error {
 	return fmt.Errorf("its replica is damaged: it differs from the volume near byte %d: run rbd mirror image resync at the target", offset)
 }
 
-// compare returns the offset of a piece in which two disks differ, or -1.
-func compare(ctx context.Context, has, source disk, offsets []int64, racing racer, found *driverhost.DrillCopy) (differs int64, err error) {
+// compareSamples returns the offset of a piece in which two disks differ, or -1.
+func compareSamples(ctx context.Context, has, source disk, offsets []int64, racing raceCheck, found *driverhost.DrillCopy) (differs int64, err error) {
 	got, want := make([]byte, sampleSize), make([]byte, sampleSize)
 	for _, at := range offsets {
 		if err := errors.Join(has.read(got, at), source.read(want, at), driverhost.Allowed(ctx)); err != nil {
@@ -119,15 +119,15 @@ func compare(ctx context.Context, has, source disk, offsets []int64, racing race
 	return -1, nil
 }
 
-// sample returns the start of an image, and random offsets in objects that hold data. It searches
+// sampleOffsets returns the start of an image, and random offsets in objects that hold data. It searches
 // only a few spans, because an image without an object map costs one request for each object.
-func (d disk) sample(ctx context.Context) ([]int64, error) {
+func (d disk) sampleOffsets(ctx context.Context) ([]int64, error) {
 	var used []int64
 	note := func(offset, _ uint64, _ int, _ any) int { used = append(used, int64(offset)); return 0 }
 	image, _ := d.data.(*rbd.Image)
 	spans := rand.Perm(int((d.size + spanSize - 1) / spanSize))
 	for i, span := range spans {
-		if i >= samples && span != 0 {
+		if i >= randomSamples && span != 0 {
 			continue
 		}
 		at := int64(span) * spanSize
@@ -139,7 +139,7 @@ func (d disk) sample(ctx context.Context) ([]int64, error) {
 		}
 	}
 	offsets := []int64{0}
-	for i := 0; len(used) > 0 && i < samples; i++ {
+	for i := 0; len(used) > 0 && i < randomSamples; i++ {
 		offsets = append(offsets, used[rand.IntN(len(used))]+rand.Int64N(blockSize/sampleSize)*sampleSize) //nolint:gosec // it guards no secret
 	}
 	return offsets, nil

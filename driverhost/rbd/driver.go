@@ -27,22 +27,22 @@ type Driver struct {
 	log   hclog.Logger
 	sites map[string]*site
 
-	followed finished      // images whose marks have arrived at the target
-	writable finished      // images that are promoted and proven
-	notes    handOverNotes // what the comparisons of a failover have found
-	enrolled atomic.Bool   // enrolEarlier is done
+	marksArrived     stepProgress    // images whose marks have arrived at the target
+	verifiedWritable stepProgress    // images that are promoted and proven
+	notes            comparisonNotes // what the comparisons of a failover have found
+	rosterBackfilled atomic.Bool     // backfillRoster is done
 
 	resyncPlan atomic.Pointer[resyncPlan]
 
-	jobs blockjobs.Table[*job]
+	jobs blockjobs.Table[*blockJob]
 
-	mu      sync.Mutex
-	active  string                              // backend id of the site in use
-	told    driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
-	synced  map[string]time.Time                // last recovery point of all replicating images, by group; "" is the site in use
-	sizes   map[string]sized                    // last known sizes of the images at the site in use
-	waits   map[string]dataWait                 // of planned failovers and imports, by id
-	resyncs map[string]time.Time                // when images were last asked to start again, by name
+	mu             sync.Mutex
+	active         string                              // backend id of the site in use
+	completed      driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
+	recoveryPoints map[string]time.Time                // last recovery point of all replicating images, by group; "" is the site in use
+	sizes          map[string]imageSize                // last known sizes of the images at the site in use
+	waits          map[string]dataWait                 // of planned failovers and imports, by id
+	resyncs        map[string]time.Time                // when images were last asked to start again, by name
 
 	unmirrored map[string]bool // images of the roster that the last Stats found without mirroring
 }
@@ -64,7 +64,7 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
 	d := &Driver{
 		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID,
-		synced: map[string]time.Time{}, sizes: map[string]sized{}, waits: map[string]dataWait{}, resyncs: map[string]time.Time{},
+		recoveryPoints: map[string]time.Time{}, sizes: map[string]imageSize{}, waits: map[string]dataWait{}, resyncs: map[string]time.Time{},
 	}
 	for id, s := range d.sites {
 		s.bind(req.Identities[id])
@@ -121,30 +121,30 @@ func (d *Driver) site(id string) (*site, error) {
 	return nil, fmt.Errorf("%w: %q is not one of the sites %q", driverhost.ErrInvalidReplicationTarget, id, slices.Sorted(maps.Keys(d.sites)))
 }
 
-// current returns the site in use.
-func (d *Driver) current() *site {
+// activeSite returns the site in use.
+func (d *Driver) activeSite() *site {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sites[d.active]
 }
 
-func (d *Driver) lastTold() driverhost.FailoverCompletedRequest {
+func (d *Driver) lastCompleted() driverhost.FailoverCompletedRequest {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.told
+	return d.completed
 }
 
-// change calls do with the site of a volume, after the site has admitted the token.
-func (d *Driver) change(ctx context.Context, token driverhost.Token, v driverhost.Volume, do func(*pool) error) error {
+// withToken calls do with the site of a volume, after the site has admitted the token.
+func (d *Driver) withToken(ctx context.Context, token driverhost.Token, v driverhost.Volume, do func(*pool) error) error {
 	s, err := d.siteOf(v)
 	if err != nil {
 		return err
 	}
-	return s.use(ctx, func(p *pool) error {
-		if err := p.is(s.bound()); err != nil {
+	return s.withPool(ctx, func(p *pool) error {
+		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
 		}
-		if err := p.admit(ctx, token, nil); err != nil {
+		if err := p.admitToken(ctx, token, nil); err != nil {
 			return err
 		}
 		return do(p)
@@ -158,41 +158,41 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 		return err
 	}
 	s.bind(req.Identity)
-	err = s.use(ctx, func(p *pool) error {
-		if err := p.is(s.bound()); err != nil {
+	err = s.withPool(ctx, func(p *pool) error {
+		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
 		}
 		if req.Inherited {
 			return d.inheritSite(ctx, s, p, req.Token)
 		}
-		return p.admit(ctx, req.Token, func(r *record) { r.open(req.Token) })
+		return p.admitToken(ctx, req.Token, func(r *siteRecord) { r.markOpen(req.Token) })
 	})
 	if err != nil {
 		return fmt.Errorf("use site %s: %w", s.id, err)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.active, d.told = s.id, req
-	d.enrolled.Store(false)
+	d.active, d.completed = s.id, req
+	d.rosterBackfilled.Store(false)
 	d.jobs.ForgetBefore(req.Token)
-	maps.DeleteFunc(d.synced, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == s.id })
+	maps.DeleteFunc(d.recoveryPoints, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == s.id })
 	return nil
 }
 
-// open notes that the site accepts writes.
-func (r *record) open(token driverhost.Token) {
+// markOpen notes that the site accepts writes.
+func (r *siteRecord) markOpen(token driverhost.Token) {
 	if !r.Open {
 		r.Open, r.Since = true, token
 	}
 }
 
-// errForeign means that a site has another pool than the cluster is bound to.
-var errForeign = errors.New("foreign storage")
+// errWrongPool means that a site has another pool than the cluster is bound to.
+var errWrongPool = errors.New("foreign storage")
 
-// is returns an error if the pool has another identity. An empty identity fits any pool.
-func (p *pool) is(identity string) error {
+// checkIdentity returns an error if the pool has another identity. An empty identity fits any pool.
+func (p *pool) checkIdentity(identity string) error {
 	if identity != "" && identity != p.identity {
-		return fmt.Errorf("%w: the pool is %s, but the cluster has %s there", errForeign, p.identity, identity)
+		return fmt.Errorf("%w: the pool is %s, but the cluster has %s there", errWrongPool, p.identity, identity)
 	}
 	return nil
 }

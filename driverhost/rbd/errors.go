@@ -25,8 +25,8 @@ const (
 	codeQuota       = -122 // EDQUOT
 )
 
-// code returns Ceph's number for an error, or 0.
-func code(err error) int {
+// cephCode returns Ceph's number for an error, or 0.
+func cephCode(err error) int {
 	if operation, ok := errors.AsType[rados.OperationError](err); ok {
 		err = operation.OpError
 	}
@@ -45,25 +45,25 @@ func (e writeError) Error() string { return "write: " + syscall.Errno(-e).Error(
 // ErrorCode returns the negative errno value.
 func (e writeError) ErrorCode() int { return int(e) }
 
-// failure is an error of Ceph together with its errno. So errors.Is finds [fs.ErrNotExist],
+// errnoError is an error of Ceph together with its errno. So errors.Is finds [fs.ErrNotExist],
 // [fs.ErrExist] and [syscall.ENOSPC], which the agent knows.
-type failure struct {
+type errnoError struct {
 	error
 
 	number syscall.Errno
 }
 
 // Unwrap returns the error and its meaning.
-func (f *failure) Unwrap() []error { return []error{f.error, f.number} }
+func (f *errnoError) Unwrap() []error { return []error{f.error, f.number} }
 
-// explained adds the errno to an error of Ceph.
-func explained(err error) error {
-	switch c := code(err); c {
+// withErrno adds the errno to an error of Ceph.
+func withErrno(err error) error {
+	switch c := cephCode(err); c {
 	case 0:
 		return err
 	case codeQuota:
-		return &failure{err, syscall.ENOSPC}
+		return &errnoError{err, syscall.ENOSPC}
 	default:
-		return &failure{err, syscall.Errno(-c)}
+		return &errnoError{err, syscall.Errno(-c)}
 	}
 }

@@ -18,16 +18,16 @@ func SilentOwners(io *rados.IOContext, image *rbd.Image) ([]string, error) {
 
 // RemoveListedReplica is the step of a resync that has listed an image as the replica of a deleted volume.
 func (d *Driver) RemoveListedReplica(ctx context.Context, io *rados.IOContext, name string) error {
-	return d.removeDeleted(ctx, &pool{io: io}, map[string]mirrored{name: {name: name}}, nil)
+	return d.removeDeleted(ctx, &pool{io: io}, map[string]mirroredImage{name: {name: name}}, nil)
 }
 
 // TimeRollback blocklists the clients of a replica, and returns how long its rollback then takes.
 func (d *Driver) TimeRollback(ctx context.Context, site, name string) (took time.Duration, err error) {
-	err = d.sites[site].use(ctx, func(p *pool) error {
+	err = d.sites[site].withPool(ctx, func(p *pool) error {
 		if err := d.blocklistClients(ctx, p, []string{name}, atTarget); err != nil {
 			return err
 		}
-		return p.view(name, func(i *rbd.Image) error {
+		return p.viewImage(name, func(i *rbd.Image) error {
 			began := time.Now()
 			err := (&poolPromotion{d: d, p: p}).rollBack(ctx, i)
 			took = time.Since(began)

@@ -34,11 +34,11 @@ type poolPromotion struct {
 	p   *pool
 	req driverhost.FailoverRequest // without the volumes that stay away
 
-	all        []driverhost.Volume          // with them
-	volumes    map[string]driverhost.Volume // those of req, by image
-	rolledBack sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
-	resident   []string                     // images of the groups that work at the target already
-	away       []string                     // images of the groups that stay at the other site, while the backend's is reopened
+	allVolumes      []driverhost.Volume          // with them
+	volumes         map[string]driverhost.Volume // those of req, by image
+	rolledBack      sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
+	alreadyAtTarget []string                     // images of the groups that work at the target already
+	stayingAway     []string                     // images of the groups that stay at the other site, while the backend's is reopened
 
 	comparisonDeadline func() time.Time // of a forced failover; the first comparison sets it
 }
@@ -67,34 +67,34 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		}
 	}
 	o := newPromotion(d, req)
-	err = target.use(ctx, func(p *pool) error {
+	err = target.withPool(ctx, func(p *pool) error {
 		o.p = p
-		if err := o.begin(ctx); err != nil {
+		if err := o.raiseToken(ctx); err != nil {
 			return err
 		}
 		if req.Planned {
-			if res.OldSite, err = o.closeLatePromotions(ctx); err == nil {
-				err = o.planned(ctx)
+			if res.OldSite, err = o.demoteLatePromotions(ctx); err == nil {
+				err = o.runPlanned(ctx)
 			}
 		} else {
-			res, err = o.forced(ctx)
+			res, err = o.runForced(ctx)
 		}
 		res.ChangedSnapshots = d.notes.changedSnapshots(req.ID)
 		if err == nil {
-			err = o.enrolPromoted(res.Volumes)
+			err = o.addPromotedToRoster(res.Volumes)
 		}
 		if err != nil {
 			return err
 		}
-		return o.notePlaces(ctx, res.Volumes)
+		return o.recordGroupLocations(ctx, res.Volumes)
 	})
 	return res, err
 }
 
-// begin raises the token at the target. A forced failover is refused before that, because the
+// raiseToken raises the token at the target. A forced failover is refused before that, because the
 // log then stays in its epoch, and the target must still admit the calls for what works there.
-func (o *poolPromotion) begin(ctx context.Context) error {
-	if err := o.p.is(o.req.Identity); err != nil {
+func (o *poolPromotion) raiseToken(ctx context.Context) error {
+	if err := o.p.checkIdentity(o.req.Identity); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrInvalidReplicationTarget, err)
 	}
 	if !o.req.Planned {
@@ -103,18 +103,18 @@ func (o *poolPromotion) begin(ctx context.Context) error {
 		}
 	}
 	token := o.req.Token
-	was, _, err := o.p.record()
+	was, _, err := o.p.readRecord()
 	if err == nil && !token.Less(was.Token) {
 		err = o.refuseFullTarget(ctx, was)
 	}
 	if err == nil && !o.req.Planned && !token.Less(was.Token) {
-		err = o.refusal(ctx, was.Token.Epoch == token.Epoch)
+		err = o.checkForcedPreconditions(ctx, was.Token.Epoch == token.Epoch)
 	}
 	if err != nil {
 		return err
 	}
 	again := false // another executor has begun
-	err = o.p.admit(ctx, token, func(r *record) {
+	err = o.p.admitToken(ctx, token, func(r *siteRecord) {
 		begun := r.Open && r.Since.Epoch == token.Epoch
 		if o.req.Group != "" { // it does not open the site
 			begun = r.Token.Epoch == token.Epoch
@@ -124,13 +124,13 @@ func (o *poolPromotion) begin(ctx context.Context) error {
 	if err != nil || !again {
 		return err
 	}
-	return o.takeOver(ctx)
+	return o.blocklistEarlierExecutor(ctx)
 }
 
-// refusal returns why a forced failover must not begin. If it has begun, images may be promoted.
+// checkForcedPreconditions returns why a forced failover must not begin. If it has begun, images may be promoted.
 // The target may lack all volumes of a group, because a tenant may have just created them.
-func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
-	images, err := o.existing()
+func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, begun bool) error {
+	images, err := o.existingImages()
 	switch {
 	case err == nil && o.req.Group == "" && !o.req.Completes && len(o.req.Volumes) > 0 && len(images) == 0:
 		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
@@ -140,51 +140,51 @@ func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
 	return o.refuseOutdated(ctx)
 }
 
-// takeOver cuts off the executor of an earlier attempt from the images that it has promoted.
+// blocklistEarlierExecutor cuts off the executor of an earlier attempt from the images that it has promoted.
 // The volumes have no other users yet, unlike those that worked at the target before.
-func (o *poolPromotion) takeOver(ctx context.Context) error {
-	images, err := o.p.readableIn(ctx, allBut(nil))
+func (o *poolPromotion) blocklistEarlierExecutor(ctx context.Context) error {
+	images, err := o.p.readMirroredOrUnreadable(ctx, allBut(nil))
 	if err != nil {
 		return err
 	}
-	promoted := primaryOf(images)
+	promoted := primaryNames(images)
 	if o.req.Group != "" {
-		promoted = only(o.d.imagesOf(o.req.Volumes)).of(promoted)
+		promoted = only(o.d.imagesOf(o.req.Volumes)).filter(promoted)
 	}
-	if err := o.d.blocklistClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget); !isUnreadable(err) {
+	if err := o.d.blocklistClients(ctx, o.p, allBut(o.alreadyAtTarget).filter(promoted), atTarget); !isUnreadable(err) {
 		return err
 	}
 	return nil // the promotion of that image fails by itself
 }
 
-// planned promotes all images or none.
-func (o *poolPromotion) planned(ctx context.Context) error {
+// runPlanned promotes all images or none.
+func (o *poolPromotion) runPlanned(ctx context.Context) error {
 	images, this := o.d.imagesOf(o.req.Volumes), attempt{o.req.ID, o.req.Token}
-	pending, errs := o.d.followed.advance(this, images, func(left []string) []error {
-		return each(left, step(ctx, func(name string) error { return o.p.view(name, o.arrived) }))
+	pending, errs := o.d.marksArrived.runStep(this, images, func(left []string) []error {
+		return inParallel(left, withProgress(ctx, func(name string) error { return o.p.viewImage(name, o.checkLastWritesArrived) }))
 	})
 	if errors.Join(errs...) == nil {
-		if err := o.open(ctx); err != nil {
+		if err := o.markSiteOpen(ctx); err != nil {
 			return err
 		}
-		pending, errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete(ctx)) })
+		pending, errs = o.d.verifiedWritable.runStep(this, images, func(left []string) []error { return o.promoteAll(ctx, left, callWithin, o.unforcedPromotion(ctx)) })
 	}
 	err := errors.Join(errs...)
-	if err != nil && (slices.ContainsFunc(errs, replaced) || driverhost.Allowed(ctx) != nil) {
+	if err != nil && (slices.ContainsFunc(errs, isBlocklisted) || driverhost.Allowed(ctx) != nil) {
 		return err
 	}
-	if err != nil && o.d.mayWait(ctx, o.req.ID, o.d.sites[o.req.Target], pending, dataStall) {
+	if err != nil && o.d.keepWaiting(ctx, o.req.ID, o.d.sites[o.req.Target], pending, dataStall) {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the last data: %w", err))
 	}
 	o.d.endWait(o.req.ID)
-	o.d.followed.forget()
-	o.d.writable.forget()
+	o.d.marksArrived.reset()
+	o.d.verifiedWritable.reset()
 	if err == nil {
 		return nil
 	}
-	undo := o.p.admit(ctx, o.req.Token, func(r *record) { r.Open = r.Open && o.req.Group != "" })
+	undo := o.p.admitToken(ctx, o.req.Token, func(r *siteRecord) { r.Open = r.Open && o.req.Group != "" })
 	if undo == nil {
-		undo = o.d.demoteAll(ctx, o.p, allBut(o.resident).of(images), o.req.ID)
+		undo = o.d.demoteAll(ctx, o.p, allBut(o.alreadyAtTarget).filter(images), o.req.ID)
 	}
 	if undo != nil {
 		return fmt.Errorf("outcome unknown: %w", errors.Join(err, undo))
@@ -192,19 +192,19 @@ func (o *poolPromotion) planned(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", driverhost.ErrUnableToFailOver, err)
 }
 
-// existing returns the images of the request that the target has, in order. To open an image
+// existingImages returns the images of the request that the target has, in order. To open an image
 // that does not exist takes as long as to promote one.
-func (o *poolPromotion) existing() ([]string, error) {
-	there, err := o.p.volumes()
+func (o *poolPromotion) existingImages() ([]string, error) {
+	there, err := o.p.listVolumes()
 	asked := o.d.imagesOf(o.req.Volumes)
 	slices.Sort(asked)
 	return slices.DeleteFunc(there, func(name string) bool { _, found := slices.BinarySearch(asked, name); return !found }), err
 }
 
-// replaced reports whether another executor has cut off this one.
-func replaced(err error) bool { return code(err) == codeBlocklisted }
+// isBlocklisted reports whether another executor has cut off this one.
+func isBlocklisted(err error) bool { return cephCode(err) == codeBlocklisted }
 
-func (o *poolPromotion) results(failed map[string]error) []driverhost.VolumeResult {
+func (o *poolPromotion) volumeResults(failed map[string]error) []driverhost.VolumeResult {
 	all := make([]driverhost.VolumeResult, len(o.req.Volumes))
 	for i, v := range o.req.Volumes {
 		name := o.d.imageOf(v)
@@ -219,7 +219,7 @@ func (o *poolPromotion) results(failed map[string]error) []driverhost.VolumeResu
 	return all
 }
 
-func failedIn(results []driverhost.VolumeResult) map[string]bool {
+func failedVolumes(results []driverhost.VolumeResult) map[string]bool {
 	failed := map[string]bool{}
 	for _, r := range results {
 		failed[r.VolumeID] = r.Failed
@@ -227,10 +227,10 @@ func failedIn(results []driverhost.VolumeResult) map[string]bool {
 	return failed
 }
 
-// open notes that the target accepts writes from now on. A group alone does not open a site.
-func (o *poolPromotion) open(ctx context.Context) error {
+// markSiteOpen notes that the target accepts writes from now on. A group alone does not open a site.
+func (o *poolPromotion) markSiteOpen(ctx context.Context) error {
 	if o.req.Group != "" {
-		return o.p.admit(ctx, o.req.Token, nil)
+		return o.p.admitToken(ctx, o.req.Token, nil)
 	}
-	return o.p.admit(ctx, o.req.Token, func(r *record) { r.open(o.req.Token) })
+	return o.p.admitToken(ctx, o.req.Token, func(r *siteRecord) { r.markOpen(o.req.Token) })
 }

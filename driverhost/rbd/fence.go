@@ -22,15 +22,15 @@ const fenceStall = operationTimeout + 5*time.Second
 // failover are still primary, and Ceph does not close them. A group that works at the site stays
 // open: a failover of the backend that was refused leaves it there.
 func (d *Driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) error {
-	s, err := d.inactive(req)
+	s, err := d.inactiveSite(req)
 	if err != nil {
 		return err
 	}
-	return d.fence(ctx, s, closing{token: req.Token, backend: true, images: allBut(d.groupsAt(s.id, req.Volumes))})
+	return d.fence(ctx, s, fenceRequest{token: req.Token, wholeBackend: true, images: allBut(d.imagesOfGroupsAt(s.id, req.Volumes))})
 }
 
-// inactive returns the site of a request, which must not be the active one.
-func (d *Driver) inactive(req driverhost.SiteRequest) (*site, error) {
+// inactiveSite returns the site of a request, which must not be the active one.
+func (d *Driver) inactiveSite(req driverhost.SiteRequest) (*site, error) {
 	if req.BackendID == req.ActiveBackendID {
 		return nil, fmt.Errorf("site %q is the active one: %w", req.BackendID, fs.ErrInvalid)
 	}
@@ -41,47 +41,47 @@ func (d *Driver) inactive(req driverhost.SiteRequest) (*site, error) {
 	return s, err
 }
 
-// closing says what to close at a site.
-type closing struct {
-	token    driverhost.Token
-	failover string // empty if no promotion follows
-	backend  bool   // the backend leaves the site, and not only groups
-	images   scope
+// fenceRequest says what to close at a site.
+type fenceRequest struct {
+	token        driverhost.Token
+	failover     string // empty if no promotion follows
+	wholeBackend bool   // the backend leaves the site, and not only groups
+	images       imageSet
 }
 
 // fence closes a site: its record refuses lower tokens, its clients are cut off, and its
 // images are demoted. Clients are cut off first, because a demotion waits 30 s for a client
 // that is stopped. An [unreadableError] means that only such images are left.
-func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
-	return s.use(ctx, func(p *pool) error {
-		if err := p.is(s.bound()); err != nil {
+func (d *Driver) fence(ctx context.Context, s *site, c fenceRequest) error {
+	return s.withPool(ctx, func(p *pool) error {
+		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
 		}
-		if err := p.admit(ctx, c.token, func(r *record) { r.Open = r.Open && !c.backend }); err != nil {
+		if err := p.admitToken(ctx, c.token, func(r *siteRecord) { r.Open = r.Open && !c.wholeBackend }); err != nil {
 			return err
 		}
-		images, err := p.readableIn(ctx, c.images)
+		images, err := p.readMirroredOrUnreadable(ctx, c.images)
 		if err != nil {
 			return err
 		}
-		p.markUnreadable(ctx, images, primaryOf(images))
-		open := primaryOf(images)
-		if err := d.withoutClients(ctx, p, open, func() error { return d.demoteAll(ctx, p, open, c.failover) }); err != nil {
+		p.markUnreadable(ctx, images, primaryNames(images))
+		open := primaryNames(images)
+		if err := d.withClientsBlocklisted(ctx, p, open, func() error { return d.demoteAll(ctx, p, open, c.failover) }); err != nil {
 			return err
 		}
 		if err := firstUnreadable(images); err != nil {
 			return err
 		}
-		listed, err := p.roster() // those that were demoted already
+		listed, err := p.readRoster() // those that were demoted already
 		if err != nil {
 			return err
 		}
-		return p.withdraw(c.images.of(slices.Collect(maps.Keys(listed)))...)
+		return p.removeFromRoster(c.images.filter(slices.Collect(maps.Keys(listed)))...)
 	})
 }
 
-// withoutClients cuts off the clients of images for good, and then calls do, which may break their locks.
-func (d *Driver) withoutClients(ctx context.Context, p *pool, images []string, do func() error) error {
+// withClientsBlocklisted cuts off the clients of images for good, and then calls do, which may break their locks.
+func (d *Driver) withClientsBlocklisted(ctx context.Context, p *pool, images []string, do func() error) error {
 	if err := d.blocklistClients(ctx, p, images, atOldSite); err != nil {
 		return err
 	}
@@ -96,15 +96,15 @@ func (d *Driver) withoutClients(ctx context.Context, p *pool, images []string, d
 	return errors.Join(do(), p.conn.SetConfigOption(again, "true"))
 }
 
-// fenceSoon is fence for a site that may be lost. It returns after [fenceStall] if the
+// fenceWithTimeout is fence for a site that may be lost. It returns after [fenceStall] if the
 // site hangs. A request that is still on its way can only close the site.
-func (d *Driver) fenceSoon(ctx context.Context, s *site, c closing) (driverhost.OldSite, error) {
-	if err := answers(ctx, s); err != nil && !s.isSlow() {
+func (d *Driver) fenceWithTimeout(ctx context.Context, s *site, c fenceRequest) (driverhost.OldSite, error) {
+	if err := checkReachable(ctx, s); err != nil && !s.isSlow() {
 		return driverhost.OldSiteUnreachable, err
 	}
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, fenceStall)
 	defer cancel()
-	_, err := ask(ctx, func() (struct{}, error) { return struct{}{}, d.fence(ctx, s, c) })
+	_, err := runCancellable(ctx, func() (struct{}, error) { return struct{}{}, d.fence(ctx, s, c) })
 	if err != nil {
 		return driverhost.OldSiteOpen, err
 	}

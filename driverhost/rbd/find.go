@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// holding is the image of a volume at one site.
-type holding struct {
+// imageAtSite is the image of a volume at one site.
+type imageAtSite struct {
 	site     string
 	mirrored bool
 	writable bool // it is primary, or not mirrored
@@ -35,7 +35,7 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 		}
 	}
 	if len(req.Snapshots) > 0 {
-		unreadable := only(d.current().unreadableVolumes(ctx))
+		unreadable := only(d.activeSite().unreadableVolumes(ctx))
 		req.Snapshots = slices.DeleteFunc(slices.Clone(req.Snapshots), func(sn driverhost.Snapshot) bool { return unreadable(sn.Volume.StorageID()) })
 		res.Snapshots, err = d.findSnapshots(ctx, req)
 	}
@@ -45,9 +45,9 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 // findGroups takes the latest place of each group. A group follows the backend without a place, or if
 // a driver that writes no places has opened the active site since.
 func (d *Driver) findGroups(ctx context.Context, req driverhost.FindRequest) (found driverhost.GroupSites, unreached []string, err error) {
-	var known places
+	var known groupLocations
 	var opened driverhost.Token
-	for _, r := range reports(ctx, d.sites) {
+	for _, r := range readReports(ctx, d.sites) {
 		if r.Identity == "" {
 			unreached = append(unreached, r.BackendID)
 			continue
@@ -55,11 +55,11 @@ func (d *Driver) findGroups(ctx context.Context, req driverhost.FindRequest) (fo
 		if r.BackendID == req.ActiveBackendID {
 			opened = r.Since
 		}
-		here, err := d.sites[r.BackendID].places(ctx)
+		here, err := d.sites[r.BackendID].readGroupLocations(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
-		known = newest(known, here)
+		known = newestLocations(known, here)
 	}
 	found = driverhost.GroupSites{}
 	for group := range req.Groups {
@@ -75,7 +75,7 @@ func (d *Driver) findGroups(ctx context.Context, req driverhost.FindRequest) (fo
 // copies, it takes one at another site: a failover has demoted it there and not promoted it here.
 // For a volume of a group, the group's site is the active one.
 func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (res driverhost.FindResult, err error) {
-	held, unreached, err := d.holdings(ctx, req.ActiveBackendID)
+	held, unreached, err := d.imagesAtSites(ctx, req.ActiveBackendID)
 	if err != nil {
 		return res, err
 	}
@@ -84,14 +84,14 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 
 	// Without a finding, the record of a volume that does not answer stays as it is.
 	req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool {
-		return slices.ContainsFunc(held[d.imageOf(v)], func(h holding) bool { return h.unknown })
+		return slices.ContainsFunc(held[d.imageOf(v)], func(h imageAtSite) bool { return h.unknown })
 	})
 	for _, v := range req.Volumes {
 		found, all := driverhost.FoundVolume{ID: v.ID}, held[d.imageOf(v)]
 		if v.Group != "" && (v.Site != req.ActiveBackendID) != v.Missed { // one that has missed a failover is not at its group's site
 			slices.Reverse(all)
 		}
-		i := slices.IndexFunc(all, func(h holding) bool { return h.writable })
+		i := slices.IndexFunc(all, func(h imageAtSite) bool { return h.writable })
 		if i < 0 && len(unreached) == 0 {
 			i = len(all) - 1
 		}
@@ -101,7 +101,7 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 		}
 		res.Volumes = append(res.Volumes, found)
 	}
-	known, err := d.measure(ctx, sizes)
+	known, err := d.readSizesAndOwners(ctx, sizes)
 	for i, v := range req.Volumes {
 		is := known[d.imageOf(v)]
 		res.Volumes[i].SizeGiB, res.Volumes[i].Owner = is.SizeGiB, is.Owner
@@ -109,8 +109,8 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 	return res, err
 }
 
-// holdings returns the images of all sites that answer by name, that of the active site first.
-func (d *Driver) holdings(ctx context.Context, active string) (held map[string][]holding, unreached []string, err error) {
+// imagesAtSites returns the images of all sites that answer by name, that of the active site first.
+func (d *Driver) imagesAtSites(ctx context.Context, active string) (held map[string][]imageAtSite, unreached []string, err error) {
 	reports, err := d.Sites(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -123,11 +123,11 @@ func (d *Driver) holdings(ctx context.Context, active string) (held map[string][
 			order = append(order, r.BackendID)
 		}
 	}
-	held = map[string][]holding{}
+	held = map[string][]imageAtSite{}
 	for _, id := range order {
 		s, err := d.site(id)
 		if err == nil {
-			err = s.use(ctx, func(p *pool) error { return p.hold(ctx, id, held) })
+			err = s.withPool(ctx, func(p *pool) error { return p.addImagesAtSite(ctx, id, held) })
 		}
 		if err != nil {
 			return nil, nil, err
@@ -136,24 +136,24 @@ func (d *Driver) holdings(ctx context.Context, active string) (held map[string][
 	return held, unreached, nil
 }
 
-// hold adds the images of a site to held.
-func (p *pool) hold(ctx context.Context, site string, held map[string][]holding) error {
-	names, err := p.volumes()
+// addImagesAtSite adds the images of a site to held.
+func (p *pool) addImagesAtSite(ctx context.Context, site string, held map[string][]imageAtSite) error {
+	names, err := p.listVolumes()
 	if err != nil {
 		return err
 	}
-	all, err := p.readableIn(ctx, allBut(nil))
-	probed := p.unreadable.among(ctx, names) // the role of a replica can be read without its name or its header
+	all, err := p.readMirroredOrUnreadable(ctx, allBut(nil))
+	probed := p.unreadable.probeAll(ctx, names) // the role of a replica can be read without its name or its header
 	for i, name := range names {
 		image, mirrored := all[name]
 		unknown := image.unreadable != nil || isUnreadable(probed[i])
-		held[name] = append(held[name], holding{site: site, mirrored: mirrored, writable: image.primary || !mirrored, unknown: unknown})
+		held[name] = append(held[name], imageAtSite{site: site, mirrored: mirrored, writable: image.primary || !mirrored, unknown: unknown})
 	}
 	return err
 }
 
-// measure returns the size and the owner of images, which are given by site.
-func (d *Driver) measure(ctx context.Context, images map[string][]string) (map[string]driverhost.FoundVolume, error) {
+// readSizesAndOwners returns the size and the owner of images, which are given by site.
+func (d *Driver) readSizesAndOwners(ctx context.Context, images map[string][]string) (map[string]driverhost.FoundVolume, error) {
 	found := map[string]driverhost.FoundVolume{}
 	for site, names := range images {
 		err := d.viewEach(ctx, site, names, func(i *rbd.Image) (keep func(), err error) {
@@ -205,12 +205,12 @@ func (d *Driver) viewEach(ctx context.Context, site string, images []string, rea
 		return err
 	}
 	var keeping sync.Mutex
-	return s.use(ctx, func(p *pool) error {
-		return errors.Join(each(images, func(name string) error {
+	return s.withPool(ctx, func(p *pool) error {
+		return errors.Join(inParallel(images, func(name string) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			err := p.view(name, func(i *rbd.Image) error {
+			err := p.viewImage(name, func(i *rbd.Image) error {
 				keep, err := read(i)
 				keeping.Lock()
 				defer keeping.Unlock()
@@ -218,7 +218,7 @@ func (d *Driver) viewEach(ctx context.Context, site string, images []string, rea
 				driverhost.ReportProgress(ctx)
 				return err
 			})
-			if code(err) == codeNotFound {
+			if cephCode(err) == codeNotFound {
 				return nil
 			}
 			return err

@@ -23,7 +23,7 @@ import (
 // that has clones.
 func flatten(ctx context.Context, image *rbd.Image) error {
 	_, err := image.GetParent()
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return nil
 	}
 	if err != nil {
@@ -50,7 +50,7 @@ func flatten(ctx context.Context, image *rbd.Image) error {
 // if none is named. Clones that are not volumes stay as they are.
 func (p *pool) flattenClones(ctx context.Context, name, snapshot string) error {
 	image, err := rbd.OpenImageReadOnly(p.io, name, snapshot)
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return nil
 	}
 	if err != nil {
@@ -78,7 +78,7 @@ func (p *pool) flattenDescendants(ctx context.Context, image *rbd.Image) error {
 		}
 		// A deleted clone vanishes from the trash as soon as its descendants are flattened.
 		err := p.flattenTree(ctx, clone)
-		if err != nil && code(err) != codeNotFound {
+		if err != nil && cephCode(err) != codeNotFound {
 			return fmt.Errorf("%s: %w: %w", clone, driverhost.ErrBusy, err)
 		}
 		driverhost.ReportProgress(ctx)
@@ -118,11 +118,11 @@ func (p *pool) flattenTree(ctx context.Context, name string) error {
 
 func (p *pool) idInPoolOrTrash(name string) (string, error) {
 	var id string
-	err := p.view(name, func(i *rbd.Image) (err error) {
+	err := p.viewImage(name, func(i *rbd.Image) (err error) {
 		id, err = i.GetId()
 		return err
 	})
-	if code(err) != codeNotFound {
+	if cephCode(err) != codeNotFound {
 		return id, err
 	}
 	trash, listErr := rbd.GetTrashList(p.io)
@@ -148,9 +148,9 @@ type parentLink struct {
 
 func (p *pool) parentLinkOf(name string) (parentLink, error) {
 	var link parentLink
-	err := p.view(name, func(i *rbd.Image) error {
+	err := p.viewImage(name, func(i *rbd.Image) error {
 		parent, err := i.GetParent()
-		if code(err) == codeNotFound {
+		if cephCode(err) == codeNotFound {
 			return nil
 		}
 		if err != nil {
@@ -174,7 +174,7 @@ func (p *pool) confirmParent(link parentLink) error {
 	if linked && int64(link.parent.Image.PoolID) == p.io.GetPoolID() {
 		linked, err = p.headerHas(link.parent.Image.ImageID, snapshotKey(link.parent.Snap.ID))
 	}
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return err
 	}
 	if !linked {

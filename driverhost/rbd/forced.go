@@ -19,38 +19,38 @@ import (
 // catches a placement group that was only peering.
 const forcedPasses = 2
 
-// forced promotes as many images as it can. One that does not answer is pending: it stays demoted
+// runForced promotes as many images as it can. One that does not answer is pending: it stays demoted
 // at both sites until a later call completes it.
-func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResult, err error) {
-	old, demoted, err := o.closeOld(ctx)
+func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverResult, err error) {
+	old, demoted, err := o.fenceOldSite(ctx)
 	if o.req.From != o.req.Target || o.req.Completes {
 		res.OldSite = old
 	}
 	if err != nil {
 		return res, err
 	}
-	images, err := o.existing()
+	images, err := o.existingImages()
 	if err != nil {
 		return res, err
 	}
 	failed := map[string]error{}
-	for _, name := range allBut(images).of(o.d.imagesOf(o.req.Volumes)) {
+	for _, name := range allBut(images).filter(o.d.imagesOf(o.req.Volumes)) {
 		failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 	}
 
-	withoutForce := o.provePrimaries
+	withoutForce := o.verifyPrimaries
 	if demoted {
 		withoutForce = o.promoteAfterLastWrites
 	}
 	for range forcedPasses {
 		// This also waits for a cluster that has paused as a whole.
-		if err := o.open(ctx); err != nil {
+		if err := o.markSiteOpen(ctx); err != nil {
 			return res, err
 		}
 		if err := o.forcePass(ctx, images, withoutForce, failed); err != nil {
 			return res, err
 		}
-		images = scope(func(name string) bool { return mayAnswerLater(failed[name]) }).of(images)
+		images = imageSet(func(name string) bool { return mayAnswerLater(failed[name]) }).filter(images)
 		if len(images) == 0 {
 			break
 		}
@@ -58,13 +58,13 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 	for _, name := range images {
 		o.d.log.Warn("image not promoted, because it does not answer", "image", name, "error", failed[name])
 	}
-	res.Volumes = o.results(failed)
+	res.Volumes = o.volumeResults(failed)
 	return res, driverhost.Allowed(ctx)
 }
 
 // mayAnswerLater reports whether an error says nothing against the replica itself.
 func mayAnswerLater(err error) bool {
-	return unanswered(err) || isUnreadable(err) || errors.Is(err, errStillRunning)
+	return isUnanswered(err) || isUnreadable(err) || errors.Is(err, errStillRunning)
 }
 
 // unforcedStep makes the images writable that need no force, and returns an error for each.
@@ -77,13 +77,13 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutF
 		for i, name := range names {
 			failed[name] = errs[i]
 		}
-		return scope(func(name string) bool { return chosen(failed[name]) }).of(names)
+		return imageSet(func(name string) bool { return chosen(failed[name]) }).filter(names)
 	}
 	succeeded := func(err error) bool { return err == nil }
 
 	// Leave an image alone if its promotion would stop in the middle.
-	images = note(images, o.p.unreadable.among(ctx, images), succeeded)
-	images = note(images, each(images, func(name string) error { return o.p.unreadable.awaitIdle(ctx, name) }), succeeded)
+	images = note(images, o.p.unreadable.probeAll(ctx, images), succeeded)
+	images = note(images, inParallel(images, func(name string) error { return o.p.unreadable.awaitIdle(ctx, name) }), succeeded)
 
 	errs, err := withoutForce(ctx, images)
 	if err != nil {
@@ -94,8 +94,8 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutF
 	if err := o.d.blocklistClients(ctx, o.p, images, atTarget); err != nil && !isUnreadable(err) {
 		return err
 	}
-	errs = o.force(ctx, images)
-	if lost := note(images, errs, replaced); len(lost) > 0 {
+	errs = o.forcePromoteAll(ctx, images)
+	if lost := note(images, errs, isBlocklisted); len(lost) > 0 {
 		return failed[lost[0]]
 	}
 	return nil
@@ -105,19 +105,19 @@ var errNeedsForce = errors.New("it needs a forced promotion")
 
 // promoteAfterLastWrites is the [unforcedStep] if the old site is demoted, and sends its last writes.
 func (o *poolPromotion) promoteAfterLastWrites(ctx context.Context, images []string) ([]error, error) {
-	return o.promote(ctx, images, o.lastDataWait(), o.complete(ctx)), nil
+	return o.promoteAll(ctx, images, o.lastDataWait(), o.unforcedPromotion(ctx)), nil
 }
 
-// provePrimaries is the [unforcedStep] for the images that are primary already. When a site is
+// verifyPrimaries is the [unforcedStep] for the images that are primary already. When a site is
 // reopened, its servers may still use them, and must not be cut off.
-func (o *poolPromotion) provePrimaries(ctx context.Context, images []string) ([]error, error) {
-	roles, err := o.p.readableIn(ctx, only(images))
+func (o *poolPromotion) verifyPrimaries(ctx context.Context, images []string) ([]error, error) {
+	roles, err := o.p.readMirroredOrUnreadable(ctx, only(images))
 	if err != nil {
 		return nil, err
 	}
 	errs := slices.Repeat([]error{errNeedsForce}, len(images))
-	primary := scope(func(name string) bool { return roles[name].primary }).of(images)
-	for i, err := range o.promote(ctx, primary, 0, o.complete(ctx)) {
+	primary := imageSet(func(name string) bool { return roles[name].primary }).filter(images)
+	for i, err := range o.promoteAll(ctx, primary, 0, o.unforcedPromotion(ctx)) {
 		at, _ := slices.BinarySearch(images, primary[i])
 		errs[at] = err
 	}
@@ -133,15 +133,15 @@ func (o *poolPromotion) lastDataWait() time.Duration {
 	return lastDataStall
 }
 
-// closeOld tries to close the old site, and returns its state. Demoted says that it has demoted all
+// fenceOldSite tries to close the old site, and returns its state. Demoted says that it has demoted all
 // images that answer. It fails only if a newer failover has used that site, so that this one is over.
-func (o *poolPromotion) closeOld(ctx context.Context) (state driverhost.OldSite, demoted bool, err error) {
-	from, what := o.closes()
+func (o *poolPromotion) fenceOldSite(ctx context.Context) (state driverhost.OldSite, demoted bool, err error) {
+	from, what := o.siteToFence()
 	if from == nil {
 		return "", false, nil
 	}
 	begin := time.Now()
-	state, err = o.d.fenceSoon(ctx, from, what)
+	state, err = o.d.fenceWithTimeout(ctx, from, what)
 	log := o.d.log.With("site", from.id, "took", time.Since(begin).Round(time.Millisecond).String())
 	if err != nil {
 		log.Warn("old site not closed", "state", state, "error", err)
@@ -154,18 +154,18 @@ func (o *poolPromotion) closeOld(ctx context.Context) (state driverhost.OldSite,
 	return state, err == nil || isUnreadable(err), nil
 }
 
-// closeLatePromotions demotes the replicas of the volumes that a planned failover returns to. A promotion
+// demoteLatePromotions demotes the replicas of the volumes that a planned failover returns to. A promotion
 // that timed out may have taken effect after its failover. Unless all are known to be plain replicas, the
 // site that is left needs CloseSite and a resync, which the returned state requests.
-func (o *poolPromotion) closeLatePromotions(ctx context.Context) (driverhost.OldSite, error) {
+func (o *poolPromotion) demoteLatePromotions(ctx context.Context) (driverhost.OldSite, error) {
 	missed := o.d.imagesOf(slices.DeleteFunc(slices.Clone(o.req.Volumes), func(v driverhost.Volume) bool { return !v.Missed }))
-	from := o.d.otherThan(o.req.Target)
+	from := o.d.otherSite(o.req.Target)
 	if len(missed) == 0 || from == nil {
 		return driverhost.OldSiteFenced, nil // by Demote, or no image can be promoted
 	}
 	state := driverhost.OldSiteFenced
-	err := from.use(ctx, func(p *pool) error {
-		replicas, err := p.readableIn(ctx, only(missed))
+	err := from.withPool(ctx, func(p *pool) error {
+		replicas, err := p.readMirroredOrUnreadable(ctx, only(missed))
 		if err != nil {
 			return err
 		}
@@ -182,7 +182,7 @@ func (o *poolPromotion) closeLatePromotions(ctx context.Context) (driverhost.Old
 		if len(late) == 0 {
 			return nil
 		}
-		if err := p.admit(ctx, o.req.Token, nil); err != nil {
+		if err := p.admitToken(ctx, o.req.Token, nil); err != nil {
 			return err
 		}
 		return o.d.demoteAll(ctx, p, late, o.req.ID)
@@ -196,7 +196,7 @@ func (o *poolPromotion) closeLatePromotions(ctx context.Context) (driverhost.Old
 // wasDemotedIn reports whether an earlier call of a failover has demoted an image.
 func (p *pool) wasDemotedIn(name, failover string) bool {
 	var mark string
-	_ = p.view(name, func(i *rbd.Image) (err error) { // an image without the mark has no such key
+	_ = p.viewImage(name, func(i *rbd.Image) (err error) { // an image without the mark has no such key
 		mark, err = i.GetMetadata(markKey)
 		return err
 	})

@@ -29,7 +29,7 @@ type glanceImage struct {
 // CloneImage implements [driverhost.ImageCloner]. A new, unreplicated volume is a copy-on-write
 // clone of the image, unless [Config.FullCopies] is set. Any other volume gets a copy of the data.
 func (d *Driver) CloneImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
-	err := d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
 		for _, location := range req.Locations {
 			found := false
 			err := p.viewLocation(location, req.Image, func(source glanceImage) error {
@@ -74,8 +74,8 @@ func (p *pool) viewLocation(location string, image driverhost.Image, do func(gla
 // cloneOrCopy gives the volume of a request the data of a Glance image.
 func (d *Driver) cloneOrCopy(ctx context.Context, p *pool, req driverhost.ImageRequest, source glanceImage) error {
 	v := req.Volume
-	if !d.mayBeClone(v) || req.Replace || p.mayHave(d.imageOf(v)) {
-		return d.receive(ctx, p, req, source.data)
+	if !d.mayBeClone(v) || req.Replace || p.mayExist(d.imageOf(v)) {
+		return d.writeVolumeData(ctx, p, req, source.data)
 	}
 	if err := checkFits(source.data, v); err != nil {
 		return err
@@ -83,16 +83,16 @@ func (d *Driver) cloneOrCopy(ctx context.Context, p *pool, req driverhost.ImageR
 	err := p.cloneGlanceImage(ctx, source, incomingPrefix+v.ID)
 	if errors.Is(err, errNotCloneable) {
 		d.log.Warn("copying an image that Ceph cannot clone", "image", req.Image.ID, "error", err)
-		return d.receive(ctx, p, req, source.data)
+		return d.writeVolumeData(ctx, p, req, source.data)
 	}
 	if err != nil {
 		return err
 	}
 	return p.finishIncoming(ctx, v, func(i *rbd.Image) error {
-		if err := grow(ctx, i, v.SizeGiB); err != nil {
+		if err := growImage(ctx, i, v.SizeGiB); err != nil {
 			return err
 		}
-		return d.conform(ctx, p, i, v)
+		return d.applyVolumeType(ctx, p, i, v)
 	})
 }
 
@@ -109,7 +109,7 @@ func (p *pool) cloneGlanceImage(ctx context.Context, source glanceImage, name st
 		return err
 	}
 	err = rbd.CloneImage(source.io, source.name, source.snapshot, p.io, name, options)
-	switch code(err) {
+	switch cephCode(err) {
 	case codeDenied, codeInvalid, codeNoFeature:
 		err = fmt.Errorf("%w: %w", err, errNotCloneable)
 	}

@@ -30,27 +30,27 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
-		return d.receive(ctx, p, req, disk{file, info.Size()})
+	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
+		return d.writeVolumeData(ctx, p, req, disk{file, info.Size()})
 	})
 }
 
-// receive gives the volume of a request the bytes of a source. A new volume is mirrored only once
+// writeVolumeData gives the volume of a request the bytes of a source. A new volume is mirrored only once
 // it is complete.
-func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageRequest, source disk) error {
+func (d *Driver) writeVolumeData(ctx context.Context, p *pool, req driverhost.ImageRequest, source disk) error {
 	v := req.Volume
 	if err := checkFits(source, v); err != nil {
 		return err
 	}
-	if req.Replace || p.mayHave(d.imageOf(v)) {
-		return d.rewrite(ctx, p, v, source)
+	if req.Replace || p.mayExist(d.imageOf(v)) {
+		return d.rewriteInPlace(ctx, p, v, source)
 	}
 	return d.createFilled(ctx, p, v, func(i *rbd.Image) error {
 		// An interrupted call may have left a clone, which still has the size of its Glance image.
-		if err := grow(ctx, i, v.SizeGiB); err != nil {
+		if err := growImage(ctx, i, v.SizeGiB); err != nil {
 			return err
 		}
-		return fill(ctx, i, source)
+		return fillImage(ctx, i, source)
 	})
 }
 
@@ -63,22 +63,22 @@ func checkFits(source disk, v driverhost.Volume) error {
 
 // createFilled creates a volume that gets its name only after write has succeeded.
 func (d *Driver) createFilled(ctx context.Context, p *pool, v driverhost.Volume, write func(*rbd.Image) error) error {
-	if err := feasible(v); err != nil {
+	if err := checkSupported(v); err != nil {
 		return err
 	}
-	if err := p.create(incomingPrefix+v.ID, v.SizeGiB); err != nil {
+	if err := p.createImage(incomingPrefix+v.ID, v.SizeGiB); err != nil {
 		return err
 	}
 	if err := p.finishIncoming(ctx, v, write); err != nil {
 		return err
 	}
-	return p.with(d.imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, p, i, v) })
+	return p.withImage(d.imageOf(v), func(i *rbd.Image) error { return d.applyVolumeType(ctx, p, i, v) })
 }
 
 // finishIncoming gives a new volume its data, and then its name.
 func (p *pool) finishIncoming(ctx context.Context, v driverhost.Volume, write func(*rbd.Image) error) error {
 	incoming := incomingPrefix + v.ID
-	if err := cmp.Or(p.with(incoming, write), driverhost.Allowed(ctx)); err != nil {
+	if err := cmp.Or(p.withImage(incoming, write), driverhost.Allowed(ctx)); err != nil {
 		return err
 	}
 	if err := rbd.GetImage(p.io, incoming).Rename(p.imageOf(v)); err != nil {
@@ -87,22 +87,22 @@ func (p *pool) finishIncoming(ctx context.Context, v driverhost.Volume, write fu
 	return nil
 }
 
-// rewrite replaces the bytes of a volume by ordinary writes, which both modes of mirroring carry.
+// rewriteInPlace replaces the bytes of a volume by ordinary writes, which both modes of mirroring carry.
 // Its metadata tell the other site when they begin and end.
-func (d *Driver) rewrite(ctx context.Context, p *pool, v driverhost.Volume, source disk) error {
-	return p.with(d.imageOf(v), func(i *rbd.Image) error {
+func (d *Driver) rewriteInPlace(ctx context.Context, p *pool, v driverhost.Volume, source disk) error {
+	return p.withImage(d.imageOf(v), func(i *rbd.Image) error {
 		if err := beginRewrite(i); err != nil {
 			return err
 		}
-		if err := fill(ctx, i, source); err != nil {
+		if err := fillImage(ctx, i, source); err != nil {
 			return err
 		}
-		return d.conform(ctx, p, i, v)
+		return d.applyVolumeType(ctx, p, i, v)
 	})
 }
 
 func beginRewrite(i *rbd.Image) error {
-	if err := i.SetMetadata(wholeKey, rewriting); err != nil {
+	if err := i.SetMetadata(completeKey, rewriting); err != nil {
 		return fmt.Errorf("mark %s as incomplete: %w", i.GetName(), err)
 	}
 	return nil
@@ -114,8 +114,8 @@ func (d *Driver) ReadImage(ctx context.Context, req driverhost.ImageRequest) err
 	if err != nil {
 		return err
 	}
-	err = d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		return viewSnapshot(p.io, d.imageOf(req.Volume), rbd.NoSnapshot, func(source disk) error { return overwrite(ctx, file, disk{}, source) })
+	err = d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+		return viewSnapshot(p.io, d.imageOf(req.Volume), rbd.NoSnapshot, func(source disk) error { return writeDifferences(ctx, file, disk{}, source) })
 	})
 	return errors.Join(err, file.Close())
 }

@@ -23,38 +23,38 @@ func (f flawError) Error() string { return string(f) }
 
 // driverhost/cinder/rbdflaws.py finds the same flaws.
 const (
-	errAbsent     flawError = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
-	errStale      flawError = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
-	errUnmirrored flawError = "is not mirrored: retype the volume in Cinder, or run rbd mirror image enable"
-	errMirrored   flawError = "is mirrored, but the volume is recorded as unreplicated, so a failover would close it: retype it, or run rbd mirror image disable"
-	errLockless   flawError = "cannot be proved writable after a failover: enable its feature exclusive-lock"
-	errSilent     flawError = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
-	errSplit      flawError = "accepts writes there too: find out which site has the newest data, then demote and resync the other image"
-	errUsed       flawError = "is still written there by a server: stop it, save what it has written, and attach the volume again"
-	errLost       flawError = "cannot be checked, because the site does not answer: bring it back"
-	errRefused    flawError = "has a client that refuses changes of its metadata: detach the volume for the check"
-	errSize       flawError = "correct the size in Cinder, or grow the image"
-	errBroken     flawError = "is not followed by rbd-mirror: see rbd mirror image status, then start the daemon or resync the image"
-	errBehind     flawError = "is missing or behind: wait until rbd mirror image status shows that it has caught up"
+	errAbsent          flawError = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
+	errStale           flawError = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
+	errUnmirrored      flawError = "is not mirrored: retype the volume in Cinder, or run rbd mirror image enable"
+	errMirrored        flawError = "is mirrored, but the volume is recorded as unreplicated, so a failover would close it: retype it, or run rbd mirror image disable"
+	errNoExclusiveLock flawError = "cannot be proved writable after a failover: enable its feature exclusive-lock"
+	errSilentOwner     flawError = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
+	errSplitBrain      flawError = "accepts writes there too: find out which site has the newest data, then demote and resync the other image"
+	errReplicaInUse    flawError = "is still written there by a server: stop it, save what it has written, and attach the volume again"
+	errSiteUnreachable flawError = "cannot be checked, because the site does not answer: bring it back"
+	errMetadataRefused flawError = "has a client that refuses changes of its metadata: detach the volume for the check"
+	errSize            flawError = "correct the size in Cinder, or grow the image"
+	errReplicaBroken   flawError = "is not followed by rbd-mirror: see rbd mirror image status, then start the daemon or resync the image"
+	errReplicaBehind   flawError = "is missing or behind: wait until rbd mirror image status shows that it has caught up"
 )
 
-// of returns the report of a flaw at a site. After a failover of Cinder, the primary is an old
+// toFlaw returns the report of a flaw at a site. After a failover of Cinder, the primary is an old
 // site, which need not follow before it is reprotected.
-func (f flawError) of(v driverhost.Volume, s *site, problem string) driverhost.Flaw {
+func (f flawError) toFlaw(v driverhost.Volume, s *site, problem string) driverhost.Flaw {
 	kind := driverhost.FlawNotFollowing
 	switch {
 	case f == errAbsent, f == errStale:
 		kind = driverhost.FlawMissing
 	case f == errSize:
 		kind = driverhost.FlawSize
-	case s.id == Primary && slices.Contains([]flawError{errLost, errSplit, errBroken, errBehind}, f):
+	case s.id == Primary && slices.Contains([]flawError{errSiteUnreachable, errSplitBrain, errReplicaBroken, errReplicaBehind}, f):
 		kind, problem = driverhost.FlawUnchecked, "replicas at site default, which do not follow until lockstep reprotect"
 	}
 	return driverhost.Flaw{ID: v.ID, Kind: kind, Problem: problem}
 }
 
-// inheritance is one call of Inherit.
-type inheritance struct {
+// importCheck is one call of Inherit.
+type importCheck struct {
 	d       *Driver
 	token   driverhost.Token
 	preview bool                         // it only reads
@@ -65,20 +65,20 @@ type inheritance struct {
 // Inherit implements [driverhost.Inheritor]. It only adds metadata. The client that has an image's
 // lock writes them on the driver's behalf, and keeps the lock.
 func (d *Driver) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]driverhost.Flaw, error) {
-	in := inheritance{d: d, token: req.Token}
-	return in.flawsOf(ctx, req.Volumes, req.Snapshots)
+	in := importCheck{d: d, token: req.Token}
+	return in.findFlaws(ctx, req.Volumes, req.Snapshots)
 }
 
 // preview is the [driverhost.Previewer] of a driver that has not been told a site.
 func (d *Driver) preview(ctx context.Context, req driverhost.PreviewRequest) ([]driverhost.Flaw, error) {
-	if _, err := d.current().connect(ctx); err != nil {
+	if _, err := d.activeSite().connect(ctx); err != nil {
 		return nil, err
 	}
-	in := inheritance{d: d, preview: true}
-	return in.flawsOf(ctx, req.Volumes, req.Snapshots)
+	in := importCheck{d: d, preview: true}
+	return in.findFlaws(ctx, req.Volumes, req.Snapshots)
 }
 
-func (in *inheritance) flawsOf(ctx context.Context, volumes []driverhost.Volume, snapshots []driverhost.Snapshot) ([]driverhost.Flaw, error) {
+func (in *importCheck) findFlaws(ctx context.Context, volumes []driverhost.Volume, snapshots []driverhost.Snapshot) ([]driverhost.Flaw, error) {
 	d, images := in.d, map[*site][]string{}
 	in.volumes = map[string]driverhost.Volume{}
 	for _, v := range volumes {
@@ -89,11 +89,11 @@ func (in *inheritance) flawsOf(ctx context.Context, volumes []driverhost.Volume,
 		in.volumes[d.imageOf(v)], images[s] = v, append(images[s], d.imageOf(v))
 	}
 	for s, names := range images {
-		if err := in.check(ctx, s, names); err != nil {
+		if err := in.checkSite(ctx, s, names); err != nil {
 			return nil, err
 		}
 	}
-	found, err := d.findSnapshots(ctx, driverhost.FindRequest{ActiveBackendID: d.current().id, Snapshots: snapshots})
+	found, err := d.findSnapshots(ctx, driverhost.FindRequest{ActiveBackendID: d.activeSite().id, Snapshots: snapshots})
 	if err != nil {
 		return nil, err
 	}
@@ -106,49 +106,49 @@ func (in *inheritance) flawsOf(ctx context.Context, volumes []driverhost.Volume,
 	return in.flaws, nil
 }
 
-// check checks images at their site, and then their replicas.
-func (in *inheritance) check(ctx context.Context, s *site, names []string) error {
-	other := in.d.otherThan(s.id)
+// checkSite checks images at their site, and then their replicas.
+func (in *importCheck) checkSite(ctx context.Context, s *site, names []string) error {
+	other := in.d.otherSite(s.id)
 	originals := func(p *pool) (err error) {
-		names, err = in.note(s, names, each(names, step(ctx, func(name string) error { return in.original(ctx, p, name, other != nil) })))
+		names, err = in.collectFlaws(s, names, inParallel(names, withProgress(ctx, func(name string) error { return in.checkOriginal(ctx, p, name, other != nil) })))
 		return err
 	}
 	var err error
 	if in.preview {
-		err = s.use(ctx, originals)
+		err = s.withPool(ctx, originals)
 	} else {
-		err = in.d.change(ctx, in.token, in.volumes[names[0]], originals)
+		err = in.d.withToken(ctx, in.token, in.volumes[names[0]], originals)
 	}
-	names = scope(func(name string) bool { return in.volumes[name].Replicated }).of(names)
+	names = imageSet(func(name string) bool { return in.volumes[name].Replicated }).filter(names)
 	if err != nil || other == nil || len(names) == 0 {
 		return err
 	}
-	errs, err := in.replicas(ctx, other, names)
+	errs, err := in.checkReplicas(ctx, other, names)
 	if err != nil {
 		return err
 	}
 	wait := in.markOf(names[0])
 	var behind []string
 	for i, name := range names {
-		if errors.Is(errs[i], errBehind) {
+		if errors.Is(errs[i], errReplicaBehind) {
 			behind = append(behind, name)
 		}
 	}
-	if !in.preview && len(behind) > 0 && in.d.mayWait(ctx, wait, other, behind, dataStall) {
+	if !in.preview && len(behind) > 0 && in.d.keepWaiting(ctx, wait, other, behind, dataStall) {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the replicas at site %s", other.id))
 	}
 	in.d.endWait(wait)
-	_, err = in.note(other, names, errs)
+	_, err = in.collectFlaws(other, names, errs)
 	return err
 }
 
-// note keeps the flaws among the errors of images, and returns the sound images.
-func (in *inheritance) note(s *site, names []string, errs []error) (sound []string, err error) {
+// collectFlaws keeps the flaws among the errors of images, and returns the sound images.
+func (in *importCheck) collectFlaws(s *site, names []string, errs []error) (sound []string, err error) {
 	for i, name := range names {
 		flaw, found := errors.AsType[flawError](errs[i])
 		switch {
 		case found:
-			in.flaws = append(in.flaws, flaw.of(in.volumes[name], s, fmt.Sprintf("%s at site %s %s", name, s.id, errs[i])))
+			in.flaws = append(in.flaws, flaw.toFlaw(in.volumes[name], s, fmt.Sprintf("%s at site %s %s", name, s.id, errs[i])))
 		case errs[i] != nil:
 			return nil, fmt.Errorf("check %s at site %s: %w", name, s.id, errs[i])
 		default:
@@ -160,37 +160,37 @@ func (in *inheritance) note(s *site, names []string, errs []error) (sound []stri
 
 // markOf returns a mark that an image cannot have from an earlier check, nor from its parent. A
 // preview sets none.
-func (in *inheritance) markOf(name string) string {
+func (in *importCheck) markOf(name string) string {
 	if in.preview {
 		return ""
 	}
 	return fmt.Sprintf("import %d.%d %s", in.token.Epoch, in.token.Claim, name)
 }
 
-// original checks the image of a volume. It seals a replicated one even if the size is wrong,
+// checkOriginal checks the image of a volume. It seals a replicated one even if the size is wrong,
 // because the operator may accept that.
-func (in *inheritance) original(ctx context.Context, p *pool, name string, hasTarget bool) error {
+func (in *importCheck) checkOriginal(ctx context.Context, p *pool, name string, hasTarget bool) error {
 	v := in.volumes[name]
 	var size uint64
-	err := p.view(name, func(i *rbd.Image) (err error) {
+	err := p.viewImage(name, func(i *rbd.Image) (err error) {
 		size, err = i.GetSize()
-		return cmp.Or(err, mirroredAsRecorded(i, v, hasTarget), driverhost.Allowed(ctx))
+		return cmp.Or(err, checkMirroringMatches(i, v, hasTarget), driverhost.Allowed(ctx))
 	})
 	if err == nil && v.Replicated && in.preview {
-		err = p.view(name, p.refuseSilentOwner)
+		err = p.viewImage(name, p.refuseSilentOwner)
 	} else if err == nil && v.Replicated {
-		err = p.with(name, func(i *rbd.Image) error { return p.seal(ctx, i, in.markOf(name)) })
+		err = p.withImage(name, func(i *rbd.Image) error { return p.markComplete(ctx, i, in.markOf(name)) })
 	}
 	switch {
-	case code(err) == codeNotFound:
+	case cephCode(err) == codeNotFound:
 		return errAbsent
-	case err == nil && wholeGiB(size) != v.SizeGiB && !p.addsHeader(name, int64(size)-v.SizeGiB*gib):
+	case err == nil && wholeGiB(size) != v.SizeGiB && !p.hasLUKSHeader(name, int64(size)-v.SizeGiB*gib):
 		return fmt.Errorf("has %d GiB, not %d: %w", wholeGiB(size), v.SizeGiB, errSize)
 	}
 	return err
 }
 
-func mirroredAsRecorded(image *rbd.Image, v driverhost.Volume, hasTarget bool) error {
+func checkMirroringMatches(image *rbd.Image, v driverhost.Volume, hasTarget bool) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return err
@@ -206,85 +206,85 @@ func mirroredAsRecorded(image *rbd.Image, v driverhost.Volume, hasTarget bool) e
 	case v.Replicated && !mirrored:
 		return errUnmirrored
 	case v.Replicated && has&rbd.FeatureExclusiveLock == 0:
-		return errLockless
+		return errNoExclusiveLock
 	}
 	return nil
 }
 
-// seal sets wholeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
+// markComplete sets completeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
 // because librbd would blocklist that client.
-func (p *pool) seal(ctx context.Context, image *rbd.Image, proof string) error {
+func (p *pool) markComplete(ctx context.Context, image *rbd.Image, proof string) error {
 	if p.hasSentMark(image, proof) {
 		return nil
 	}
 	if err := p.refuseSilentOwner(image); err != nil {
 		return err
 	}
-	err := image.SetMetadata(wholeKey, "true")
+	err := image.SetMetadata(completeKey, "true")
 	if err == nil {
 		err = p.sendMark(ctx, image, proof)
 	}
-	if code(err) == codeReadOnly || code(err) == codeUnsupported {
-		return errRefused
+	if cephCode(err) == codeReadOnly || cephCode(err) == codeUnsupported {
+		return errMetadataRefused
 	}
 	return err
 }
 
-// replicas returns an error for each replica that has not received its mark.
-func (in *inheritance) replicas(ctx context.Context, s *site, names []string) (errs []error, err error) {
+// checkReplicas returns an error for each replica that has not received its mark.
+func (in *importCheck) checkReplicas(ctx context.Context, s *site, names []string) (errs []error, err error) {
 	if _, err = s.connect(ctx); err == nil {
-		err = retry(ctx, callWithin, func() (bool, error) { return true, answers(ctx, s) })
+		err = retry(ctx, callWithin, func() (bool, error) { return true, checkReachable(ctx, s) })
 	}
 	if err != nil {
-		return slices.Repeat([]error{errLost}, len(names)), driverhost.Allowed(ctx)
+		return slices.Repeat([]error{errSiteUnreachable}, len(names)), driverhost.Allowed(ctx)
 	}
-	err = s.use(ctx, func(p *pool) error {
-		errs = each(names, func(name string) error {
-			err := p.view(name, func(i *rbd.Image) error { return p.received(i, in.markOf(name)) })
-			if code(err) == codeNotFound {
-				return errBehind
+	err = s.withPool(ctx, func(p *pool) error {
+		errs = inParallel(names, func(name string) error {
+			err := p.viewImage(name, func(i *rbd.Image) error { return p.checkImportMark(i, in.markOf(name)) })
+			if cephCode(err) == codeNotFound {
+				return errReplicaBehind
 			}
 			return err
 		})
-		if i := slices.IndexFunc(errs, replaced); i >= 0 {
+		if i := slices.IndexFunc(errs, isBlocklisted); i >= 0 {
 			return errs[i]
 		}
-		return p.is(s.bound())
+		return p.checkIdentity(s.boundIdentity())
 	})
 	return errs, err
 }
 
-// received returns nil if a replica has a mark. The mirror daemon's report may be 30 s old, so it
+// checkImportMark returns nil if a replica has a mark. The mirror daemon's report may be 30 s old, so it
 // only decides whether to wait. Without a mark to look for, that report is all there is.
-func (p *pool) received(image *rbd.Image, proof string) error {
+func (p *pool) checkImportMark(image *rbd.Image, proof string) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return err
 	}
 	if info.Primary {
 		if answering, _, err := p.lockOwners(image); err != nil || len(answering) > 0 {
-			return cmp.Or[error](err, errUsed)
+			return cmp.Or[error](err, errReplicaInUse)
 		}
-		return errSplit
+		return errSplitBrain
 	}
 	if has, err := image.GetMetadata(markKey); err == nil && has == proof && proof != "" {
-		_, err = image.GetMetadata(wholeKey)
+		_, err = image.GetMetadata(completeKey)
 		return err
 	}
 	s := localStatus(image)
 	daemonIsDown := !s.Up && !s.Updated.IsZero()
 	if s.State == cls.StateError || daemonIsDown {
-		return errBroken
+		return errReplicaBroken
 	}
 	if proof == "" && s.State != cls.StateSyncing {
 		return nil
 	}
-	return errBehind
+	return errReplicaBehind
 }
 
-// addsHeader reports whether the bytes by which an image exceeds its volume are those of its encryption.
-func (p *pool) addsHeader(name string, excess int64) bool {
+// hasLUKSHeader reports whether the bytes by which an image exceeds its volume are those of its encryption.
+func (p *pool) hasLUKSHeader(name string, excess int64) bool {
 	magic := make([]byte, len("LUKS"))
 	read := func(i *rbd.Image) error { _, err := i.ReadAt(magic, 0); return err }
-	return excess > 0 && excess <= driverhost.MaxHeader && p.view(name, read) == nil && string(magic) == "LUKS"
+	return excess > 0 && excess <= driverhost.MaxHeader && p.viewImage(name, read) == nil && string(magic) == "LUKS"
 }

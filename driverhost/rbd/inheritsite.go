@@ -17,23 +17,23 @@ const inheritedKey = "lockstep.inherited"
 // inheritSite records that Cinder has left the volumes at a site, whatever an earlier deployment
 // has recorded. It changes no image. The other site may be lost.
 func (d *Driver) inheritSite(ctx context.Context, s *site, p *pool, token driverhost.Token) error {
-	if err := p.inherit(ctx, token, func(r *record) { r.Open, r.Since = true, token }); err != nil {
+	if err := p.markInherited(ctx, token, func(r *siteRecord) { r.Open, r.Since = true, token }); err != nil {
 		return err
 	}
-	other := d.otherThan(s.id)
-	if other == nil || answers(ctx, other) != nil {
+	other := d.otherSite(s.id)
+	if other == nil || checkReachable(ctx, other) != nil {
 		return nil //nolint:nilerr // Inherit reports a lost site
 	}
-	return other.use(ctx, func(p *pool) error {
-		if err := p.is(other.bound()); err != nil {
+	return other.withPool(ctx, func(p *pool) error {
+		if err := p.checkIdentity(other.boundIdentity()); err != nil {
 			return err
 		}
-		return p.inherit(ctx, token, func(r *record) { r.Open = false })
+		return p.markInherited(ctx, token, func(r *siteRecord) { r.Open = false })
 	})
 }
 
-func (p *pool) inherit(ctx context.Context, token driverhost.Token, change func(*record)) error {
-	if err := p.admit(ctx, token, change); err != nil {
+func (p *pool) markInherited(ctx context.Context, token driverhost.Token, change func(*siteRecord)) error {
+	if err := p.admitToken(ctx, token, change); err != nil {
 		return err
 	}
 	if err := rbd.SetPoolMetadata(p.io, inheritedKey, "true"); err != nil {
@@ -42,37 +42,37 @@ func (p *pool) inherit(ctx context.Context, token driverhost.Token, change func(
 	return nil
 }
 
-func (p *pool) inherited() (bool, error) {
+func (p *pool) isInherited() (bool, error) {
 	_, err := rbd.GetPoolMetadata(p.io, inheritedKey)
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return false, fmt.Errorf("read %s of the pool: %w", inheritedKey, err)
 	}
 	return err == nil, nil
 }
 
-// rejoin admits a resync at an old site, which may have missed the import.
-func (p *pool) rejoin(ctx context.Context, token driverhost.Token, active *site) error {
+// admitResync admits a resync at an old site, which may have missed the import.
+func (p *pool) admitResync(ctx context.Context, token driverhost.Token, active *site) error {
 	var inherited bool
-	err := active.use(ctx, func(p *pool) (err error) {
-		inherited, err = p.inherited()
+	err := active.withPool(ctx, func(p *pool) (err error) {
+		inherited, err = p.isInherited()
 		return err
 	})
 	switch {
 	case err != nil:
 		return err
 	case inherited:
-		return p.inherit(ctx, token, nil)
+		return p.markInherited(ctx, token, nil)
 	}
-	return p.admit(ctx, token, nil)
+	return p.admitToken(ctx, token, nil)
 }
 
-// protect protects a snapshot of an inherited pool, or Cinder could not copy it. Other pools may
+// protectIfInherited protects a snapshot of an inherited pool, or Cinder could not copy it. Other pools may
 // have members of earlier releases, which could not delete it then.
-func (p *pool) protect(image *rbd.Image, snapshot string) error {
-	if inherited, err := p.inherited(); !inherited {
+func (p *pool) protectIfInherited(image *rbd.Image, snapshot string) error {
+	if inherited, err := p.isInherited(); !inherited {
 		return err
 	}
-	if err := image.GetSnapshot(snapshot).Protect(); err != nil && code(err) != codeBusy { // busy: it is protected
+	if err := image.GetSnapshot(snapshot).Protect(); err != nil && cephCode(err) != codeBusy { // busy: it is protected
 		return fmt.Errorf("protect %s of %s: %w", snapshot, image.GetName(), err)
 	}
 	return nil

@@ -16,9 +16,9 @@ import (
 
 var _ driverhost.BlockDriver = (*Driver)(nil)
 
-// job is an open job of blocks.
-type job struct {
-	handle
+// blockJob is an open job of blocks.
+type blockJob struct {
+	sharedImage
 
 	id     string       // of the image
 	size   int64        // in bytes
@@ -34,12 +34,12 @@ func (d *Driver) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driv
 	if err == nil {
 		err = blockjobs.Check(req)
 	}
-	j := &job{handle: handle{site: s, name: d.imageOf(req.Volume), writable: req.Write}}
+	j := &blockJob{sharedImage: sharedImage{site: s, name: d.imageOf(req.Volume), writable: req.Write}}
 	if err == nil && req.Draft {
 		j.name, err = d.beginDraft(ctx, req)
 	}
 	if err == nil {
-		err = d.change(ctx, req.Token, req.Volume, func(p *pool) error { return j.prepare(ctx, p, req) })
+		err = d.withToken(ctx, req.Token, req.Volume, func(p *pool) error { return j.prepare(ctx, p, req) })
 	}
 	if err != nil {
 		return driverhost.OpenedBlocks{}, fmt.Errorf("open the blocks of %s: %w", j.name, err)
@@ -55,22 +55,22 @@ func (d *Driver) forgetJob(id string) {
 }
 
 // prepare chooses the source and the base of a job.
-func (j *job) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) error {
+func (j *blockJob) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) error {
 	if replica, err := p.isReplica(j.name); err != nil {
 		return err
 	} else if replica {
 		return fmt.Errorf("site %s has only a replica, which may lack data", j.site.id)
 	}
-	h, err := p.freeze(ctx, j.name, req)
+	h, err := p.takeJobSnapshot(ctx, j.name, req)
 	if err != nil {
 		return err
 	}
 	if req.Snapshot != nil {
-		j.source = h.first(func(s rbd.SnapInfo) bool { return s.Name == p.snapshotOf(*req.Snapshot) })
+		j.source = h.oldest(func(s rbd.SnapInfo) bool { return s.Name == p.snapshotOf(*req.Snapshot) })
 	} else if !req.Write {
 		j.source = h.takenFor(req.Job)
 	}
-	j.id, j.size, j.snapshot, j.base = h.id, int64(h.size), j.source.Name, h.base(req.Since, j.source)
+	j.id, j.size, j.snapshot, j.base = h.id, int64(h.size), j.source.Name, h.incrementalBase(req.Since, j.source)
 	if j.source.Name != "" {
 		j.size = int64(j.source.Size)
 		j.link, err = p.parentLinkOf(j.name)
@@ -83,12 +83,12 @@ func (j *job) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) er
 }
 
 func (p *pool) isReplica(name string) (bool, error) {
-	state, err := p.mirroring(name)
+	state, err := p.readMirrorInfo(name)
 	return state.State == rbd.MirrorImageEnabled && !state.Primary, err
 }
 
-// freeze takes the snapshot of a new job that needs one. It is both the frozen copy and the mark.
-func (p *pool) freeze(ctx context.Context, name string, req driverhost.BlocksJob) (history, error) {
+// takeJobSnapshot takes the snapshot of a new job that needs one. It is both the frozen copy and the mark.
+func (p *pool) takeJobSnapshot(ctx context.Context, name string, req driverhost.BlocksJob) (snapshotHistory, error) {
 	h, err := p.historyOf(name, req.Token)
 	needed := (req.Freeze || req.Track) && req.Snapshot == nil && !req.Write && !req.Resume
 	if err != nil || !needed || h.takenFor(req.Job).Name != "" {
@@ -106,14 +106,14 @@ func (p *pool) freeze(ctx context.Context, name string, req driverhost.BlocksJob
 // CloseBlocks implements [driverhost.BlockDriver]. A volume that has missed a failover is read-only,
 // so it keeps the job's snapshot until its next backup or its deletion.
 func (d *Driver) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) error {
-	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		d.forgetJob(req.Job)
 		if err := p.dropDraft(ctx, req); err != nil {
 			return err
 		}
 		return p.closeJob(ctx, req)
 	})
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return fmt.Errorf("close the blocks of %s: %w", d.imageOf(req.Volume), err)
 	}
 	return nil
@@ -131,9 +131,9 @@ func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 	}
 	switch {
 	case err == nil && req.Write:
-		return p.with(name, func(i *rbd.Image) error { return p.endWrites(ctx, i) })
-	case err == nil && slices.ContainsFunc(h.snapshots, h.obsolete(req)):
-		return p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsolete(req)) })
+		return p.withImage(name, func(i *rbd.Image) error { return p.endWrites(ctx, i) })
+	case err == nil && slices.ContainsFunc(h.snapshots, h.obsoleteAfter(req)):
+		return p.withImage(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsoleteAfter(req)) })
 	}
 	return err
 }
@@ -142,7 +142,7 @@ func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 func (p *pool) endWrites(ctx context.Context, image *rbd.Image) error {
 	_, owners, err := image.ListLockers()
 	if err == nil && len(owners) > 0 {
-		err = prove(image)
+		err = checkExclusiveLock(image)
 	}
 	if err != nil {
 		return err

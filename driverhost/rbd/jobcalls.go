@@ -19,7 +19,7 @@ func (d *Driver) ReadBlocks(ctx context.Context, req driverhost.BlocksRequest, i
 	if err != nil {
 		return err
 	}
-	return j.call(ctx, req, func(_ *pool, i *rbd.Image) error {
+	return j.withAdmittedImage(ctx, req, func(_ *pool, i *rbd.Image) error {
 		_, err := i.ReadAt(into, req.Offset)
 		return err
 	})
@@ -54,7 +54,7 @@ func (d *Driver) FlushBlocks(ctx context.Context, req driverhost.BlocksRequest) 
 	if err != nil {
 		return err
 	}
-	return j.site.use(ctx, func(p *pool) error { return p.admit(ctx, req.Token, nil) })
+	return j.site.withPool(ctx, func(p *pool) error { return p.admitToken(ctx, req.Token, nil) })
 }
 
 // changeBlocks flushes each change, or librbd's cache would send it after the call.
@@ -63,14 +63,14 @@ func (d *Driver) changeBlocks(ctx context.Context, req driverhost.BlocksRequest,
 	if err != nil {
 		return err
 	}
-	return j.call(ctx, req, func(_ *pool, i *rbd.Image) error { return errors.Join(change(i), i.Flush()) })
+	return j.withAdmittedImage(ctx, req, func(_ *pool, i *rbd.Image) error { return errors.Join(change(i), i.Flush()) })
 }
 
-// call calls do with the image of a job, after the site has admitted the token.
-func (j *job) call(ctx context.Context, req driverhost.BlocksRequest, do func(*pool, *rbd.Image) error) error {
-	err := j.site.use(ctx, func(p *pool) error {
+// withAdmittedImage calls do with the image of a job, after the site has admitted the token.
+func (j *blockJob) withAdmittedImage(ctx context.Context, req driverhost.BlocksRequest, do func(*pool, *rbd.Image) error) error {
+	err := j.site.withPool(ctx, func(p *pool) error {
 		return j.with(p, func(i *rbd.Image) error {
-			if err := p.admit(ctx, req.Token, nil); err != nil {
+			if err := p.admitToken(ctx, req.Token, nil); err != nil {
 				return err
 			}
 			if err := do(p, i); err != nil {

@@ -19,9 +19,9 @@ func (d *Driver) Extents(ctx context.Context, req driverhost.BlocksRequest) (ext
 	if err != nil || req.Length == 0 {
 		return nil, err
 	}
-	err = j.call(ctx, req, func(_ *pool, i *rbd.Image) error {
+	err = j.withAdmittedImage(ctx, req, func(_ *pool, i *rbd.Image) error {
 		data, holes, err := j.diff(i, rbd.NoSnapshot, req.Extent)
-		extents = merged(slices.Concat(data, holes)) // a hole in a clone may show its parent
+		extents = mergeExtents(slices.Concat(data, holes)) // a hole in a clone may show its parent
 		return err
 	})
 	return extents, err
@@ -37,8 +37,8 @@ func (d *Driver) ChangedExtents(ctx context.Context, req driverhost.BlocksReques
 	if j.base.Name == "" {
 		return extents, nil
 	}
-	err = j.call(ctx, req, func(p *pool, i *rbd.Image) error {
-		changed, err := j.changes(p, i, req.Extent)
+	err = j.withAdmittedImage(ctx, req, func(p *pool, i *rbd.Image) error {
+		changed, err := j.changedExtents(p, i, req.Extent)
 		if err == nil {
 			extents = changed
 		} else {
@@ -49,9 +49,9 @@ func (d *Driver) ChangedExtents(ctx context.Context, req driverhost.BlocksReques
 	return extents, err
 }
 
-// changes returns Ceph's differences from the base. It adds each extent of the base that has lost
+// changedExtents returns Ceph's differences from the base. It adds each extent of the base that has lost
 // data, so that it need not trust librbd to report a discard that truncates an object.
-func (j *job) changes(p *pool, image *rbd.Image, within driverhost.Extent) ([]driverhost.Extent, error) {
+func (j *blockJob) changedExtents(p *pool, image *rbd.Image, within driverhost.Extent) ([]driverhost.Extent, error) {
 	base, err := rbd.OpenImageReadOnly(p.io, j.name, j.base.Name)
 	if err != nil {
 		return nil, err
@@ -60,16 +60,16 @@ func (j *job) changes(p *pool, image *rbd.Image, within driverhost.Extent) ([]dr
 	written, discarded, errSince := j.diff(image, j.base.Name, within)
 	had, _, errBase := j.diff(base, rbd.NoSnapshot, within)
 	has, _, errNow := j.diff(image, rbd.NoSnapshot, within)
-	has = merged(has)
+	has = mergeExtents(has)
 	lost := slices.DeleteFunc(had, func(old driverhost.Extent) bool {
 		return slices.ContainsFunc(has, func(e driverhost.Extent) bool { return e.Offset <= old.Offset && old.End() <= e.End() })
 	})
-	return merged(slices.Concat(written, discarded, lost)), errors.Join(errSince, errBase, errNow, p.confirmSnapshot(j.id, j.base))
+	return mergeExtents(slices.Concat(written, discarded, lost)), errors.Join(errSince, errBase, errNow, p.confirmSnapshot(j.id, j.base))
 }
 
 // diff returns what a range has gained and lost since a snapshot, in any order. It asks the objects
 // themselves, because an object map may be out of date.
-func (j *job) diff(image *rbd.Image, since string, within driverhost.Extent) (data, holes []driverhost.Extent, err error) {
+func (j *blockJob) diff(image *rbd.Image, since string, within driverhost.Extent) (data, holes []driverhost.Extent, err error) {
 	note := func(offset, length uint64, exists int, _ any) int {
 		start, end := max(int64(offset), within.Offset), min(int64(offset+length), within.End())
 		if e := (driverhost.Extent{Offset: start, Length: end - start}); start < end && exists != 0 {
@@ -86,8 +86,8 @@ func (j *job) diff(image *rbd.Image, since string, within driverhost.Extent) (da
 	return data, holes, err
 }
 
-// merged sorts extents, and joins those that touch.
-func merged(extents []driverhost.Extent) (joined []driverhost.Extent) {
+// mergeExtents sorts extents, and joins those that touch.
+func mergeExtents(extents []driverhost.Extent) (joined []driverhost.Extent) {
 	slices.SortFunc(extents, func(a, b driverhost.Extent) int { return cmp.Compare(a.Offset, b.Offset) })
 	for _, e := range extents {
 		if last := len(joined) - 1; last >= 0 && e.Offset <= joined[last].End() {

@@ -9,12 +9,12 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 )
 
-// linger is how long an image stays open after a job's last call. Opening its journal for each
+// idleCloseDelay is how long an image stays open after a job's last call. Opening its journal for each
 // write would be slow, and an image that stayed open could not be deleted.
-const linger = time.Second
+const idleCloseDelay = time.Second
 
-// handle is an image that the calls of a job share. It closes by itself.
-type handle struct {
+// sharedImage is an image that the calls of a job share. It closes by itself.
+type sharedImage struct {
 	site           *site
 	name, snapshot string
 	writable       bool
@@ -26,7 +26,7 @@ type handle struct {
 }
 
 // with calls do with the image. The caller uses the site.
-func (h *handle) with(p *pool, do func(*rbd.Image) error) error {
+func (h *sharedImage) with(p *pool, do func(*rbd.Image) error) error {
 	image, err := h.acquire(p)
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (h *handle) with(p *pool, do func(*rbd.Image) error) error {
 	return do(image)
 }
 
-func (h *handle) acquire(p *pool) (_ *rbd.Image, err error) {
+func (h *sharedImage) acquire(p *pool) (_ *rbd.Image, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.image == nil {
@@ -48,21 +48,21 @@ func (h *handle) acquire(p *pool) (_ *rbd.Image, err error) {
 		}
 		h.site.users.Add(1) // the connection must outlive the image
 		h.site.handles.Store(h, nil)
-		h.idle = time.AfterFunc(linger, h.closeIfIdle)
+		h.idle = time.AfterFunc(idleCloseDelay, h.closeIfIdle)
 	}
 	h.calls++
 	return h.image, nil
 }
 
-func (h *handle) release() {
+func (h *sharedImage) release() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.calls--
-	h.idle.Reset(linger)
+	h.idle.Reset(idleCloseDelay)
 }
 
 // closeIfIdle does not make callers wait for each other, because closing hangs at a lost site.
-func (h *handle) closeIfIdle() {
+func (h *sharedImage) closeIfIdle() {
 	h.mu.Lock()
 	image := h.image
 	if image == nil || h.calls > 0 {
@@ -80,7 +80,7 @@ func (h *handle) closeIfIdle() {
 // closeHandles does not let the images linger. A driver that is killed for that would leave their locks.
 func (s *site) closeHandles() {
 	for key := range s.handles.Range {
-		if h, ok := key.(*handle); ok {
+		if h, ok := key.(*sharedImage); ok {
 			h.closeIfIdle()
 		}
 	}

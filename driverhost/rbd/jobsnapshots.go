@@ -17,59 +17,59 @@ import (
 )
 
 // ownBackup matches the snapshots that this driver takes for jobs. They are named like those of
-// cinder-backup, so Cinder deletes them with their volume. The fraction of their time is a [stamp].
+// cinder-backup, so Cinder deletes them with their volume. The fraction of their time is a [snapshotStamp].
 var ownBackup = regexp.MustCompile(`^backup\.[^.]+\.snap\.\d+\.(\d{10})(\d{10})$`)
 
 func isOwnBackup(s rbd.SnapInfo) bool { return ownBackup.MatchString(s.Name) }
 
 func backupPrefix(job string) string { return "backup." + job + ".snap." }
 
-// stamp has two checksums of the circumstances of a snapshot. In its name, they appear and vanish
+// snapshotStamp has two checksums of the circumstances of a snapshot. In its name, they appear and vanish
 // with it in one step.
-type stamp struct {
+type snapshotStamp struct {
 	image string // of the pool and the image: a replica's snapshot may be incomplete, or differ
-	era   string // of the token, the size, and whether the image had a parent
+	state string // of the token, the size, and whether the image had a parent
 }
 
-func stampOf(s rbd.SnapInfo) stamp {
+func stampOf(s rbd.SnapInfo) snapshotStamp {
 	if parts := ownBackup.FindStringSubmatch(s.Name); parts != nil {
-		return stamp{parts[1], parts[2]}
+		return snapshotStamp{parts[1], parts[2]}
 	}
-	return stamp{}
+	return snapshotStamp{}
 }
 
-// history is an image with its snapshots.
-type history struct {
+// snapshotHistory is an image with its snapshots.
+type snapshotHistory struct {
 	id        string
 	size      uint64
 	clone     bool
-	now       stamp
+	stamp     snapshotStamp
 	snapshots []rbd.SnapInfo // the oldest first
 }
 
-func (p *pool) historyOf(name string, token driverhost.Token) (h history, err error) {
-	err = p.view(name, func(i *rbd.Image) error {
+func (p *pool) historyOf(name string, token driverhost.Token) (h snapshotHistory, err error) {
+	err = p.viewImage(name, func(i *rbd.Image) error {
 		var errs [3]error
 		h.id, errs[0] = i.GetId()
 		h.size, errs[1] = i.GetSize()
 		h.snapshots, errs[2] = i.GetSnapshotNames()
 		_, err := i.GetParent()
-		h.clone = code(err) != codeNotFound
+		h.clone = cephCode(err) != codeNotFound
 		return errors.Join(errs[:]...)
 	})
 	sum := func(format string, facts ...any) string {
 		return fmt.Sprintf("%010d", crc32.ChecksumIEEE(fmt.Appendf(nil, format, facts...)))
 	}
-	h.now = stamp{sum("%s %s", p.identity, h.id), sum("%d %d %d %t", token.Epoch, token.Claim, h.size, h.clone)}
+	h.stamp = snapshotStamp{sum("%s %s", p.identity, h.id), sum("%d %d %d %t", token.Epoch, token.Claim, h.size, h.clone)}
 	return h, err
 }
 
-func (h history) newName(job string) string {
-	return fmt.Sprintf("%s%d.%s%s", backupPrefix(job), time.Now().Unix(), h.now.image, h.now.era)
+func (h snapshotHistory) newName(job string) string {
+	return fmt.Sprintf("%s%d.%s%s", backupPrefix(job), time.Now().Unix(), h.stamp.image, h.stamp.state)
 }
 
-// first returns the oldest chosen snapshot, or the zero value.
-func (h history) first(chosen func(rbd.SnapInfo) bool) rbd.SnapInfo {
+// oldest returns the oldest chosen snapshot, or the zero value.
+func (h snapshotHistory) oldest(chosen func(rbd.SnapInfo) bool) rbd.SnapInfo {
 	if i := slices.IndexFunc(h.snapshots, chosen); i >= 0 {
 		return h.snapshots[i]
 	}
@@ -77,25 +77,25 @@ func (h history) first(chosen func(rbd.SnapInfo) bool) rbd.SnapInfo {
 }
 
 // takenFor returns the snapshot that a job has taken of this very image, or the zero value.
-func (h history) takenFor(job string) rbd.SnapInfo {
-	return h.first(func(s rbd.SnapInfo) bool {
-		return strings.HasPrefix(s.Name, backupPrefix(job)) && stampOf(s).image == h.now.image
+func (h snapshotHistory) takenFor(job string) rbd.SnapInfo {
+	return h.oldest(func(s rbd.SnapInfo) bool {
+		return strings.HasPrefix(s.Name, backupPrefix(job)) && stampOf(s).image == h.stamp.image
 	})
 }
 
-// base returns the mark of an earlier job, or the zero value if Ceph's differences between it and the
+// incrementalBase returns the mark of an earlier job, or the zero value if Ceph's differences between it and the
 // source are in any doubt.
-func (h history) base(since string, source rbd.SnapInfo) rbd.SnapInfo {
+func (h snapshotHistory) incrementalBase(since string, source rbd.SnapInfo) rbd.SnapInfo {
 	base := h.takenFor(since)
-	if h.clone || stampOf(base) != h.now || source.Name != "" && (source.Id <= base.Id || source.Size != base.Size) {
+	if h.clone || stampOf(base) != h.stamp || source.Name != "" && (source.Id <= base.Id || source.Size != base.Size) {
 		return rbd.SnapInfo{}
 	}
 	return base
 }
 
-// obsolete chooses the snapshots that the end of a job removes. Those that cinder-backup has taken
+// obsoleteAfter chooses the snapshots that the end of a job removes. Those that cinder-backup has taken
 // for other backups stay, because its incrementals need them after a move out.
-func (h history) obsolete(req driverhost.BlocksJob) func(rbd.SnapInfo) bool {
+func (h snapshotHistory) obsoleteAfter(req driverhost.BlocksJob) func(rbd.SnapInfo) bool {
 	var kept rbd.SnapInfo
 	if req.Track {
 		kept = h.takenFor(req.Job)

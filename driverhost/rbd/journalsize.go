@@ -31,7 +31,7 @@ type journalSize struct {
 }
 
 // update reads the sizes that have waited longest, until the time is up.
-func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mirrored) {
+func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mirroredImage) {
 	sizes := map[string]*journalSize{}
 	names := map[string]string{} // by image id
 	for _, image := range images {
@@ -57,7 +57,7 @@ func (j *journalSizes) update(ctx context.Context, p *pool, images map[string]mi
 
 	ctx, cancel := context.WithTimeout(ctx, sizesWithin)
 	defer cancel()
-	wasRead := each(due, func(id string) bool {
+	wasRead := inParallel(due, func(id string) bool {
 		if ctx.Err() != nil {
 			return false
 		}
@@ -106,7 +106,7 @@ func (p *pool) journalBytes(imageID string) (uint64, error) {
 		defer io.Destroy()
 	}
 	newest, err := io.Stat(layout.NewestObject(p.io.GetPoolID(), imageID))
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return 0, err
 	}
 	return layout.Bytes(newest.Size), nil

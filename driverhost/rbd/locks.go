@@ -13,7 +13,7 @@ import (
 func (p *pool) refuseSilentOwner(image *rbd.Image) error {
 	_, silent, err := p.lockOwners(image)
 	if err == nil && len(silent) > 0 {
-		return errSilent
+		return errSilentOwner
 	}
 	return err
 }
@@ -30,7 +30,7 @@ func (p *pool) lockOwners(image *rbd.Image) (answering, silent []string, err err
 	err = look(image)
 	for n := 1; n < looks && err == nil && len(silent) > 0; n++ {
 		time.Sleep(pause) //nolint:forbidigo // a second in all, between calls of librbd that cannot be cancelled either
-		err = p.view(image.GetName(), look)
+		err = p.viewImage(image.GetName(), look)
 	}
 	return answering, silent, err
 }

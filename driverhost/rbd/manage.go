@@ -26,13 +26,13 @@ const unmanagedPrefix = "unmanaged-"
 // pool. The log rejects the name of a volume that it knows, so an image with such a name is
 // one that only an earlier log knew.
 func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (driverhost.ManagedVolume, error) {
-	if err := feasible(req.Volume); err != nil {
+	if err := checkSupported(req.Volume); err != nil {
 		return driverhost.ManagedVolume{}, err
 	}
 	name := d.imageOf(req.Volume)
 	managed := driverhost.ManagedVolume{VolumeUpdate: driverhost.VolumeUpdate{ProviderID: &name}}
-	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		if err := p.adopt(ctx, req.Reference, name); err != nil {
+	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+		if err := p.adoptImage(ctx, req.Reference, name); err != nil {
 			return err
 		}
 		if req.Volume.Replicated {
@@ -40,16 +40,16 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 				return err
 			}
 		}
-		return p.with(name, func(i *rbd.Image) error {
+		return p.withImage(name, func(i *rbd.Image) error {
 			size, err := i.GetSize()
 			if err != nil {
 				return err
 			}
 			managed.SizeGiB = wholeGiB(size)
-			if err := grow(ctx, i, managed.SizeGiB); err != nil {
+			if err := growImage(ctx, i, managed.SizeGiB); err != nil {
 				return err
 			}
-			return d.conform(ctx, p, i, req.Volume)
+			return d.applyVolumeType(ctx, p, i, req.Volume)
 		})
 	})
 	return managed, err
@@ -57,26 +57,26 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 
 func wholeGiB(size uint64) int64 { return max(1, int64((size+gib-1)/gib)) }
 
-// adopt renames an image, unless an earlier attempt has done so.
-func (p *pool) adopt(ctx context.Context, reference, name string) error {
+// adoptImage renames an image, unless an earlier attempt has done so.
+func (p *pool) adoptImage(ctx context.Context, reference, name string) error {
 	var was string
-	err := p.view(name, func(i *rbd.Image) (err error) {
+	err := p.viewImage(name, func(i *rbd.Image) (err error) {
 		was, err = i.GetMetadata(nameKey)
 		return err
 	})
 	switch {
 	case err == nil && was == reference:
 		return nil
-	case code(err) != codeNotFound:
+	case cephCode(err) != codeNotFound:
 		return fmt.Errorf("adopt %q: %s exists already: %w", reference, name, err)
 	}
-	if m := p.manageable(reference); m.Unsafe != "" {
+	if m := p.describeManageable(reference); m.Unsafe != "" {
 		return fmt.Errorf("adopt %q: %s: %w", reference, m.Unsafe, fs.ErrInvalid)
 	}
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
-	err = p.with(reference, func(i *rbd.Image) error { return i.SetMetadata(nameKey, reference) })
+	err = p.withImage(reference, func(i *rbd.Image) error { return i.SetMetadata(nameKey, reference) })
 	if err == nil {
 		err = rbd.GetImage(p.io, reference).Rename(name)
 	}
@@ -90,7 +90,7 @@ func (p *pool) adopt(ctx context.Context, reference, name string) error {
 // that is a volume's, and is not mirrored any more.
 func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := d.imageOf(req.Volume)
-	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		released := req.Volume
 		released.Replicated = false
 		if err := p.beforeReplicationChange(ctx, req.Volume, released); err != nil {
@@ -98,29 +98,29 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 		}
 		free := unmanagedPrefix + req.Volume.ID
 		was := free
-		err := p.with(name, func(i *rbd.Image) error {
+		err := p.withImage(name, func(i *rbd.Image) error {
 			if before, err := i.GetMetadata(nameKey); err == nil && !d.isVolume(before) {
 				was = before
 			}
-			return errors.Join(d.mirror(ctx, p, i, released), dropSnapshots(i, isOwnBackup))
+			return errors.Join(d.applyMirroring(ctx, p, i, released), dropSnapshots(i, isOwnBackup))
 		})
-		if code(err) == codeNotFound {
+		if cephCode(err) == codeNotFound {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		return p.giveBack(ctx, name, was, free)
+		return p.restoreName(ctx, name, was, free)
 	})
 }
 
-// giveBack gives an image the name that it had, or a free one if that is taken.
-func (p *pool) giveBack(ctx context.Context, name, was, free string) error {
+// restoreName gives an image the name that it had, or a free one if that is taken.
+func (p *pool) restoreName(ctx context.Context, name, was, free string) error {
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
 	err := rbd.GetImage(p.io, name).Rename(was)
-	if code(err) == codeExists {
+	if cephCode(err) == codeExists {
 		err = rbd.GetImage(p.io, name).Rename(free)
 	}
 	if err != nil {
@@ -132,16 +132,16 @@ func (p *pool) giveBack(ctx context.Context, name, was, free string) error {
 // ManageableVolumes implements [driverhost.Driver]. It lists volumes, too, because it cannot
 // tell which of them the log knows.
 func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.ManageableRequest) ([]driverhost.Manageable, error) {
-	return ask(ctx, func() (all []driverhost.Manageable, err error) {
-		err = d.current().use(ctx, func(p *pool) error {
+	return runCancellable(ctx, func() (all []driverhost.Manageable, err error) {
+		err = d.activeSite().withPool(ctx, func(p *pool) error {
 			names, err := rbd.GetImageNames(p.io)
 			if err != nil {
 				return fmt.Errorf("list the images: %w", err)
 			}
 			names = slices.DeleteFunc(names, func(name string) bool { return !utf8.ValidString(name) }) // a reference is text
-			all = each(driverhost.NamesAfter(names, req.After, req.Limit), func(name string) driverhost.Manageable {
+			all = inParallel(driverhost.NamesAfter(names, req.After, req.Limit), func(name string) driverhost.Manageable {
 				defer driverhost.ReportProgress(ctx)
-				return p.manageable(name)
+				return p.describeManageable(name)
 			})
 			return nil
 		})
@@ -149,12 +149,12 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 	})
 }
 
-// manageable describes an image that could become a volume. Clients may use an image that is a
+// describeManageable describes an image that could become a volume. Clients may use an image that is a
 // volume already: the mirror daemon of the other site, and the servers to which an earlier log
 // has connected it.
-func (p *pool) manageable(name string) driverhost.Manageable {
+func (p *pool) describeManageable(name string) driverhost.Manageable {
 	m := driverhost.Manageable{Reference: name}
-	err := p.view(name, func(i *rbd.Image) error {
+	err := p.viewImage(name, func(i *rbd.Image) error {
 		size, err := i.GetSize()
 		if err != nil {
 			return err
@@ -188,16 +188,16 @@ func (p *pool) manageable(name string) driverhost.Manageable {
 // RetypeVolume implements [driverhost.Driver].
 func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	v.Replicated, v.Type, v.Multiattach = req.Replicated, req.Type, multiattach(req.Type)
-	if err := feasible(v); err != nil && feasible(req.Volume) == nil { // an earlier release has made such volumes
+	v.Replicated, v.Type, v.Multiattach = req.Replicated, req.Type, isMultiattach(req.Type)
+	if err := checkSupported(v); err != nil && checkSupported(req.Volume) == nil { // an earlier release has made such volumes
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return driverhost.VolumeUpdate{}, d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.beforeReplicationChange(ctx, req.Volume, v); err != nil {
 			return err
 		}
-		return p.with(d.imageOf(v), func(i *rbd.Image) error {
-			if err := d.conform(ctx, p, i, v); err != nil {
+		return p.withImage(d.imageOf(v), func(i *rbd.Image) error {
+			if err := d.applyVolumeType(ctx, p, i, v); err != nil {
 				return err
 			}
 			return dropLimits(i, req.Volume.Type, v.Type)

@@ -18,16 +18,16 @@ import (
 // modeSpec is the extra spec with which a volume type overrides [Config.Mirroring].
 const modeSpec = "rbd:mirroring"
 
-// wholeKey is in the metadata of every replicated volume. The mirror daemon copies metadata
+// completeKey is in the metadata of every replicated volume. The mirror daemon copies metadata
 // after the data, so a copy that lacks the key is incomplete.
-const wholeKey = "lockstep.whole"
+const completeKey = "lockstep.whole"
 
-// rewriting is the value of wholeKey while a reimage or a revert replaces the data.
+// rewriting is the value of completeKey while a reimage or a revert replaces the data.
 const rewriting = "rewriting"
 
-// mirror starts or stops the mirroring of a volume's image, as its type wants. It fails if
+// applyMirroring starts or stops the mirroring of a volume's image, as its type wants. It fails if
 // the image is a copy that no failover has promoted.
-func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
+func (d *Driver) applyMirroring(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
@@ -44,19 +44,19 @@ func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driver
 	}
 	switch {
 	case err == nil && v.Replicated:
-		err = d.replicate(ctx, p, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
+		err = d.ensureMirrored(ctx, p, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
 	case err == nil && has != "":
 		err = stopMirroring(image)
 	}
 	if err != nil {
 		return fmt.Errorf("change the mirroring of %s: %w", image.GetName(), err)
 	}
-	return p.list(v)
+	return p.updateRoster(v)
 }
 
-// replicate starts the mirroring of an image unless it runs. Asked is the mode that the volume's
+// ensureMirrored starts the mirroring of an image unless it runs. Asked is the mode that the volume's
 // type names, if any. A mirrored image keeps its mode, because a change would drop its copy.
-func (d *Driver) replicate(ctx context.Context, p *pool, image *rbd.Image, has, asked Mirroring) error {
+func (d *Driver) ensureMirrored(ctx context.Context, p *pool, image *rbd.Image, has, asked Mirroring) error {
 	wanted := cmp.Or(asked, has, d.cfg.Mirroring)
 	switch {
 	case wanted != Journal && wanted != Snapshot:
@@ -64,7 +64,7 @@ func (d *Driver) replicate(ctx context.Context, p *pool, image *rbd.Image, has, 
 	case has != "" && has != wanted:
 		return fmt.Errorf("its mode is %s, and its type asks for %s: change to an unreplicated type first: %w", has, wanted, errors.ErrUnsupported)
 	}
-	err := image.SetMetadata(wholeKey, "true")
+	err := image.SetMetadata(completeKey, "true")
 	switch {
 	case err == nil && has == "":
 		err = startMirroring(ctx, image, wanted)
@@ -74,9 +74,9 @@ func (d *Driver) replicate(ctx context.Context, p *pool, image *rbd.Image, has, 
 	return err
 }
 
-// mirroring returns the state of an image's mirroring.
-func (p *pool) mirroring(name string) (state rbd.MirrorImageInfo, err error) {
-	err = p.view(name, func(i *rbd.Image) error {
+// readMirrorInfo returns the state of an image's mirroring.
+func (p *pool) readMirrorInfo(name string) (state rbd.MirrorImageInfo, err error) {
+	err = p.viewImage(name, func(i *rbd.Image) error {
 		info, err := i.GetMirrorImageInfo()
 		if err == nil {
 			state = *info

@@ -22,8 +22,8 @@ const directoryObject = "rbd_directory"
 // listPage is how many images one request lists.
 const listPage = 512
 
-// mirrored is a volume's image that is mirrored.
-type mirrored struct {
+// mirroredImage is a volume's image that is mirrored.
+type mirroredImage struct {
 	cls.MirroredImage
 
 	name       string
@@ -42,24 +42,24 @@ func (p *pool) classes() cls.Reader { return native.Reader(p.io) }
 
 // listMirrored returns the mirrored images of all volumes by name, without saying which are
 // primary. That takes a few requests in all, where librbd's lists take three for each image.
-func (p *pool) listMirrored() (map[string]mirrored, error) {
+func (p *pool) listMirrored() (map[string]mirroredImage, error) {
 	const idPrefix = "id_"
 	directory, err := p.io.GetAllOmapValues(directoryObject, "", idPrefix, listPage)
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return nil, fmt.Errorf("list the images: %w", err)
 	}
-	all := map[string]mirrored{}
+	all := map[string]mirroredImage{}
 	after := ""
 	for {
 		page, err := p.classes().MirroredImages(after, listPage)
-		if err != nil && code(err) != codeNotFound {
+		if err != nil && cephCode(err) != codeNotFound {
 			return nil, fmt.Errorf("list the mirrored images: %w", err)
 		}
 		for _, image := range page {
 			after = image.ID
 			name := cls.String(directory[idPrefix+image.ID])
 			if p.isVolume(name) {
-				all[name] = mirrored{MirroredImage: image, name: name}
+				all[name] = mirroredImage{MirroredImage: image, name: name}
 			}
 		}
 		if len(page) < listPage {
@@ -70,13 +70,13 @@ func (p *pool) listMirrored() (map[string]mirrored, error) {
 
 // readRoles finds out which of the named images are primary. It drops an image that is gone or
 // damaged, and marks one that does not answer, so that neither hides the others.
-func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names []string) error {
+func (p *pool) readRoles(ctx context.Context, images map[string]mirroredImage, names []string) error {
 	type role struct {
 		primary bool
 		err     error
 	}
-	roles := each(names, func(name string) (r role) {
-		r.err = step(ctx, func(name string) (err error) {
+	roles := inParallel(names, func(name string) (r role) {
+		r.err = withProgress(ctx, func(name string) (err error) {
 			image := images[name]
 			r.primary, err = unlessUnreadable(ctx, p, name, func(context.Context) (bool, error) { return p.isPrimary(image) })
 			return err
@@ -90,7 +90,7 @@ func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names 
 			image.primary = roles[i].primary
 			image.unreadable = err
 			images[name] = image
-		case code(err) == 0, unanswered(err), replaced(err): // the call or the connection has failed
+		case cephCode(err) == 0, isUnanswered(err), isBlocklisted(err): // the call or the connection has failed
 			return fmt.Errorf("read the mirroring of %s: %w", name, err)
 		default:
 			delete(images, name)
@@ -101,16 +101,16 @@ func (p *pool) readRoles(ctx context.Context, images map[string]mirrored, names 
 
 // isPrimary returns [rbd.ErrNotFound] for an image that is leaving the mirror. When rbd-mirror removes
 // a replica for a resync, it resets the journal first, and Ceph calls the replica primary meanwhile.
-func (p *pool) isPrimary(image mirrored) (bool, error) {
-	info, err := p.mirrorInfo(image)
+func (p *pool) isPrimary(image mirroredImage) (bool, error) {
+	info, err := p.listedMirrorInfo(image)
 	if err == nil && info.State == rbd.MirrorImageDisabling {
 		return false, rbd.ErrNotFound
 	}
 	return info.Primary, err
 }
 
-// mirrorInfo asks librbd for a list of one image, which is cheaper than opening the image.
-func (p *pool) mirrorInfo(image mirrored) (rbd.MirrorImageInfo, error) {
+// listedMirrorInfo asks librbd for a list of one image, which is cheaper than opening the image.
+func (p *pool) listedMirrorInfo(image mirroredImage) (rbd.MirrorImageInfo, error) {
 	justBefore := []byte(image.ID + "~") // ids are hexadecimal
 	justBefore[len(image.ID)-1]--
 	listed, err := rbd.MirrorImageInfoList(p.io, nil, string(justBefore), 1)
@@ -119,30 +119,30 @@ func (p *pool) mirrorInfo(image mirrored) (rbd.MirrorImageInfo, error) {
 	}
 
 	// The list skips an image without saying why.
-	return p.mirroring(image.name)
+	return p.readMirrorInfo(image.name)
 }
 
-// mirrored returns the mirrored images of all volumes, as they are now.
-func (p *pool) mirrored(ctx context.Context) (map[string]mirrored, error) {
-	return p.mirroredIn(ctx, allBut(nil))
+// readMirrored returns the mirrored images of all volumes, as they are now.
+func (p *pool) readMirrored(ctx context.Context) (map[string]mirroredImage, error) {
+	return p.readMirroredIn(ctx, allBut(nil))
 }
 
-// mirroredIn is mirrored for some images.
-func (p *pool) mirroredIn(ctx context.Context, chosen scope) (map[string]mirrored, error) {
-	images, err := p.readableIn(ctx, chosen)
+// readMirroredIn is mirrored for some images.
+func (p *pool) readMirroredIn(ctx context.Context, chosen imageSet) (map[string]mirroredImage, error) {
+	images, err := p.readMirroredOrUnreadable(ctx, chosen)
 	if err != nil {
 		return nil, err
 	}
 	return images, firstUnreadable(images)
 }
 
-// readableIn is mirroredIn for a caller that can do without the roles of unreadable images.
-func (p *pool) readableIn(ctx context.Context, chosen scope) (map[string]mirrored, error) {
+// readMirroredOrUnreadable is readMirroredIn for a caller that can do without the roles of unreadable images.
+func (p *pool) readMirroredOrUnreadable(ctx context.Context, chosen imageSet) (map[string]mirroredImage, error) {
 	images, err := p.listMirrored()
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(images, func(name string, _ mirrored) bool { return !chosen(name) })
+	maps.DeleteFunc(images, func(name string, _ mirroredImage) bool { return !chosen(name) })
 	if err := p.readRoles(ctx, images, slices.Collect(maps.Keys(images))); err != nil {
 		return nil, err
 	}
@@ -150,15 +150,15 @@ func (p *pool) readableIn(ctx context.Context, chosen scope) (map[string]mirrore
 }
 
 // markUnreadable probes some of the images. The role of an image can be read while its other objects cannot.
-func (p *pool) markUnreadable(ctx context.Context, images map[string]mirrored, names []string) {
-	for i, err := range p.unreadable.among(ctx, names) {
+func (p *pool) markUnreadable(ctx context.Context, images map[string]mirroredImage, names []string) {
+	for i, err := range p.unreadable.probeAll(ctx, names) {
 		if image := images[names[i]]; isUnreadable(err) {
-			images[names[i]] = mirrored{MirroredImage: image.MirroredImage, name: image.name, unreadable: err}
+			images[names[i]] = mirroredImage{MirroredImage: image.MirroredImage, name: image.name, unreadable: err}
 		}
 	}
 }
 
-func firstUnreadable(images map[string]mirrored) error {
+func firstUnreadable(images map[string]mirroredImage) error {
 	for _, name := range slices.Sorted(maps.Keys(images)) {
 		if err := images[name].unreadable; err != nil {
 			return fmt.Errorf("read the mirroring of %s: %w", name, err)
@@ -167,8 +167,8 @@ func firstUnreadable(images map[string]mirrored) error {
 	return nil
 }
 
-// primaryOf returns the names of the images that accept writes.
-func primaryOf(images map[string]mirrored) (names []string) {
+// primaryNames returns the names of the images that accept writes.
+func primaryNames(images map[string]mirroredImage) (names []string) {
 	for _, one := range images {
 		if one.primary {
 			names = append(names, one.name)
@@ -187,14 +187,14 @@ func localStatus(image *rbd.Image) cls.Status {
 	return cls.Status{State: cls.State(local.State), Description: local.Description, Updated: time.Unix(local.LastUpdate, 0), Up: local.Up}
 }
 
-// follows reports whether this site follows the other one.
-func (m mirrored) follows() bool { return m.Local.Up && m.Local.State == cls.StateReplaying }
+// isReplaying reports whether this site follows the other one.
+func (m mirroredImage) isReplaying() bool { return m.Local.Up && m.Local.State == cls.StateReplaying }
 
-// copied is follows for an image whose first copy has ended. With snapshot mirroring, the daemon
+// hasFirstCopy is follows for an image whose first copy has ended. With snapshot mirroring, the daemon
 // reports that it replays from the start.
-func (m mirrored) copied() bool {
-	return m.follows() && (m.Journal || !m.Local.LastSnapshot().IsZero())
+func (m mirroredImage) hasFirstCopy() bool {
+	return m.isReplaying() && (m.Journal || !m.Local.LastSnapshot().IsZero())
 }
 
-// split reports whether this site has data that the other one does not descend from.
-func (m mirrored) split() bool { return m.Local.SplitBrain() }
+// isSplitBrain reports whether this site has data that the other one does not descend from.
+func (m mirroredImage) isSplitBrain() bool { return m.Local.SplitBrain() }

@@ -92,7 +92,7 @@ func keepNextMirrorSnapshots(image *rbd.Image) error {
 	if needed > defaultMirrorLimit {
 		return image.SetMetadata(mirrorLimitKey, strconv.Itoa(min(needed, maxMirrorLimit)))
 	}
-	if err := image.RemoveMetadata(mirrorLimitKey); code(err) != codeNotFound {
+	if err := image.RemoveMetadata(mirrorLimitKey); cephCode(err) != codeNotFound {
 		return err
 	}
 	return nil

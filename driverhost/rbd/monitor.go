@@ -30,7 +30,7 @@ const (
 // An update of a large, loaded pool leaves some work to the next one, because the agent discards
 // a measurement that is 30 s old.
 const (
-	roleChecksPerUpdate = 2 * parallel
+	roleChecksPerUpdate = 2 * parallelImages
 	journalsWithin      = 4 * time.Second
 )
 
@@ -43,7 +43,7 @@ type monitor struct {
 	journalBytes atomic.Pointer[uint64] // the total of sizes
 
 	turn     chan struct{} // a lock for the following fields, for which waiting can be cancelled
-	images   map[string]mirrored
+	images   map[string]mirroredImage
 	listed   time.Time
 	roster   roster // at the last update
 	rotation int
@@ -61,7 +61,7 @@ type journalState struct {
 func newMonitor() *monitor { return &monitor{turn: make(chan struct{}, 1)} }
 
 // update reads what is due, and returns all images by name. The caller must not change the result.
-func (m *monitor) update(ctx context.Context, p *pool, open roster) (images map[string]mirrored, err error) {
+func (m *monitor) update(ctx context.Context, p *pool, open roster) (images map[string]mirroredImage, err error) {
 	select {
 	case m.turn <- struct{}{}:
 		defer func() { <-m.turn }()
@@ -93,7 +93,7 @@ func (m *monitor) update(ctx context.Context, p *pool, open roster) (images map[
 }
 
 // updateRoles sets the role of each image, and carries over what is known about the image in that role.
-func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mirrored, open roster) error {
+func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mirroredImage, open roster) error {
 	var due []string
 	checks := 0
 	m.rotation++
@@ -128,7 +128,7 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 	for name, image := range images {
 		before := m.images[name]
 		if before.ID != image.ID || before.primary != image.primary {
-			before = mirrored{firstSeen: time.Now()}
+			before = mirroredImage{firstSeen: time.Now()}
 		}
 		image.firstSeen = before.firstSeen
 		image.recoveryPoint = before.recoveryPoint
@@ -138,7 +138,7 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 }
 
 // updateRecoveryPoints finds out how recent the other site's replica of each primary image is.
-func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[string]mirrored) {
+func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[string]mirroredImage) {
 	journals := map[string]*journalState{}
 	var due []string
 	for name, image := range images {
@@ -169,7 +169,7 @@ func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[
 	ctx, cancel := context.WithTimeout(ctx, journalsWithin)
 	defer cancel()
 	delay := p.commitDelay()
-	points := each(due, func(name string) time.Time { return journals[images[name].ID].measure(ctx, p, images[name], delay) })
+	points := inParallel(due, func(name string) time.Time { return journals[images[name].ID].measure(ctx, p, images[name], delay) })
 	for i, name := range due {
 		image := images[name]
 		image.recoveryPoint = points[i]
@@ -187,7 +187,7 @@ func (j *journalState) isDue(images int) bool {
 
 // measure returns the recovery point of an image's replica. If the journal cannot be read, the last
 // recovery point remains true, and the lag grows.
-func (j *journalState) measure(ctx context.Context, p *pool, image mirrored, commitDelay time.Duration) time.Time {
+func (j *journalState) measure(ctx context.Context, p *pool, image mirroredImage, commitDelay time.Duration) time.Time {
 	if ctx.Err() != nil {
 		return image.recoveryPoint
 	}

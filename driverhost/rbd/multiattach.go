@@ -13,25 +13,25 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-func multiattach(t driverhost.VolumeType) bool {
+func isMultiattach(t driverhost.VolumeType) bool {
 	return strings.EqualFold(strings.TrimSpace(t.ExtraSpecs["multiattach"]), "<is> true")
 }
 
-// feasible rejects a volume that Ceph cannot provide, before anything has changed.
-func feasible(v driverhost.Volume) error {
+// checkSupported rejects a volume that Ceph cannot provide, before anything has changed.
+func checkSupported(v driverhost.Volume) error {
 	if v.Multiattach && v.Replicated {
 		return fmt.Errorf("a volume on Ceph cannot be both multiattach and replicated: choose a type with one of them: %w", errors.ErrUnsupported)
 	}
 	return nil
 }
 
-// conform gives an image the limits, mirroring and features that its volume's type wants. Several
+// applyVolumeType gives an image the limits, mirroring and features that its volume's type wants. Several
 // writers would pass an exclusive lock back and forth, so a multiattach volume loses it.
-func (d *Driver) conform(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
+func (d *Driver) applyVolumeType(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	if err := setLimits(image, v.Type); err != nil {
 		return err
 	}
-	if err := d.mirror(ctx, p, image, v); err != nil || !v.Multiattach || v.Replicated {
+	if err := d.applyMirroring(ctx, p, image, v); err != nil || !v.Multiattach || v.Replicated {
 		return err
 	}
 	has, err := image.GetFeatures()

@@ -23,11 +23,11 @@ func (d *Driver) RecordOwner(ctx context.Context, req driverhost.OwnerRequest) e
 	if err != nil {
 		return err
 	}
-	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		err := p.with(d.imageOf(req.Volume), func(i *rbd.Image) error {
+	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+		err := p.withImage(d.imageOf(req.Volume), func(i *rbd.Image) error {
 			return i.SetMetadata(fmt.Sprint(ownerPrefix(i), req.Owner.Since), string(owner))
 		})
-		if code(err) == codeNotFound {
+		if cephCode(err) == codeNotFound {
 			return nil
 		}
 		return err

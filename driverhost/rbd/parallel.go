@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// parallel is the number of images that a call works on at once. More do not make the OSDs faster.
-	parallel = 16
+	// parallelImages is the number of images that a call works on at once. More do not make the OSDs faster.
+	parallelImages = 16
 	// parallelCommits replaces it for work that waits for the monitors, such as blocklisting and
 	// mirror snapshots. They commit all pending changes together, by default once a second.
 	parallelCommits = 64
 )
 
-// each calls do for all images, several at once, and returns the results in order.
-func each[T any](images []string, do func(string) T) []T {
-	return eachAtOnce(parallel, images, do)
+// inParallel calls do for all images, several at once, and returns the results in order.
+func inParallel[T any](images []string, do func(string) T) []T {
+	return inParallelN(parallelImages, images, do)
 }
 
-func eachAtOnce[I, T any](workers int, items []I, do func(I) T) []T {
+func inParallelN[I, T any](workers int, items []I, do func(I) T) []T {
 	results := make([]T, len(items))
 	next := make(chan int)
 	var wg sync.WaitGroup
@@ -43,8 +43,8 @@ func eachAtOnce[I, T any](workers int, items []I, do func(I) T) []T {
 	return results
 }
 
-// step makes do a unit of a call's work: it begins only under the lease, and its success is progress.
-func step(ctx context.Context, do func(name string) error) func(name string) error {
+// withProgress makes do a unit of a call's work: it begins only under the lease, and its success is progress.
+func withProgress(ctx context.Context, do func(name string) error) func(name string) error {
 	return func(name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
@@ -69,7 +69,7 @@ func retryEach(ctx context.Context, images []string, stall time.Duration, try fu
 		err   error
 	}
 	tryOne := func(name string) (o outcome) {
-		o.err = step(ctx, func(name string) (err error) {
+		o.err = withProgress(ctx, func(name string) (err error) {
 			o.again, err = try(name)
 			return err
 		})(name)
@@ -82,7 +82,7 @@ func retryEach(ctx context.Context, images []string, stall time.Duration, try fu
 	for {
 		began := time.Now()
 		var failed []string
-		for i, o := range eachAtOnce(parallelCommits, pending, tryOne) {
+		for i, o := range inParallelN(parallelCommits, pending, tryOne) {
 			last[pending[i]] = o.err
 			if o.err == nil {
 				lastSuccess = time.Now()
@@ -136,8 +136,8 @@ func retryWhile(ctx context.Context, try func() (again bool, err error)) error {
 	}
 }
 
-// ask returns what read returns, or an error as soon as ctx ends.
-func ask[T any](ctx context.Context, read func() (T, error)) (T, error) {
+// runCancellable returns what read returns, or an error as soon as ctx ends.
+func runCancellable[T any](ctx context.Context, read func() (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error

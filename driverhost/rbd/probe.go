@@ -40,7 +40,7 @@ func isUnreadable(err error) bool {
 
 // poolObjects returns the objects without which no volume of a pool can fail over.
 func poolObjects() []string {
-	return []string{recordObject, directoryObject, cls.MirroringObject, rosterObject, placesObject, "rbd_info", "rbd_trash"}
+	return []string{recordObject, directoryObject, cls.MirroringObject, rosterObject, groupsObject, "rbd_info", "rbd_trash"}
 }
 
 // prober looks for unreadable objects in one pool. It connects when it is first used.
@@ -50,29 +50,29 @@ type prober struct{ site *site }
 // an image can be promoted without them. Nor does it blame an image if the pool as a whole is silent.
 func (r prober) probeImage(ctx context.Context, name string) error {
 	return r.run(ctx, func(p *pool) error {
-		object, err := p.classes().ImageParts(name, p.io.GetPoolID(), replica.RollbackSnapshots, p.touch)
-		if !unanswered(err) {
+		object, err := p.classes().ImageParts(name, p.io.GetPoolID(), replica.RollbackSnapshots, p.probeObject)
+		if !isUnanswered(err) {
 			return nil
 		}
-		return r.confirm(p, object)
+		return r.confirmUnreadable(p, object)
 	})
 }
 
 // probePool returns an error if one of the [poolObjects] is unreadable.
 func (r prober) probePool(ctx context.Context) error {
 	return r.run(ctx, func(p *pool) error {
-		return cmp.Or(each(poolObjects(), func(object string) error {
-			if p.touch(object) == nil {
+		return cmp.Or(inParallel(poolObjects(), func(object string) error {
+			if p.probeObject(object) == nil {
 				return nil
 			}
-			return r.confirm(p, object)
+			return r.confirmUnreadable(p, object)
 		})...)
 	})
 }
 
 // run returns only an [unreadableError]. The call that has asked for the probe meets any other fault itself.
 func (r prober) run(ctx context.Context, probe func(*pool) error) (finding error) {
-	_ = r.site.use(ctx, func(p *pool) error {
+	_ = r.site.withPool(ctx, func(p *pool) error {
 		if err := p.conn.SetConfigOption("rados_osd_op_timeout", seconds(probeTimeout)); err != nil {
 			return err
 		}
@@ -82,20 +82,20 @@ func (r prober) run(ctx context.Context, probe func(*pool) error) (finding error
 	return finding
 }
 
-// confirm asks for an object that has timed out again, after another object has answered. So a pause
+// confirmUnreadable asks for an object that has timed out again, after another object has answered. So a pause
 // of the whole cluster makes no object unreadable.
-func (r prober) confirm(p *pool, object string) error {
-	others := allBut([]string{object}).of(poolObjects())
-	poolAnswers := p.touch(others[0]) == nil || p.touch(others[1]) == nil
-	if !poolAnswers || p.touch(object) == nil {
+func (r prober) confirmUnreadable(p *pool, object string) error {
+	others := allBut([]string{object}).filter(poolObjects())
+	poolAnswers := p.probeObject(others[0]) == nil || p.probeObject(others[1]) == nil
+	if !poolAnswers || p.probeObject(object) == nil {
 		return nil
 	}
 	return &unreadableError{object: object, group: p.placementGroup(r.site.cfg.Pool, object)}
 }
 
-// touch returns an error only if the request for an object times out.
-func (p *pool) touch(object string) error {
-	if _, err := p.io.Stat(object); unanswered(err) {
+// probeObject returns an error only if the request for an object times out.
+func (p *pool) probeObject(object string) error {
+	if _, err := p.io.Stat(object); isUnanswered(err) {
 		return err
 	}
 	return nil
@@ -106,8 +106,8 @@ func (p *pool) touch(object string) error {
 func (s *site) allPlacementGroupsServe(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	status, err := ask(ctx, func() (status replica.ClusterStatus, err error) {
-		err = s.use(ctx, func(p *pool) error { return p.askMonitor(map[string]string{"prefix": "status"}, &status) })
+	status, err := runCancellable(ctx, func() (status replica.ClusterStatus, err error) {
+		err = s.withPool(ctx, func(p *pool) error { return p.askMonitor(map[string]string{"prefix": "status"}, &status) })
 		return status, err
 	})
 	return err == nil && status.AllGroupsServe()

@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
-// promote makes images primary with how, and returns an error for each.
-func (o *poolPromotion) promote(ctx context.Context, images []string, stall time.Duration, how func(*rbd.Image) error) []error {
+// promoteAll makes images primary with how, and returns an error for each.
+func (o *poolPromotion) promoteAll(ctx context.Context, images []string, stall time.Duration, how func(*rbd.Image) error) []error {
 	return o.tryEach(ctx, images, stall, func(ctx context.Context, name string) error { return o.makeWritable(ctx, name, how) })
 }
 
@@ -33,11 +33,11 @@ func (o *poolPromotion) tryEach(ctx context.Context, images []string, stall time
 	})
 }
 
-// force promotes images with their newest complete data, and returns an error for each.
-func (o *poolPromotion) force(ctx context.Context, images []string) []error {
+// forcePromoteAll promotes images with their newest complete data, and returns an error for each.
+func (o *poolPromotion) forcePromoteAll(ctx context.Context, images []string) []error {
 	byForce := func(i *rbd.Image) error { return i.MirrorPromote(true) }
 	return o.tryEach(ctx, images, promoteStall, func(ctx context.Context, name string) error {
-		if err := o.p.view(name, func(i *rbd.Image) error { return o.prepareForce(ctx, i) }); err != nil {
+		if err := o.p.viewImage(name, func(i *rbd.Image) error { return o.prepareForce(ctx, i) }); err != nil {
 			return err
 		}
 		return o.makeWritable(ctx, name, byForce)
@@ -46,7 +46,7 @@ func (o *poolPromotion) force(ctx context.Context, images []string) []error {
 
 // isTransient reports whether another try may promote an image.
 func isTransient(err error) bool {
-	return code(err) != codeNotFound && !replaced(err) && !errors.Is(err, replica.ErrIncomplete)
+	return cephCode(err) != codeNotFound && !isBlocklisted(err) && !errors.Is(err, replica.ErrIncomplete)
 }
 
 // prepareForce does what Ceph's forced promotion omits. It refuses an incomplete replica, because
@@ -70,7 +70,7 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 	if info.Primary {
 		return nil
 	}
-	if err := whole(image, o.volumes[name].Rewriting); err != nil {
+	if err := checkComplete(image, o.volumes[name].Rewriting); err != nil {
 		return fmt.Errorf("promote %s: %w", name, err)
 	}
 	mode, err := modeOf(image)
@@ -100,11 +100,11 @@ func (p *pool) finishPromotion(image *rbd.Image) error {
 // makeWritable promotes an image with how, unless it is primary, and verifies the result.
 func (o *poolPromotion) makeWritable(ctx context.Context, name string, how func(*rbd.Image) error) error {
 	verified := false
-	err := o.p.with(name, func(i *rbd.Image) error {
+	err := o.p.withImage(name, func(i *rbd.Image) error {
 		if err := o.promoteOne(ctx, i, how); err != nil {
 			return err
 		}
-		verified = o.verify(ctx, i) == nil
+		verified = o.verifyWritable(ctx, i) == nil
 		return nil
 	})
 	if err != nil || verified {
@@ -112,19 +112,19 @@ func (o *poolPromotion) makeWritable(ctx context.Context, name string, how func(
 	}
 
 	// A handle that was opened on a replica may stay read-only.
-	return o.p.with(name, func(i *rbd.Image) error { return o.verify(ctx, i) })
+	return o.p.withImage(name, func(i *rbd.Image) error { return o.verifyWritable(ctx, i) })
 }
 
-// verify proves that a promoted image accepts writes, and repeats an extension that had not arrived.
-func (o *poolPromotion) verify(ctx context.Context, image *rbd.Image) error {
+// verifyWritable proves that a promoted image accepts writes, and repeats an extension that had not arrived.
+func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) error {
 	name := image.GetName()
-	if err := grow(ctx, image, o.volumes[name].SizeGiB); err != nil {
+	if err := growImage(ctx, image, o.volumes[name].SizeGiB); err != nil {
 		return err
 	}
-	if err := prove(image); err != nil {
+	if err := checkExclusiveLock(image); err != nil {
 		return err
 	}
-	rolledBackIn, err := o.p.attribute(image, olderAttribute)
+	rolledBackIn, err := o.p.headerAttribute(image, olderAttribute)
 	if rolledBackIn == o.req.ID {
 		o.rolledBack.Store(name, true)
 	}
@@ -158,10 +158,10 @@ func (o *poolPromotion) returnsToItsSite(name string) bool {
 	return v.Missed && v.Site == o.req.Target
 }
 
-// complete returns the step that promotes an image that has all data.
-func (o *poolPromotion) complete(ctx context.Context) func(*rbd.Image) error {
+// unforcedPromotion returns the step that promotes an image that has all data.
+func (o *poolPromotion) unforcedPromotion(ctx context.Context) func(*rbd.Image) error {
 	return func(image *rbd.Image) error {
-		if err := o.arrived(image); err != nil {
+		if err := o.checkLastWritesArrived(image); err != nil {
 			return err
 		}
 		if err := o.p.refuseUnfinishedCopy(image); err != nil {
@@ -174,20 +174,20 @@ func (o *poolPromotion) complete(ctx context.Context) func(*rbd.Image) error {
 	}
 }
 
-// arrived returns an error unless the target has the last data of an image. A volume that has
+// checkLastWritesArrived returns an error unless the target has the last data of an image. A volume that has
 // missed a failover has no mark: either it has only older data elsewhere, or its site was demoted earlier.
-func (o *poolPromotion) arrived(image *rbd.Image) error {
+func (o *poolPromotion) checkLastWritesArrived(image *rbd.Image) error {
 	if o.volumes[image.GetName()].Missed {
 		return nil
 	}
-	return arrived(image, o.req.ID)
+	return checkMarkArrived(image, o.req.ID)
 }
 
-// whole returns an error if a replica has half of a copy, unless a member will repeat that.
-func whole(image *rbd.Image, repeated bool) error {
-	switch state, err := image.GetMetadata(wholeKey); {
-	case code(err) == codeNotFound:
-		return fmt.Errorf("its first %w: it lacks the metadata %s", replica.ErrIncomplete, wholeKey)
+// checkComplete returns an error if a replica has half of a copy, unless a member will repeat that.
+func checkComplete(image *rbd.Image, repeated bool) error {
+	switch state, err := image.GetMetadata(completeKey); {
+	case cephCode(err) == codeNotFound:
+		return fmt.Errorf("its first %w: it lacks the metadata %s", replica.ErrIncomplete, completeKey)
 	case err != nil:
 		return err
 	case state == rewriting && !repeated:
@@ -196,8 +196,8 @@ func whole(image *rbd.Image, repeated bool) error {
 	return nil
 }
 
-// prove takes the exclusive lock of an image, which only a writable one gives.
-func prove(image *rbd.Image) error {
+// checkExclusiveLock takes the exclusive lock of an image, which only a writable one gives.
+func checkExclusiveLock(image *rbd.Image) error {
 	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
 		return fmt.Errorf("%s accepts no writes: %w", image.GetName(), err)
 	}

@@ -45,7 +45,7 @@ func dropLimits(image *rbd.Image, earlier, now driverhost.VolumeType) error {
 		if _, ok := kept[key]; ok {
 			continue
 		}
-		if err := image.RemoveMetadata(key); err != nil && code(err) != codeNotFound {
+		if err := image.RemoveMetadata(key); err != nil && cephCode(err) != codeNotFound {
 			return fmt.Errorf("remove %s of %s: %w", key, image.GetName(), err)
 		}
 	}

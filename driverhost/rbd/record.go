@@ -19,29 +19,29 @@ const recordObject = "lockstep"
 // maxRecord is more than a record can have, in bytes.
 const maxRecord = 1024
 
-// errChanged means that somebody else has changed the record meanwhile.
-var errChanged = errors.New("the record of the site has changed")
+// errRecordChanged means that somebody else has changed the record meanwhile.
+var errRecordChanged = errors.New("the record of the site has changed")
 
-// record reads the record of the pool, and its bytes. Without one, both are empty.
-func (p *pool) record() (r record, raw []byte, err error) {
+// readRecord reads the record of the pool, and its bytes. Without one, both are empty.
+func (p *pool) readRecord() (r siteRecord, raw []byte, err error) {
 	raw = make([]byte, maxRecord)
 	n, err := p.io.Read(recordObject, raw, 0)
-	if code(err) == codeNotFound {
-		return record{}, nil, nil
+	if cephCode(err) == codeNotFound {
+		return siteRecord{}, nil, nil
 	}
 	if err == nil {
 		raw = raw[:n]
 		r, err = decodeRecord(raw)
 	}
 	if err != nil {
-		return record{}, nil, fmt.Errorf("read the record of the site: %w", err)
+		return siteRecord{}, nil, fmt.Errorf("read the record of the site: %w", err)
 	}
 	return r, raw, nil
 }
 
-// replace writes a record if the pool still has the old one. The OSD compares and writes in
+// compareAndSwapRecord writes a record if the pool still has the old one. The OSD compares and writes in
 // one step.
-func (p *pool) replace(old []byte, r record) error {
+func (p *pool) compareAndSwapRecord(old []byte, r siteRecord) error {
 	raw, err := json.Marshal(r)
 	if err != nil {
 		return err
@@ -56,8 +56,8 @@ func (p *pool) replace(old []byte, r record) error {
 	}
 	op.WriteFull(raw)
 	err = op.Operate(p.io, recordObject, evenIfFull)
-	if c := code(err); c == codeExists || c == codeNotFound || c <= codeDiffers {
-		return errChanged
+	if c := cephCode(err); c == codeExists || c == codeNotFound || c <= codeDiffers {
+		return errRecordChanged
 	}
 	if err != nil {
 		return fmt.Errorf("write the record of the site: %w", err)
@@ -69,7 +69,7 @@ func (p *pool) replace(old []byte, r record) error {
 // byte that is equal subtracts 1.
 const codeDiffers = -4095
 
-func (r *record) refuseLower(token driverhost.Token) error {
+func (r *siteRecord) refuseLower(token driverhost.Token) error {
 	if token.Less(r.Token) {
 		return fmt.Errorf("%w: the site has epoch %d claim %d, the call %d and %d",
 			driverhost.ErrFenced, r.Token.Epoch, r.Token.Claim, token.Epoch, token.Claim)
@@ -77,12 +77,12 @@ func (r *record) refuseLower(token driverhost.Token) error {
 	return nil
 }
 
-// admit refuses a token that is lower than one that the site has seen. It writes the record
+// admitToken refuses a token that is lower than one that the site has seen. It writes the record
 // if the token is greater or if change, which may be nil, changes it. change still sees the
 // old token. Every call that changes the storage begins with admit.
-func (p *pool) admit(ctx context.Context, token driverhost.Token, change func(*record)) error {
+func (p *pool) admitToken(ctx context.Context, token driverhost.Token, change func(*siteRecord)) error {
 	for {
-		was, raw, err := p.record()
+		was, raw, err := p.readRecord()
 		if err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func (p *pool) admit(ctx context.Context, token driverhost.Token, change func(*r
 		if raw != nil && now == was {
 			return nil
 		}
-		if err := p.replace(raw, now); !errors.Is(err, errChanged) {
+		if err := p.compareAndSwapRecord(raw, now); !errors.Is(err, errRecordChanged) {
 			return err
 		}
 	}

@@ -11,15 +11,15 @@ import (
 // without the field "version" has version 1.
 const recordVersion = 1
 
-// record is what a site remembers about the calls that it has seen.
-type record struct {
+// siteRecord is what a site remembers about the calls that it has seen.
+type siteRecord struct {
 	Token driverhost.Token `json:"token"` // the greatest one
 	Open  bool             `json:"open"`  // the volumes accept writes at this site
 	Since driverhost.Token `json:"since"` // token with which the site was last opened
 }
 
 // decodeRecord refuses a newer record. Every change reads the record first, so none replaces it.
-func decodeRecord(raw []byte) (r record, err error) {
+func decodeRecord(raw []byte) (r siteRecord, err error) {
 	var marked struct {
 		Version int `json:"version"`
 	}

@@ -18,22 +18,22 @@ const firstReportWithin = 3 * time.Minute
 
 // replication is the flow from one site to the other, of the whole backend or of one group.
 type replication struct {
-	source sight
+	source siteView
 	target string
 	group  string
-	chosen scope // the images of the source that belong to it
+	chosen imageSet // the images of the source that belong to it
 
-	strays     map[string]driverhost.Stray
-	unsealed   scope
-	stalled    scope    // images that wait for a mirror daemon that hangs
-	unmirrored []string // volumes whose mirroring someone has disabled
+	strays           map[string]driverhost.Stray
+	lacksCompleteKey imageSet
+	stalled          imageSet // images that wait for a mirror daemon that hangs
+	unmirrored       []string // volumes whose mirroring someone has disabled
 
 	unreadable map[string]error // replicas at the target, by image
 }
 
-// describe returns the state of each replica, and their summary. A syncing or broken replica
+// describeReplication returns the state of each replica, and their summary. A syncing or broken replica
 // affects neither the lag nor the health of the others.
-func (d *Driver) describe(r replication, faults []driverhost.SetupFault) (driverhost.TargetStats, []driverhost.ReplicaStats) {
+func (d *Driver) describeReplication(r replication, faults []driverhost.SetupFault) (driverhost.TargetStats, []driverhost.ReplicaStats) {
 	target := driverhost.TargetStats{BackendID: r.target, Group: r.group, Unknown: r.source.err != nil}
 	linkError := cmp.Or(r.source.err, cannotReceive(r.target, faults))
 
@@ -45,8 +45,8 @@ func (d *Driver) describe(r replication, faults []driverhost.SetupFault) (driver
 		state, problem := r.stateOf(name)
 		one := driverhost.ReplicaStats{StorageID: d.storageID(name), BackendID: r.target, State: state, RecoveryPoint: image.recoveryPoint}
 		if state == driverhost.ReplicaReplicating {
-			oldest = earlier(oldest, image.recoveryPoint)
-			target.ObservedAt = earlier(target.ObservedAt, image.Remote.Updated)
+			oldest = earlierTime(oldest, image.recoveryPoint)
+			target.ObservedAt = earlierTime(target.ObservedAt, image.Remote.Updated)
 		}
 		if problem != nil {
 			one.Error = problem.Error()
@@ -78,11 +78,11 @@ func (d *Driver) describe(r replication, faults []driverhost.SetupFault) (driver
 func (d *Driver) lag(group string, measured time.Time) (recoveryPoint time.Time, lag time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	recoveryPoint = cmp.Or(measured, d.synced[group])
+	recoveryPoint = cmp.Or(measured, d.recoveryPoints[group])
 	if recoveryPoint.IsZero() {
 		return recoveryPoint, -1
 	}
-	d.synced[group] = recoveryPoint
+	d.recoveryPoints[group] = recoveryPoint
 	return recoveryPoint, max(0, time.Since(recoveryPoint))
 }
 
@@ -114,8 +114,8 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 		return driverhost.ReplicaBroken, errStray
 	case r.unreadable[name] != nil:
 		return driverhost.ReplicaBroken, fmt.Errorf("the replica is unreadable at site %s: %w", r.target, r.unreadable[name])
-	case r.unsealed(name):
-		return driverhost.ReplicaBroken, errUnsealed
+	case r.lacksCompleteKey(name):
+		return driverhost.ReplicaBroken, errNoCompleteKey
 	case status.Updated.IsZero() && time.Since(image.firstSeen) < firstReportWithin:
 		return driverhost.ReplicaSyncing, nil
 	case status.Updated.IsZero():
@@ -134,8 +134,8 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 	return driverhost.ReplicaReplicating, nil
 }
 
-// earlier returns the earlier of two times, and ignores a zero one.
-func earlier(a, b time.Time) time.Time {
+// earlierTime returns the earlier of two times, and ignores a zero one.
+func earlierTime(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
 	}

@@ -21,25 +21,25 @@ var errNoAnswer = errors.New("the cluster does not answer")
 
 // Sites implements [driverhost.Driver].
 func (d *Driver) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
-	return reports(ctx, d.sites), nil
+	return readReports(ctx, d.sites), nil
 }
 
-// reports reads all sites at once.
-func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteReport {
+// readReports reads all sites at once.
+func readReports(ctx context.Context, sites map[string]*site) []driverhost.SiteReport {
 	ids := slices.Sorted(maps.Keys(sites))
 	all := make([]driverhost.SiteReport, len(ids))
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		wg.Go(func() {
 			within := answerWithin
-			if sites[id].awaited(ctx) {
+			if sites[id].isAwaited(ctx) {
 				within = driverhost.SlowSite
 			}
 			ctx, cancel := context.WithTimeoutCause(ctx, within, errNoAnswer)
 			defer cancel()
 			r, err := sites[id].report(ctx)
 			if err != nil {
-				r = driverhost.SiteReport{Error: sites[id].withCause(ctx, err).Error(), Silent: sites[id].mute(err)}
+				r = driverhost.SiteReport{Error: sites[id].withCause(ctx, err).Error(), Silent: sites[id].isUnreachable(err)}
 			}
 			r.BackendID = id
 			all[i] = r
@@ -49,16 +49,16 @@ func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteRepor
 	return all
 }
 
-// answers returns an error unless a site reports itself in time.
-func answers(ctx context.Context, s *site) error {
-	if r := reports(ctx, map[string]*site{s.id: s})[0]; r.Error != "" {
+// checkReachable returns an error unless a site reports itself in time.
+func checkReachable(ctx context.Context, s *site) error {
+	if r := readReports(ctx, map[string]*site{s.id: s})[0]; r.Error != "" {
 		return errors.New(r.Error)
 	}
 	return nil
 }
 
-// awaited reports whether a failover cannot do without the site.
-func (s *site) awaited(ctx context.Context) bool {
+// isAwaited reports whether a failover cannot do without the site.
+func (s *site) isAwaited(ctx context.Context) bool {
 	return slices.Contains(driverhost.Awaited(ctx), s.id)
 }
 
@@ -67,15 +67,15 @@ func (s *site) awaited(ctx context.Context) bool {
 // questions from piling up. A site that a failover awaits is asked anyway.
 func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 	s.mu.Lock()
-	first, overdue := s.asked.IsZero(), s.overdue()
+	first, overdue := s.asked.IsZero(), s.isOverdueLocked()
 	if first {
 		s.asked = time.Now()
 	}
 	s.mu.Unlock()
-	if overdue && !s.awaited(ctx) {
+	if overdue && !s.isAwaited(ctx) {
 		return driverhost.SiteReport{}, errNoAnswer
 	}
-	return ask(ctx, func() (r driverhost.SiteReport, err error) {
+	return runCancellable(ctx, func() (r driverhost.SiteReport, err error) {
 		if first {
 			defer func() {
 				s.mu.Lock()
@@ -84,47 +84,47 @@ func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 			}()
 		}
 		asked := time.Now()
-		r, err = s.read(ctx)
-		if code(err) == codeBlocklisted { // the next call connects again
-			r, err = s.read(ctx)
+		r, err = s.readReport(ctx)
+		if cephCode(err) == codeBlocklisted { // the next call connects again
+			r, err = s.readReport(ctx)
 		}
-		s.noteEnd(asked, err)
+		s.noteLateAnswer(asked, err)
 		return r, err
 	})
 }
 
-// overdue reports whether the site has failed to answer a question in time. The caller holds
+// isOverdueLocked reports whether the site has failed to answer a question in time. The caller holds
 // the lock.
-func (s *site) overdue() bool { return !s.asked.IsZero() && time.Since(s.asked) > answerWithin }
+func (s *site) isOverdueLocked() bool { return !s.asked.IsZero() && time.Since(s.asked) > answerWithin }
 
-// silent is overdue for a caller without the lock.
-func (s *site) silent() bool {
+// isOverdue is overdue for a caller without the lock.
+func (s *site) isOverdue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.overdue()
+	return s.isOverdueLocked()
 }
 
-func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
-	err = s.use(ctx, func(p *pool) error {
+func (s *site) readReport(ctx context.Context) (r driverhost.SiteReport, err error) {
+	err = s.withPool(ctx, func(p *pool) error {
 		// On a loaded cluster, these requests would not fit into answerWithin one after the other.
 		var (
-			rec          record
+			rec          siteRecord
 			names, aside []string
-			groups       places
+			groups       groupLocations
 			errs         [3]error
 			wg           sync.WaitGroup
 		)
-		wg.Go(func() { rec, _, errs[0] = p.record() })
+		wg.Go(func() { rec, _, errs[0] = p.readRecord() })
 		wg.Go(func() { names, aside, errs[1] = s.recentContents(p) })
-		wg.Go(func() { groups, errs[2] = p.places() })
-		wg.Go(func() { r.Pulse = s.pulse(p) })
+		wg.Go(func() { groups, errs[2] = p.readGroupLocations() })
+		wg.Go(func() { r.Pulse = s.heartbeat(p) })
 		wg.Wait()
 		if err := cmp.Or(errs[:]...); err != nil {
 			return err
 		}
-		r.Volumes, r.Aside = uint64(len(names)), groups.aside(aside)
+		r.Volumes, r.Aside = uint64(len(names)), groups.describeQuarantined(aside)
 		r.Identity, r.Token, r.InUse = p.identity, rec.Token, rec.Open
-		r.PulseEvery = greetsEvery
+		r.PulseEvery = heartbeatEvery
 		if rec.Open {
 			r.Since = rec.Since
 		}
@@ -135,12 +135,12 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 
 // siteContents is the last list of a site's images.
 type siteContents struct {
-	volumes, aside []string
-	slow           bool // the list took too long to wait for it in a report
-	renewing       bool
+	volumes, quarantined []string
+	slow                 bool // the list took too long to wait for it in a report
+	renewing             bool
 }
 
-// recentContents returns [pool.contents] for a report. The list grows with the pool, and must not
+// recentContents returns [pool.listImages] for a report. The list grows with the pool, and must not
 // make a large site look unreachable. So a slow list is renewed in the background.
 func (s *site) recentContents(p *pool) (volumes, aside []string, err error) {
 	s.mu.Lock()
@@ -151,16 +151,16 @@ func (s *site) recentContents(p *pool) (volumes, aside []string, err error) {
 	}
 	s.mu.Unlock()
 	if last.slow {
-		return last.volumes, slices.Clone(last.aside), nil
+		return last.volumes, slices.Clone(last.quarantined), nil
 	}
 	return s.renewContents(p)
 }
 
 func (s *site) renewContents(p *pool) (volumes, aside []string, err error) {
 	began := time.Now()
-	volumes, aside, err = p.contents()
+	volumes, aside, err = p.listImages()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.contents = siteContents{volumes: volumes, aside: slices.Clone(aside), slow: err == nil && time.Since(began) > answerWithin/2}
+	s.contents = siteContents{volumes: volumes, quarantined: slices.Clone(aside), slow: err == nil && time.Since(began) > answerWithin/2}
 	return volumes, aside, err
 }

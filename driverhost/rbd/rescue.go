@@ -25,14 +25,14 @@ func (d *Driver) LostWrites(ctx context.Context, req driverhost.LostWritesReques
 	if err != nil {
 		return nil, err
 	}
-	return ask(ctx, func() (page []driverhost.LostCopy, err error) {
-		names, err := d.lostAt(ctx, s)
+	return runCancellable(ctx, func() (page []driverhost.LostCopy, err error) {
+		names, err := d.imagesWithLostWrites(ctx, s)
 		if err != nil {
 			return nil, err
 		}
 		err = d.viewEach(ctx, s.id, driverhost.NamesAfter(names, req.After, req.Limit), func(i *rbd.Image) (func(), error) {
 			size, err := i.GetSize()
-			one := driverhost.LostCopy{Reference: i.GetName(), StorageID: d.storageID(originOf(i.GetName())), SizeGiB: wholeGiB(size)}
+			one := driverhost.LostCopy{Reference: i.GetName(), StorageID: d.storageID(nameBeforeQuarantine(i.GetName())), SizeGiB: wholeGiB(size)}
 			if at, err := i.GetModifyTimestamp(); err == nil && at.Sec > 0 {
 				one.WrittenAt = time.Unix(at.Sec, 0)
 			}
@@ -43,34 +43,34 @@ func (d *Driver) LostWrites(ctx context.Context, req driverhost.LostWritesReques
 	})
 }
 
-// lostAt returns the images that may have writes which only a site has. None accepts writes, and
+// imagesWithLostWrites returns the images that may have writes which only a site has. None accepts writes, and
 // whatever closed it has replayed its journal.
-func (d *Driver) lostAt(ctx context.Context, s *site) (names []string, err error) {
-	active, told := d.current(), d.lastTold()
-	if err := retry(ctx, callWithin, func() (bool, error) { return true, answers(ctx, s) }); err != nil {
+func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []string, err error) {
+	active, told := d.activeSite(), d.lastCompleted()
+	if err := retry(ctx, callWithin, func() (bool, error) { return true, checkReachable(ctx, s) }); err != nil {
 		return nil, fmt.Errorf("site %s: %w: bring it back first", s.id, err)
 	}
-	v := s.look(ctx)
+	v := s.readView(ctx)
 	if v.err != nil {
 		return nil, v.err
 	}
 	for name := range v.images {
-		if one := v.standing(name, told); one.primary && !one.due && (one.listed || s != active && v.record.Open) {
+		if one := v.stateOf(name, told); one.primary && !one.expected && (one.listed || s != active && v.record.Open) {
 			return nil, fmt.Errorf("site %s is not closed yet: %s accepts writes: try again in a minute", s.id, name)
 		}
 	}
-	for _, one := range v.places {
+	for _, one := range v.groups {
 		names = append(names, one.Aside...)
 	}
-	err = both(ctx, s, active, func(p, home *pool) error {
-		volumes, aside, err := p.contents()
+	err = withBothPools(ctx, s, active, func(p, home *pool) error {
+		volumes, aside, err := p.listImages()
 		names = append(names, aside...)
 		if s == active || err != nil {
 			return err
 		}
-		hasOwn := each(volumes, func(name string) bool {
+		hasOwn := inParallel(volumes, func(name string) bool {
 			defer driverhost.ReportProgress(ctx)
-			return v.hasOwn(name, p, home)
+			return v.mayHaveOwnWrites(name, p, home)
 		})
 		for i, name := range volumes {
 			if hasOwn[i] {
@@ -82,17 +82,17 @@ func (d *Driver) lostAt(ctx context.Context, s *site) (names []string, err error
 	return names, err
 }
 
-// hasOwn reports whether an image of the site that is not in use may have writes of its own.
+// mayHaveOwnWrites reports whether an image of the site that is not in use may have writes of its own.
 // rbd-mirror replays only onto an ancestor of the volume.
-func (v sight) hasOwn(name string, p, home *pool) bool {
+func (v siteView) mayHaveOwnWrites(name string, p, home *pool) bool {
 	one, isMirrored := v.images[name]
 	if !isMirrored {
-		return p.isNamesake(name, home)
+		return p.isNameConflict(name, home)
 	}
-	if _, listed := v.roster[name]; listed || one.primary || one.follows() {
+	if _, listed := v.roster[name]; listed || one.primary || one.isReplaying() {
 		return false
 	}
-	return !errors.Is(p.view(name, func(i *rbd.Image) error { return whole(i, true) }), replica.ErrIncomplete)
+	return !errors.Is(p.viewImage(name, func(i *rbd.Image) error { return checkComplete(i, true) }), replica.ErrIncomplete)
 }
 
 // RescueVolume implements [driverhost.Rescuer].
@@ -102,24 +102,24 @@ func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest)
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: &name}, d.changeNew(ctx, req.Token, v, func(p *pool) error {
-		if err := p.with(name, func(i *rbd.Image) error { return d.conform(ctx, p, i, v) }); code(err) != codeNotFound {
+	return driverhost.VolumeUpdate{ProviderID: &name}, d.withTokenForCreate(ctx, req.Token, v, func(p *pool) error {
+		if err := p.withImage(name, func(i *rbd.Image) error { return d.applyVolumeType(ctx, p, i, v) }); cephCode(err) != codeNotFound {
 			return err // an earlier call has copied it
 		}
-		lost, err := d.lostAt(ctx, s)
+		lost, err := d.imagesWithLostWrites(ctx, s)
 		if err != nil {
 			return err
 		}
 		if !slices.Contains(lost, req.Reference) {
 			return fmt.Errorf("%w: site %s has no lost writes in %q: run lockstep lost-writes list", fs.ErrNotExist, s.id, req.Reference)
 		}
-		return s.use(ctx, func(old *pool) error {
-			return old.view(req.Reference, func(lost *rbd.Image) error { return d.rescue(ctx, p, v, old, lost) })
+		return s.withPool(ctx, func(old *pool) error {
+			return old.viewImage(req.Reference, func(lost *rbd.Image) error { return d.copyLostImage(ctx, p, v, old, lost) })
 		})
 	})
 }
 
-func (d *Driver) rescue(ctx context.Context, p *pool, v driverhost.Volume, old *pool, lost *rbd.Image) error {
+func (d *Driver) copyLostImage(ctx context.Context, p *pool, v driverhost.Volume, old *pool, lost *rbd.Image) error {
 	source, err := diskOf(lost)
 	if err != nil {
 		return err
@@ -128,16 +128,16 @@ func (d *Driver) rescue(ctx context.Context, p *pool, v driverhost.Volume, old *
 		return fmt.Errorf("%w: the copy has %d bytes, more than %d GiB: choose a larger volume", fs.ErrInvalid, source.size, v.SizeGiB)
 	}
 	return d.createFilled(ctx, p, v, func(i *rbd.Image) error {
-		if err := fill(ctx, i, source); err != nil {
+		if err := fillImage(ctx, i, source); err != nil {
 			return err
 		}
-		return old.stillHas(lost)
+		return old.checkSameImage(lost)
 	})
 }
 
-// stillHas returns an error if an open image was deleted or replaced. Reads then return zeros.
-func (p *pool) stillHas(image *rbd.Image) error {
-	return p.view(image.GetName(), func(now *rbd.Image) error {
+// checkSameImage returns an error if an open image was deleted or replaced. Reads then return zeros.
+func (p *pool) checkSameImage(image *rbd.Image) error {
+	return p.viewImage(image.GetName(), func(now *rbd.Image) error {
 		was, errWas := image.GetId()
 		is, errIs := now.GetId()
 		if err := errors.Join(errWas, errIs); err != nil || is == was {

@@ -22,7 +22,7 @@ const reportedWithin = time.Minute
 // until they are asked to start again from an empty image. It also keeps the images of volumes
 // that were deleted meanwhile, so ResyncSite removes them.
 func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
-	s, err := d.inactive(req)
+	s, err := d.inactiveSite(req)
 	if err != nil {
 		return left, err
 	}
@@ -30,14 +30,14 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 	if err != nil {
 		return left, err
 	}
-	err = s.use(ctx, func(p *pool) error {
-		if err := p.is(s.bound()); err != nil {
+	err = s.withPool(ctx, func(p *pool) error {
+		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
 		}
-		if err := p.rejoin(ctx, req.Token, active); err != nil {
+		if err := p.admitResync(ctx, req.Token, active); err != nil {
 			return err
 		}
-		left, err = d.resync(ctx, p, active, req)
+		left, err = d.resyncRound(ctx, p, active, req)
 		return err
 	})
 	return left, err
@@ -57,18 +57,18 @@ const (
 	longestResyncPlan = 5 * time.Minute
 )
 
-// resync is one round of ResyncSite, at the pool of the old site.
+// resyncRound is one round of ResyncSite, at the pool of the old site.
 //
 // A full comparison reads every image at both sites, which slows rbd-mirror down on a large, busy
 // pool. So most rounds read only the daemon's reports. Only a full comparison can end the resync.
-func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (driverhost.Resync, error) {
+func (d *Driver) resyncRound(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (driverhost.Resync, error) {
 	plan := d.resyncPlan.Load()
 	if plan != nil && plan.token == req.Token && time.Now().Before(plan.expires) {
 		reports, err := p.listMirrored()
 		if err != nil {
 			return driverhost.Resync{}, err
 		}
-		left, err := d.follow(ctx, p, reports, only(plan.images).of(d.imagesOf(req.Volumes)))
+		left, err := d.resyncDiverged(ctx, p, reports, only(plan.images).filter(d.imagesOf(req.Volumes)))
 		if err != nil || left.Left > 0 {
 			return left, err
 		}
@@ -79,32 +79,32 @@ func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverho
 // compareAndResync compares the images of both sites, removes the obsolete ones, and resyncs the others.
 func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
 	began := time.Now()
-	all, err := p.mirrored(ctx) // before those of the active site, which may get new ones
+	all, err := p.readMirrored(ctx) // before those of the active site, which may get new ones
 	if err != nil {
 		return left, err
 	}
 	volumes := d.imagesOf(req.Volumes)
-	inUse, unknown, err := d.kept(ctx, active, volumes, d.imagesOf(req.Others))
+	inUse, unknown, err := d.imagesToKeep(ctx, active, volumes, d.imagesOf(req.Others))
 	if err != nil {
 		return left, err
 	}
-	others, err := stranded(ctx, active, d.imagesOf(req.Others))
+	others, err := onlyAtOldSite(ctx, active, d.imagesOf(req.Others))
 	if err != nil {
 		return left, err
 	}
 	keep := slices.Concat(inUse, volumes, others, unknown)
-	if err := d.removeOthers(ctx, p, active, all, keep); err != nil {
+	if err := d.removeObsolete(ctx, p, active, all, keep); err != nil {
 		return left, err
 	}
 	// A volume that did not follow the failover has nothing to follow here.
-	volumes = only(inUse).of(volumes)
-	volumes = allBut(d.groupsAt(req.BackendID, req.Volumes)).of(volumes) // nor has a group that works here
+	volumes = only(inUse).filter(volumes)
+	volumes = allBut(d.imagesOfGroupsAt(req.BackendID, req.Volumes)).filter(volumes) // nor has a group that works here
 	if err := d.removeInterrupted(ctx, p, active, req, all, volumes); err != nil {
 		return left, err
 	}
 	initial := d.initialImages(req)
-	volumes = only(initial).of(volumes)
-	left, err = d.follow(ctx, p, all, volumes)
+	volumes = only(initial).filter(volumes)
+	left, err = d.resyncDiverged(ctx, p, all, volumes)
 	if err != nil {
 		return left, err
 	}
@@ -128,7 +128,7 @@ func (d *Driver) initialImages(req driverhost.SiteRequest) []string {
 }
 
 // removeInterrupted removes what creations have left at the old site before they were repeated at the active one.
-func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, all map[string]mirrored, volumes []string) error {
+func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, all map[string]mirroredImage, volumes []string) error {
 	there, err := rbd.GetImageNames(old.io)
 	if err != nil {
 		return fmt.Errorf("list the images: %w", err)
@@ -138,35 +138,35 @@ func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site,
 		unfinished = append(unfinished, incomingPrefix+v.ID)
 	}
 	for _, one := range all {
-		if one.primary || one.follows() || one.split() {
+		if one.primary || one.isReplaying() || one.isSplitBrain() {
 			replicas = append(replicas, one.name)
 		}
 	}
-	return active.use(ctx, func(home *pool) error {
-		errs := each(allBut(replicas).of(only(volumes).of(there)), func(name string) error {
+	return active.withPool(ctx, func(home *pool) error {
+		errs := inParallel(allBut(replicas).filter(only(volumes).filter(there)), func(name string) error {
 			defer driverhost.ReportProgress(ctx)
-			if !old.isNamesake(name, home) {
+			if !old.isNameConflict(name, home) {
 				return nil
 			}
-			aside, err := d.setAside(ctx, old, name)
+			aside, err := d.quarantine(ctx, old, name)
 			if err != nil {
 				return err
 			}
 			return old.removeCopy(ctx, aside)
 		})
-		return errors.Join(append(errs, old.removeAll(ctx, only(unfinished).of(there)))...)
+		return errors.Join(append(errs, old.removeCopies(ctx, only(unfinished).filter(there)))...)
 	})
 }
 
-// kept returns the images that accept writes at the active site, and those that the failover
+// imagesToKeep returns the images that accept writes at the active site, and those that the failover
 // has left behind there because the log does not know them, as after an older backup was
 // restored. No user has deleted these. Unlike the copies that removeCopies removes, they were
-// there before the site got its token. It does not read the others, which [stranded] keeps: the
+// there before the site got its token. It does not read the others, which [onlyAtOldSite] keeps: the
 // replica of a volume that has missed the failover may not answer.
-func (d *Driver) kept(ctx context.Context, active *site, volumes, others []string) (inUse, unknown []string, err error) {
+func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others []string) (inUse, unknown []string, err error) {
 	isKnown := only(volumes)
-	err = active.use(ctx, func(p *pool) error {
-		all, err := p.mirroredIn(ctx, allBut(others))
+	err = active.withPool(ctx, func(p *pool) error {
+		all, err := p.readMirroredIn(ctx, allBut(others))
 		if err != nil {
 			return err
 		}
@@ -188,13 +188,13 @@ func (d *Driver) kept(ctx context.Context, active *site, volumes, others []strin
 	return inUse, unknown, err
 }
 
-// stranded returns the images that only the old site may have whole: those of unreplicated
+// onlyAtOldSite returns the images that only the old site may have whole: those of unreplicated
 // volumes, and of volumes that have missed the failover.
 // It leaves out those whose replication was stopped at the active site: their old copies are
 // outdated.
-func stranded(ctx context.Context, active *site, others []string) (found []string, err error) {
-	err = active.use(ctx, func(p *pool) error {
-		there, err := p.volumes()
+func onlyAtOldSite(ctx context.Context, active *site, others []string) (found []string, err error) {
+	err = active.withPool(ctx, func(p *pool) error {
+		there, err := p.listVolumes()
 		if err != nil {
 			return err
 		}
@@ -211,52 +211,52 @@ func stranded(ctx context.Context, active *site, others []string) (found []strin
 
 // createdAfter reports whether an image is surely younger than t. In doubt, it is not.
 func (p *pool) createdAfter(name string, t time.Time) bool {
-	created, err := p.created(name)
+	created, err := p.creationTime(name)
 	return err == nil && created.Unix() > t.Unix()
 }
 
-func (p *pool) created(name string) (time.Time, error) {
+func (p *pool) creationTime(name string) (time.Time, error) {
 	var created rbd.Timespec
-	err := p.view(name, func(i *rbd.Image) (err error) {
+	err := p.viewImage(name, func(i *rbd.Image) (err error) {
 		created, err = i.GetCreateTimestamp()
 		return err
 	})
 	return time.Unix(created.Sec, 0), err
 }
 
-// follow starts what is needed to make images follow the active site, and returns what is left.
-func (d *Driver) follow(ctx context.Context, p *pool, all map[string]mirrored, images []string) (left driverhost.Resync, err error) {
+// resyncDiverged starts what is needed to make images follow the active site, and returns what is left.
+func (d *Driver) resyncDiverged(ctx context.Context, p *pool, all map[string]mirroredImage, images []string) (left driverhost.Resync, err error) {
 	var split []string
 	for _, name := range images {
 		one := all[name]
 		if one.primary {
 			return left, fmt.Errorf("the site is not closed: %s accepts writes", name)
 		}
-		if one.copied() {
+		if one.hasFirstCopy() {
 			continue
 		}
 		left.Left++
 		left.Note = "rbd-mirror copies the images"
-		if d.refused(one) {
+		if d.needsResync(one) {
 			split = append(split, name)
 		}
 	}
-	return left, d.startAgain(ctx, p, split)
+	return left, d.requestResync(ctx, p, split)
 }
 
-// removeOthers removes the images that are not in keep from the old site, and then from the active one.
-func (d *Driver) removeOthers(ctx context.Context, old *pool, active *site, all map[string]mirrored, keep []string) error {
+// removeObsolete removes the images that are not in keep from the old site, and then from the active one.
+func (d *Driver) removeObsolete(ctx context.Context, old *pool, active *site, all map[string]mirroredImage, keep []string) error {
 	if err := d.removeDeleted(ctx, old, all, keep); err != nil {
 		return err
 	}
-	return d.removeCopies(ctx, active, keep)
+	return d.removeDeletedAtActive(ctx, active, keep)
 }
 
-// removeCopies removes the images of deleted volumes from the active site. rbd-mirror may have copied them
+// removeDeletedAtActive removes the images of deleted volumes from the active site. rbd-mirror may have copied them
 // back there, because they were still primary at the closed site.
-func (d *Driver) removeCopies(ctx context.Context, active *site, keep []string) error {
-	return active.use(ctx, func(p *pool) error {
-		all, err := p.mirroredIn(ctx, allBut(keep))
+func (d *Driver) removeDeletedAtActive(ctx context.Context, active *site, keep []string) error {
+	return active.withPool(ctx, func(p *pool) error {
+		all, err := p.readMirroredIn(ctx, allBut(keep))
 		if err != nil {
 			return err
 		}
@@ -266,7 +266,7 @@ func (d *Driver) removeCopies(ctx context.Context, active *site, keep []string) 
 
 // removeDeleted removes the images of volumes that were deleted while the site was closed.
 // It never removes an image that accepts writes, or whose data a clone still shares.
-func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirrored, keep []string) error {
+func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirroredImage, keep []string) error {
 	var gone []string
 	isKept := only(keep)
 	for _, one := range all {
@@ -274,9 +274,9 @@ func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirr
 			gone = append(gone, one.name)
 		}
 	}
-	return errors.Join(each(gone, step(ctx, func(name string) error {
+	return errors.Join(inParallel(gone, withProgress(ctx, func(name string) error {
 		d.log.Info("removing the image of a deleted volume", "image", name)
-		err := p.removeWhole(ctx, name)
+		err := p.removeReplica(ctx, name)
 		if errors.Is(err, errMirroringChanged) { // on a busy pool, rbd-mirror is always removing some replica
 			return nil
 		}
@@ -286,10 +286,10 @@ func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirr
 
 var errMirroringChanged = errors.New("its mirroring has just changed")
 
-// removeWhole removes a mirrored image that accepts no writes, with its snapshots. A crash in
+// removeReplica removes a mirrored image that accepts no writes, with its snapshots. A crash in
 // the middle may leave an unused image behind.
-func (p *pool) removeWhole(ctx context.Context, name string) error {
-	err := p.with(name, func(i *rbd.Image) error {
+func (p *pool) removeReplica(ctx context.Context, name string) error {
+	err := p.withImage(name, func(i *rbd.Image) error {
 		info, err := i.GetMirrorImageInfo()
 		switch {
 		case err != nil:
@@ -300,7 +300,7 @@ func (p *pool) removeWhole(ctx context.Context, name string) error {
 		return i.MirrorDisable(true)
 	})
 	if err == nil {
-		err = p.with(name, func(i *rbd.Image) error {
+		err = p.withImage(name, func(i *rbd.Image) error {
 			snapshots, err := i.GetSnapshotNames()
 			for _, s := range snapshots {
 				err = errors.Join(err, removeSnapshot(i, s.Name))
@@ -309,34 +309,34 @@ func (p *pool) removeWhole(ctx context.Context, name string) error {
 		})
 	}
 	if err == nil {
-		err = p.remove(ctx, name, forgetWithin) // a mirror daemon may still have the image open
+		err = p.removeImage(ctx, name, deadClientTimeout) // a mirror daemon may still have the image open
 	}
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return nil
 	}
 	return err
 }
 
-// refused reports whether the mirror daemon of this site refuses to continue with an image,
+// needsResync reports whether the mirror daemon of this site refuses to continue with an image,
 // because the image has data of its own, or has missed too much. What the daemon said before
 // the last resync does not count. After other errors it tries again by itself.
-func (d *Driver) refused(image mirrored) bool {
+func (d *Driver) needsResync(image mirroredImage) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return image.refusedAfter(d.resyncs[image.name])
+	return image.needsResyncSince(d.resyncs[image.name])
 }
 
-// refusedAfter is refused for an image whose last resync was at that time.
-func (m mirrored) refusedAfter(resync time.Time) bool {
+// needsResyncSince is refused for an image whose last resync was at that time.
+func (m mirroredImage) needsResyncSince(resync time.Time) bool {
 	return m.Local.NeedsResync() && m.Local.Updated.After(resync.Add(reportedWithin))
 }
 
-// startAgain has the mirror daemon replace images by copies of those at the active site.
-func (d *Driver) startAgain(ctx context.Context, p *pool, images []string) error {
-	return errors.Join(each(images, step(ctx, func(name string) error {
+// requestResync has the mirror daemon replace images by copies of those at the active site.
+func (d *Driver) requestResync(ctx context.Context, p *pool, images []string) error {
+	return errors.Join(inParallel(images, withProgress(ctx, func(name string) error {
 		d.log.Info("copying an image again", "image", name)
-		err := p.with(name, (*rbd.Image).MirrorResync)
-		if err != nil && code(err) != codeNotFound { // rbd-mirror may be replacing the image already
+		err := p.withImage(name, (*rbd.Image).MirrorResync)
+		if err != nil && cephCode(err) != codeNotFound { // rbd-mirror may be replacing the image already
 			return fmt.Errorf("copy %s again: %w", name, err)
 		}
 		d.mu.Lock()

@@ -26,8 +26,8 @@ const (
 	olderAttribute = "lockstep.rolled_back"
 )
 
-// attribute reads an extended attribute of an image's header. A missing one is empty.
-func (p *pool) attribute(image *rbd.Image, name string) (string, error) {
+// headerAttribute reads an extended attribute of an image's header. A missing one is empty.
+func (p *pool) headerAttribute(image *rbd.Image, name string) (string, error) {
 	id, err := image.GetId()
 	if err != nil {
 		return "", err
@@ -89,12 +89,12 @@ func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
 	if err := r.begin(ctx); err != nil {
 		return err
 	}
-	return o.p.with(image.GetName(), func(writable *rbd.Image) error { return r.run(ctx, writable) })
+	return o.p.withImage(image.GetName(), func(writable *rbd.Image) error { return r.run(ctx, writable) })
 }
 
 // checkRollback returns an error if a plan would not lead to a state of the volume.
 func (p *pool) checkRollback(ctx context.Context, image *rbd.Image, plan replica.Rollback) error {
-	unfinished, err := p.attribute(image, rollbackAttribute)
+	unfinished, err := p.headerAttribute(image, rollbackAttribute)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica
 	used := map[int64]bool{}
 	err = p.viewSnapshotID(image.GetName(), plan.To, func(target disk) error {
 		for span := int64(0); span < target.size && len(used) == 0; span += spanSize {
-			if err := errors.Join(target.noteUsed(span, used), driverhost.Allowed(ctx)); err != nil {
+			if err := errors.Join(target.addAllocatedBlocks(span, used), driverhost.Allowed(ctx)); err != nil {
 				return err
 			}
 			driverhost.ReportProgress(ctx)
@@ -145,7 +145,7 @@ func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica
 
 // viewSnapshotID is [viewSnapshot] for mirror snapshots, which cannot be opened by name.
 func (p *pool) viewSnapshotID(name string, id uint64, do func(disk) error) error {
-	return p.view(name, func(i *rbd.Image) error {
+	return p.viewImage(name, func(i *rbd.Image) error {
 		if err := i.SetSnapByID(id); err != nil {
 			return fmt.Errorf("open snapshot %d of %s: %w", id, name, err)
 		}

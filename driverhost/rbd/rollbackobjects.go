@@ -24,7 +24,7 @@ const rollbackBatch = 256
 func (p *pool) mapLoader(ctx context.Context, imageID string) replica.MapLoader {
 	return func(snapshot uint64) (cls.ObjectMap, error) {
 		m, err := p.classes().ObjectMap(imageID, snapshot)
-		if c := code(err); c == codeNotFound || c == codeInvalid { // the map is missing or corrupt
+		if c := cephCode(err); c == codeNotFound || c == codeInvalid { // the map is missing or corrupt
 			return cls.ObjectMap{}, nil
 		}
 		if err == nil {
@@ -117,8 +117,8 @@ func (o objectRollback) restoreAll(ctx context.Context, count uint64) error {
 // restoreBatch updates the map after the objects, so a crash loses no mark of an object that
 // still has to be rolled back.
 func (o objectRollback) restoreBatch(ctx context.Context, objects []uint64) error {
-	restore := step(ctx, func(name string) error { return native.RollBack(o.data, name, o.plan.To) })
-	if err := cmp.Or(each(o.namesOf(objects), restore)...); err != nil {
+	restore := withProgress(ctx, func(name string) error { return native.RollBack(o.data, name, o.plan.To) })
+	if err := cmp.Or(inParallel(o.namesOf(objects), restore)...); err != nil {
 		return fmt.Errorf("roll back an object: %w", err)
 	}
 
@@ -131,7 +131,7 @@ func (o objectRollback) restoreBatch(ctx context.Context, objects []uint64) erro
 
 	// An update rewrites a whole block of the map, and would not see others in the same transaction.
 	for _, u := range updates {
-		write := step(ctx, func(name string) error {
+		write := withProgress(ctx, func(name string) error {
 			return native.Write(o.p.io, name, nil, cls.SetObjectStates(u.first, u.end, u.state))
 		})
 		if err := write(cls.ObjectMapName(o.imageID, cls.Head)); err != nil {
@@ -150,7 +150,7 @@ type mapUpdate struct {
 // mapUpdates asks the OSDs which objects exist now. The snapshot's map cannot tell, because it lacks
 // the objects that rbd-mirror has written into the snapshot afterwards.
 func (o objectRollback) mapUpdates(ctx context.Context, objects []uint64) ([]mapUpdate, error) {
-	errs := each(o.namesOf(objects), func(name string) error {
+	errs := inParallel(o.namesOf(objects), func(name string) error {
 		_, err := o.data.Stat(name)
 		return err
 	})
@@ -159,7 +159,7 @@ func (o objectRollback) mapUpdates(ctx context.Context, objects []uint64) ([]map
 	var updates []mapUpdate
 	for i, object := range objects {
 		state := cls.ObjectChanged
-		if code(errs[i]) == codeNotFound {
+		if cephCode(errs[i]) == codeNotFound {
 			state = cls.ObjectAbsent
 		} else if errs[i] != nil {
 			return nil, fmt.Errorf("look up object %d: %w", object, errs[i])

@@ -18,11 +18,11 @@ const rosterObject = "lockstep.open"
 // groups. Ceph's own state is the same after a failover and after a switch by hand.
 type roster map[string]string
 
-// entries returns the map of an object, which is empty if the object does not exist.
-func (p *pool) entries(object string) (map[string]string, error) {
+// readOmap returns the map of an object, which is empty if the object does not exist.
+func (p *pool) readOmap(object string) (map[string]string, error) {
 	const atOnce = 1000
 	raw, err := p.io.GetAllOmapValues(object, "", "", atOnce)
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return nil, fmt.Errorf("read %s: %w", object, err)
 	}
 	all := make(map[string]string, len(raw))
@@ -50,9 +50,9 @@ func (p *pool) omapValues(object string, keys []string) (map[string][]byte, erro
 	}
 }
 
-func (p *pool) roster() (roster, error) { return p.entries(rosterObject) }
+func (p *pool) readRoster() (roster, error) { return p.readOmap(rosterObject) }
 
-func (p *pool) enrol(more roster) error {
+func (p *pool) addToRoster(more roster) error {
 	if len(more) == 0 {
 		return nil
 	}
@@ -66,75 +66,75 @@ func (p *pool) enrol(more roster) error {
 	return nil
 }
 
-func (p *pool) withdraw(images ...string) error {
+func (p *pool) removeFromRoster(images ...string) error {
 	if len(images) == 0 {
 		return nil
 	}
 	err := p.writeRecord(rosterObject, func(op *rados.WriteOp) { op.RmOmapKeys(images) })
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return fmt.Errorf("remove from %s: %w", rosterObject, err)
 	}
 	return nil
 }
 
-// list makes the roster agree with a volume whose mirroring may have changed.
-func (p *pool) list(v driverhost.Volume) error {
+// updateRoster makes the roster agree with a volume whose mirroring may have changed.
+func (p *pool) updateRoster(v driverhost.Volume) error {
 	if !v.Replicated {
-		return p.withdraw(p.imageOf(v))
+		return p.removeFromRoster(p.imageOf(v))
 	}
-	return p.enrol(roster{p.imageOf(v): v.Group})
+	return p.addToRoster(roster{p.imageOf(v): v.Group})
 }
 
-// enrolPromoted lists the volumes of a failover at its target.
-func (o *poolPromotion) enrolPromoted(results []driverhost.VolumeResult) error {
-	failed, promoted := failedIn(results), roster{}
+// addPromotedToRoster lists the volumes of a failover at its target.
+func (o *poolPromotion) addPromotedToRoster(results []driverhost.VolumeResult) error {
+	failed, promoted := failedVolumes(results), roster{}
 	for _, v := range o.req.Volumes {
 		if !failed[v.ID] {
 			promoted[o.d.imageOf(v)] = v.Group
 		}
 	}
-	return o.p.enrol(promoted)
+	return o.p.addToRoster(promoted)
 }
 
-// enrolEarlier lists the images that Cinder or an earlier release has opened, once after each
+// backfillRoster lists the images that Cinder or an earlier release has opened, once after each
 // FailoverCompleted. It needs both sites.
-func (d *Driver) enrolEarlier(ctx context.Context) error {
-	told, active := d.lastTold(), d.current()
-	other := d.otherThan(active.id)
-	if d.enrolled.Load() || other == nil {
+func (d *Driver) backfillRoster(ctx context.Context) error {
+	told, active := d.lastCompleted(), d.activeSite()
+	other := d.otherSite(active.id)
+	if d.rosterBackfilled.Load() || other == nil {
 		return nil
 	}
-	there := other.glance(ctx, (*site).look)
+	there := other.viewWithTimeout(ctx, (*site).readView)
 	if there.err != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	here := active.glance(ctx, (*site).look)
+	here := active.viewWithTimeout(ctx, (*site).readView)
 	if here.err != nil {
 		return here.err
 	}
-	for s, more := range map[*site]roster{active: here.unlisted(there, told), other: there.unlisted(here, told)} {
+	for s, more := range map[*site]roster{active: here.missingFromRoster(there, told), other: there.missingFromRoster(here, told)} {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		if err := s.use(ctx, func(p *pool) error { return p.enrol(more) }); err != nil {
+		if err := s.withPool(ctx, func(p *pool) error { return p.addToRoster(more) }); err != nil {
 			return err
 		}
 	}
-	d.enrolled.Store(true)
+	d.rosterBackfilled.Store(true)
 	return nil
 }
 
-// unlisted returns the images that are rightly open at a site, and that its roster lacks.
-func (v sight) unlisted(other sight, told driverhost.FailoverCompletedRequest) roster {
+// missingFromRoster returns the images that are rightly open at a site, and that its roster lacks.
+func (v siteView) missingFromRoster(other siteView, told driverhost.FailoverCompletedRequest) roster {
 	groups, more := roster{}, roster{}
-	for group, one := range newest(v.places, other.places) {
+	for group, one := range newestLocations(v.groups, other.groups) {
 		for _, name := range one.Images {
 			groups[name] = group
 		}
 	}
 	for name := range v.images {
-		group, here := groups[name], v.standing(name, told)
-		if here.primary && !here.listed && told.SiteOf(group) == v.site && (group != "" || !other.standing(name, told).due) {
+		group, here := groups[name], v.stateOf(name, told)
+		if here.primary && !here.listed && told.SiteOf(group) == v.site && (group != "" || !other.stateOf(name, told).expected) {
 			more[name] = group
 		}
 	}

@@ -54,7 +54,7 @@ func (d *Driver) tendSchedules(ctx context.Context, target time.Duration) error 
 	if !needed || target == 0 || len(d.sites) < 2 {
 		return nil
 	}
-	return errors.Join(each(slices.Sorted(maps.Keys(d.sites)), func(id string) error { return d.sites[id].tendSchedule(ctx, target) })...)
+	return errors.Join(inParallel(slices.Sorted(maps.Keys(d.sites)), func(id string) error { return d.sites[id].tendSchedule(ctx, target) })...)
 }
 
 func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
@@ -64,7 +64,7 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 	if last.target == target && time.Since(last.checked) < scheduleEvery {
 		return last.problem()
 	}
-	if answers(ctx, s) != nil {
+	if checkReachable(ctx, s) != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
 	if !s.beginScheduleCheck() {
@@ -72,7 +72,7 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 	}
 
 	// A failover does not wait for a manager that is down. A schedule that arrives late does no harm.
-	_, err := ask(ctx, func() (struct{}, error) {
+	_, err := runCancellable(ctx, func() (struct{}, error) {
 		err := s.checkSchedule(target)
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -96,15 +96,15 @@ func (s *site) beginScheduleCheck() bool {
 // checkSchedule uses a connection of its own, and closes it at once. If ceph-mgr answers a command
 // that has timed out, librados writes the answer into freed memory, which crashes the driver.
 func (s *site) checkSchedule(target time.Duration) error {
-	p, err := open(s.cfg, s.names, managerTimeout)
+	p, err := openPool(s.cfg, s.names, managerTimeout)
 	if err != nil {
 		return err
 	}
 	defer p.close()
-	if err := p.is(s.bound()); err != nil {
+	if err := p.checkIdentity(s.boundIdentity()); err != nil {
 		return err
 	}
-	return explained(p.ensureSchedule(s.cfg.Pool, replica.SnapshotInterval(target)))
+	return withErrno(p.ensureSchedule(s.cfg.Pool, replica.SnapshotInterval(target)))
 }
 
 // ensureSchedule adds an interval wherever a volume's schedule is slower. It never removes an
@@ -120,7 +120,7 @@ func (p *pool) ensureSchedule(name string, interval time.Duration) error {
 		return fmt.Errorf("list the schedules: %w", err)
 	}
 	own, err := rbd.GetPoolMetadata(p.io, scheduleKey)
-	if err != nil && code(err) != codeNotFound {
+	if err != nil && cephCode(err) != codeNotFound {
 		return fmt.Errorf("read %s: %w", scheduleKey, err)
 	}
 	outdated, _ := replica.ParseInterval(own)

@@ -12,7 +12,7 @@ import (
 
 // Serve serves the driver to the agent that started this process.
 func Serve(ctx context.Context) error {
-	var s shared
+	var s sharedSites
 	open := func(_ context.Context, req driverhost.OpenRequest, options []byte) (driverhost.Driver, error) {
 		cfg, sites, err := s.sitesOf(options)
 		if err != nil {
@@ -36,20 +36,20 @@ func Serve(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		return reports(ctx, sites), nil
+		return readReports(ctx, sites), nil
 	}
 	return process.Program{Open: open, Sites: read, Preview: preview}.Serve(ctx)
 }
 
-// shared has the sites of this process. The agent reads them every two seconds, so reads use
+// sharedSites has the sites of this process. The agent reads them every two seconds, so reads use
 // the connections of the driver.
-type shared struct {
+type sharedSites struct {
 	mu    sync.Mutex
 	sites map[string]*site // nil before the first call
 }
 
 // sitesOf returns the sites of the backend. All calls have the same options.
-func (s *shared) sitesOf(options []byte) (Config, map[string]*site, error) {
+func (s *sharedSites) sitesOf(options []byte) (Config, map[string]*site, error) {
 	cfg, err := ParseConfig(options)
 	if err != nil {
 		return cfg, nil, err

@@ -20,8 +20,8 @@ const settleWithin = 2 * time.Minute
 
 var _ driverhost.Settler = (*Driver)(nil)
 
-// settling is one call of SettleVolume.
-type settling struct {
+// settlement is one call of SettleVolume.
+type settlement struct {
 	d           *Driver
 	home, other *pool
 	name        string
@@ -35,54 +35,54 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if err != nil {
 		return err
 	}
-	other := d.otherThan(home.id)
+	other := d.otherSite(home.id)
 	if other == nil || !req.Volume.Replicated || req.Volume.Missed {
 		return nil
 	}
-	if err := retry(ctx, callWithin, func() (bool, error) { return true, answers(ctx, other) }); err != nil {
+	if err := retry(ctx, callWithin, func() (bool, error) { return true, checkReachable(ctx, other) }); err != nil {
 		return fmt.Errorf("site %s may have newer data: %w: bring it back, then run lockstep cluster settle", other.id, err)
 	}
-	return both(ctx, home, other, func(here, there *pool) error {
+	return withBothPools(ctx, home, other, func(here, there *pool) error {
 		for _, p := range []*pool{here, there} {
-			if err := p.admit(ctx, req.Token, nil); err != nil {
+			if err := p.admitToken(ctx, req.Token, nil); err != nil {
 				return err
 			}
 		}
-		return settling{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home}.run(ctx)
+		return settlement{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home}.run(ctx)
 	})
 }
 
-func (s settling) run(ctx context.Context) error {
-	here, err := s.home.mirroring(s.name)
+func (s settlement) run(ctx context.Context) error {
+	here, err := s.home.readMirrorInfo(s.name)
 	if err != nil || here.State != rbd.MirrorImageEnabled {
 		return cmp.Or(err, errNotMirrored)
 	}
 	if !here.Primary {
-		if err := s.fetch(ctx); err != nil {
+		if err := s.promoteAtHome(ctx); err != nil {
 			return err
 		}
 	}
-	there, err := s.other.mirroring(s.name)
+	there, err := s.other.readMirrorInfo(s.name)
 	switch {
-	case code(err) == codeNotFound:
+	case cephCode(err) == codeNotFound:
 		return nil
-	case err != nil || !there.Primary && !s.other.isNamesake(s.name, s.home):
+	case err != nil || !there.Primary && !s.other.isNameConflict(s.name, s.home):
 		return err
 	}
-	_, err = s.d.setAside(ctx, s.other, s.name)
+	_, err = s.d.quarantine(ctx, s.other, s.name)
 	return err
 }
 
-// fetch opens the image at home. The other one stays open only if the two have diverged.
-func (s settling) fetch(ctx context.Context) error {
-	there, err := s.other.mirroring(s.name)
-	if err != nil && code(err) != codeNotFound {
+// promoteAtHome opens the image at home. The other one stays open only if the two have diverged.
+func (s settlement) promoteAtHome(ctx context.Context) error {
+	there, err := s.other.readMirrorInfo(s.name)
+	if err != nil && cephCode(err) != codeNotFound {
 		return err
 	}
 	if there.Primary {
 		err = catchUp(ctx, s.other, s.home, s.name)
 		if errors.Is(err, errDiverged) {
-			return withStatusHint(s.promotion().force(ctx, []string{s.name})[0])
+			return withStatusHint(s.promotion().forcePromoteAll(ctx, []string{s.name})[0])
 		}
 		if err == nil {
 			err = s.d.demoteAll(ctx, s.other, []string{s.name}, "")
@@ -92,17 +92,17 @@ func (s settling) fetch(ctx context.Context) error {
 		}
 	}
 	afterDemotion := func(image *rbd.Image) error { return s.afterDemotion(ctx, image) }
-	return withStatusHint(s.promotion().promote(ctx, []string{s.name}, settleWithin, afterDemotion)[0])
+	return withStatusHint(s.promotion().promoteAll(ctx, []string{s.name}, settleWithin, afterDemotion)[0])
 }
 
 // promotion opens the image at home even if it is half rewritten: it is the volume itself, not a replica.
-func (s settling) promotion() *poolPromotion {
+func (s settlement) promotion() *poolPromotion {
 	return &poolPromotion{d: s.d, p: s.home, volumes: map[string]driverhost.Volume{s.name: {Rewriting: true}}}
 }
 
 // afterDemotion promotes the image if the other site's demotion has arrived.
-func (s settling) afterDemotion(ctx context.Context, image *rbd.Image) error {
-	if err := cmp.Or(whole(image, true), s.home.refuseUnfinishedCopy(image)); err != nil {
+func (s settlement) afterDemotion(ctx context.Context, image *rbd.Image) error {
+	if err := cmp.Or(checkComplete(image, true), s.home.refuseUnfinishedCopy(image)); err != nil {
 		return err
 	}
 	copied, err := s.home.hasCopiedDemotion(image)
@@ -130,13 +130,13 @@ var errDiverged = errors.New("the two sites have diverged")
 // catchUp waits until a replica has all that its source has now.
 func catchUp(ctx context.Context, source, replica *pool, name string) error {
 	probe := rand.Text()
-	if err := source.onPrimary(ctx, []string{name}, func(i *rbd.Image) error { return source.send(ctx, i, probeKey, probe) }); err != nil {
+	if err := source.forEachPrimary(ctx, []string{name}, func(i *rbd.Image) error { return source.replicateMetadata(ctx, i, probeKey, probe) }); err != nil {
 		return err
 	}
 	var wait dataWait
-	err := replica.view(name, func(i *rbd.Image) error {
+	err := replica.viewImage(name, func(i *rbd.Image) error {
 		return retryWhile(ctx, func() (bool, error) {
-			if has, err := i.GetMetadata(probeKey); has == probe || replaced(err) {
+			if has, err := i.GetMetadata(probeKey); has == probe || isBlocklisted(err) {
 				return false, err
 			}
 			if localStatus(i).SplitBrain() {

@@ -28,20 +28,20 @@ type siteSetup struct {
 	hasDaemon  bool
 }
 
-// observeWithSetup is observe, with the set-up of the pool and how full it is.
-func (s *site) observeWithSetup(ctx context.Context) sight {
-	v := s.observe(ctx)
+// monitorViewWithSetup is observe, with the set-up of the pool and how full it is.
+func (s *site) monitorViewWithSetup(ctx context.Context) siteView {
+	v := s.monitorView(ctx)
 	if v.err != nil {
 		return v
 	}
-	err := s.use(ctx, func(p *pool) (err error) {
+	err := s.withPool(ctx, func(p *pool) (err error) {
 		if v.space, err = p.recentSpace(); err == nil {
 			v.journals = s.journalStats(p, v.space)
 		}
 		return err
 	})
 	if err != nil {
-		return s.unseen(err)
+		return s.failedView(err)
 	}
 	driverhost.ReportProgress(ctx)
 
@@ -51,12 +51,12 @@ func (s *site) observeWithSetup(ctx context.Context) sight {
 	if v.setup.hasDaemon && time.Since(v.setup.read) < setupEvery {
 		return v
 	}
-	err = s.use(ctx, func(p *pool) (err error) {
+	err = s.withPool(ctx, func(p *pool) (err error) {
 		v.setup, err = p.readSetup()
 		return err
 	})
 	if err != nil {
-		return s.unseen(fmt.Errorf("read the mirroring of the pool: %w", err))
+		return s.failedView(fmt.Errorf("read the mirroring of the pool: %w", err))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,7 +92,7 @@ func (s siteSetup) hasPeer(other siteSetup, excluded rbd.MirrorPeerDirection) bo
 }
 
 // setupFaults returns what keeps the site from replicating. It says nothing about an unreachable site.
-func (s *site) setupFaults(own, other sight) (faults []driverhost.SetupFault) {
+func (s *site) setupFaults(own, other siteView) (faults []driverhost.SetupFault) {
 	if own.err != nil {
 		return nil
 	}

@@ -29,13 +29,13 @@ type site struct {
 	stalls  stallDetector // of the other site's mirror daemon
 
 	mu           sync.Mutex
-	identity     string // of the storage that the site is bound to; empty if it is not bound
-	pool         *pool  // nil if not connected
-	dialing      *dial  // the running attempt to connect, or nil
+	identity     string       // of the storage that the site is bound to; empty if it is not bound
+	pool         *pool        // nil if not connected
+	dialing      *dialAttempt // the running attempt to connect, or nil
 	closed       bool
 	asked        time.Time      // when the oldest question without an answer was asked; see report
 	answeredLate time.Time      // when a question was last answered after its report
-	old          []*pool        // blocklisted connections; calls may still use them
+	retired      []*pool        // blocklisted connections; calls may still use them
 	users        sync.WaitGroup // calls that use a connection
 	sampleAfter  string         // the image id after which sampleImages reads
 	contents     siteContents
@@ -62,8 +62,8 @@ type pool struct {
 	unreadable *unreadableImages
 }
 
-// dial is an attempt to connect.
-type dial struct {
+// dialAttempt is an attempt to connect.
+type dialAttempt struct {
 	done chan struct{}
 	pool *pool
 	err  error
@@ -79,7 +79,7 @@ func (s *site) connect(ctx context.Context) (*pool, error) {
 	}
 	d := s.dialing
 	if d == nil {
-		d = &dial{done: make(chan struct{})}
+		d = &dialAttempt{done: make(chan struct{})}
 		s.dialing = d
 		go s.dial(d)
 	}
@@ -92,8 +92,8 @@ func (s *site) connect(ctx context.Context) (*pool, error) {
 	}
 }
 
-func (s *site) dial(d *dial) {
-	p, err := open(s.cfg, s.names, operationTimeout)
+func (s *site) dial(d *dialAttempt) {
+	p, err := openPool(s.cfg, s.names, operationTimeout)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -115,8 +115,8 @@ func (s *site) errClosed() error {
 	return nil
 }
 
-// open connects to a pool. commandTimeout bounds each command to a monitor or manager.
-func open(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, error) {
+// openPool connects to a pool. commandTimeout bounds each command to a monitor or manager.
+func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, error) {
 	conn, err := rados.NewConnWithUser(cfg.User)
 	if err != nil {
 		return nil, err
@@ -178,9 +178,9 @@ func (p *pool) close() {
 	p.conn.Shutdown()
 }
 
-// use calls do with the connection. If another member has blocklisted this one, the next
+// withPool calls do with the connection. If another member has blocklisted this one, the next
 // call connects again. Its token then decides whether it may still change anything.
-func (s *site) use(ctx context.Context, do func(*pool) error) error {
+func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 	p, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -194,14 +194,14 @@ func (s *site) use(ctx context.Context, do func(*pool) error) error {
 	s.mu.Unlock()
 	defer s.users.Done()
 	err = do(p)
-	if code(err) == codeBlocklisted {
+	if cephCode(err) == codeBlocklisted {
 		s.mu.Lock()
 		if s.pool == p {
-			s.pool, s.old = nil, append(s.old, p)
+			s.pool, s.retired = nil, append(s.retired, p)
 		}
 		s.mu.Unlock()
 	}
-	return explained(err)
+	return withErrno(err)
 }
 
 // bind notes which storage the site must have. An empty identity changes nothing.
@@ -213,7 +213,7 @@ func (s *site) bind(identity string) {
 	}
 }
 
-func (s *site) bound() string {
+func (s *site) boundIdentity() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.identity
@@ -225,7 +225,7 @@ func (s *site) bound() string {
 func (s *site) close() {
 	s.mu.Lock()
 	s.closed = true
-	lost := s.overdue()
+	lost := s.isOverdueLocked()
 	s.mu.Unlock()
 	if lost {
 		return
@@ -234,10 +234,10 @@ func (s *site) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pool != nil {
-		s.old = append(s.old, s.pool)
+		s.retired = append(s.retired, s.pool)
 	}
-	for _, p := range s.old {
+	for _, p := range s.retired {
 		p.close()
 	}
-	s.pool, s.old = nil, nil
+	s.pool, s.retired = nil, nil
 }

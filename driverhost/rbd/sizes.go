@@ -14,17 +14,17 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// sized is the size of an image at some time.
-type sized struct {
-	gib      float64
-	sealed   bool      // it has wholeKey
-	mirrored bool      // it was read while the image was mirrored, when it should have had wholeKey
-	at       time.Time // zero if it was not read
+// imageSize is the size of an image at some time.
+type imageSize struct {
+	gib            float64
+	hasCompleteKey bool      // it has completeKey
+	mirrored       bool      // it was read while the image was mirrored, when it should have had completeKey
+	at             time.Time // zero if it was not read
 }
 
 // sizeOf returns a zero time for an image that was deleted meanwhile, or that must be asked for again.
-func (p *pool) sizeOf(ctx context.Context, name string) sized {
-	s, err := unlessUnreadable(ctx, p, name, func(context.Context) (sized, error) { return p.readSize(name) })
+func (p *pool) sizeOf(ctx context.Context, name string) imageSize {
+	s, err := unlessUnreadable(ctx, p, name, func(context.Context) (imageSize, error) { return p.readSize(name) })
 	if err == nil {
 		s.at = time.Now()
 	}
@@ -34,10 +34,10 @@ func (p *pool) sizeOf(ctx context.Context, name string) sized {
 	return s
 }
 
-func (p *pool) readSize(name string) (s sized, err error) {
-	err = p.view(name, func(i *rbd.Image) error {
-		_, err := i.GetMetadata(wholeKey)
-		if s.sealed = err == nil; !s.sealed && code(err) != codeNotFound {
+func (p *pool) readSize(name string) (s imageSize, err error) {
+	err = p.viewImage(name, func(i *rbd.Image) error {
+		_, err := i.GetMetadata(completeKey)
+		if s.hasCompleteKey = err == nil; !s.hasCompleteKey && cephCode(err) != codeNotFound {
 			return err
 		}
 		size, err := i.GetSize()
@@ -47,16 +47,16 @@ func (p *pool) readSize(name string) (s sized, err error) {
 	return s, err
 }
 
-// sizeFor is how long the driver relies on the size of an image. To read it, librbd has to
+// sizeLifetime is how long the driver relies on the size of an image. To read it, librbd has to
 // open the image, which is too slow for every measurement of thousands.
-const sizeFor = 10 * time.Minute
+const sizeLifetime = 10 * time.Minute
 
-// imagesPerRenewal lets measurements that are two seconds apart renew all sizes within sizeFor.
+// imagesPerRenewal lets measurements that are two seconds apart renew all sizes within sizeLifetime.
 const imagesPerRenewal = 300
 
-// provisioned returns the sum of the sizes of all volumes at the site in use.
-func (d *Driver) provisioned(ctx context.Context, p *pool) (sum float64, err error) {
-	names, err := p.volumes()
+// provisionedGiB returns the sum of the sizes of all volumes at the site in use.
+func (d *Driver) provisionedGiB(ctx context.Context, p *pool) (sum float64, err error) {
+	names, err := p.listVolumes()
 	if err != nil {
 		return 0, err
 	}
@@ -67,9 +67,9 @@ func (d *Driver) provisioned(ctx context.Context, p *pool) (sum float64, err err
 	// New images are read at once. The others are renewed a few at a time, so that no measurement takes long.
 	var renewals atomic.Int64
 	renewals.Store(int64(1 + len(names)/imagesPerRenewal))
-	fresh := each(names, func(name string) sized {
+	fresh := inParallel(names, func(name string) imageSize {
 		s := known[name]
-		if time.Since(s.at) < sizeFor || ctx.Err() != nil {
+		if time.Since(s.at) < sizeLifetime || ctx.Err() != nil {
 			return s
 		}
 		if !s.at.IsZero() && renewals.Add(-1) < 0 {
@@ -77,7 +77,7 @@ func (d *Driver) provisioned(ctx context.Context, p *pool) (sum float64, err err
 		}
 		return p.sizeOf(ctx, name)
 	})
-	sizes := make(map[string]sized, len(names))
+	sizes := make(map[string]imageSize, len(names))
 	for i, s := range fresh {
 		sizes[names[i]] = s
 		sum += s.gib
@@ -88,17 +88,17 @@ func (d *Driver) provisioned(ctx context.Context, p *pool) (sum float64, err err
 	return sum, nil
 }
 
-var errUnsealed = errors.New("a forced failover would leave it behind: set its metadata " + wholeKey + " to true, or stop mirroring it if it is no volume")
+var errNoCompleteKey = errors.New("a forced failover would leave it behind: set its metadata " + completeKey + " to true, or stop mirroring it if it is no volume")
 
-// unsealed returns the primary images that lack wholeKey. It opens only those that were last
+// lackingCompleteKey returns the primary images that lack completeKey. It opens only those that were last
 // seen without it.
-func (d *Driver) unsealed(ctx context.Context, p *pool, all map[string]mirrored) scope {
+func (d *Driver) lackingCompleteKey(ctx context.Context, p *pool, all map[string]mirroredImage) imageSet {
 	const recheckEvery = 30 * time.Second
 	var doubtful, lacking []string
 	d.mu.Lock()
 	for name, one := range all {
 		switch s := d.sizes[name]; {
-		case !one.primary || s.sealed:
+		case !one.primary || s.hasCompleteKey:
 		case s.mirrored && time.Since(s.at) < recheckEvery:
 			lacking = append(lacking, name)
 		default:
@@ -106,13 +106,13 @@ func (d *Driver) unsealed(ctx context.Context, p *pool, all map[string]mirrored)
 		}
 	}
 	d.mu.Unlock()
-	fresh := each(doubtful, func(name string) sized { return p.sizeOf(ctx, name) })
+	fresh := inParallel(doubtful, func(name string) imageSize { return p.sizeOf(ctx, name) })
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i, s := range fresh {
 		s.mirrored = true
 		d.sizes[doubtful[i]] = s
-		if !s.sealed && !s.at.IsZero() {
+		if !s.hasCompleteKey && !s.at.IsZero() {
 			lacking = append(lacking, doubtful[i])
 		}
 	}

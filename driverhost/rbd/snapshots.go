@@ -22,7 +22,7 @@ import (
 // RevertVolume implements [driverhost.Reverter].
 func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Snapshot.Volume
-	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, v, func(p *pool) error {
+	return driverhost.VolumeUpdate{}, d.withToken(ctx, req.Token, v, func(p *pool) error {
 		err := d.revert(ctx, p, req.Snapshot)
 		if errors.Is(err, errFlattened) {
 			return d.revert(ctx, p, req.Snapshot)
@@ -37,7 +37,7 @@ func (d *Driver) revert(ctx context.Context, p *pool, s driverhost.Snapshot) err
 	if err != nil {
 		return err
 	}
-	err = viewSnapshot(p.io, name, d.snapshotOf(s), func(source disk) error { return d.rewrite(ctx, p, s.Volume, source) })
+	err = viewSnapshot(p.io, name, d.snapshotOf(s), func(source disk) error { return d.rewriteInPlace(ctx, p, s.Volume, source) })
 	return errors.Join(err, p.confirmParent(link))
 }
 
@@ -60,16 +60,16 @@ func viewSnapshot(io *rados.IOContext, name, snapshot string, do func(disk) erro
 func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapshotRequest) (driverhost.ManagedSnapshot, error) {
 	v, name := req.Snapshot.Volume, d.snapshotOf(req.Snapshot)
 	managed := driverhost.ManagedSnapshot{SnapshotUpdate: driverhost.SnapshotUpdate{ProviderID: &name}}
-	err := d.change(ctx, req.Token, v, func(p *pool) error {
-		return p.with(d.imageOf(v), func(i *rbd.Image) (err error) {
+	err := d.withToken(ctx, req.Token, v, func(p *pool) error {
+		return p.withImage(d.imageOf(v), func(i *rbd.Image) (err error) {
 			if managed.SizeGiB, err = adoptSnapshot(ctx, i, req.Reference, name); err != nil {
 				return fmt.Errorf("adopt snapshot %q of %s: %w", req.Reference, i.GetName(), err)
 			}
 			// Cinder protects all its snapshots, and earlier releases delete no protected one.
-			if err := i.GetSnapshot(name).Unprotect(); err != nil && code(err) != codeInvalid {
+			if err := i.GetSnapshot(name).Unprotect(); err != nil && cephCode(err) != codeInvalid {
 				d.log.Warn("adopted snapshot stays protected", "snapshot", name, "error", err)
 			}
-			return errors.Join(p.protect(i, name), d.mirror(ctx, p, i, v)) // or the name waits for the next mirror snapshot
+			return errors.Join(p.protectIfInherited(i, name), d.applyMirroring(ctx, p, i, v)) // or the name waits for the next mirror snapshot
 		})
 	})
 	return managed, err
@@ -92,7 +92,7 @@ func adoptSnapshot(ctx context.Context, image *rbd.Image, reference, name string
 
 // isInternal reports whether Cinder or the driver has taken a snapshot for its own use.
 func isInternal(s rbd.SnapInfo) bool {
-	return isCinders(s) || isDrills(s) || strings.HasPrefix(s.Name, copyPrefix)
+	return isCinderSnapshot(s) || isDrillSnapshot(s) || strings.HasPrefix(s.Name, copyPrefix)
 }
 
 // userSnapshots returns the sizes in GiB of an image's snapshots by name, except for those that
@@ -105,7 +105,7 @@ func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	for _, s := range all {
 		kind, err := image.GetSnapNamespaceType(s.Id)
-		if err != nil && code(err) != codeNotFound {
+		if err != nil && cephCode(err) != codeNotFound {
 			return nil, err
 		}
 		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || isInternal(s)
@@ -118,15 +118,15 @@ func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 
 // UnmanageSnapshot implements [driverhost.SnapshotAdopter]. The snapshot keeps its name.
 func (d *Driver) UnmanageSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
-	return d.change(ctx, req.Token, req.Snapshot.Volume, func(*pool) error { return nil })
+	return d.withToken(ctx, req.Token, req.Snapshot.Volume, func(*pool) error { return nil })
 }
 
 // ManageableSnapshots implements [driverhost.SnapshotAdopter]. It lists the snapshots of all
 // volumes, because it cannot tell which of them the log knows.
 func (d *Driver) ManageableSnapshots(ctx context.Context, req driverhost.ManageableSnapshotsRequest) ([]driverhost.ManageableSnapshot, error) {
-	all, err := ask(ctx, func() (all []driverhost.ManageableSnapshot, err error) {
-		err = d.current().use(ctx, func(p *pool) error {
-			all, err = p.snapshots(ctx)
+	all, err := runCancellable(ctx, func() (all []driverhost.ManageableSnapshot, err error) {
+		err = d.activeSite().withPool(ctx, func(p *pool) error {
+			all, err = p.listUserSnapshots(ctx)
 			return err
 		})
 		return all, err
@@ -141,16 +141,16 @@ func (d *Driver) ManageableSnapshots(ctx context.Context, req driverhost.Managea
 	return all[:min(len(all), req.Limit)], nil
 }
 
-// snapshots returns the users' snapshots of all volumes, in any order.
-func (p *pool) snapshots(ctx context.Context) (all []driverhost.ManageableSnapshot, err error) {
-	names, err := p.volumes()
+// listUserSnapshots returns the users' snapshots of all volumes, in any order.
+func (p *pool) listUserSnapshots(ctx context.Context) (all []driverhost.ManageableSnapshot, err error) {
+	names, err := p.listVolumes()
 	if err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex
-	errs := each(names, func(name string) error {
+	errs := inParallel(names, func(name string) error {
 		defer driverhost.ReportProgress(ctx)
-		return p.view(name, func(i *rbd.Image) error {
+		return p.viewImage(name, func(i *rbd.Image) error {
 			sizes, err := userSnapshots(i)
 			mu.Lock()
 			defer mu.Unlock()
@@ -160,5 +160,5 @@ func (p *pool) snapshots(ctx context.Context) (all []driverhost.ManageableSnapsh
 			return err
 		})
 	})
-	return all, errors.Join(slices.DeleteFunc(errs, func(err error) bool { return code(err) == codeNotFound })...)
+	return all, errors.Join(slices.DeleteFunc(errs, func(err error) bool { return cephCode(err) == codeNotFound })...)
 }

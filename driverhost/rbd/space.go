@@ -66,8 +66,8 @@ func (s poolSpace) problem() (message, remedy string) {
 		freeSpace = "free space in the pool, or "
 		addOSDs   = freeSpace + "add OSDs; see ceph health detail"
 	)
-	bytesUsed := share(s.Bytes, s.MaxBytes)
-	objectsUsed := share(s.Objects, s.MaxObjects)
+	bytesUsed := usedFraction(s.Bytes, s.MaxBytes)
+	objectsUsed := usedFraction(s.Objects, s.MaxObjects)
 	quota, used := "max_bytes", bytesUsed
 	if objectsUsed > bytesUsed {
 		quota, used = "max_objects", objectsUsed
@@ -87,7 +87,7 @@ func (s poolSpace) problem() (message, remedy string) {
 	return "", ""
 }
 
-func share(used, quota uint64) float64 {
+func usedFraction(used, quota uint64) float64 {
 	if quota == 0 {
 		return 0
 	}
@@ -138,8 +138,8 @@ func (s siteSpace) faults(site string) []driverhost.SetupFault {
 func (p *pool) readSpace() (siteSpace, error) {
 	space := siteSpace{read: time.Now()}
 	own, ownErr := p.io.GetPoolName()
-	data, dataErr := p.option(dataPoolOption)
-	journals, journalsErr := p.option(journalPoolOption)
+	data, dataErr := p.librbdOption(dataPoolOption)
+	journals, journalsErr := p.librbdOption(journalPoolOption)
 	var all []poolSpace
 	listErr := p.askMonitor(map[string]string{"prefix": "osd pool ls", "detail": "detail"}, &all)
 	if err := cmp.Or(ownErr, dataErr, journalsErr, listErr); err != nil {
@@ -178,7 +178,7 @@ func (p *pool) freeBytes(space poolSpace) (uint64, error) {
 	if space.isFull() {
 		return 0, nil
 	}
-	usage, err := p.usage(space.Name)
+	usage, err := p.readUsage(space.Name)
 	if err != nil {
 		return 0, fmt.Errorf("read the free space: %w", err)
 	}
@@ -201,10 +201,10 @@ func (p *pool) refuseIfFull(blocks func(siteSpace) error) error {
 // refuseFullSite refuses a failover that has to write at a full site. A site that cannot be asked
 // passes, because the failover has its own checks for that.
 func refuseFullSite(ctx context.Context, s *site, blocks func(siteSpace) error) error {
-	if s.silent() {
+	if s.isOverdue() {
 		return nil
 	}
-	err := s.use(ctx, func(p *pool) error {
+	err := s.withPool(ctx, func(p *pool) error {
 		space, err := p.readSpace()
 		return cmp.Or(err, blocks(space))
 	})
@@ -215,7 +215,7 @@ func refuseFullSite(ctx context.Context, s *site, blocks func(siteSpace) error) 
 }
 
 // refuseFullSites refuses to begin a planned failover that would stop halfway.
-func (h handOver) refuseFullSites(ctx context.Context) error {
+func (h switchover) refuseFullSites(ctx context.Context) error {
 	err := cmp.Or(refuseFullSite(ctx, h.target, siteSpace.blocksData), refuseFullSite(ctx, h.from, siteSpace.blocksData))
 	if err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
@@ -225,7 +225,7 @@ func (h handOver) refuseFullSites(ctx context.Context) error {
 
 // refuseFullTarget refuses a promotion at a site whose volumes would accept no writes. A failover that
 // has begun, or that reopens a site, continues for as long as Ceph lets it promote.
-func (o *poolPromotion) refuseFullTarget(ctx context.Context, was record) error {
+func (o *poolPromotion) refuseFullTarget(ctx context.Context, was siteRecord) error {
 	target := o.d.sites[o.req.Target]
 	hasBegun := was.Token.Epoch >= o.req.Token.Epoch
 	blocks := siteSpace.blocksData
@@ -239,10 +239,10 @@ func (o *poolPromotion) refuseFullTarget(ctx context.Context, was record) error 
 	return err
 }
 
-// option returns an option of librbd. As in librbd, a setting of the pool overrides that of the client.
-func (p *pool) option(name string) (string, error) {
+// librbdOption returns an option of librbd. As in librbd, a setting of the pool overrides that of the client.
+func (p *pool) librbdOption(name string) (string, error) {
 	value, err := rbd.GetPoolMetadata(p.io, "conf_"+name)
-	if code(err) == codeNotFound {
+	if cephCode(err) == codeNotFound {
 		return p.conn.GetConfigOption(name)
 	}
 	return value, err

@@ -65,7 +65,7 @@ type stall struct {
 }
 
 // observe adds a measurement of both sites.
-func (s *stallDetector) observe(source, target sight) stall {
+func (s *stallDetector) observe(source, target siteView) stall {
 	// The daemon is not to blame for a lost or full site.
 	canWork := source.err == nil && target.err == nil && source.space.blocksData() == nil && target.space.blocksData() == nil
 

@@ -16,21 +16,21 @@ import (
 
 // Stats implements [driverhost.Driver]. What it says about a replica comes from the site of its volume.
 func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
-	told := d.lastTold()
-	active := d.current()
-	other := d.otherThan(active.id)
+	told := d.lastCompleted()
+	active := d.activeSite()
+	other := d.otherSite(active.id)
 
 	// Read both sites at once.
-	var there sight
+	var there siteView
 	var wg sync.WaitGroup
 	if other != nil {
-		wg.Go(func() { there = other.glance(ctx, (*site).observeWithSetup) })
+		wg.Go(func() { there = other.viewWithTimeout(ctx, (*site).monitorViewWithSetup) })
 	}
-	m, err := ask(ctx, func() (measured, error) { return d.measureSite(ctx, active) })
+	m, err := runCancellable(ctx, func() (activeMeasurement, error) { return d.measureSite(ctx, active) })
 	wg.Wait()
 	if err != nil {
 		err = fmt.Errorf("stats of site %s: %w", active.id, err)
-		m = measured{stats: driverhost.Stats{At: time.Now()}, here: sight{site: active.id, err: err}}
+		m = activeMeasurement{stats: driverhost.Stats{At: time.Now()}, here: siteView{site: active.id, err: err}}
 	}
 	if other == nil {
 		m.stats.SetupFaults = m.here.space.faults(active.id)
@@ -42,8 +42,8 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	// A role that a monitor remembers may be outdated, so a stray is confirmed by reading it again.
 	strays := d.straysOfBoth(here, there, told)
 	if len(strays) > 0 {
-		here = active.confirm(ctx, here, strays)
-		there = other.confirm(ctx, there, strays)
+		here = active.recheckRoles(ctx, here, strays)
+		there = other.recheckRoles(ctx, there, strays)
 		suspects := strays
 		strays = d.straysOfBoth(here, there, told)
 		maps.DeleteFunc(strays, func(name string, _ driverhost.Stray) bool { return suspects[name].StorageID == "" })
@@ -56,30 +56,30 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	stats.SetupFaults = slices.Concat(active.setupFaults(here, there), other.setupFaults(there, here), outgoing.faults(other.id), incoming.faults(active.id))
 	stats.Journals = slices.Concat(here.journals, there.journals)
 
-	active.sweep(ctx, here)
-	other.sweep(ctx, there)
+	active.probeReplicas(ctx, here)
+	other.probeReplicas(ctx, there)
 	unreadableThere := other.unreadableReasons(ctx)
 	if here.err != nil {
 		stats.SetupFaults = append(stats.SetupFaults, unreadableFaults(other.id, unreadableThere)...)
 	}
 
 	// Describe the replicas of the active site, and then those of each group that works at the other one.
-	backend := replication{source: here, target: other.id, strays: strays, unsealed: m.unsealed, unmirrored: d.turnedOff(here, told)}
+	backend := replication{source: here, target: other.id, strays: strays, lacksCompleteKey: m.lacksCompleteKey, unmirrored: d.mirroringDisabled(here, told)}
 	backend.stalled = only(outgoing.images)
 	backend.unreadable = unreadableThere
-	backend.chosen = func(name string) bool { return !there.standing(name, told).due }
-	target, replicas := d.describe(backend, stats.SetupFaults)
+	backend.chosen = func(name string) bool { return !there.stateOf(name, told).expected }
+	target, replicas := d.describeReplication(backend, stats.SetupFaults)
 	stats.Targets = []driverhost.TargetStats{target}
 	stats.Replicas = replicas
 	for _, group := range slices.Sorted(maps.Keys(*cmp.Or(told.Groups, &driverhost.GroupSites{}))) {
 		if told.SiteOf(group) != other.id {
 			continue
 		}
-		away := replication{source: there, target: active.id, group: group, strays: strays, unsealed: only(nil)}
+		away := replication{source: there, target: active.id, group: group, strays: strays, lacksCompleteKey: only(nil)}
 		away.stalled = only(incoming.images)
 		away.unreadable = active.unreadableReasons(ctx)
 		away.chosen = func(name string) bool { return there.roster[name] == group }
-		target, replicas := d.describe(away, stats.SetupFaults)
+		target, replicas := d.describeReplication(away, stats.SetupFaults)
 		stats.Groups = append(stats.Groups, target)
 		stats.Replicas = append(stats.Replicas, replicas...)
 	}
@@ -88,24 +88,24 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	return stats, err
 }
 
-// measured is what Stats reads at the site in use.
-type measured struct {
-	stats    driverhost.Stats
-	here     sight
-	unsealed scope
+// activeMeasurement is what Stats reads at the site in use.
+type activeMeasurement struct {
+	stats            driverhost.Stats
+	here             siteView
+	lacksCompleteKey imageSet
 }
 
-func (d *Driver) measureSite(ctx context.Context, s *site) (m measured, err error) {
+func (d *Driver) measureSite(ctx context.Context, s *site) (m activeMeasurement, err error) {
 	m.stats = driverhost.Stats{At: time.Now(), Thin: true, Offers: d.offers()}
-	err = s.use(ctx, func(p *pool) error {
-		if err := p.capacity(s.cfg.Pool, &m.stats); err != nil {
+	err = s.withPool(ctx, func(p *pool) error {
+		if err := p.readCapacity(s.cfg.Pool, &m.stats); err != nil {
 			return err
 		}
-		if m.stats.ProvisionedGiB, err = d.provisioned(ctx, p); err != nil {
+		if m.stats.ProvisionedGiB, err = d.provisionedGiB(ctx, p); err != nil {
 			return err
 		}
-		m.here = s.observeWithSetup(ctx)
-		m.unsealed = d.unsealed(ctx, p, m.here.images)
+		m.here = s.monitorViewWithSetup(ctx)
+		m.lacksCompleteKey = d.lackingCompleteKey(ctx, p, m.here.images)
 		return nil
 	})
 	return m, err

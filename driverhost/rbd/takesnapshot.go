@@ -32,7 +32,7 @@ func (p *pool) takeSnapshot(ctx context.Context, req snapshotRequest) error {
 	if req.finish == nil {
 		req.finish = func(*rbd.Image) error { return nil }
 	}
-	return p.with(req.image, func(image *rbd.Image) error {
+	return p.withImage(req.image, func(image *rbd.Image) error {
 		mode, err := primaryModeOf(image)
 		switch {
 		case err != nil:
@@ -65,7 +65,7 @@ func hasSnapshot(image *rbd.Image, name string) (bool, error) {
 }
 
 func takeUnmirrored(image *rbd.Image, req snapshotRequest) error {
-	if _, err := image.CreateSnapshot(req.name); err != nil && code(err) != codeExists {
+	if _, err := image.CreateSnapshot(req.name); err != nil && cephCode(err) != codeExists {
 		return err
 	}
 	return req.finish(image)
@@ -80,7 +80,7 @@ func (p *pool) takeBetweenMirrorSnapshots(ctx context.Context, image *rbd.Image,
 	return p.withSnapshotGuard(ctx, image, func(guard *native.SnapshotGuard) error {
 		endCopy := func() error {
 			err := guard.CreateMirrorSnapshot(image)
-			if code(err) == codeInvalid { // the pool has no peer, so nothing is copied
+			if cephCode(err) == codeInvalid { // the pool has no peer, so nothing is copied
 				return nil
 			}
 			return err
@@ -99,7 +99,7 @@ func (p *pool) takeBetweenMirrorSnapshots(ctx context.Context, image *rbd.Image,
 			if err := endCopy(); err != nil {
 				return err
 			}
-			if err := native.CreateSnapshot(image, req.name); err != nil && code(err) != codeExists {
+			if err := native.CreateSnapshot(image, req.name); err != nil && cephCode(err) != codeExists {
 				return err
 			}
 		}
@@ -132,7 +132,7 @@ func (p *pool) takeJournaled(ctx context.Context, image *rbd.Image, req snapshot
 	} else {
 		err = p.raceForSnapshot(ctx, image, req.name)
 	}
-	if err != nil && code(err) != codeExists {
+	if err != nil && cephCode(err) != codeExists {
 		return err
 	}
 	return req.finish(image)
@@ -160,7 +160,7 @@ func (p *pool) raceForSnapshot(ctx context.Context, image *rbd.Image, name strin
 // A client that refuses to give up the exclusive lock keeps writing, and takes the snapshots itself.
 func (p *pool) pauseWriters(ctx context.Context, image *rbd.Image) (supported bool, err error) {
 	// A dead client delays each of librbd's notifications by 5 s. The guest must not wait for those.
-	err = retry(ctx, forgetWithin, func() (bool, error) {
+	err = retry(ctx, deadClientTimeout, func() (bool, error) {
 		silent, err := native.SilentWatchers(p.io, image)
 		if err == nil && silent > 0 {
 			return true, fmt.Errorf("%d of its clients do not answer: see rbd status", silent)
@@ -171,7 +171,7 @@ func (p *pool) pauseWriters(ctx context.Context, image *rbd.Image) (supported bo
 		return false, err
 	}
 	err = native.PauseWriters(image)
-	switch code(err) {
+	switch cephCode(err) {
 	case codeUnsupported:
 		return false, nil
 	case codeReadOnly, codeInvalid: // the owner keeps the lock, or the image lacks that feature

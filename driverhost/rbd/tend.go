@@ -29,79 +29,79 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 			errs = append(errs, fmt.Errorf("site %s: %w", s.id, err))
 		}
 	}
-	return errors.Join(append(errs, d.enrolEarlier(ctx), d.tendSchedules(ctx, req.RPOTarget))...)
+	return errors.Join(append(errs, d.backfillRoster(ctx), d.tendSchedules(ctx, req.RPOTarget))...)
 }
 
 // tendSite first only reads, and gives that up when ctx ends. It waits for its changes, so that
 // none is on its way when a failover leads to the site.
 func (d *Driver) tendSite(ctx context.Context, s *site, token driverhost.Token) error {
-	home := d.otherThan(s.id)
-	if home == nil || !d.hasPlaces(ctx, home) || answers(ctx, s) != nil {
+	home := d.otherSite(s.id)
+	if home == nil || !d.hasGroupLocations(ctx, home) || checkReachable(ctx, s) != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	due, err := ask(ctx, func() (chores, error) { return d.choresAt(ctx, s, home, (*site).observe) })
-	if err != nil || len(due.open)+len(due.namesakes)+len(due.changed) == 0 {
+	due, err := runCancellable(ctx, func() (groupCleanup, error) { return d.planCleanup(ctx, s, home, (*site).monitorView) })
+	if err != nil || len(due.undemoted)+len(due.nameConflicts)+len(due.changed) == 0 {
 		return err
 	}
-	return s.use(ctx, func(p *pool) error {
-		return p.alone(func() error { return d.doChores(ctx, s, home, token) })
+	return s.withPool(ctx, func(p *pool) error {
+		return p.withTendLock(func() error { return d.runCleanup(ctx, s, home, token) })
 	})
 }
 
-// hasPlaces reports whether a site answers, and knows of a failover of any group.
-func (d *Driver) hasPlaces(ctx context.Context, s *site) bool {
+// hasGroupLocations reports whether a site answers, and knows of a failover of any group.
+func (d *Driver) hasGroupLocations(ctx context.Context, s *site) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
-	if s.silent() {
+	if s.isOverdue() {
 		return false
 	}
-	all, err := ask(ctx, func() (places, error) { return s.places(ctx) })
+	all, err := runCancellable(ctx, func() (groupLocations, error) { return s.readGroupLocations(ctx) })
 	return err == nil && len(all) > 0
 }
 
-// places reads the places of a site, which must be the storage that it is bound to.
-func (s *site) places(ctx context.Context) (all places, err error) {
-	err = s.use(ctx, func(p *pool) error {
-		if err = p.is(s.bound()); err == nil {
-			all, err = p.places()
+// readGroupLocations reads the places of a site, which must be the storage that it is bound to.
+func (s *site) readGroupLocations(ctx context.Context) (all groupLocations, err error) {
+	err = s.withPool(ctx, func(p *pool) error {
+		if err = p.checkIdentity(s.boundIdentity()); err == nil {
+			all, err = p.readGroupLocations()
 		}
 		return err
 	})
 	return all, err
 }
 
-// images returns the mirrored images of a site by name.
-func (s *site) images(ctx context.Context) (images map[string]mirrored, err error) {
-	err = s.use(ctx, func(p *pool) error {
-		images, err = p.mirrored(ctx)
+// readMirrored returns the mirrored images of a site by name.
+func (s *site) readMirrored(ctx context.Context) (images map[string]mirroredImage, err error) {
+	err = s.withPool(ctx, func(p *pool) error {
+		images, err = p.readMirrored(ctx)
 		return err
 	})
 	return images, err
 }
 
-// siteReader is [site.look], or the cheaper [site.observe].
-type siteReader func(*site, context.Context) sight
+// siteReader is [site.readView], or the cheaper [site.monitorView].
+type siteReader func(*site, context.Context) siteView
 
-// chores is what is due at a site for the groups that have left it.
-type chores struct {
-	open      []string // images that still accept writes
-	namesakes []string // of volumes that the groups have got since
-	changed   places
+// groupCleanup is what is due at a site for the groups that have left it.
+type groupCleanup struct {
+	undemoted     []string // images that still accept writes
+	nameConflicts []string // of volumes that the groups have got since
+	changed       groupLocations
 }
 
-// left returns the groups that have left s for home, with the places that s should have, and
+// departedGroups returns the groups that have left s for home, with the places that s should have, and
 // those that it has. The storage and the log must agree that a group is at home.
-func (d *Driver) left(ctx context.Context, s, home *site) (gone, here places, err error) {
-	if here, err = s.places(ctx); err != nil {
+func (d *Driver) departedGroups(ctx context.Context, s, home *site) (gone, here groupLocations, err error) {
+	if here, err = s.readGroupLocations(ctx); err != nil {
 		return nil, nil, err
 	}
-	there, err := home.places(ctx)
+	there, err := home.readGroupLocations(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	told := d.lastTold()
-	gone = places{}
-	for group, one := range newest(here, there) {
+	told := d.lastCompleted()
+	gone = groupLocations{}
+	for group, one := range newestLocations(here, there) {
 		if one.Site == home.id && told.Groups != nil && told.SiteOf(group) == home.id {
 			gone[group] = one
 		}
@@ -109,12 +109,12 @@ func (d *Driver) left(ctx context.Context, s, home *site) (gone, here places, er
 	return gone, here, nil
 }
 
-func (d *Driver) choresAt(ctx context.Context, s, home *site, read siteReader) (due chores, err error) {
-	gone, here, err := d.left(ctx, s, home)
+func (d *Driver) planCleanup(ctx context.Context, s, home *site, read siteReader) (due groupCleanup, err error) {
+	gone, here, err := d.departedGroups(ctx, s, home)
 	if err != nil {
 		return due, err
 	}
-	due.changed = places{}
+	due.changed = groupLocations{}
 	for group, was := range here {
 		if _, ok := gone[group]; !ok && len(was.Aside) > 0 { // the group was deleted
 			was.Aside = nil
@@ -129,24 +129,24 @@ func (d *Driver) choresAt(ctx context.Context, s, home *site, read siteReader) (
 		return due, old.err
 	}
 	for group, now := range gone {
-		due.open = append(due.open, old.unclosed(group, now)...)
-		if now.Aside, err = diverged(ctx, home, read, old.images, now); err != nil {
+		due.undemoted = append(due.undemoted, old.undemotedImages(group, now)...)
+		if now.Aside, err = divergedImages(ctx, home, read, old.images, now); err != nil {
 			return due, err
 		}
 		if was := here[group]; was.Token != now.Token || !slices.Equal(was.Aside, now.Aside) {
 			due.changed[group] = now
 		}
 	}
-	due.namesakes, err = old.namesakes(ctx, s, home, gone)
+	due.nameConflicts, err = old.nameConflicts(ctx, s, home, gone)
 	return due, err
 }
 
-// unclosed returns the images that Lockstep has left open for a group that is elsewhere now. One
+// undemotedImages returns the images that Lockstep has left open for a group that is elsewhere now. One
 // that was promoted by hand after its closing is a stray, and may have the newest data.
-func (v sight) unclosed(group string, now place) []string {
+func (v siteView) undemotedImages(group string, now groupLocation) []string {
 	var open []string
-	if v.places[group].Token != now.Token {
-		open = scope(func(name string) bool { return v.images[name].primary }).of(now.Images)
+	if v.groups[group].Token != now.Token {
+		open = imageSet(func(name string) bool { return v.images[name].primary }).filter(now.Images)
 	}
 	for name, of := range v.roster {
 		if of == group {
@@ -156,12 +156,12 @@ func (v sight) unclosed(group string, now place) []string {
 	return open
 }
 
-// namesakes returns the images at s that are in the way of the replicas of groups.
-func (v sight) namesakes(ctx context.Context, s, home *site, gone places) (found []string, err error) {
-	err = both(ctx, s, home, func(old, p *pool) error {
-		listed, err := p.roster()
+// nameConflicts returns the images at s that are in the way of the replicas of groups.
+func (v siteView) nameConflicts(ctx context.Context, s, home *site, gone groupLocations) (found []string, err error) {
+	err = withBothPools(ctx, s, home, func(old, p *pool) error {
+		listed, err := p.readRoster()
 		for name, group := range listed {
-			if now, ok := gone[group]; ok && !v.images[name].follows() && !slices.Contains(now.Images, name) && old.isNamesake(name, p) {
+			if now, ok := gone[group]; ok && !v.images[name].isReplaying() && !slices.Contains(now.Images, name) && old.isNameConflict(name, p) {
 				found = append(found, name)
 			}
 		}
@@ -170,40 +170,40 @@ func (v sight) namesakes(ctx context.Context, s, home *site, gone places) (found
 	return found, err
 }
 
-// diverged returns the closed images of a group that do not follow the volumes at home.
-func diverged(ctx context.Context, home *site, read siteReader, old map[string]mirrored, group place) ([]string, error) {
-	split := scope(func(name string) bool { return !old[name].primary && old[name].refusedAfter(group.Discarded) }).of(group.Images)
+// divergedImages returns the closed images of a group that do not follow the volumes at home.
+func divergedImages(ctx context.Context, home *site, read siteReader, old map[string]mirroredImage, group groupLocation) ([]string, error) {
+	split := imageSet(func(name string) bool { return !old[name].primary && old[name].needsResyncSince(group.Discarded) }).filter(group.Images)
 	if len(split) == 0 {
 		return nil, nil
 	}
 	live := read(home, ctx)
-	return scope(func(name string) bool { return live.images[name].primary }).of(split), live.err
+	return imageSet(func(name string) bool { return live.images[name].primary }).filter(split), live.err
 }
 
-// doChores looks again, because another member may have been first.
-func (d *Driver) doChores(ctx context.Context, s, home *site, token driverhost.Token) error {
-	due, err := d.choresAt(ctx, s, home, (*site).look)
+// runCleanup looks again, because another member may have been first.
+func (d *Driver) runCleanup(ctx context.Context, s, home *site, token driverhost.Token) error {
+	due, err := d.planCleanup(ctx, s, home, (*site).readView)
 	if err != nil {
 		return err
 	}
-	if len(due.open) > 0 {
-		d.log.Warn("closing images that their groups have left", "site", s.id, "images", len(due.open))
-		if err := d.fence(ctx, s, closing{token: token, images: only(due.open)}); err != nil {
+	if len(due.undemoted) > 0 {
+		d.log.Warn("closing images that their groups have left", "site", s.id, "images", len(due.undemoted))
+		if err := d.fence(ctx, s, fenceRequest{token: token, images: only(due.undemoted)}); err != nil {
 			return err
 		}
 	}
-	if len(due.changed)+len(due.namesakes) == 0 {
+	if len(due.changed)+len(due.nameConflicts) == 0 {
 		return nil
 	}
-	return s.use(ctx, func(p *pool) error {
-		if err := p.admit(ctx, token, nil); err != nil {
+	return s.withPool(ctx, func(p *pool) error {
+		if err := p.admitToken(ctx, token, nil); err != nil {
 			return err
 		}
-		for _, name := range due.namesakes {
-			if _, err := d.setAside(ctx, p, name); err != nil {
+		for _, name := range due.nameConflicts {
+			if _, err := d.quarantine(ctx, p, name); err != nil {
 				return err
 			}
 		}
-		return p.note(due.changed)
+		return p.writeGroupLocations(due.changed)
 	})
 }

@@ -92,8 +92,8 @@ func (u *unreadableImages) probeSoon(ctx context.Context, name string) {
 	}()
 }
 
-// known returns why an image was unreadable when it was last probed, without waiting.
-func (u *unreadableImages) known(ctx context.Context, name string) error {
+// lastFinding returns why an image was unreadable when it was last probed, without waiting.
+func (u *unreadableImages) lastFinding(ctx context.Context, name string) error {
 	u.mu.Lock()
 	last, found := u.findings[name]
 	u.mu.Unlock()
@@ -107,8 +107,8 @@ func (u *unreadableImages) known(ctx context.Context, name string) error {
 	return last.err
 }
 
-// all returns the images that are known to be unreadable, with the reasons.
-func (u *unreadableImages) all(ctx context.Context) map[string]error {
+// allFindings returns the images that are known to be unreadable, with the reasons.
+func (u *unreadableImages) allFindings(ctx context.Context) map[string]error {
 	u.mu.Lock()
 	names := slices.Collect(maps.Keys(u.findings))
 	u.mu.Unlock()
@@ -117,7 +117,7 @@ func (u *unreadableImages) all(ctx context.Context) map[string]error {
 		if name == wholePool {
 			continue
 		}
-		if err := u.known(ctx, name); err != nil {
+		if err := u.lastFinding(ctx, name); err != nil {
 			reasons[name] = err
 		}
 	}
@@ -126,7 +126,7 @@ func (u *unreadableImages) all(ctx context.Context) map[string]error {
 
 // nextSweep returns the replicas that are due for a probe. Nothing else reads a replica regularly, and
 // its mirror daemon reports no error while it waits for an object.
-func (u *unreadableImages) nextSweep(images map[string]mirrored) []string {
+func (u *unreadableImages) nextSweep(images map[string]mirroredImage) []string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if time.Since(u.sweptAt) < sweepEvery {
@@ -148,9 +148,9 @@ func (u *unreadableImages) nextSweep(images map[string]mirrored) []string {
 	return due
 }
 
-// among probes images before they are changed, and returns an error for each.
-func (u *unreadableImages) among(ctx context.Context, images []string) []error {
-	return eachAtOnce(probesAtOnce, images, func(name string) error {
+// probeAll probes images before they are changed, and returns an error for each.
+func (u *unreadableImages) probeAll(ctx context.Context, images []string) []error {
+	return inParallelN(probesAtOnce, images, func(name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
@@ -159,8 +159,8 @@ func (u *unreadableImages) among(ctx context.Context, images []string) []error {
 	})
 }
 
-// count notes that a goroutine has begun or ended its work on an image.
-func (u *unreadableImages) count(name string, change int) {
+// addRunning notes that a goroutine has begun or ended its work on an image.
+func (u *unreadableImages) addRunning(name string, change int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.running[name] += change; u.running[name] == 0 {
@@ -192,7 +192,7 @@ func (u *unreadableImages) close() (idle bool) {
 // is abandoned: its context ends, but a request that it has sent may still take effect.
 func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work func(context.Context) (T, error)) (T, error) {
 	var none T
-	if err := p.unreadable.known(ctx, name); err != nil {
+	if err := p.unreadable.lastFinding(ctx, name); err != nil {
 		return none, err
 	}
 	type result struct {
@@ -202,10 +202,10 @@ func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work fun
 	done := make(chan result, 1)
 	workCtx, abandon := context.WithCancel(ctx)
 	defer abandon()
-	p.unreadable.count(name, 1)
+	p.unreadable.addRunning(name, 1)
 	go func() {
 		value, err := work(workCtx)
-		p.unreadable.count(name, -1)
+		p.unreadable.addRunning(name, -1)
 		done <- result{value, err}
 	}()
 	for {
@@ -231,10 +231,10 @@ func (s *site) connectedPool() *pool {
 // withCause adds the unreadable object to the error of a site that does not answer, once a probe has found it.
 func (s *site) withCause(ctx context.Context, err error) error {
 	p := s.connectedPool()
-	if p == nil || !unanswered(err) {
+	if p == nil || !isUnanswered(err) {
 		return err
 	}
-	if cause := p.unreadable.known(ctx, wholePool); cause != nil {
+	if cause := p.unreadable.lastFinding(ctx, wholePool); cause != nil {
 		return poolUnreadable(cause)
 	}
 	p.unreadable.probeSoon(ctx, wholePool)
@@ -259,11 +259,11 @@ func (s *site) unreadableReasons(ctx context.Context) map[string]error {
 	if p == nil {
 		return nil
 	}
-	return p.unreadable.all(ctx)
+	return p.unreadable.allFindings(ctx)
 }
 
-// sweep probes some of a site's replicas in the background, unless the monitors vouch for all of them.
-func (s *site) sweep(ctx context.Context, seen sight) {
+// probeReplicas probes some of a site's replicas in the background, unless the monitors vouch for all of them.
+func (s *site) probeReplicas(ctx context.Context, seen siteView) {
 	p := s.connectedPool()
 	if p == nil || seen.err != nil {
 		return

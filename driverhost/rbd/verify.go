@@ -34,7 +34,7 @@ func (d *Driver) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest
 func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (result driverhost.VerifyResult, err error) {
 	// Only a failover may raise the token at the target, so the call reads the tokens and leaves them.
 	for _, p := range []*pool{c.source.p, c.replica.p} {
-		site, _, err := p.record()
+		site, _, err := p.readRecord()
 		if err != nil {
 			return result, err
 		}

@@ -18,28 +18,28 @@ import (
 
 const gib = 1 << 30
 
-// features are those of every image. Mirroring by journal adds another one.
-const features = rbd.FeatureLayering | rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff | rbd.FeatureDeepFlatten
+// imageFeatures are those of every image. Mirroring by journal adds another one.
+const imageFeatures = rbd.FeatureLayering | rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff | rbd.FeatureDeepFlatten
 
-// volumes returns the names of the images that are volumes, in order.
-func (p *pool) volumes() ([]string, error) {
-	names, _, err := p.contents()
+// listVolumes returns the names of the images that are volumes, in order.
+func (p *pool) listVolumes() ([]string, error) {
+	names, _, err := p.listImages()
 	return names, err
 }
 
-// contents also returns those of the images that are set aside.
-func (p *pool) contents() (volumes, aside []string, err error) {
+// listImages also returns those of the images that are set aside.
+func (p *pool) listImages() (volumes, aside []string, err error) {
 	names, err := rbd.GetImageNames(p.io)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the images: %w", err)
 	}
 	slices.Sort(names)
-	return scope(p.isVolume).of(names), scope(p.isAside).of(names), nil
+	return imageSet(p.isVolume).filter(names), imageSet(p.isQuarantined).filter(names), nil
 }
 
-// with opens an image, and closes it after do. That registers a watch, for which librbd would wait
+// withImage opens an image, and closes it after do. That registers a watch, for which librbd would wait
 // without a timeout in a full pool.
-func (p *pool) with(name string, do func(*rbd.Image) error) error {
+func (p *pool) withImage(name string, do func(*rbd.Image) error) error {
 	if err := p.refuseIfFull(siteSpace.blocksMetadata); err != nil {
 		return fmt.Errorf("open %s: %w", name, err)
 	}
@@ -51,8 +51,8 @@ func (p *pool) with(name string, do func(*rbd.Image) error) error {
 	return do(image)
 }
 
-// view is with for an image that do does not write.
-func (p *pool) view(name string, do func(*rbd.Image) error) error {
+// viewImage is with for an image that do does not write.
+func (p *pool) viewImage(name string, do func(*rbd.Image) error) error {
 	image, err := rbd.OpenImageReadOnly(p.io, name, rbd.NoSnapshot)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", name, err)
@@ -61,41 +61,41 @@ func (p *pool) view(name string, do func(*rbd.Image) error) error {
 	return do(image)
 }
 
-// mayHave reports false only if Ceph says that an image does not exist.
-func (p *pool) mayHave(name string) bool {
-	return code(p.view(name, func(*rbd.Image) error { return nil })) != codeNotFound
+// mayExist reports false only if Ceph says that an image does not exist.
+func (p *pool) mayExist(name string) bool {
+	return cephCode(p.viewImage(name, func(*rbd.Image) error { return nil })) != codeNotFound
 }
 
 // CreateVolume implements [driverhost.Driver].
 func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
-	if err := feasible(req.Volume); err != nil {
+	if err := checkSupported(req.Volume); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	name := d.imageOf(req.Volume)
-	err := d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
-		if err := p.create(name, req.Volume.SizeGiB); err != nil {
+	err := d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
+		if err := p.createImage(name, req.Volume.SizeGiB); err != nil {
 			return err
 		}
-		return p.with(name, func(i *rbd.Image) error { return d.conform(ctx, p, i, req.Volume) })
+		return p.withImage(name, func(i *rbd.Image) error { return d.applyVolumeType(ctx, p, i, req.Volume) })
 	})
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }
 
-// create makes an empty image, unless it exists.
-func (p *pool) create(name string, sizeGiB int64) error {
+// createImage makes an empty image, unless it exists.
+func (p *pool) createImage(name string, sizeGiB int64) error {
 	options, err := newOptions()
 	if err != nil {
 		return err
 	}
 	defer options.Destroy()
 	err = rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options)
-	if code(err) == codeExists && p.lacksHeader(name) {
-		if err := rbd.RemoveImage(p.io, name); err != nil && code(err) != codeNotFound {
+	if cephCode(err) == codeExists && p.lacksHeader(name) {
+		if err := rbd.RemoveImage(p.io, name); err != nil && cephCode(err) != codeNotFound {
 			return fmt.Errorf("remove the half-created image %s: %w", name, err)
 		}
 		err = rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options)
 	}
-	if err != nil && code(err) != codeExists {
+	if err != nil && cephCode(err) != codeExists {
 		return fmt.Errorf("create %s: %w", name, p.explainDataPool(err))
 	}
 	return nil
@@ -111,13 +111,13 @@ func (p *pool) lacksHeader(name string) bool {
 		return false
 	}
 	_, err = p.io.Stat(cls.Header(id))
-	return code(err) == codeNotFound
+	return cephCode(err) == codeNotFound
 }
 
 // newOptions returns the options of a new image. The caller destroys them.
 func newOptions() (*rbd.ImageOptions, error) {
 	options := rbd.NewRbdImageOptions()
-	if err := options.SetUint64(rbd.ImageOptionFeatures, features); err != nil {
+	if err := options.SetUint64(rbd.ImageOptionFeatures, imageFeatures); err != nil {
 		options.Destroy()
 		return nil, err
 	}
@@ -131,18 +131,18 @@ const removeWithin = 10 * time.Second
 // DeleteVolume implements [driverhost.Driver].
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := d.imageOf(req.Volume)
-	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		err := p.prepareRemoval(req.Volume)
 		if err == nil {
 			err = d.removeVolume(ctx, p.deletions, req.Volume)
 		}
-		if err == nil || code(err) == codeNotFound {
-			err = p.withdraw(name)
+		if err == nil || cephCode(err) == codeNotFound {
+			err = p.removeFromRoster(name)
 		}
 		if err == nil {
-			err = p.remove(ctx, incomingPrefix+req.Volume.ID, forgetWithin)
+			err = p.removeImage(ctx, incomingPrefix+req.Volume.ID, deadClientTimeout)
 		}
-		switch code(err) {
+		switch cephCode(err) {
 		case codeNotFound:
 			return nil
 		case codeBusy, codeNotEmpty:
@@ -160,7 +160,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume) error {
 	name := d.imageOf(v)
 	if p.isUnpromotedReplica(name) {
-		return p.removeWhole(ctx, name)
+		return p.removeReplica(ctx, name)
 	}
 
 	// The trash is not mirrored, so Cinder's replicated clones cannot keep a parent there.
@@ -170,17 +170,17 @@ func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume)
 		}
 	}
 
-	parent := p.parentOf(name)
-	err := p.remove(ctx, name, removeWithin)
-	if code(err) == codeNotEmpty {
-		if err = d.dropHidden(ctx, p, v); err == nil {
-			err = p.remove(ctx, name, removeWithin)
+	parent := p.cinderParentOf(name)
+	err := p.removeImage(ctx, name, removeWithin)
+	if cephCode(err) == codeNotEmpty {
+		if err = d.removeInternalSnapshots(ctx, p, v); err == nil {
+			err = p.removeImage(ctx, name, removeWithin)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if err := p.release(ctx, parent); err != nil {
+	if err := p.releaseCinderParent(ctx, parent); err != nil {
 		d.log.Warn("source of a deleted clone stays", "image", name, "error", err)
 	}
 	return nil
@@ -190,29 +190,29 @@ func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume)
 // incomplete copy. Ceph refuses the ordinary deletion of such an image. One that was demoted by hand
 // is still in the roster, and must be settled first.
 func (p *pool) isUnpromotedReplica(name string) bool {
-	info, err := p.mirroring(name)
+	info, err := p.readMirrorInfo(name)
 	if err != nil || info.Primary || info.State != rbd.MirrorImageEnabled {
 		return false
 	}
-	open, err := p.roster()
+	open, err := p.readRoster()
 	_, wasOpen := open[name]
 	return err == nil && !wasOpen
 }
 
-// remove removes an image. It tries again while a client uses the image, until the time is up.
-func (p *pool) remove(ctx context.Context, name string, within time.Duration) error {
+// removeImage removes an image. It tries again while a client uses the image, until the time is up.
+func (p *pool) removeImage(ctx context.Context, name string, within time.Duration) error {
 	return retry(ctx, within, func() (bool, error) {
 		err := rbd.RemoveImage(cmp.Or(p.deletions, p).io, name)
-		return code(err) == codeBusy, err
+		return cephCode(err) == codeBusy, err
 	})
 }
 
-// dropHidden removes the snapshots that no user sees, and that keep an image from being deleted:
+// removeInternalSnapshots removes the snapshots that no user sees, and that keep an image from being deleted:
 // that of the mirror daemon's first copy, and those of drills, clones and backups.
 // An image with other snapshots stays as it is, and the error names them.
-func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) error {
+func (d *Driver) removeInternalSnapshots(ctx context.Context, p *pool, v driverhost.Volume) error {
 	v.Replicated = false
-	return p.with(d.imageOf(v), func(i *rbd.Image) error {
+	return p.withImage(d.imageOf(v), func(i *rbd.Image) error {
 		visible, err := userSnapshots(i)
 		if err != nil {
 			return err
@@ -233,7 +233,7 @@ func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) e
 				return err
 			}
 		}
-		if err := d.mirror(ctx, p, i, v); err != nil {
+		if err := d.applyMirroring(ctx, p, i, v); err != nil {
 			return err
 		}
 		return dropSnapshots(i, isSyncPoint)
@@ -243,13 +243,13 @@ func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) e
 // ExtendVolume implements [driverhost.Driver].
 func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
 	name := d.imageOf(req.Volume)
-	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		return p.with(name, func(i *rbd.Image) error { return grow(ctx, i, req.NewSizeGiB) })
+	return driverhost.VolumeUpdate{}, d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+		return p.withImage(name, func(i *rbd.Image) error { return growImage(ctx, i, req.NewSizeGiB) })
 	})
 }
 
-// grow makes an image at least so large.
-func grow(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
+// growImage makes an image at least so large.
+func growImage(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 	size, err := image.GetSize()
 	if err == nil && size < uint64(sizeGiB)*gib {
 		if err := driverhost.Allowed(ctx); err != nil {
@@ -266,18 +266,18 @@ func grow(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 // CreateSnapshot implements [driverhost.Driver].
 func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {
 	name := d.snapshotOf(req.Snapshot)
-	return driverhost.SnapshotUpdate{ProviderID: &name}, d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
-		protect := func(i *rbd.Image) error { return p.protect(i, name) }
+	return driverhost.SnapshotUpdate{ProviderID: &name}, d.withToken(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
+		protect := func(i *rbd.Image) error { return p.protectIfInherited(i, name) }
 		return p.takeSnapshot(ctx, snapshotRequest{image: d.imageOf(req.Snapshot.Volume), name: name, finish: protect})
 	})
 }
 
 // DeleteSnapshot implements [driverhost.Driver].
 func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
-	err := d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
+	err := d.withToken(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		return p.deleteSnapshot(ctx, req.Snapshot.Volume, d.snapshotOf(req.Snapshot))
 	})
-	if code(err) == codeNotFound { // the volume
+	if cephCode(err) == codeNotFound { // the volume
 		return nil
 	}
 	return err
@@ -294,9 +294,9 @@ func removeSnapshot(image *rbd.Image, name string) error {
 		err = s.Remove()
 	}
 	switch {
-	case err == nil, code(err) == codeNotFound:
+	case err == nil, cephCode(err) == codeNotFound:
 		return nil
-	case code(err) == codeBusy:
+	case cephCode(err) == codeBusy:
 		err = fmt.Errorf("%w: %w", driverhost.ErrBusy, err)
 	}
 	return fmt.Errorf("delete %s of %s: %w", name, image.GetName(), err)

@@ -29,7 +29,7 @@ func (w *dataWait) continues(ctx context.Context, replicas *pool, images []strin
 	if time.Since(w.checked) < positionEvery {
 		return true
 	}
-	position := strings.Join(each(images, replicas.copyPosition), "\n")
+	position := strings.Join(inParallel(images, replicas.copyPosition), "\n")
 	w.checked = time.Now()
 	if position != w.position || w.advanced.IsZero() {
 		w.position = position
@@ -43,7 +43,7 @@ func (w *dataWait) continues(ctx context.Context, replicas *pool, images []strin
 // read counts as unchanged: the wait then ends, with the error of the replica.
 func (p *pool) copyPosition(name string) string {
 	var position []any
-	_ = p.view(name, func(i *rbd.Image) error {
+	_ = p.viewImage(name, func(i *rbd.Image) error {
 		id, err := i.GetId()
 		if err != nil {
 			return err
@@ -64,12 +64,12 @@ func (p *pool) copyPosition(name string) string {
 	return fmt.Sprint(position)
 }
 
-// mayWait is [dataWait.continues] for a wait that spans repeated calls. The first call with an id begins it.
-func (d *Driver) mayWait(ctx context.Context, id string, replicas *site, images []string, stall time.Duration) (continues bool) {
+// keepWaiting is [dataWait.continues] for a wait that spans repeated calls. The first call with an id begins it.
+func (d *Driver) keepWaiting(ctx context.Context, id string, replicas *site, images []string, stall time.Duration) (continues bool) {
 	d.mu.Lock()
 	wait := d.waits[id]
 	d.mu.Unlock()
-	err := replicas.use(ctx, func(p *pool) error {
+	err := replicas.withPool(ctx, func(p *pool) error {
 		continues = wait.continues(ctx, p, images, stall)
 		return nil
 	})

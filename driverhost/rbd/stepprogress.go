@@ -13,25 +13,25 @@ type attempt struct {
 	token    driverhost.Token
 }
 
-// finished remembers the images for which the latest attempt has taken a step. The agent repeats a
+// stepProgress remembers the images for which the latest attempt has taken a step. The agent repeats a
 // call until all have, and each repeat would otherwise open every image again.
-type finished struct {
-	mu   sync.Mutex
-	of   attempt
-	done map[string]bool
+type stepProgress struct {
+	mu     sync.Mutex
+	latest attempt
+	done   map[string]bool
 }
 
-// advance calls step with the images that have not taken it. It returns those that are still left,
+// runStep calls step with the images that have not taken it. It returns those that are still left,
 // and the errors of the step.
-func (f *finished) advance(a attempt, images []string, step func(left []string) []error) ([]string, []error) {
+func (f *stepProgress) runStep(a attempt, images []string, step func(left []string) []error) ([]string, []error) {
 	f.mu.Lock()
-	left := slices.DeleteFunc(slices.Clone(images), func(name string) bool { return f.of == a && f.done[name] })
+	left := slices.DeleteFunc(slices.Clone(images), func(name string) bool { return f.latest == a && f.done[name] })
 	f.mu.Unlock()
 	errs := step(left)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.of != a || f.done == nil {
-		f.of, f.done = a, map[string]bool{}
+	if f.latest != a || f.done == nil {
+		f.latest, f.done = a, map[string]bool{}
 	}
 	for i, err := range errs {
 		f.done[left[i]] = err == nil
@@ -39,7 +39,7 @@ func (f *finished) advance(a attempt, images []string, step func(left []string) 
 	return slices.DeleteFunc(left, func(name string) bool { return f.done[name] }), errs
 }
 
-func (f *finished) forget() {
+func (f *stepProgress) reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.done = nil

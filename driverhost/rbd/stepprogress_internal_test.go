@@ -10,10 +10,10 @@ import (
 
 func TestRepeatedCallTriesOnlyWhatIsLeft(t *testing.T) {
 	t.Parallel()
-	var f finished
+	var f stepProgress
 	expect := func(when string, a attempt, fails, want string) {
 		t.Helper()
-		rest, _ := f.advance(a, []string{"a", "b", "c"}, func(left []string) []error {
+		rest, _ := f.runStep(a, []string{"a", "b", "c"}, func(left []string) []error {
 			if got := strings.Join(left, ""); got != want {
 				t.Errorf("%s: tried %q, want %q", when, got, want)
 			}
@@ -34,7 +34,7 @@ func TestRepeatedCallTriesOnlyWhatIsLeft(t *testing.T) {
 	expect("second call", first, "c", "bc")
 	expect("third call", first, "", "c")
 	expect("another attempt", second, "", "abc")
-	f.forget()
+	f.reset()
 	expect("after its end", second, "", "abc")
 	expect("another failover", attempt{"g", second.token}, "", "abc")
 }

@@ -17,13 +17,13 @@ import (
 // The mirror daemon of each site greets the pool of the other, also while no image changes. The pool keeps the time in
 // its record of that peer. librbd's C interface omits it, so the driver compares the stored records.
 const (
-	peerPrefix  = "mirror_peer_"
-	greetsEvery = 30 * time.Second
-	maxPeers    = 16
+	peerPrefix     = "mirror_peer_"
+	heartbeatEvery = 30 * time.Second
+	maxPeers       = 16
 )
 
-// pulse is [driverhost.SiteReport].Pulse. It is empty if the pool has no peer, or does not tell.
-func (s *site) pulse(p *pool) string {
+// heartbeat is [driverhost.SiteReport].Pulse. It is empty if the pool has no peer, or does not tell.
+func (s *site) heartbeat(p *pool) string {
 	peers, err := p.io.GetOmapValues(cls.MirroringObject, "", peerPrefix, maxPeers)
 	if err != nil || len(peers) == 0 {
 		return ""
@@ -60,11 +60,13 @@ func (s *site) sampleImages(p *pool) ([]cls.MirroredImage, error) {
 	return images, nil
 }
 
-// unanswered reports whether an error lacks any word of the cluster. A wrong key or a missing pool is an answer.
-func unanswered(err error) bool { return errors.Is(err, errNoAnswer) || code(err) == codeTimedOut }
+// isUnanswered reports whether an error lacks any word of the cluster. A wrong key or a missing pool is an answer.
+func isUnanswered(err error) bool {
+	return errors.Is(err, errNoAnswer) || cephCode(err) == codeTimedOut
+}
 
-// mute is [driverhost.SiteReport].Silent for a read that has failed. A slow cluster answers after its report.
-func (s *site) mute(err error) bool { return unanswered(err) && !s.isSlow() }
+// isUnreachable is [driverhost.SiteReport].Silent for a read that has failed. A slow cluster answers after its report.
+func (s *site) isUnreachable(err error) bool { return isUnanswered(err) && !s.isSlow() }
 
 // isSlow reports whether the site has recently answered, but too late for its report.
 func (s *site) isSlow() bool {
@@ -73,10 +75,10 @@ func (s *site) isSlow() bool {
 	return time.Since(s.answeredLate) <= driverhost.SlowSite
 }
 
-func (s *site) noteEnd(asked time.Time, err error) {
+func (s *site) noteLateAnswer(asked time.Time, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !unanswered(err) && time.Since(asked) > answerWithin {
+	if !isUnanswered(err) && time.Since(asked) > answerWithin {
 		s.answeredLate = time.Now()
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// placeVersion is the newest version of a place that this release reads. A place without the
+// groupLocationVersion is the newest version of a place that this release reads. A place without the
 // field "version" has version 1.
-const placeVersion = 1
+const groupLocationVersion = 1
 
-// place is where the last failover that a site knows of has left a group.
-type place struct {
+// groupLocation is where the last failover that a site knows of has left a group.
+type groupLocation struct {
 	Version int              `json:"version,omitempty"`
 	Site    string           `json:"site"`
 	Token   driverhost.Token `json:"token"`            // of that failover
@@ -25,11 +25,11 @@ type place struct {
 	Discarded time.Time `json:"discarded,omitzero"` // when such images were last asked to start again
 }
 
-// decodePlace refuses a newer place.
-func decodePlace(raw []byte) (one place, err error) {
+// decodeGroupLocation refuses a newer place.
+func decodeGroupLocation(raw []byte) (one groupLocation, err error) {
 	err = json.Unmarshal(raw, &one)
-	if one.Version > placeVersion {
-		err = fmt.Errorf("version %d, and this release reads up to %d: a newer release wrote it: upgrade this node", one.Version, placeVersion)
+	if one.Version > groupLocationVersion {
+		err = fmt.Errorf("version %d, and this release reads up to %d: a newer release wrote it: upgrade this node", one.Version, groupLocationVersion)
 	}
 	return one, err
 }
