@@ -19,10 +19,11 @@ import (
 
 var _ driverhost.Discarder = (*Driver)(nil)
 
-// quarantinePrefix begins the name of an image that has made way for a replica. Its former name and its id follow.
+// quarantinePrefix begins the name of a quarantined image, which was renamed to free its name for a
+// replica or a volume. Its former name and its id follow.
 const quarantinePrefix = "aside-"
 
-// nameBeforeQuarantine returns the name that an image had before it was set aside.
+// nameBeforeQuarantine returns the former name of a quarantined image, and any other name unchanged.
 func nameBeforeQuarantine(image string) string {
 	rest, ok := strings.CutPrefix(image, quarantinePrefix)
 	if end := strings.LastIndex(rest, "-"); ok && end >= 0 {
@@ -42,44 +43,49 @@ const replicaCreationTime = 10 * time.Second
 // replica, as after a creation that was repeated there. rbd-mirror cannot copy the volume then. In
 // doubt, it returns false.
 func (p *pool) isNameConflict(name string, home *pool) bool {
-	here, err := p.readMirrorInfo(name)
+	local, err := p.readMirrorInfo(name)
 	if err != nil {
 		return false
 	}
-	if volume, err := home.readMirrorInfo(name); err != nil || !volume.Primary || volume.GlobalID == here.GlobalID {
+	volume, err := home.readMirrorInfo(name)
+	if err != nil || !volume.Primary || volume.GlobalID == local.GlobalID {
 		return false
 	}
-	if here.State != rbd.MirrorImageDisabled {
-		return here.State == rbd.MirrorImageEnabled
+	if local.State != rbd.MirrorImageDisabled {
+		return local.State == rbd.MirrorImageEnabled
 	}
-	created, err := p.creationTime(name) // a replica that a resync has just removed looks unmirrored too, but has lost its name
+
+	// A new replica looks unmirrored too. So does one that a resync has just removed, but its name is gone.
+	created, err := p.creationTime(name)
 	return err == nil && time.Since(created) > replicaCreationTime
 }
 
-// quarantine takes an image from its clients and out of mirroring, and returns its new name. An
-// interrupted call leaves a namesake.
-func (d *Driver) quarantine(ctx context.Context, p *pool, name string) (aside string, err error) {
+// quarantine blocklists the clients of an image, disables its mirroring and renames it. It returns the
+// new name. An interrupted call leaves a name conflict, which a later call resolves.
+func (d *Driver) quarantine(ctx context.Context, p *pool, name string) (newName string, err error) {
 	d.log.Warn("setting an image aside", "image", name)
 	err = d.withClientsBlocklisted(ctx, p, []string{name}, func() error {
 		return p.withImage(name, func(i *rbd.Image) error {
 			id, err := i.GetId()
-			if aside = quarantinePrefix + name + "-" + id; err != nil {
+			if err != nil {
 				return err
 			}
+			newName = quarantinePrefix + name + "-" + id
 			return forceDisableMirroring(i)
 		})
 	})
-	if err = cmp.Or(err, driverhost.Allowed(ctx)); err == nil {
-		err = rbd.GetImage(p.io, name).Rename(aside)
+	err = cmp.Or(err, driverhost.Allowed(ctx))
+	if err == nil {
+		err = rbd.GetImage(p.io, name).Rename(newName)
 	}
 	if err != nil {
 		return "", fmt.Errorf("set %s aside: %w", name, err)
 	}
-	return aside, p.removeFromRoster(name)
+	return newName, p.removeFromRoster(name)
 }
 
-// forceDisableMirroring ends the mirroring of an image at either site. That drops the journal, so it first takes
-// the lock, which replays the last writes of a client that was cut off.
+// forceDisableMirroring disables the mirroring of an image, primary or not. That drops the journal. So
+// it first takes the lock of a primary image, which replays the last writes of a blocklisted client.
 func forceDisableMirroring(image *rbd.Image) error {
 	info, err := image.GetMirrorImageInfo()
 	if err == nil && info.Primary {
@@ -91,28 +97,32 @@ func forceDisableMirroring(image *rbd.Image) error {
 	return image.MirrorDisable(true)
 }
 
-// describeQuarantined describes the renamed images of a site, and those that groups have left there with data of
-// their own. The latter stay where they are, read-only, because rbd-mirror refuses to overwrite them.
+// describeQuarantined describes the renamed images of a site, and those that groups have left there with
+// unreplicated writes. The latter keep their names and are read-only; rbd-mirror refuses to overwrite
+// them. The result's Mark is a digest, by which Discard knows what the operator was shown.
 func (all groupLocations) describeQuarantined(renamed []string) driverhost.Aside {
-	images, mark := slices.Clone(renamed), sha256.New()
-	_, _ = fmt.Fprint(mark, strings.Join(renamed, " ")) // a hash takes every write
+	images := slices.Clone(renamed)
+	digest := sha256.New()
+	_, _ = fmt.Fprint(digest, strings.Join(renamed, " ")) // writing to a hash never fails
 	for _, group := range slices.Sorted(maps.Keys(all)) {
-		if one := all[group]; len(one.Aside) > 0 {
-			images = append(images, one.Aside...)
-			_, _ = fmt.Fprintln(mark, one.Token, one.Aside)
+		location := all[group]
+		if len(location.Aside) > 0 {
+			images = append(images, location.Aside...)
+			_, _ = fmt.Fprintln(digest, location.Token, location.Aside)
 		}
 	}
 	if len(images) == 0 {
 		return driverhost.Aside{}
 	}
 	return driverhost.Aside{
-		Copies: uint64(len(images)), Mark: fmt.Sprintf("%x", mark.Sum(nil)),
-		Where: "images that lockstep lost-writes can rescue: " + strings.Join(images, ", "),
+		Copies: uint64(len(images)),
+		Mark:   fmt.Sprintf("%x", digest.Sum(nil)),
+		Where:  "images that lockstep lost-writes can rescue: " + strings.Join(images, ", "),
 	}
 }
 
 // Discard implements [driverhost.Discarder]. It removes the renamed images that the operator was shown.
-// It has rbd-mirror start again with the others, if their volumes still accept writes at the other site.
+// It resyncs the other quarantined images, if their volumes are still primary at the other site.
 func (d *Driver) Discard(ctx context.Context, req driverhost.DiscardRequest) error {
 	s, err := d.site(req.BackendID)
 	if err != nil {
@@ -132,38 +142,46 @@ func (d *Driver) Discard(ctx context.Context, req driverhost.DiscardRequest) err
 	})
 }
 
-func (d *Driver) discardQuarantined(ctx context.Context, p *pool, s, home *site, mark string) error {
-	gone, here, err := d.departedGroups(ctx, s, home)
+// discardQuarantined does the work of Discard at s, whose pool is p. The caller holds the lock of
+// [pool.withTendLock].
+func (d *Driver) discardQuarantined(ctx context.Context, p *pool, s, home *site, digest string) error {
+	// Do nothing unless the quarantined images are still those that the operator has given up.
+	departed, stored, err := d.departedGroups(ctx, s, home)
 	if err != nil {
 		return err
 	}
 	_, renamed, err := p.listImages()
-	if err != nil || here.describeQuarantined(renamed).Mark != mark {
+	if err != nil || stored.describeQuarantined(renamed).Mark != digest {
 		return err
 	}
+
 	if err := p.removeCopies(ctx, renamed); err != nil {
 		return err
 	}
-	old, err := s.readMirrored(ctx)
+
+	// Resync the quarantined images of groups.
+	images, err := s.readMirrored(ctx)
 	if err != nil {
 		return err
 	}
-	for group, one := range gone {
-		if len(one.Aside) == 0 {
+	for group, location := range departed {
+		if len(location.Aside) == 0 {
 			continue
 		}
-		split, err := divergedImages(ctx, home, (*site).readView, old, one)
-		if err == nil {
-			err = d.requestResync(ctx, p, only(one.Aside).filter(split))
-		}
+		diverged, err := divergedImages(ctx, home, (*site).readView, images, location)
 		if err != nil {
 			return err
 		}
-		one.Aside, one.Discarded = nil, time.Now()
-		gone[group] = one
+		if err := d.requestResync(ctx, p, only(location.Aside).filter(diverged)); err != nil {
+			return err
+		}
+		location.Aside = nil
+		location.Discarded = time.Now()
+		departed[group] = location
 	}
-	if err := driverhost.Allowed(ctx); err != nil || len(gone) == 0 {
+
+	if err := driverhost.Allowed(ctx); err != nil || len(departed) == 0 {
 		return err
 	}
-	return p.writeGroupLocations(gone)
+	return p.writeGroupLocations(departed)
 }

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	blockSize = 4 << 20         // that of Ceph's objects, by default
-	spanSize  = 256 * blockSize // so much is searched for data at once
+	blockSize = 4 << 20         // Ceph's default object size
+	spanSize  = 256 * blockSize // the range that one request searches for allocated blocks
 )
 
-// disk is a file or an image. It counts as zeros after its end.
+// disk is the data of a file or an image. It reads as zeros after its end.
 type disk struct {
 	data io.ReaderAt
 	size int64
@@ -35,7 +35,7 @@ func diskOf(image *rbd.Image) (disk, error) {
 	return disk{image, int64(size)}, nil
 }
 
-// read fills a block.
+// read fills block with the data at an offset.
 func (d disk) read(block []byte, at int64) error {
 	n := max(0, min(int64(len(block)), d.size-at))
 	clear(block[n:])
@@ -46,49 +46,59 @@ func (d disk) read(block []byte, at int64) error {
 	return err
 }
 
-// addAllocatedBlocks adds the offsets of the blocks of one span that may hold data.
-func (d disk) addAllocatedBlocks(span int64, used map[int64]bool) error {
-	length := min(spanSize, d.size-span)
+// addAllocatedBlocks adds the offsets of the blocks that may hold data, in the span that begins at start.
+func (d disk) addAllocatedBlocks(start int64, allocated map[int64]bool) error {
+	length := min(spanSize, d.size-start)
 	if length <= 0 {
 		return nil
 	}
-	note := func(offset, length uint64, _ int, _ any) int {
+	addExtent := func(offset, length uint64, _ int, _ any) int {
 		for at := offset - offset%blockSize; at < offset+length; at += blockSize {
-			used[int64(at)] = true
+			allocated[int64(at)] = true
 		}
 		return 0
 	}
-	if image, ok := d.data.(*rbd.Image); ok {
-		return image.DiffIterate(rbd.DiffIterateConfig{Offset: uint64(span), Length: uint64(length), IncludeParent: rbd.IncludeParent, Callback: note})
+	image, isImage := d.data.(*rbd.Image)
+	if !isImage { // all of a file counts as allocated
+		addExtent(uint64(start), uint64(length), 0, nil)
+		return nil
 	}
-	note(uint64(span), uint64(length), 0, nil)
-	return nil
+	return image.DiffIterate(rbd.DiffIterateConfig{Offset: uint64(start), Length: uint64(length), IncludeParent: rbd.IncludeParent, Callback: addExtent})
 }
 
-// writeDifferences turns what w has into what is wanted. It writes only the blocks that differ, so holes
-// stay, and a repeated call skips what is done. Unlike a flatten or a rollback, it can be cancelled.
-func writeDifferences(ctx context.Context, w io.WriterAt, has, wanted disk) error {
-	return forEachDifferentBlock(ctx, has, wanted, func(block []byte, at int64) error { _, err := w.WriteAt(block, at); return err })
-}
-
-// forEachDifferentBlock calls found with each block of wanted that differs. It reads no common hole.
-func forEachDifferentBlock(ctx context.Context, has, wanted disk, found func(block []byte, at int64) error) error {
-	size := max(has.size, wanted.size)
-	old, fresh := make([]byte, blockSize), make([]byte, blockSize)
-	compareBlock := func(at int64) error {
-		n := min(blockSize, size-at)
-		err := errors.Join(has.read(old[:n], at), wanted.read(fresh[:n], at), driverhost.Allowed(ctx))
-		if err == nil && !bytes.Equal(old[:n], fresh[:n]) {
-			err = found(fresh[:n], at)
-		}
+// writeDifferences changes the data of w from current to wanted. It writes only the blocks that differ, so
+// holes stay, and a repeated call skips what is done. Unlike a flatten or a rollback, it can be cancelled.
+func writeDifferences(ctx context.Context, w io.WriterAt, current, wanted disk) error {
+	return forEachDifferentBlock(ctx, current, wanted, func(block []byte, at int64) error {
+		_, err := w.WriteAt(block, at)
 		return err
-	}
-	for span := int64(0); span < size; span += spanSize {
-		used := map[int64]bool{}
-		if err := errors.Join(has.addAllocatedBlocks(span, used), wanted.addAllocatedBlocks(span, used), driverhost.Allowed(ctx)); err != nil {
+	})
+}
+
+// forEachDifferentBlock calls do with each block of wanted that differs from current. It does not read
+// blocks that are holes in both.
+func forEachDifferentBlock(ctx context.Context, current, wanted disk, do func(block []byte, at int64) error) error {
+	size := max(current.size, wanted.size)
+	currentBuffer := make([]byte, blockSize)
+	wantedBuffer := make([]byte, blockSize)
+	compareBlock := func(at int64) error {
+		length := min(blockSize, size-at)
+		currentBlock := currentBuffer[:length]
+		wantedBlock := wantedBuffer[:length]
+		err := errors.Join(current.read(currentBlock, at), wanted.read(wantedBlock, at), driverhost.Allowed(ctx))
+		if err != nil || bytes.Equal(currentBlock, wantedBlock) {
 			return err
 		}
-		for _, at := range slices.Sorted(maps.Keys(used)) {
+		return do(wantedBlock, at)
+	}
+
+	for span := int64(0); span < size; span += spanSize {
+		allocated := map[int64]bool{}
+		err := errors.Join(current.addAllocatedBlocks(span, allocated), wanted.addAllocatedBlocks(span, allocated), driverhost.Allowed(ctx))
+		if err != nil {
+			return err
+		}
+		for _, at := range slices.Sorted(maps.Keys(allocated)) {
 			if err := compareBlock(at); err != nil {
 				return err
 			}
@@ -101,9 +111,9 @@ func forEachDifferentBlock(ctx context.Context, has, wanted disk, found func(blo
 
 // fillImage gives an image the bytes of a source that is not larger.
 func fillImage(ctx context.Context, image *rbd.Image, source disk) error {
-	has, err := diskOf(image)
+	current, err := diskOf(image)
 	if err == nil {
-		err = writeDifferences(ctx, image, has, source)
+		err = writeDifferences(ctx, image, current, source)
 	}
 	if err == nil {
 		err = image.Flush()

@@ -46,16 +46,17 @@ func (role siteRole) blocklistDuration() time.Duration {
 //
 // An [unreadableError] means that the clients of all other images are blocklisted.
 func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string, role siteRole) error {
-	// At a site that is being closed, the mirror daemons only read, and must fetch the last writes.
+	// At a site that is being demoted, the mirror daemons only read, and must fetch the last writes.
 	var readers map[uint64]bool
 	if role == atOldSite {
 		readers, _ = p.daemonsWatching(cls.MirroringObject) // to blocklist them too is safe
 	}
 
+	// Collect the addresses of the clients.
 	var mu sync.Mutex
 	clients := map[string]bool{}
 	var unreadable error
-	err := errors.Join(inParallel(images, withProgress(ctx, func(name string) error {
+	errs := inParallel(images, withProgress(ctx, func(name string) error {
 		found, err := unlessUnreadable(ctx, p, name, func(context.Context) ([]string, error) { return p.clientsOf(name, readers) })
 		mu.Lock()
 		defer mu.Unlock()
@@ -67,21 +68,24 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 			clients[address] = true
 		}
 		return err
-	}))...)
-	if err != nil {
+	}))
+	if err := errors.Join(errs...); err != nil {
 		return err
 	}
 
-	// The monitors put commands that arrive together into one map.
+	// Blocklist them all at once. The monitors put commands that arrive together into one OSD map.
 	addresses := slices.Sorted(maps.Keys(clients))
-	err = cmp.Or(inParallelN(blocklistAtOnce, addresses, withProgress(ctx, func(address string) error {
+	errs = inParallelN(blocklistAtOnce, addresses, withProgress(ctx, func(address string) error {
 		d.log.Info("blocklisting a client of the volumes", "address", address)
 		return p.blocklist(address, role.blocklistDuration())
-	}))...)
-	if err != nil {
+	}))
+	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	return cmp.Or(p.conn.WaitForLatestOSDMap(), unreadable)
+	if err := p.conn.WaitForLatestOSDMap(); err != nil {
+		return err
+	}
+	return unreadable
 }
 
 // blocklistAtOnce is how many blocklist commands are in flight. Each occupies a thread.

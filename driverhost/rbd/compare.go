@@ -98,6 +98,8 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 		return nil, errNoReplica
 	}
 	c := &comparison{name: name, maxWork: math.MaxInt64}
+
+	// Describe the source.
 	var globalID string
 	err := from.viewImage(name, func(image *rbd.Image) error {
 		info, err := image.GetMirrorImageInfo()
@@ -114,6 +116,8 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// Describe the replica, which must be a complete copy of that very image.
 	err = to.viewImage(name, func(image *rbd.Image) error {
 		info, err := image.GetMirrorImageInfo()
 		if err != nil {
@@ -171,10 +175,14 @@ func (c *comparison) compareVolume(ctx context.Context, first uint64, selected s
 		if next != before {
 			advanced = time.Now()
 		}
-		if !errors.Is(err, errCopying) && cephCode(err) != codeNotFound { // rbd-mirror removes snapshots and their maps
+		// ENOENT is temporary too, because rbd-mirror removes snapshots and their object maps.
+		if !errors.Is(err, errCopying) && cephCode(err) != codeNotFound {
 			return false, err
 		}
-		return time.Since(advanced) < callWithin || wait.continues(ctx, c.replica.p, []string{c.name}, lastDataStall), err
+		if time.Since(advanced) < callWithin {
+			return true, err
+		}
+		return wait.continues(ctx, c.replica.p, []string{c.name}, lastDataStall), err
 	})
 	return next, err
 }
@@ -317,7 +325,8 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 }
 
 func (c *comparison) needsChecksums(pt point, pair objectPair, known *fingerprints) bool {
-	if !pair.Source.Exists && (!pair.Replica.Exists || pt.ofSnapshot && pt.replica.hides(pair.number)) {
+	replicaIsEmpty := !pair.Replica.Exists || (pt.ofSnapshot && pt.replica.hides(pair.number))
+	if !pair.Source.Exists && replicaIsEmpty {
 		return false
 	}
 	unmapped := pair.Source.Exists && !pt.replica.objectMap.MayExist(pair.number)

@@ -119,7 +119,8 @@ func (c *comparison) repairOrReport(ctx context.Context, pt point, pair objectPa
 		c.incomplete = true
 		return nil
 	}
-	if err != nil && driverhost.Allowed(ctx) == nil && !isBlocklisted(err) { // the difference is certain, whatever keeps it
+	// Whatever has prevented the repair, the difference is certain, and must be reported.
+	if err != nil && driverhost.Allowed(ctx) == nil && !isBlocklisted(err) {
 		c.damage = fmt.Errorf("its replica differs near byte %d, and cannot be repaired now: %w", offsetOf(pt, pair), err)
 		return nil
 	}

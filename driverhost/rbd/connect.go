@@ -73,6 +73,9 @@ func (s *site) connectionInfo(ctx context.Context, name, volumeID string) (json.
 	})
 }
 
+// refuseReplica returns an error if an image is mirrored and not primary, so that no server gets a
+// connection to it. Unlike [poolPromotion.verifyWritable], it takes no lock, because other servers may
+// be using the image.
 func (s *site) refuseReplica(image *rbd.Image) error {
 	info, err := image.GetMirrorImageInfo()
 	if err == nil && info.State == rbd.MirrorImageEnabled && !info.Primary {
@@ -81,7 +84,7 @@ func (s *site) refuseReplica(image *rbd.Image) error {
 	return err
 }
 
-// TerminateConnection implements [driverhost.Driver]. There is nothing to take away.
+// TerminateConnection implements [driverhost.Driver]. It does nothing, because a connection grants no access.
 func (*Driver) TerminateConnection(context.Context, driverhost.ConnectionRequest) error { return nil }
 
 // monitorAddresses returns the addresses of the cluster's monitors.

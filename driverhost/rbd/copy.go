@@ -20,7 +20,7 @@ const copyPrefix = "copy-"
 // its parent. librbd creates the image first, so one without the key may be empty.
 const clonedKey = "lockstep.cloned"
 
-// deadClientTimeout is how long Ceph may believe that a killed driver still uses an image.
+// deadClientTimeout is how long Ceph may believe that a killed client still uses an image.
 const deadClientTimeout = 45 * time.Second
 
 // cloneFormat is the format of clones whose parent needs no protected snapshot.
@@ -37,23 +37,34 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 		if req.Snapshot != nil {
 			return d.copyFromSnapshot(ctx, p, req.Snapshot.Volume, d.snapshotOf(*req.Snapshot), req.Volume)
 		}
-		source, snap := d.imageOf(*req.Source), copyPrefix+req.Volume.ID
-		err := p.takeSnapshot(ctx, snapshotRequest{image: source, name: snap})
-		if err != nil && cephCode(err) != codeNotFound { // the copy may be complete, and the source deleted
-			return err
-		}
-		copied := d.copyFromSnapshot(ctx, p, *req.Source, snap, req.Volume)
-		if err := driverhost.Allowed(ctx); err != nil { // the call will be repeated
-			return errors.Join(copied, err)
-		}
-		// Also after a failure, or the snapshot would keep the source from being deleted.
-		// Ceph keeps the data of a removed snapshot for as long as a clone needs them.
-		if err := p.withImage(source, func(i *rbd.Image) error { return removeSnapshot(i, snap) }); cephCode(err) != codeNotFound {
-			return errors.Join(copied, err)
-		}
-		return copied
+		return d.copyFromVolume(ctx, p, *req.Source, req.Volume)
 	})
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
+}
+
+// copyFromVolume makes a volume from a temporary snapshot of another one.
+func (d *Driver) copyFromVolume(ctx context.Context, p *pool, source, v driverhost.Volume) error {
+	sourceImage := d.imageOf(source)
+	snapshot := copyPrefix + v.ID
+
+	// The source may have been deleted since an earlier call completed the copy.
+	err := p.takeSnapshot(ctx, snapshotRequest{image: sourceImage, name: snapshot})
+	if err != nil && cephCode(err) != codeNotFound {
+		return err
+	}
+
+	copyErr := d.copyFromSnapshot(ctx, p, source, snapshot, v)
+	if err := driverhost.Allowed(ctx); err != nil { // the call will be repeated
+		return errors.Join(copyErr, err)
+	}
+
+	// Remove the snapshot even after a failure, or it would keep the source from being deleted.
+	// Ceph keeps the data of a removed snapshot for as long as a clone needs them.
+	err = p.withImage(sourceImage, func(i *rbd.Image) error { return removeSnapshot(i, snapshot) })
+	if cephCode(err) == codeNotFound {
+		return copyErr
+	}
+	return errors.Join(copyErr, err)
 }
 
 // copyFromSnapshot makes a volume from a snapshot, or completes what an earlier attempt has begun.
@@ -77,16 +88,17 @@ func (d *Driver) copyFromSnapshot(ctx context.Context, p *pool, source driverhos
 	})
 }
 
+// isCloned reports whether an image is the finished clone for a volume.
 func (p *pool) isCloned(name string, v driverhost.Volume) (bool, error) {
-	var of string
+	var volumeID string
 	err := p.viewImage(name, func(i *rbd.Image) (err error) {
-		of, err = i.GetMetadata(clonedKey)
+		volumeID, err = i.GetMetadata(clonedKey)
 		return err
 	})
 	if cephCode(err) == codeNotFound {
 		return false, nil
 	}
-	return of == v.ID, err // a clone inherits the key of its source
+	return volumeID == v.ID, err // a clone inherits the key of its source
 }
 
 // cloneIncoming clones a snapshot under another name than the volume's, see [incomingPrefix].

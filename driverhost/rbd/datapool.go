@@ -10,8 +10,8 @@ func (p *pool) explainDataPool(err error) error {
 	if cephCode(err) != codeDenied {
 		return err
 	}
-	name, unread := p.dataPool()
-	if unread != nil || name == "" {
+	name, readErr := p.dataPool()
+	if readErr != nil || name == "" {
 		return err
 	}
 	return fmt.Errorf("the Ceph user may not use the data pool %q (%s): add 'profile rbd pool=%s' to its osd capabilities at each site, and restart the agent: %w",

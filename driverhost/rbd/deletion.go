@@ -3,7 +3,6 @@
 package rbd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,13 +160,15 @@ func (p *pool) noteResend(entry map[string][]byte, space siteSpace) error {
 	return nil
 }
 
-// resendDeletions tells the replicas of the deletions in [resendObject], once a site has space again.
+// resendDeletions replicates the deletions in [resendObject], once a site has space again.
 func (d *Driver) resendDeletions(ctx context.Context, s *site, token driverhost.Token) error {
-	groupSites := slices.Collect(maps.Values(*cmp.Or(d.lastCompleted().Groups, &driverhost.GroupSites{})))
-	isInUse := s == d.activeSite() || slices.Contains(groupSites, s.id)
+	activeGroupSites := slices.Collect(maps.Values(groupSites(d.lastCompleted())))
+	isInUse := s == d.activeSite() || slices.Contains(activeGroupSites, s.id)
 	if !isInUse || s.isOverdue() {
 		return nil
 	}
+
+	// Most calls end here, with an empty list.
 	pending, err := runCancellable(ctx, func() (pending map[string]string, err error) {
 		err = s.withPool(ctx, func(p *pool) error {
 			pending, err = p.readOmap(resendObject)
@@ -178,9 +179,15 @@ func (d *Driver) resendDeletions(ctx context.Context, s *site, token driverhost.
 	if err != nil || len(pending) == 0 {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
+
 	return s.withPool(ctx, func(p *pool) error {
-		if space, err := p.readSpace(); err != nil || space.blocksData() != nil {
+		space, err := p.readSpace()
+		if err != nil {
 			return err
+		}
+		stillFull := space.blocksData() != nil
+		if stillFull {
+			return nil
 		}
 		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
@@ -194,14 +201,15 @@ func (p *pool) resendAll(ctx context.Context, token driverhost.Token) error {
 		return err
 	}
 	pending, err := p.readOmap(resendObject)
+	resendOne := withProgress(ctx, func(key string) error {
+		if err := p.resend(key, pending[key]); err != nil {
+			return fmt.Errorf("replicate the deletion of %s: %w", key, err)
+		}
+		return p.writeRecord(resendObject, func(op *rados.WriteOp) { op.RmOmapKeys([]string{key}) })
+	})
 	errs := []error{err}
-	for key, snapshotID := range pending {
-		errs = append(errs, withProgress(ctx, func(key string) error {
-			if err := p.resend(key, snapshotID); err != nil {
-				return fmt.Errorf("replicate the deletion of %s: %w", key, err)
-			}
-			return p.writeRecord(resendObject, func(op *rados.WriteOp) { op.RmOmapKeys([]string{key}) })
-		})(key))
+	for key := range pending {
+		errs = append(errs, resendOne(key))
 	}
 	return errors.Join(errs...)
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
-// Demote closes the site in use, or the images of one group, for a planned failover. It asks the
-// users of the volumes to finish their writes. The data then arrive at the target while Failover
-// waits for them.
+// Demote demotes the images of the active site, or of one group, for a planned failover. librbd asks
+// their clients to finish their writes. The data then arrive at the target while Failover waits.
 //
-// The target must follow before: its mirror daemon does not begin to copy an image that is
-// already closed. What the daemon reports may be 30 s old, so Demote marks each image, and
-// waits until the mark arrives.
+// Replication must work beforehand, because rbd-mirror does not begin to copy an image that is
+// demoted already. The daemon's status may be 30 s old, so Demote does not rely on it. It sets
+// [markKey] in each image, and waits until that mark arrives at the target.
 func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
+	// Check the replicas while the old site still serves.
 	h, err := d.newSwitchover(ctx, req)
 	if err != nil {
 		return err
@@ -31,29 +31,39 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 	if err := h.awaitReplicas(ctx); err != nil {
 		return err
 	}
-	if err = h.refuseDiverged(ctx); err == nil {
-		err = h.repairReplicas(ctx)
+	if err := h.refuseDiverged(ctx); err != nil {
+		return notBegun(err)
 	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+	if err := h.repairReplicas(ctx); err != nil {
+		return notBegun(err)
 	}
+
+	// Raise the token at the old site, and demote its images.
 	return h.from.withPool(ctx, func(p *pool) error {
-		if err := p.admitToken(ctx, req.Token, func(r *siteRecord) { r.Open = r.Open && req.Group != "" }); err != nil {
+		err := p.admitToken(ctx, req.Token, func(r *siteRecord) {
+			if req.Group == "" {
+				r.Open = false
+			}
+		})
+		if err != nil {
 			return err
 		}
 		return d.demoteAll(ctx, p, h.images, req.ID)
 	})
 }
 
+// notBegun tells the agent that a failover has failed before it changed the role of any image.
+func notBegun(cause error) error { return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, cause) }
+
 var _ driverhost.Preparer = (*Driver)(nil)
 
 // Prepare implements [driverhost.Preparer]. It sends the marks that Demote waits for.
 func (d *Driver) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
 	h, err := d.newSwitchover(ctx, req)
-	if err == nil {
-		err = h.sendMarks(ctx, h.images)
-	}
 	if err != nil {
+		return err
+	}
+	if err := h.sendMarks(ctx, h.images); err != nil {
 		return err
 	}
 	_, err = h.awaitMarks(ctx, h.images, callWithin)
@@ -65,28 +75,27 @@ type switchover struct {
 	d            *Driver
 	req          driverhost.DemoteRequest
 	from, target *site
-	images       []string // those that leave from
+	images       []string // the images to demote
 }
 
+// newSwitchover finds the sites and images of a request. It refuses an unreachable target and full pools.
 func (d *Driver) newSwitchover(ctx context.Context, req driverhost.DemoteRequest) (h switchover, err error) {
 	if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
-		return h, fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+		return h, notBegun(err)
 	}
 	elsewhere := d.imagesOfGroups(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
 	h = switchover{d: d, req: req, images: allBut(elsewhere).filter(d.imagesOf(req.Volumes))}
-	if h.from, err = d.site(req.From); err == nil {
-		h.target, err = d.site(req.Target)
+
+	if h.from, err = d.site(req.From); err != nil {
+		return h, notBegun(err)
 	}
-	if err != nil {
-		return h, fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+	if h.target, err = d.site(req.Target); err != nil {
+		return h, notBegun(err)
 	}
 	if _, err := h.target.connect(ctx); err != nil {
 		return h, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
-	if err := h.refuseFullSites(ctx); err != nil {
-		return h, err
-	}
-	return h, nil
+	return h, h.refuseFullSites(ctx)
 }
 
 // withoutDeleted omits the volumes whose deletion has removed their image, but was interrupted by
@@ -112,22 +121,24 @@ func (d *Driver) withoutDeleted(ctx context.Context, volumes []driverhost.Volume
 	return slices.DeleteFunc(slices.Clone(volumes), func(v driverhost.Volume) bool { return deleted[v.ID] }), nil
 }
 
-// awaitReplicas returns an error, and has changed nothing of importance, unless the target
-// follows with all images.
+// awaitReplicas returns nil once every replica has the failover's mark, which shows that replication
+// works. While data still arrive, it asks the agent to call again. It changes nothing but the marks.
 func (h switchover) awaitReplicas(ctx context.Context) error {
-	left, _ := h.awaitMarks(ctx, h.images, 0) // the second look reports why
-	if err := h.sendMarks(ctx, left); err != nil {
-		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+	// Prepare may have sent most marks already.
+	missing, _ := h.awaitMarks(ctx, h.images, 0) // the second call reports the error
+	if err := h.sendMarks(ctx, missing); err != nil {
+		return notBegun(err)
 	}
-	left, err := h.awaitMarks(ctx, left, callWithin)
+
+	missing, err := h.awaitMarks(ctx, missing, callWithin)
 	if err == nil {
 		h.d.endWait(h.req.ID)
 		return nil
 	}
-	if h.d.keepWaiting(ctx, h.req.ID, h.target, left, dataStall) {
+	if h.d.keepWaiting(ctx, h.req.ID, h.target, missing, dataStall) {
 		return driverhost.RetryAfter(time.Second, h.notReplicatingError(err))
 	}
-	return h.notReplicatingError(cmp.Or(h.findSplitBrain(ctx, left), err))
+	return h.notReplicatingError(cmp.Or(h.findSplitBrain(ctx, missing), err))
 }
 
 func (h switchover) notReplicatingError(cause error) error {
@@ -152,53 +163,62 @@ func (h switchover) sendMarks(ctx context.Context, images []string) error {
 	})
 }
 
-// awaitMarks returns the images whose marks are not at the target after a while, and why. What Prepare
-// has seen does not count for Demote, which has another token.
-func (h switchover) awaitMarks(ctx context.Context, images []string, stall time.Duration) (left []string, err error) {
-	left = images
+// awaitMarks waits for the marks until none has arrived for the stall time. It returns the images whose
+// marks are missing, and why. What Prepare has seen does not count for Demote, which has another token.
+func (h switchover) awaitMarks(ctx context.Context, images []string, stall time.Duration) (missing []string, err error) {
+	missing = images
+	thisAttempt := attempt{failover: h.req.ID, token: h.req.Token}
 	err = h.target.withPool(ctx, func(p *pool) error {
+		checkMark := func(name string) (again bool, err error) {
+			err = p.viewImage(name, func(i *rbd.Image) error { return checkMarkArrived(i, h.req.ID) })
+			return !isBlocklisted(err), err
+		}
 		var errs []error
-		left, errs = h.d.marksArrived.runStep(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
-			return retryEach(ctx, unseen, stall, func(name string) (bool, error) {
-				err := p.viewImage(name, func(i *rbd.Image) error { return checkMarkArrived(i, h.req.ID) })
-				return !isBlocklisted(err), err
-			})
+		missing, errs = h.d.marksArrived.runStep(thisAttempt, images, func(left []string) []error {
+			return retryEach(ctx, left, stall, checkMark)
 		})
 		return errors.Join(errs...)
 	})
-	return left, err
+	return missing, err
 }
 
-// refuseDiverged returns an error if an image is open at the target without all data of the old
-// site. Failover would take it for promoted. It was forced open by hand, or its group has left the
-// target, which Tend has not closed yet.
+// refuseDiverged returns an error if an image is primary at the target, and may lack writes of the old
+// site. Failover would count it as promoted. Either someone has promoted it by force, or its group has
+// left the target and Tend has not demoted it yet.
 func (h switchover) refuseDiverged(ctx context.Context) error {
 	if h.from == h.target {
 		return nil
 	}
-	there, err := h.target.readMirrored(ctx)
-	open := imageSet(func(name string) bool { return there[name].primary }).filter(h.images)
-	if err != nil || len(open) == 0 {
+	targetImages, err := h.target.readMirrored(ctx)
+	if err != nil {
 		return err
 	}
+	primaryAtTarget := filterImages(h.images, func(name string) bool { return targetImages[name].primary })
+	if len(primaryAtTarget) == 0 {
+		return nil
+	}
+
 	from := h.from.readView(ctx)
-	for _, name := range open {
-		if _, listed := from.roster[name]; from.images[name].primary || listed && from.images[name].isSplitBrain() {
+	for _, name := range primaryAtTarget {
+		image := from.images[name]
+		_, listed := from.roster[name]
+		if image.primary || (listed && image.isSplitBrain()) {
 			return fmt.Errorf("%s is open at site %s, and may lack writes of site %s: run lockstep cluster settle", name, h.target.id, h.from.id)
 		}
 	}
 	return from.err
 }
 
-// markKey is the key in an image's metadata for the last failover that has closed the image,
-// or is about to. The mirror daemon copies metadata in order with data.
+// markKey is the image metadata key of the mark: the id of the last failover that has demoted the
+// image, or is about to. rbd-mirror copies metadata in order with data, so a replica that has the mark
+// also has all earlier writes.
 const markKey = "lockstep.failover"
 
 // sentAttribute is an attribute of an image's header with the last mark that is on its way to the
 // replica. The mark alone does not prove that: a driver can crash before it takes the mirror snapshot.
 const sentAttribute = "lockstep.sent"
 
-// sendMarkOnce notes a failover in an image that accepts writes.
+// sendMarkOnce sets the mark of a failover in a primary image, unless an earlier call has sent it.
 func (p *pool) sendMarkOnce(ctx context.Context, image *rbd.Image, failover string) error {
 	if p.hasSentMark(image, failover) {
 		return nil
@@ -243,29 +263,29 @@ func (p *pool) replicateMetadata(ctx context.Context, image *rbd.Image, key, val
 	return err
 }
 
-// checkMarkArrived returns an error unless an image has followed the old site since a failover has
-// begun, or is promoted already.
+// checkMarkArrived returns an error unless an image has the mark of a failover, or is primary already.
 //
-// Ceph promotes an image without force once it is demoted everywhere. It also does so if the
-// image was demoted itself a moment ago, in an earlier failover, and has not followed the
-// other site since. That would lose what was written there.
+// Ceph's own check is too weak. It promotes an image without force once that is demoted at both sites,
+// even if an earlier failover has just demoted it here and nothing was replicated since. That would
+// lose what was written at the other site.
 func checkMarkArrived(image *rbd.Image, failover string) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil || info.Primary {
 		return err
 	}
 	mark, err := image.GetMetadata(markKey)
-	if cephCode(err) == codeNotFound || err == nil && mark != failover {
+	if cephCode(err) == codeNotFound || (err == nil && mark != failover) {
 		return fmt.Errorf("%s lacks the last data", image.GetName())
 	}
 	return err
 }
 
-// demoteAll makes images read-only for everybody but the mirror daemon. The failover is empty
-// if no promotion follows.
+// demoteAll marks and demotes those of the images that are primary, and removes all from the roster.
+// Only rbd-mirror can write to them afterwards. failover is empty if no promotion follows.
 func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failover string) error {
 	err := p.forEachPrimary(ctx, images, func(i *rbd.Image) error {
-		if was, _ := i.GetMetadata(markKey); failover != "" && was != failover {
+		mark, _ := i.GetMetadata(markKey)
+		if failover != "" && mark != failover {
 			if err := i.SetMetadata(markKey, failover); err != nil {
 				return err
 			}
@@ -285,7 +305,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 // demoteImage makes one image read-only.
 //
 // With snapshot mirroring, a write that waits for the lock during Ceph's demotion succeeds after the
-// last mirror snapshot, and is never replicated. So demote first takes the lock, which makes the
+// last mirror snapshot, and is never replicated. So it first takes the lock, which makes the
 // clients flush their writes, and then blocklists them.
 func (d *Driver) demoteImage(ctx context.Context, p *pool, image *rbd.Image, failover string) error {
 	mode, err := modeOf(image)
@@ -306,7 +326,7 @@ func (d *Driver) demoteImage(ctx context.Context, p *pool, image *rbd.Image, fai
 	return image.MirrorDemote()
 }
 
-// forEachPrimary calls do for those of the images that accept writes.
+// forEachPrimary opens the images in parallel, and calls do for those that are mirrored and primary.
 func (p *pool) forEachPrimary(ctx context.Context, images []string, do func(*rbd.Image) error) error {
 	return errors.Join(inParallelN(parallelCommits, images, func(name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {

@@ -27,7 +27,7 @@ const forcedComparisonWithin = 10 * time.Second
 var errStillChanging = errors.New("its replica has changed during a repair")
 
 // comparisonNotes is what this driver has learnt about the images of the latest failover. Another
-// member continues the failover without notes, which only makes its comparisons longer.
+// member continues the failover without these notes, which only makes its comparisons longer.
 type comparisonNotes struct {
 	mu       sync.Mutex
 	failover string
@@ -132,7 +132,8 @@ func (h switchover) repairReplicas(ctx context.Context) error {
 				h.d.notes.set(h.req.ID, name, comparisonNote{source: from.identity})
 				return nil
 			}
-			if primary, err := from.isPrimary(image); err != nil || !primary { // an earlier call has compared and demoted it
+			// If the image is no longer primary, an earlier call has compared and demoted it.
+			if primary, err := from.isPrimary(image); err != nil || !primary {
 				return err
 			}
 			if err := h.repairReplica(ctx, name, suspect[name]); err != nil {
@@ -172,7 +173,8 @@ func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, fail
 		return err
 	}
 	note := d.notes.get(failover, image.GetName())
-	if planned := note.source == p.identity; !planned {
+	planned := note.source == p.identity
+	if !planned {
 		return source.noteUnverifiedDemotion()
 	}
 	if mode == Journal {
@@ -195,9 +197,11 @@ func (c imageCopy) changedSince(snapshot uint64) lastChanges {
 		return lastChanges{}
 	}
 	var maps []cls.ObjectMap
-	for _, s := range slices.Concat(before[first:], []cls.Snapshot{{ID: cls.Head, Namespace: cls.NamespaceMirror}}) {
+	head := cls.Snapshot{ID: cls.Head, Namespace: cls.NamespaceMirror}
+	for _, s := range slices.Concat(before[first:], []cls.Snapshot{head}) {
 		objectMap, err := c.p.classes().ObjectMap(c.id, s.ID)
-		if err != nil || !objectMap.Valid() || s.Namespace != cls.NamespaceMirror { // a new user snapshot must be compared
+		// A new user snapshot must be compared too.
+		if err != nil || !objectMap.Valid() || s.Namespace != cls.NamespaceMirror {
 			return lastChanges{}
 		}
 		maps = append(maps, objectMap)

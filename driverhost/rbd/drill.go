@@ -35,14 +35,14 @@ func isDrillSnapshot(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, dri
 // drillRun is one call of BeginDrill.
 type drillRun struct {
 	naming
-
 	req      driverhost.DrillRequest
-	from, to *pool
-	snapshot string
-	ledger   drillLedger
+	from     *pool       // has the volumes
+	to       *pool       // has their replicas, and gets the copies
+	snapshot string      // the name of the drill's snapshots
+	ledger   drillLedger // of from
 }
 
-// drillVolume is a volume whose snapshot is on its way.
+// drillVolume is the state of one volume in a drill.
 type drillVolume struct {
 	driverhost.DrillCopy
 
@@ -50,7 +50,7 @@ type drillVolume struct {
 	mode   Mirroring
 	at     time.Time     // of the snapshot
 	unsent time.Duration // for how long the writes before it had waited for a mirror snapshot
-	err    error
+	err    error         // why its snapshot was not taken, or has not arrived
 }
 
 // BeginDrill implements [driverhost.Driller]. The target takes no snapshots, so each is taken at the
@@ -60,20 +60,23 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) (c
 	if err != nil {
 		return nil, err
 	}
-	var some driverhost.Volume // of two sites, all volumes are at the same one
+	// There are only two sites, so all volumes have the same source, and any of them identifies it.
+	var anyVolume driverhost.Volume
 	if len(req.Volumes) > 0 {
-		some = req.Volumes[0]
+		anyVolume = req.Volumes[0]
 	}
-	if source, _ := d.siteOf(some); source == target {
+	if source, _ := d.siteOf(anyVolume); source == target {
 		return nil, fmt.Errorf("%w: site %s is in use", driverhost.ErrInvalidReplicationTarget, target.id)
 	}
 	if _, err := target.connect(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
+
 	o := &drillRun{naming: d.naming, req: req, snapshot: drillPrefix + rand.Text()}
-	err = d.withToken(ctx, req.Token, some, func(from *pool) error {
+	err = d.withToken(ctx, req.Token, anyVolume, func(from *pool) error {
 		return target.withPool(ctx, func(to *pool) error {
-			o.from, o.to = from, to
+			o.from = from
+			o.to = to
 			if err := cmp.Or(to.checkIdentity(target.boundIdentity()), o.checkCapacity(target)); err != nil {
 				return err
 			}
@@ -84,7 +87,8 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) (c
 	return copies, err
 }
 
-// checkCapacity counts one object for each copy, which shares all others with its replica.
+// checkCapacity returns an error if the copies do not fit the target. It counts one object for each copy,
+// which shares all others with its replica.
 func (o *drillRun) checkCapacity(target *site) error {
 	var space driverhost.Stats
 	if err := o.to.readCapacity(target.cfg.Pool, &space); err != nil {
@@ -93,37 +97,52 @@ func (o *drillRun) checkCapacity(target *site) error {
 	return o.req.Fits(float64(len(o.req.Volumes))*blockSize/gib, space.FreeCapacityGiB, space.TotalCapacityGiB)
 }
 
+// run makes and tests a copy of each volume. A volume's failure is the Problem of its copy.
 func (o *drillRun) run(ctx context.Context) (copies []driverhost.DrillCopy, err error) {
-	images, byImage, entries := o.imagesOf(o.req.Volumes), map[string]*drillVolume{}, drillLedger{}
+	images := o.imagesOf(o.req.Volumes)
+	byImage := map[string]*drillVolume{}
+	entries := drillLedger{}
 	for i, v := range o.req.Volumes {
-		byImage[images[i]], entries[o.req.NameOf(v)] = &drillVolume{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}, images[i]
+		byImage[images[i]] = &drillVolume{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}
+		entries[o.req.NameOf(v)] = images[i]
 	}
-	if o.ledger, err = o.from.addToLedger(entries); err == nil {
-		_, err = o.to.addToLedger(entries)
-	}
-	if err != nil {
+
+	// Record the copies at both sites before anything is made.
+	if o.ledger, err = o.from.addToLedger(entries); err != nil {
 		return nil, err
 	}
-	for i, err := range inParallel(images, withProgress(ctx, func(name string) error { return o.takeDrillSnapshot(ctx, byImage[name]) })) {
-		byImage[images[i]].err = err
+	if _, err := o.to.addToLedger(entries); err != nil {
+		return nil, err
 	}
-	for i, err := range retryEach(ctx, images, o.req.Within, func(name string) (bool, error) { return o.checkArrival(byImage[name]) }) {
-		m := byImage[images[i]]
-		m.err = cmp.Or(m.err, err)
+
+	// Take the snapshots.
+	errs := inParallel(images, withProgress(ctx, func(name string) error { return o.takeDrillSnapshot(ctx, byImage[name]) }))
+	for i, name := range images {
+		byImage[name].err = errs[i]
 	}
-	errs := inParallel(images, withProgress(ctx, func(name string) error { return o.testCopy(ctx, byImage[name]) }))
+
+	// Wait until they arrive.
+	errs = retryEach(ctx, images, o.req.Within, func(name string) (bool, error) { return o.checkArrival(byImage[name]) })
+	for i, name := range images {
+		byImage[name].err = cmp.Or(byImage[name].err, errs[i])
+	}
+
+	// Clone them at the target, and test the clones.
+	errs = inParallel(images, withProgress(ctx, func(name string) error { return o.testCopy(ctx, byImage[name]) }))
 	if i := slices.IndexFunc(errs, isBlocklisted); i >= 0 {
 		return nil, errs[i]
 	}
 	for i, name := range images {
-		if copies = append(copies, byImage[name].DrillCopy); errs[i] != nil {
-			copies[i].Problem = errs[i].Error()
+		result := byImage[name].DrillCopy
+		if errs[i] != nil {
+			result.Problem = errs[i].Error()
 		}
+		copies = append(copies, result)
 	}
 	return copies, driverhost.Allowed(ctx)
 }
 
-// takeDrillSnapshot takes the snapshot of a volume, and sends it on its way.
+// takeDrillSnapshot takes the snapshot of a volume, and sets [drillKey] after it.
 func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error {
 	name := o.imageOf(m.volume)
 	err := o.from.viewImage(name, func(i *rbd.Image) error {
@@ -162,37 +181,46 @@ func sinceMirrorSnapshot(image *rbd.Image) time.Duration {
 	return 0
 }
 
-// checkArrival looks for the snapshot of a volume. Without a snapshot, it still looks whether the replica would follow.
+// checkArrival looks for the snapshot of a volume at the target. If none could be taken, it still finds
+// out whether the replica could be promoted.
 func (o *drillRun) checkArrival(m *drillVolume) (again bool, err error) {
 	err = o.to.viewImage(o.imageOf(m.volume), func(i *rbd.Image) error { return o.checkReplica(i, m) })
 	if cephCode(err) == codeNotFound {
-		m.Follows, err = false, fmt.Errorf("site %s has no replica of it: see rbd mirror image status", o.req.Target)
+		m.Follows = false
+		err = fmt.Errorf("site %s has no replica of it: see rbd mirror image status", o.req.Target)
 	}
-	if err == nil && m.err == nil {
+	hasSnapshot := m.err == nil
+	if err == nil && hasSnapshot {
 		m.Age = m.unsent + time.Since(m.at)
 	}
-	return m.err == nil && !errors.Is(err, errSplitBrain) && !isBlocklisted(err), err
+	again = hasSnapshot && !errors.Is(err, errSplitBrain) && !isBlocklisted(err)
+	return again, err
 }
 
-// testCopy examines a clone of the snapshot that has arrived.
+// testCopy clones the snapshot that has arrived, and tests the clone.
 func (o *drillRun) testCopy(ctx context.Context, m *drillVolume) error {
 	if err := cmp.Or(m.err, driverhost.Allowed(ctx)); err != nil {
 		return err
 	}
-	name, copied := o.imageOf(m.volume), o.req.NameOf(m.volume)
-	if err := cloneSnapshot(ctx, o.to, name, o.snapshot, copied); err != nil {
+
+	name := o.imageOf(m.volume)
+	copyName := o.req.NameOf(m.volume)
+	if err := cloneSnapshot(ctx, o.to, name, o.snapshot, copyName); err != nil {
 		return err
 	}
-	pool, err := o.to.io.GetPoolName()
-	if m.Location = pool + "/" + copied; err != nil {
+	poolName, err := o.to.io.GetPoolName()
+	m.Location = poolName + "/" + copyName
+	if err != nil {
 		return err
 	}
+
+	// Compare samples with the same snapshot at the source.
 	var offsets []int64
 	err = viewSnapshot(o.from.io, name, o.snapshot, func(source disk) (err error) {
 		if offsets, err = source.sampleOffsets(ctx); err != nil {
 			return fmt.Errorf("choose samples: %w", err)
 		}
-		return o.to.withImage(copied, func(i *rbd.Image) error {
+		return o.to.withImage(copyName, func(i *rbd.Image) error {
 			return testClone(ctx, i, source, offsets, o.raceCheckFor(name), &m.DrillCopy)
 		})
 	})
@@ -208,14 +236,15 @@ func (o *drillRun) checkReplica(replica *rbd.Image, m *drillVolume) error {
 	if err != nil {
 		return err
 	}
-	if m.Follows = info.Primary; info.Primary {
+	m.Follows = info.Primary
+	if info.Primary {
 		return fmt.Errorf("its replica %w", errSplitBrain)
 	}
 	if err := checkComplete(replica, m.volume.Rewriting); err != nil {
 		return err
 	}
 	m.Follows = info.State == rbd.MirrorImageEnabled
-	if has, _ := replica.GetMetadata(drillKey); has != o.snapshot {
+	if arrived, _ := replica.GetMetadata(drillKey); arrived != o.snapshot {
 		return fmt.Errorf("its replica has not followed within %s: see rbd mirror image status", o.req.Within)
 	}
 	return nil

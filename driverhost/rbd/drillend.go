@@ -17,13 +17,19 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// ledgerObject is the object in a pool whose map is its ledger.
+// ledgerObject is the RADOS object whose omap is the pool's [drillLedger].
 const ledgerObject = "lockstep.drill"
 
-// drillLedger says what drills may have left. It maps the name of each copy to the image of its volume,
-// and the name of each driver's connection to nothing. Both sites get an entry before anything is
-// made, so a clean-up needs no search, and removes nothing of a user's.
+// drillLedger lists what drills may have left behind. It maps the name of each copy to the image of its
+// volume, and the client name of each driver's connection to "". Both sites get an entry before anything
+// is made, so a clean-up needs no search, and removes nothing of a user's.
 type drillLedger map[string]string
+
+// has reports whether the ledger lists a copy or a driver's connection.
+func (l drillLedger) has(name string) bool {
+	_, listed := l[name]
+	return listed
+}
 
 func (p *pool) readLedger() (drillLedger, error) { return p.readOmap(ledgerObject) }
 
@@ -51,98 +57,118 @@ func (l drillLedger) copies() (copies, images []string) {
 }
 
 // refuseSilentServer returns an error if a server has locked an image and does not answer, because librbd
-// would blocklist it. A driver that was killed in a drill is no server.
+// would blocklist it. A driver that was killed in a drill may be blocklisted.
 func (l drillLedger) refuseSilentServer(p *pool, image *rbd.Image) error {
 	_, silent, err := p.lockOwners(image)
-	if slices.ContainsFunc(silent, func(client string) bool { _, ours := l[client]; return !ours }) {
-		return fmt.Errorf("it %w", errSilentOwner)
+	for _, client := range silent {
+		if !l.has(client) {
+			return fmt.Errorf("it %w", errSilentOwner)
+		}
 	}
 	return err
 }
 
 // EndDrill implements [driverhost.Driller]. It keeps the ledgers until both sites are clean.
 func (d *Driver) EndDrill(ctx context.Context, req driverhost.DrillRequest) error {
-	return d.withToken(ctx, req.Token, driverhost.Volume{}, func(here *pool) error {
-		left, err := here.readLedger()
+	return d.withToken(ctx, req.Token, driverhost.Volume{}, func(activePool *pool) error {
+		ledger, err := activePool.readLedger()
 		other := d.otherSite(d.activeSite().id)
-		if err != nil || len(left) == 0 || other == nil {
+		if err != nil || len(ledger) == 0 || other == nil {
 			return err
 		}
-		err = checkReachable(ctx, other)
-		if err != nil {
-			return errors.Join(fmt.Errorf("site %s may still have copies or snapshots: %w", other.id, err), cleanUpDrill(ctx, left, here))
+
+		// Without the other site, clean up this one, and fail so that the agent calls again.
+		if err := checkReachable(ctx, other); err != nil {
+			err = fmt.Errorf("site %s may still have copies or snapshots: %w", other.id, err)
+			return errors.Join(err, cleanUpDrill(ctx, ledger, activePool))
 		}
-		return other.withPool(ctx, func(there *pool) error {
-			if err := there.checkIdentity(other.boundIdentity()); err != nil {
+		return other.withPool(ctx, func(otherPool *pool) error {
+			if err := otherPool.checkIdentity(other.boundIdentity()); err != nil {
 				return err
 			}
-			return endDrill(ctx, left, here, there, req)
+			return endDrill(ctx, ledger, activePool, otherPool, req)
 		})
 	})
 }
 
-func endDrill(ctx context.Context, left drillLedger, here, there *pool, req driverhost.DrillRequest) error {
-	more, err := there.readLedger()
+// endDrill cleans up both sites. ledger is that of the active site.
+func endDrill(ctx context.Context, ledger drillLedger, active, other *pool, req driverhost.DrillRequest) error {
+	// Remove what either ledger lists.
+	otherLedger, err := other.readLedger()
 	if err != nil {
 		return err
 	}
-	maps.Copy(left, more)
-	if err := cleanUpDrill(ctx, left, there, here); err != nil {
+	maps.Copy(ledger, otherLedger)
+	if err := cleanUpDrill(ctx, ledger, other, active); err != nil {
 		return err
 	}
-	stranded, err := readOnlyEverywhere(ctx, here, there)
+
+	// A read-only volume keeps its snapshot. If an earlier drill has left that, its entry stays in the
+	// ledger, and does not fail this drill.
+	readOnly, err := readOnlyEverywhere(ctx, active, other)
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(left, func(name, image string) bool { return stranded[image] && !strings.Contains(name, req.ID) })
-	_, images := left.copies()
-	for _, p := range []*pool{there, here} {
-		if err := cmp.Or(p.awaitSnapshotRemoval(ctx, images, req.Within, stranded)...); err != nil {
+	maps.DeleteFunc(ledger, func(name, image string) bool { return readOnly[image] && !strings.Contains(name, req.ID) })
+
+	// Remove the other entries once the replicas have lost their snapshots too.
+	_, images := ledger.copies()
+	for _, p := range []*pool{other, active} {
+		if err := cmp.Or(p.awaitSnapshotRemoval(ctx, images, req.Within, readOnly)...); err != nil {
 			return err
 		}
-		if err := p.removeFromLedger(left); err != nil {
+		if err := p.removeFromLedger(ledger); err != nil {
 			return fmt.Errorf("end the drill: %w", err)
 		}
 	}
 	return nil
 }
 
-// removeFromLedger removes entries from the ledger, with those of all connections.
+// removeFromLedger removes the given entries, and those of all connections.
 func (p *pool) removeFromLedger(done drillLedger) error {
-	all, err := p.readLedger()
-	maps.DeleteFunc(all, func(name, image string) bool { return image != done[name] })
-	if err != nil || len(all) == 0 {
+	stored, err := p.readLedger()
+	if err != nil {
 		return err
 	}
-	return p.io.RmOmapKeys(ledgerObject, slices.Collect(maps.Keys(all)))
+	var names []string
+	for name, image := range stored {
+		if image == done[name] { // both are "" for a connection
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return p.io.RmOmapKeys(ledgerObject, names)
 }
 
-// readOnlyEverywhere says of each mirrored image whether no site may change it. That of a volume which has missed
-// a failover keeps its snapshot until a failback. It stays in the ledger, and holds up no later drill.
+// readOnlyEverywhere tells for each mirrored image whether it is primary in none of the pools. That is so
+// for a volume that has missed a failover, until a failback.
 func readOnlyEverywhere(ctx context.Context, pools ...*pool) (map[string]bool, error) {
-	stranded := map[string]bool{}
+	readOnly := map[string]bool{}
 	for _, p := range pools {
-		all, err := p.readMirrored(ctx)
+		images, err := p.readMirrored(ctx)
 		if err != nil {
 			return nil, err
 		}
-		for _, one := range all {
-			was, seen := stranded[one.name]
-			stranded[one.name] = !one.primary && (was || !seen)
+		for _, image := range images {
+			readOnlySoFar, seen := readOnly[image.name]
+			primaryElsewhere := seen && !readOnlySoFar
+			readOnly[image.name] = !image.primary && !primaryElsewhere
 		}
 	}
-	return stranded, nil
+	return readOnly, nil
 }
 
-// cleanUpDrill removes the copies, and then the snapshots of the images that accept writes.
-func cleanUpDrill(ctx context.Context, left drillLedger, pools ...*pool) error {
-	copies, images := left.copies()
+// cleanUpDrill removes the copies that a ledger lists, and then the drill snapshots of the primary images.
+func cleanUpDrill(ctx context.Context, ledger drillLedger, pools ...*pool) error {
+	copies, images := ledger.copies()
 	for _, p := range pools {
-		there, err := rbd.GetImageNames(p.io)
+		existing, err := rbd.GetImageNames(p.io)
 		if err != nil {
 			return fmt.Errorf("list the images: %w", err)
 		}
-		if err := p.removeCopies(ctx, only(copies).filter(there)); err != nil {
+		if err := p.removeCopies(ctx, only(copies).filter(existing)); err != nil {
 			return err
 		}
 	}
@@ -154,33 +180,37 @@ func cleanUpDrill(ctx context.Context, left drillLedger, pools ...*pool) error {
 	return nil
 }
 
+// removeAllDrillSnapshots skips replicas, whose snapshots only rbd-mirror can remove.
 func (p *pool) removeAllDrillSnapshots(ctx context.Context, images []string) error {
-	own, err := p.addToLedger(nil)
+	ledger, err := p.addToLedger(nil) // this connection, because it will take locks
 	if err != nil {
 		return err
 	}
-	all, err := p.readMirrored(ctx)
+	mirrored, err := p.readMirrored(ctx)
 	if err != nil {
 		return err
 	}
 	var replicas []string
-	for _, one := range all {
-		if !one.primary {
-			replicas = append(replicas, one.name)
+	for _, image := range mirrored {
+		if !image.primary {
+			replicas = append(replicas, image.name)
 		}
 	}
-	return cmp.Or(inParallel(allBut(replicas).filter(images), withProgress(ctx, func(name string) error { return p.removeDrillSnapshots(ctx, name, own) }))...)
+	remove := withProgress(ctx, func(name string) error { return p.removeDrillSnapshots(ctx, name, ledger) })
+	return cmp.Or(inParallel(allBut(replicas).filter(images), remove)...)
 }
 
 func (p *pool) removeCopies(ctx context.Context, copies []string) error {
 	return cmp.Or(inParallel(copies, withProgress(ctx, func(name string) error { return p.removeCopy(ctx, name) }))...)
 }
 
-// removeCopy also removes the snapshots that a test has taken of a copy.
+// removeCopy removes a drill's copy or a quarantined image, with all its snapshots.
 func (p *pool) removeCopy(ctx context.Context, name string) error {
 	err := p.removeImage(ctx, name, deadClientTimeout)
 	if cephCode(err) == codeNotEmpty {
-		if err = p.withImage(name, func(i *rbd.Image) error { return dropSnapshots(i, func(rbd.SnapInfo) bool { return true }) }); err == nil {
+		anySnapshot := func(rbd.SnapInfo) bool { return true }
+		err = p.withImage(name, func(i *rbd.Image) error { return dropSnapshots(i, anySnapshot) })
+		if err == nil {
 			err = p.removeImage(ctx, name, deadClientTimeout)
 		}
 	}
@@ -194,7 +224,7 @@ func (p *pool) removeCopy(ctx context.Context, name string) error {
 }
 
 // removeDrillSnapshots removes the snapshots of drills from an image, and the lock of a driver that was killed.
-func (p *pool) removeDrillSnapshots(ctx context.Context, name string, own drillLedger) error {
+func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger drillLedger) error {
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
@@ -203,13 +233,14 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, own drillL
 		if err != nil {
 			return err
 		}
-		if err = own.refuseSilentServer(p, i); errors.Is(err, errSilentOwner) && !slices.ContainsFunc(all, isDrillSnapshot) {
+		err = ledger.refuseSilentServer(p, i)
+		if errors.Is(err, errSilentOwner) && !slices.ContainsFunc(all, isDrillSnapshot) {
 			return nil // the drill has skipped it
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if err := cmp.Or(dropSnapshots(i, isDrillSnapshot), own.breakDriverLock(i)); err != nil {
+		if err := cmp.Or(dropSnapshots(i, isDrillSnapshot), ledger.breakDriverLock(i)); err != nil {
 			return err
 		}
 		mode, err := modeOf(i)
@@ -225,27 +256,28 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, own drillL
 }
 
 // breakDriverLock breaks a lock that a killed driver has left. A later drill would take it for a server's.
-// It also adds to the journal, because the replica finishes an interrupted operation only at the next entry.
+// It also adds a journal entry, because the replica finishes an interrupted operation only at the next one.
 func (l drillLedger) breakDriverLock(image *rbd.Image) error {
 	_, owners, err := image.ListLockers()
-	if mine, _ := image.LockIsExclusiveOwner(); mine || err != nil {
+	isOwner, _ := image.LockIsExclusiveOwner()
+	if isOwner || err != nil {
 		return err
 	}
-	if slices.ContainsFunc(owners, func(o rbd.Locker) bool { _, ours := l[o.Client]; return ours }) {
+	if slices.ContainsFunc(owners, func(o rbd.Locker) bool { return l.has(o.Client) }) {
 		return cmp.Or(image.SetMetadata(drillKey, "ended"), checkExclusiveLock(image))
 	}
 	return nil
 }
 
-// awaitSnapshotRemoval waits until an image has no snapshot of a drill. Only the mirror daemon can remove that of a replica.
-func (p *pool) awaitSnapshotRemoval(ctx context.Context, images []string, stall time.Duration, stranded map[string]bool) []error {
+// awaitSnapshotRemoval waits until the images have no snapshot of a drill. It returns an error for each.
+func (p *pool) awaitSnapshotRemoval(ctx context.Context, images []string, stall time.Duration, readOnly map[string]bool) []error {
 	return retryEach(ctx, images, stall, func(name string) (bool, error) {
 		err := p.viewImage(name, func(i *rbd.Image) error {
 			all, err := i.GetSnapshotNames()
 			switch {
 			case !slices.ContainsFunc(all, isDrillSnapshot):
 				return err
-			case stranded[name]:
+			case readOnly[name]:
 				return fmt.Errorf("%s has missed a failover, and keeps a snapshot until a failback: abandon this drill, and a later one removes it", name)
 			}
 			return fmt.Errorf("the replica of %s keeps a snapshot until it follows: see rbd mirror image status, or lockstep reprotect after a failover", name)

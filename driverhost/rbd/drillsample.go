@@ -17,20 +17,25 @@ import (
 
 const (
 	sectorSize    = 512
-	sampleSize    = 64 << 10 // bytes in one piece
-	randomSamples = 8        // pieces at random places, beside the first
+	sampleSize    = 64 << 10 // bytes in one sample
+	randomSamples = 8        // in addition to the one at offset 0
 )
 
-// A racer reports whether a write has raced with the snapshot in a piece that the source's snapshot
-// has as want. The snapshots of the two sites can differ there, although the replica is sound.
+// raceCheck reports whether a write has raced with the snapshot in the sample at an offset. want is the
+// sample in the source's snapshot. The snapshots of the two sites can differ there, although the replica
+// is intact.
 type raceCheck func(at int64, want []byte) (bool, error)
 
-// raceCheckFor takes a piece for raced if the volume no longer has it, or if the replica has it by now.
+// raceCheckFor returns the [raceCheck] of an image. A write has raced if the volume no longer has the
+// sample's bytes, or if the replica has them by now.
 func (o *drillRun) raceCheckFor(name string) raceCheck {
 	return func(at int64, want []byte) (bool, error) {
 		unchanged, err := o.from.hasBytesAt(name, at, want)
-		if err != nil || !unchanged {
-			return err == nil, err
+		if err != nil {
+			return false, err
+		}
+		if !unchanged {
+			return true, nil
 		}
 		return o.to.hasBytesAt(name, at, want)
 	}
@@ -46,26 +51,31 @@ func (p *pool) hasBytesAt(name string, at int64, want []byte) (bool, error) {
 	return err == nil && bytes.Equal(piece, want), err
 }
 
-// testClone compares pieces of a copy with its source, and writes to it.
-func testClone(ctx context.Context, image *rbd.Image, source disk, offsets []int64, racing raceCheck, found *driverhost.DrillCopy) error {
-	has, err := diskOf(image)
+// testClone compares samples of a drill's copy with its source, and writes to the copy. It updates result.
+func testClone(ctx context.Context, image *rbd.Image, source disk, offsets []int64, raced raceCheck, result *driverhost.DrillCopy) error {
+	clone, err := diskOf(image)
 	if err != nil {
 		return err
 	}
-	differs, err := compareSamples(ctx, has, source, offsets, racing, found)
+	differsAt, err := compareSamples(ctx, clone, source, offsets, raced, result)
 	if err != nil {
 		return fmt.Errorf("compare its copy: %w", err)
 	}
-	found.Equal = differs < 0 && has.size == source.size
-	last := make([]byte, sectorSize) // there, a write seldom needs a copy of the parent's object
-	if err = has.read(last, has.size-sectorSize); err == nil {
-		_, err = image.WriteAt(last, has.size-sectorSize)
+	result.Equal = differsAt < 0 && clone.size == source.size
+
+	// Write the last sector back. There, a write seldom needs a copy of the parent's object.
+	sector := make([]byte, sectorSize)
+	err = clone.read(sector, clone.size-sectorSize)
+	if err == nil {
+		_, err = image.WriteAt(sector, clone.size-sectorSize)
 	}
-	if err = errors.Join(err, image.Flush()); err != nil {
+	if err := errors.Join(err, image.Flush()); err != nil {
 		return fmt.Errorf("its copy accepts no write: %w", err)
 	}
-	if found.Writable = true; !found.Equal {
-		return damagedAt(max(differs, 0))
+	result.Writable = true
+
+	if !result.Equal {
+		return damagedAt(max(differsAt, 0))
 	}
 	return nil
 }
@@ -102,45 +112,60 @@ func damagedAt(offset int64) error {
 	return fmt.Errorf("its replica is damaged: it differs from the volume near byte %d: run rbd mirror image resync at the target", offset)
 }
 
-// compareSamples returns the offset of a piece in which two disks differ, or -1.
-func compareSamples(ctx context.Context, has, source disk, offsets []int64, racing raceCheck, found *driverhost.DrillCopy) (differs int64, err error) {
-	got, want := make([]byte, sampleSize), make([]byte, sampleSize)
+// compareSamples returns the offset of the first sample in which a clone differs from its source, or -1.
+func compareSamples(ctx context.Context, clone, source disk, offsets []int64, raced raceCheck, result *driverhost.DrillCopy) (differsAt int64, err error) {
+	got := make([]byte, sampleSize)
+	want := make([]byte, sampleSize)
 	for _, at := range offsets {
-		if err := errors.Join(has.read(got, at), source.read(want, at), driverhost.Allowed(ctx)); err != nil {
+		if err := errors.Join(clone.read(got, at), source.read(want, at), driverhost.Allowed(ctx)); err != nil {
 			return 0, err
 		}
-		if found.Compared += sampleSize; bytes.Equal(got, want) {
+		result.Compared += sampleSize
+		if bytes.Equal(got, want) {
 			continue
 		}
-		if raced, err := racing(at, want); !raced {
+		if hasRaced, err := raced(at, want); !hasRaced {
 			return at, err
 		}
 	}
 	return -1, nil
 }
 
-// sampleOffsets returns the start of an image, and random offsets in objects that hold data. It searches
-// only a few spans, because an image without an object map costs one request for each object.
+// sampleOffsets returns 0, and random offsets in objects that hold data. It searches only the first span
+// and a few random ones, because an image without an object map costs one request for each object.
 func (d disk) sampleOffsets(ctx context.Context) ([]int64, error) {
-	var used []int64
-	note := func(offset, _ uint64, _ int, _ any) int { used = append(used, int64(offset)); return 0 }
+	var objects []int64 // their offsets
+	addObject := func(offset, _ uint64, _ int, _ any) int {
+		objects = append(objects, int64(offset))
+		return 0
+	}
 	image, _ := d.data.(*rbd.Image)
 	spans := rand.Perm(int((d.size + spanSize - 1) / spanSize))
 	for i, span := range spans {
 		if i >= randomSamples && span != 0 {
 			continue
 		}
-		at := int64(span) * spanSize
-		err := errors.Join(driverhost.Allowed(ctx), image.DiffIterate(rbd.DiffIterateConfig{
-			Offset: uint64(at), Length: uint64(min(spanSize, d.size-at)), IncludeParent: rbd.IncludeParent, WholeObject: rbd.EnableWholeObject, Callback: note,
-		}))
-		if err != nil {
+		start := int64(span) * spanSize
+		search := rbd.DiffIterateConfig{
+			Offset:        uint64(start),
+			Length:        uint64(min(spanSize, d.size-start)),
+			IncludeParent: rbd.IncludeParent,
+			WholeObject:   rbd.EnableWholeObject,
+			Callback:      addObject,
+		}
+		if err := errors.Join(driverhost.Allowed(ctx), image.DiffIterate(search)); err != nil {
 			return nil, err
 		}
 	}
+
 	offsets := []int64{0}
-	for i := 0; len(used) > 0 && i < randomSamples; i++ {
-		offsets = append(offsets, used[rand.IntN(len(used))]+rand.Int64N(blockSize/sampleSize)*sampleSize) //nolint:gosec // it guards no secret
+	if len(objects) == 0 {
+		return offsets, nil
+	}
+	for range randomSamples {
+		object := objects[rand.IntN(len(objects))]    //nolint:gosec // it guards no secret
+		sample := rand.Int64N(blockSize / sampleSize) //nolint:gosec // it guards no secret
+		offsets = append(offsets, object+sample*sampleSize)
 	}
 	return offsets, nil
 }

@@ -22,29 +22,27 @@ import (
 type Driver struct {
 	driverhost.Defaults
 	naming
-
 	cfg   Config
 	log   hclog.Logger
-	sites map[string]*site
+	sites map[string]*site // by backend id
 
+	// The progress of the latest failover.
 	marksArrived     stepProgress    // images whose marks have arrived at the target
-	verifiedWritable stepProgress    // images that are promoted and proven
-	notes            comparisonNotes // what the comparisons of a failover have found
-	rosterBackfilled atomic.Bool     // backfillRoster is done
+	verifiedWritable stepProgress    // images that are promoted, and verified as writable
+	notes            comparisonNotes // what its comparisons have found
 
-	resyncPlan atomic.Pointer[resyncPlan]
-
-	jobs blockjobs.Table[*blockJob]
+	rosterBackfilled atomic.Bool // backfillRoster is done
+	resyncPlan       atomic.Pointer[resyncPlan]
+	jobs             blockjobs.Table[*blockJob]
 
 	mu             sync.Mutex
-	active         string                              // backend id of the site in use
+	active         string                              // backend id of the active site
 	completed      driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
-	recoveryPoints map[string]time.Time                // last recovery point of all replicating images, by group; "" is the site in use
-	sizes          map[string]imageSize                // last known sizes of the images at the site in use
+	recoveryPoints map[string]time.Time                // the last one of each group; "" is the backend
+	sizes          map[string]imageSize                // last known sizes of the images at the active site
 	waits          map[string]dataWait                 // of planned failovers and imports, by id
-	resyncs        map[string]time.Time                // when images were last asked to start again, by name
-
-	unmirrored map[string]bool // images of the roster that the last Stats found without mirroring
+	resyncs        map[string]time.Time                // when a resync was last requested, by image
+	unmirrored     map[string]bool                     // roster images that the last Stats found unmirrored
 }
 
 var _ interface {
@@ -56,7 +54,7 @@ var _ interface {
 	driverhost.SnapshotAdopter
 } = (*Driver)(nil)
 
-// Open opens a driver. It does not wait for any site, because the one in use may be lost.
+// Open opens a driver. It does not wait for any site, because the active one may be unreachable.
 func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, error) {
 	return newDriver(cfg, sitesOf(cfg), req)
 }
@@ -121,20 +119,22 @@ func (d *Driver) site(id string) (*site, error) {
 	return nil, fmt.Errorf("%w: %q is not one of the sites %q", driverhost.ErrInvalidReplicationTarget, id, slices.Sorted(maps.Keys(d.sites)))
 }
 
-// activeSite returns the site in use.
+// activeSite returns the site at which the backend's volumes are primary.
 func (d *Driver) activeSite() *site {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sites[d.active]
 }
 
+// lastCompleted returns the request of the last FailoverCompleted: where the agent says that the backend
+// and its groups are active.
 func (d *Driver) lastCompleted() driverhost.FailoverCompletedRequest {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.completed
 }
 
-// withToken calls do with the site of a volume, after the site has admitted the token.
+// withToken calls do with the pool at a volume's site, after that site has admitted the token.
 func (d *Driver) withToken(ctx context.Context, token driverhost.Token, v driverhost.Volume, do func(*pool) error) error {
 	s, err := d.siteOf(v)
 	if err != nil {
@@ -149,6 +149,14 @@ func (d *Driver) withToken(ctx context.Context, token driverhost.Token, v driver
 		}
 		return do(p)
 	})
+}
+
+// groupSites returns the active site of each group, as of a FailoverCompleted. It may be empty.
+func groupSites(completed driverhost.FailoverCompletedRequest) driverhost.GroupSites {
+	if completed.Groups == nil {
+		return nil
+	}
+	return *completed.Groups
 }
 
 // FailoverCompleted implements [driverhost.Driver].
@@ -179,7 +187,7 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	return nil
 }
 
-// markOpen notes that the site accepts writes.
+// markOpen records that the site accepts writes, and since which token.
 func (r *siteRecord) markOpen(token driverhost.Token) {
 	if !r.Open {
 		r.Open, r.Since = true, token

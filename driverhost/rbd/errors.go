@@ -58,12 +58,12 @@ func (f *errnoError) Unwrap() []error { return []error{f.error, f.number} }
 
 // withErrno adds the errno to an error of Ceph.
 func withErrno(err error) error {
-	switch c := cephCode(err); c {
+	switch code := cephCode(err); code {
 	case 0:
 		return err
 	case codeQuota:
 		return &errnoError{err, syscall.ENOSPC}
 	default:
-		return &errnoError{err, syscall.Errno(-c)}
+		return &errnoError{err, syscall.Errno(-code)}
 	}
 }

@@ -31,29 +31,33 @@ const (
 // poolPromotion is one call of Failover at its target.
 type poolPromotion struct {
 	d   *Driver
-	p   *pool
-	req driverhost.FailoverRequest // without the volumes that stay away
+	p   *pool                      // of the target
+	req driverhost.FailoverRequest // without the volumes of stayingAway
 
-	allVolumes      []driverhost.Volume          // with them
-	volumes         map[string]driverhost.Volume // those of req, by image
-	rolledBack      sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
-	alreadyAtTarget []string                     // images of the groups that work at the target already
-	stayingAway     []string                     // images of the groups that stay at the other site, while the backend's is reopened
+	allVolumes []driverhost.Volume          // with the volumes of stayingAway
+	volumes    map[string]driverhost.Volume // those of req, by image name
+	rolledBack sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
+
+	// Groups fail over on their own, so some of them may not move with this failover.
+	alreadyAtTarget []string // images of the groups that are active at the target already
+	stayingAway     []string // images of the groups that stay at the other site, while the backend's is reopened
 
 	comparisonDeadline func() time.Time // of a forced failover; the first comparison sets it
 }
 
-// Failover makes req.Target the site in use, or that of one group.
+// Failover makes req.Target the active site of the backend, or of one group. It reports a volume as
+// failed over only after [poolPromotion.makeWritable] has succeeded for its image.
 //
-// A planned failover never forces a promotion. An image can be promoted without force once
-// the demotion of the other side has arrived, and with it all data. If an image cannot, the
-// driver undoes the others and refuses.
+// A planned failover never forces a promotion. An image can be promoted without force once the
+// demotion of the other side has arrived, and with it all data. If one image cannot, the driver
+// demotes the others again and refuses.
 //
-// A forced failover first tries to close the old site. If that succeeds, it waits
-// while the last data arrive. It forces what is left. A repeated call finds images that are
-// promoted already, and only proves that they accept writes. A completion is a forced failover
-// of the volumes that did not answer in an earlier one.
-func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (res driverhost.FailoverResult, err error) {
+// A forced failover first tries to fence the old site. If that succeeds, it waits while the last
+// writes arrive. It promotes the remaining images by force. A repeated call finds images that are
+// promoted already, and only verifies that they accept writes. A completion is a forced failover of
+// the volumes that did not answer in an earlier one.
+func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+	var res driverhost.FailoverResult
 	target, err := d.site(req.Target)
 	if err != nil {
 		return res, err
@@ -66,34 +70,69 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 			return res, err
 		}
 	}
+
 	o := newPromotion(d, req)
-	err = target.withPool(ctx, func(p *pool) error {
+	err = target.withPool(ctx, func(p *pool) (err error) {
 		o.p = p
-		if err := o.raiseToken(ctx); err != nil {
-			return err
-		}
-		if req.Planned {
-			if res.OldSite, err = o.demoteLatePromotions(ctx); err == nil {
-				err = o.runPlanned(ctx)
-			}
-		} else {
-			res, err = o.runForced(ctx)
-		}
-		res.ChangedSnapshots = d.notes.changedSnapshots(req.ID)
-		if err == nil {
-			err = o.addPromotedToRoster(res.Volumes)
-		}
-		if err != nil {
-			return err
-		}
-		return o.recordGroupLocations(ctx, res.Volumes)
+		res, err = o.run(ctx)
+		return err
 	})
 	return res, err
 }
 
-// raiseToken raises the token at the target. A forced failover is refused before that, because the
-// log then stays in its epoch, and the target must still admit the calls for what works there.
+// run carries out the failover. Its result may have useful parts even with an error.
+func (o *poolPromotion) run(ctx context.Context) (res driverhost.FailoverResult, err error) {
+	if err := o.raiseToken(ctx); err != nil {
+		return res, err
+	}
+
+	// Promote the images.
+	if o.req.Planned {
+		res.OldSite, err = o.demoteLatePromotions(ctx)
+		if err == nil {
+			err = o.runPlanned(ctx)
+		}
+	} else {
+		res, err = o.runForced(ctx)
+	}
+	res.ChangedSnapshots = o.d.notes.changedSnapshots(o.req.ID)
+	if err != nil {
+		return res, err
+	}
+
+	// Record at the target which images and groups are active there now.
+	if err := o.addPromotedToRoster(res.Volumes); err != nil {
+		return res, err
+	}
+	return res, o.recordGroupLocations(ctx, res.Volumes)
+}
+
+// raiseToken checks that the failover may begin, and then stores its token at the target.
+//
+// The checks come first. After a refusal the Raft log stays in its epoch, so the target must still
+// admit the calls for the volumes that are active there.
 func (o *poolPromotion) raiseToken(ctx context.Context) error {
+	if err := o.checkTarget(ctx); err != nil {
+		return err
+	}
+
+	token := o.req.Token
+	takesOver := false // another executor has begun this failover
+	err := o.p.admitToken(ctx, token, func(r *siteRecord) {
+		begun := r.Open && r.Since.Epoch == token.Epoch
+		if o.req.Group != "" { // the failover of a group does not open the site
+			begun = r.Token.Epoch == token.Epoch
+		}
+		takesOver = begun && r.Token != token
+	})
+	if err != nil || !takesOver {
+		return err
+	}
+	return o.blocklistEarlierExecutor(ctx)
+}
+
+// checkTarget returns why the failover must not begin at its target. It changes nothing.
+func (o *poolPromotion) checkTarget(ctx context.Context) error {
 	if err := o.p.checkIdentity(o.req.Identity); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrInvalidReplicationTarget, err)
 	}
@@ -102,46 +141,45 @@ func (o *poolPromotion) raiseToken(ctx context.Context) error {
 			return fmt.Errorf("%w: site %s: %w", driverhost.ErrTargetUnreachable, o.req.Target, poolUnreadable(err))
 		}
 	}
-	token := o.req.Token
-	was, _, err := o.p.readRecord()
-	if err == nil && !token.Less(was.Token) {
-		err = o.refuseFullTarget(ctx, was)
-	}
-	if err == nil && !o.req.Planned && !token.Less(was.Token) {
-		err = o.checkForcedPreconditions(ctx, was.Token.Epoch == token.Epoch)
-	}
+
+	stored, _, err := o.p.readRecord()
 	if err != nil {
 		return err
 	}
-	again := false // another executor has begun
-	err = o.p.admitToken(ctx, token, func(r *siteRecord) {
-		begun := r.Open && r.Since.Epoch == token.Epoch
-		if o.req.Group != "" { // it does not open the site
-			begun = r.Token.Epoch == token.Epoch
-		}
-		again = begun && r.Token != token
-	})
-	if err != nil || !again {
+	if o.req.Token.Less(stored.Token) {
+		return nil // admitToken refuses the call, and that reason matters more than those below
+	}
+	if err := o.refuseFullTarget(ctx, stored); err != nil {
 		return err
 	}
-	return o.blocklistEarlierExecutor(ctx)
+	if o.req.Planned {
+		return nil
+	}
+	begun := stored.Token.Epoch == o.req.Token.Epoch
+	return o.checkForcedPreconditions(ctx, begun)
 }
 
-// checkForcedPreconditions returns why a forced failover must not begin. If it has begun, images may be promoted.
-// The target may lack all volumes of a group, because a tenant may have just created them.
+// checkForcedPreconditions returns why a forced failover must not begin. One that has begun may have
+// promoted images, so outdated data no longer stop it.
 func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, begun bool) error {
 	images, err := o.existingImages()
-	switch {
-	case err == nil && o.req.Group == "" && !o.req.Completes && len(o.req.Volumes) > 0 && len(images) == 0:
-		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
-	case err != nil || begun:
+	if err != nil {
 		return err
+	}
+	// The target may lack all volumes of a group, because a tenant may have just created them.
+	wholeBackend := o.req.Group == "" && !o.req.Completes
+	if wholeBackend && len(o.req.Volumes) > 0 && len(images) == 0 {
+		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
+	}
+	if begun {
+		return nil
 	}
 	return o.refuseOutdated(ctx)
 }
 
-// blocklistEarlierExecutor cuts off the executor of an earlier attempt from the images that it has promoted.
-// The volumes have no other users yet, unlike those that worked at the target before.
+// blocklistEarlierExecutor blocklists the clients of the images that an earlier attempt has promoted.
+// Only that attempt's executor can be using them. Images that were active at the target before have
+// servers, and are left alone.
 func (o *poolPromotion) blocklistEarlierExecutor(ctx context.Context) error {
 	images, err := o.p.readMirroredOrUnreadable(ctx, allBut(nil))
 	if err != nil {
@@ -151,59 +189,81 @@ func (o *poolPromotion) blocklistEarlierExecutor(ctx context.Context) error {
 	if o.req.Group != "" {
 		promoted = only(o.d.imagesOf(o.req.Volumes)).filter(promoted)
 	}
-	if err := o.d.blocklistClients(ctx, o.p, allBut(o.alreadyAtTarget).filter(promoted), atTarget); !isUnreadable(err) {
-		return err
+	promoted = allBut(o.alreadyAtTarget).filter(promoted)
+
+	err = o.d.blocklistClients(ctx, o.p, promoted, atTarget)
+	if isUnreadable(err) {
+		return nil // the promotion of that image fails by itself
 	}
-	return nil // the promotion of that image fails by itself
+	return err
 }
 
-// runPlanned promotes all images or none.
+// runPlanned promotes all images or none. While data still arrive, it asks the agent to call again.
 func (o *poolPromotion) runPlanned(ctx context.Context) error {
-	images, this := o.d.imagesOf(o.req.Volumes), attempt{o.req.ID, o.req.Token}
-	pending, errs := o.d.marksArrived.runStep(this, images, func(left []string) []error {
+	images := o.d.imagesOf(o.req.Volumes)
+	thisAttempt := attempt{failover: o.req.ID, token: o.req.Token}
+
+	// Promote no image before every replica has the mark of this failover.
+	pending, errs := o.d.marksArrived.runStep(thisAttempt, images, func(left []string) []error {
 		return inParallel(left, withProgress(ctx, func(name string) error { return o.p.viewImage(name, o.checkLastWritesArrived) }))
 	})
 	if errors.Join(errs...) == nil {
 		if err := o.markSiteOpen(ctx); err != nil {
 			return err
 		}
-		pending, errs = o.d.verifiedWritable.runStep(this, images, func(left []string) []error { return o.promoteAll(ctx, left, callWithin, o.unforcedPromotion(ctx)) })
+		pending, errs = o.d.verifiedWritable.runStep(thisAttempt, images, func(left []string) []error {
+			return o.promoteAll(ctx, left, callWithin, o.unforcedPromotion(ctx))
+		})
 	}
+
+	// An error is not final if another executor will continue, or if rbd-mirror makes progress.
 	err := errors.Join(errs...)
-	if err != nil && (slices.ContainsFunc(errs, isBlocklisted) || driverhost.Allowed(ctx) != nil) {
-		return err
+	if err != nil {
+		if slices.ContainsFunc(errs, isBlocklisted) || driverhost.Allowed(ctx) != nil {
+			return err
+		}
+		if o.d.keepWaiting(ctx, o.req.ID, o.d.sites[o.req.Target], pending, dataStall) {
+			return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the last data: %w", err))
+		}
 	}
-	if err != nil && o.d.keepWaiting(ctx, o.req.ID, o.d.sites[o.req.Target], pending, dataStall) {
-		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the last data: %w", err))
-	}
+
+	// The attempt is over.
 	o.d.endWait(o.req.ID)
 	o.d.marksArrived.reset()
 	o.d.verifiedWritable.reset()
 	if err == nil {
 		return nil
 	}
-	undo := o.p.admitToken(ctx, o.req.Token, func(r *siteRecord) { r.Open = r.Open && o.req.Group != "" })
-	if undo == nil {
-		undo = o.d.demoteAll(ctx, o.p, allBut(o.alreadyAtTarget).filter(images), o.req.ID)
-	}
-	if undo != nil {
-		return fmt.Errorf("outcome unknown: %w", errors.Join(err, undo))
+	if undoErr := o.undoPlanned(ctx, images); undoErr != nil {
+		return fmt.Errorf("outcome unknown: %w", errors.Join(err, undoErr))
 	}
 	return fmt.Errorf("%w: %w", driverhost.ErrUnableToFailOver, err)
 }
 
-// existingImages returns the images of the request that the target has, in order. To open an image
-// that does not exist takes as long as to promote one.
-func (o *poolPromotion) existingImages() ([]string, error) {
-	there, err := o.p.listVolumes()
-	asked := o.d.imagesOf(o.req.Volumes)
-	slices.Sort(asked)
-	return slices.DeleteFunc(there, func(name string) bool { _, found := slices.BinarySearch(asked, name); return !found }), err
+// undoPlanned demotes what a failed planned failover has promoted, so that the old site can be reopened.
+func (o *poolPromotion) undoPlanned(ctx context.Context, images []string) error {
+	err := o.p.admitToken(ctx, o.req.Token, func(r *siteRecord) {
+		if o.req.Group == "" {
+			r.Open = false
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return o.d.demoteAll(ctx, o.p, allBut(o.alreadyAtTarget).filter(images), o.req.ID)
 }
 
-// isBlocklisted reports whether another executor has cut off this one.
+// existingImages returns the images of the request that the target has, sorted by name. It lists the
+// pool, because opening an image that does not exist takes as long as promoting one.
+func (o *poolPromotion) existingImages() ([]string, error) {
+	inPool, err := o.p.listVolumes()
+	return only(o.d.imagesOf(o.req.Volumes)).filter(inPool), err
+}
+
+// isBlocklisted reports whether Ceph has blocklisted this connection, as an executor that takes over does.
 func isBlocklisted(err error) bool { return cephCode(err) == codeBlocklisted }
 
+// volumeResults returns a result for each volume of the request. failed has the errors by image name.
 func (o *poolPromotion) volumeResults(failed map[string]error) []driverhost.VolumeResult {
 	all := make([]driverhost.VolumeResult, len(o.req.Volumes))
 	for i, v := range o.req.Volumes {
@@ -219,6 +279,7 @@ func (o *poolPromotion) volumeResults(failed map[string]error) []driverhost.Volu
 	return all
 }
 
+// failedVolumes tells by volume id whether a volume has failed.
 func failedVolumes(results []driverhost.VolumeResult) map[string]bool {
 	failed := map[string]bool{}
 	for _, r := range results {
@@ -227,7 +288,8 @@ func failedVolumes(results []driverhost.VolumeResult) map[string]bool {
 	return failed
 }
 
-// markSiteOpen notes that the target accepts writes from now on. A group alone does not open a site.
+// markSiteOpen records that the target accepts writes from now on. The failover of a group only checks
+// the token, because it does not open the site.
 func (o *poolPromotion) markSiteOpen(ctx context.Context) error {
 	if o.req.Group != "" {
 		return o.p.admitToken(ctx, o.req.Token, nil)

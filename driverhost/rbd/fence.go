@@ -14,19 +14,20 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// fenceStall is for how long a forced failover lets the closing of the old site make no progress.
-// It outlasts a request's timeout, because a site that stays open takes writes that are lost.
+// fenceStall is how long a forced failover waits for the fencing of the old site without progress. It
+// outlasts a request's timeout, because a site that is not fenced accepts writes that will be lost.
 const fenceStall = operationTimeout + 5*time.Second
 
-// CloseSite implements [driverhost.Driver]. The images of a site that returns after a forced
-// failover are still primary, and Ceph does not close them. A group that works at the site stays
-// open: a failover of the backend that was refused leaves it there.
+// CloseSite implements [driverhost.Driver]. The images of a site that returns after a forced failover
+// are still primary, and Ceph does not demote them. A group that is active at the site stays primary:
+// a refused failover of the backend leaves it there.
 func (d *Driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) error {
 	s, err := d.inactiveSite(req)
 	if err != nil {
 		return err
 	}
-	return d.fence(ctx, s, fenceRequest{token: req.Token, wholeBackend: true, images: allBut(d.imagesOfGroupsAt(s.id, req.Volumes))})
+	activeThere := d.imagesOfGroupsAt(s.id, req.Volumes)
+	return d.fence(ctx, s, fenceRequest{token: req.Token, wholeBackend: true, images: allBut(activeThere)})
 }
 
 // inactiveSite returns the site of a request, which must not be the active one.
@@ -41,7 +42,7 @@ func (d *Driver) inactiveSite(req driverhost.SiteRequest) (*site, error) {
 	return s, err
 }
 
-// fenceRequest says what to close at a site.
+// fenceRequest says what to fence at a site.
 type fenceRequest struct {
 	token        driverhost.Token
 	failover     string // empty if no promotion follows
@@ -49,55 +50,70 @@ type fenceRequest struct {
 	images       imageSet
 }
 
-// fence closes a site: its record refuses lower tokens, its clients are cut off, and its
-// images are demoted. Clients are cut off first, because a demotion waits 30 s for a client
-// that is stopped. An [unreadableError] means that only such images are left.
-func (d *Driver) fence(ctx context.Context, s *site, c fenceRequest) error {
+// fence stops the writes to images at a site. An [unreadableError] means that only unreadable images
+// may still be primary.
+func (d *Driver) fence(ctx context.Context, s *site, req fenceRequest) error {
 	return s.withPool(ctx, func(p *pool) error {
+		// Make the site refuse calls with a lower token.
 		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err
 		}
-		if err := p.admitToken(ctx, c.token, func(r *siteRecord) { r.Open = r.Open && !c.wholeBackend }); err != nil {
+		err := p.admitToken(ctx, req.token, func(r *siteRecord) {
+			if req.wholeBackend {
+				r.Open = false
+			}
+		})
+		if err != nil {
 			return err
 		}
-		images, err := p.readMirroredOrUnreadable(ctx, c.images)
+
+		// Find the primary images that answer.
+		images, err := p.readMirroredOrUnreadable(ctx, req.images)
 		if err != nil {
 			return err
 		}
 		p.markUnreadable(ctx, images, primaryNames(images))
-		open := primaryNames(images)
-		if err := d.withClientsBlocklisted(ctx, p, open, func() error { return d.demoteAll(ctx, p, open, c.failover) }); err != nil {
+		primary := primaryNames(images)
+
+		// Blocklist their clients first, because a demotion waits 30 s for a client that is stopped.
+		err = d.withClientsBlocklisted(ctx, p, primary, func() error { return d.demoteAll(ctx, p, primary, req.failover) })
+		if err != nil {
 			return err
 		}
 		if err := firstUnreadable(images); err != nil {
 			return err
 		}
-		listed, err := p.readRoster() // those that were demoted already
+
+		// The roster may still list images that were demoted before this call.
+		listed, err := p.readRoster()
 		if err != nil {
 			return err
 		}
-		return p.removeFromRoster(c.images.filter(slices.Collect(maps.Keys(listed)))...)
+		return p.removeFromRoster(req.images.filter(slices.Collect(maps.Keys(listed)))...)
 	})
 }
 
-// withClientsBlocklisted cuts off the clients of images for good, and then calls do, which may break their locks.
+// withClientsBlocklisted blocklists the clients of images for a year, and then calls do, which may
+// break their locks.
 func (d *Driver) withClientsBlocklisted(ctx context.Context, p *pool, images []string, do func() error) error {
 	if err := d.blocklistClients(ctx, p, images, atOldSite); err != nil {
 		return err
 	}
-	// Ceph would blocklist the owner of a lock again, for only an hour. With another
-	// rbd_blocklist_expire_seconds, Ceph 16 breaks no lock at all.
-	const again = "rbd_blocklist_on_break_lock"
+
+	// When librbd breaks a lock, it would blocklist the owner again, for only an hour. A longer
+	// rbd_blocklist_expire_seconds does not help: Ceph 16 then breaks no lock at all.
+	const option = "rbd_blocklist_on_break_lock"
 	p.breaking.Lock()
 	defer p.breaking.Unlock()
-	if err := p.conn.SetConfigOption(again, "false"); err != nil {
-		return fmt.Errorf("set %s: %w", again, err)
+	if err := p.conn.SetConfigOption(option, "false"); err != nil {
+		return fmt.Errorf("set %s: %w", option, err)
 	}
-	return errors.Join(do(), p.conn.SetConfigOption(again, "true"))
+	err := do()
+	return errors.Join(err, p.conn.SetConfigOption(option, "true"))
 }
 
-// fenceWithTimeout is fence for a site that may be lost. It returns after [fenceStall] if the
-// site hangs. A request that is still on its way can only close the site.
+// fenceWithTimeout is [Driver.fence] for a site that may be unreachable. It returns after [fenceStall]
+// if the site hangs. A request that takes effect later is harmless, because it only fences the site.
 func (d *Driver) fenceWithTimeout(ctx context.Context, s *site, c fenceRequest) (driverhost.OldSite, error) {
 	if err := checkReachable(ctx, s); err != nil && !s.isSlow() {
 		return driverhost.OldSiteUnreachable, err

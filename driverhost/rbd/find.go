@@ -16,10 +16,10 @@ import (
 
 // imageAtSite is the image of a volume at one site.
 type imageAtSite struct {
-	site     string
-	mirrored bool
-	writable bool // it is primary, or not mirrored
-	unknown  bool // it does not answer
+	site       string
+	mirrored   bool
+	writable   bool // it is primary, or not mirrored; Find takes no lock to verify that
+	unreadable bool // it does not answer
 }
 
 // Find implements [driverhost.Finder].
@@ -42,112 +42,151 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 	return res, err
 }
 
-// findGroups takes the latest place of each group. A group follows the backend without a place, or if
-// a driver that writes no places has opened the active site since.
+// findGroups returns the active site of each group, from its newest location. A group is at the backend's
+// site if it has no location, or if a driver that writes none has opened the active site since.
 func (d *Driver) findGroups(ctx context.Context, req driverhost.FindRequest) (found driverhost.GroupSites, unreached []string, err error) {
-	var known groupLocations
-	var opened driverhost.Token
-	for _, r := range readReports(ctx, d.sites) {
-		if r.Identity == "" {
-			unreached = append(unreached, r.BackendID)
+	var locations groupLocations
+	var openedWith driverhost.Token
+	for _, report := range readReports(ctx, d.sites) {
+		if report.Identity == "" {
+			unreached = append(unreached, report.BackendID)
 			continue
 		}
-		if r.BackendID == req.ActiveBackendID {
-			opened = r.Since
+		if report.BackendID == req.ActiveBackendID {
+			openedWith = report.Since
 		}
-		here, err := d.sites[r.BackendID].readGroupLocations(ctx)
+		stored, err := d.sites[report.BackendID].readGroupLocations(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
-		known = newestLocations(known, here)
+		locations = newestLocations(locations, stored)
 	}
+
 	found = driverhost.GroupSites{}
 	for group := range req.Groups {
 		found[group] = req.ActiveBackendID
-		if one, ok := known[group]; ok && !one.Token.Less(opened) {
-			found[group] = one.Site
+		if location, ok := locations[group]; ok && !location.Token.Less(openedWith) {
+			found[group] = location.Site
 		}
 	}
 	return found, unreached, nil
 }
 
-// findVolumes takes an image that accepts writes for the volume, at the active site first. Of
-// copies, it takes one at another site: a failover has demoted it there and not promoted it here.
-// For a volume of a group, the group's site is the active one.
+// findVolumes reports the site, the size and the owner of each volume.
 func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (res driverhost.FindResult, err error) {
-	held, unreached, err := d.imagesAtSites(ctx, req.ActiveBackendID)
+	images, unreached, err := d.imagesAtSites(ctx, req.ActiveBackendID)
 	if err != nil {
 		return res, err
 	}
 	res.Unreached = unreached
-	sizes := map[string][]string{} // the images whose size counts, by site
 
-	// Without a finding, the record of a volume that does not answer stays as it is.
-	req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool {
-		return slices.ContainsFunc(held[d.imageOf(v)], func(h imageAtSite) bool { return h.unknown })
+	// Omit a volume that does not answer, so that its record in the Raft log stays as it is.
+	volumes := slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool {
+		return slices.ContainsFunc(images[d.imageOf(v)], func(image imageAtSite) bool { return image.unreadable })
 	})
-	for _, v := range req.Volumes {
-		found, all := driverhost.FoundVolume{ID: v.ID}, held[d.imageOf(v)]
-		if v.Group != "" && (v.Site != req.ActiveBackendID) != v.Missed { // one that has missed a failover is not at its group's site
-			slices.Reverse(all)
+
+	// Choose the image that has each volume's data.
+	chosen := map[string][]string{} // by site
+	for _, v := range volumes {
+		name := d.imageOf(v)
+		candidates := images[name]
+		if expectedAtOtherSite(v, req.ActiveBackendID) {
+			slices.Reverse(candidates)
 		}
-		i := slices.IndexFunc(all, func(h imageAtSite) bool { return h.writable })
-		if i < 0 && len(unreached) == 0 {
-			i = len(all) - 1
-		}
-		if i >= 0 {
-			found.Site, found.Closed, found.Replicated = all[i].site, !all[i].writable, &all[i].mirrored
-			sizes[found.Site] = append(sizes[found.Site], d.imageOf(v))
+		found := driverhost.FoundVolume{ID: v.ID}
+		if image, ok := chooseImage(candidates, unreached); ok {
+			found.Site = image.site
+			found.Closed = !image.writable
+			found.Replicated = &image.mirrored
+			chosen[image.site] = append(chosen[image.site], name)
 		}
 		res.Volumes = append(res.Volumes, found)
 	}
-	known, err := d.readSizesAndOwners(ctx, sizes)
-	for i, v := range req.Volumes {
-		is := known[d.imageOf(v)]
-		res.Volumes[i].SizeGiB, res.Volumes[i].Owner = is.SizeGiB, is.Owner
+
+	details, err := d.readSizesAndOwners(ctx, chosen)
+	for i, v := range volumes {
+		res.Volumes[i].SizeGiB = details[d.imageOf(v)].SizeGiB
+		res.Volumes[i].Owner = details[d.imageOf(v)].Owner
 	}
 	return res, err
 }
 
-// imagesAtSites returns the images of all sites that answer by name, that of the active site first.
-func (d *Driver) imagesAtSites(ctx context.Context, active string) (held map[string][]imageAtSite, unreached []string, err error) {
+// expectedAtOtherSite reports whether a volume's group is not at the backend's active site. The Site of a
+// volume that has missed a failover is the one that its group has left.
+func expectedAtOtherSite(v driverhost.Volume, active string) bool {
+	if v.Group == "" {
+		return false
+	}
+	if v.Missed {
+		return v.Site == active
+	}
+	return v.Site != active
+}
+
+// chooseImage picks the image that has a volume's data. The one at the expected site comes first.
+//
+// A writable image wins. If all are read-only, a failover has demoted the last one and not promoted the
+// first. But then an unreached site may have a writable image, so none is chosen.
+func chooseImage(candidates []imageAtSite, unreached []string) (image imageAtSite, ok bool) {
+	for _, image := range candidates {
+		if image.writable {
+			return image, true
+		}
+	}
+	if len(candidates) == 0 || len(unreached) > 0 {
+		return imageAtSite{}, false
+	}
+	return candidates[len(candidates)-1], true
+}
+
+// imagesAtSites returns the images of all sites that answer, by name. That of the active site comes first.
+func (d *Driver) imagesAtSites(ctx context.Context, active string) (images map[string][]imageAtSite, unreached []string, err error) {
 	reports, err := d.Sites(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	order := []string{active}
-	for _, r := range reports {
-		if r.Identity == "" && r.BackendID != active {
-			unreached = append(unreached, r.BackendID)
-		} else if r.BackendID != active {
-			order = append(order, r.BackendID)
+	reached := []string{active}
+	for _, report := range reports {
+		if report.BackendID == active {
+			continue
+		}
+		if report.Identity == "" {
+			unreached = append(unreached, report.BackendID)
+		} else {
+			reached = append(reached, report.BackendID)
 		}
 	}
-	held = map[string][]imageAtSite{}
-	for _, id := range order {
+
+	images = map[string][]imageAtSite{}
+	for _, id := range reached {
 		s, err := d.site(id)
-		if err == nil {
-			err = s.withPool(ctx, func(p *pool) error { return p.addImagesAtSite(ctx, id, held) })
-		}
 		if err != nil {
 			return nil, nil, err
 		}
+		if err := s.withPool(ctx, func(p *pool) error { return p.addImagesAtSite(ctx, id, images) }); err != nil {
+			return nil, nil, err
+		}
 	}
-	return held, unreached, nil
+	return images, unreached, nil
 }
 
-// addImagesAtSite adds the images of a site to held.
-func (p *pool) addImagesAtSite(ctx context.Context, site string, held map[string][]imageAtSite) error {
+// addImagesAtSite adds the volumes' images in the pool to images.
+func (p *pool) addImagesAtSite(ctx context.Context, site string, images map[string][]imageAtSite) error {
 	names, err := p.listVolumes()
 	if err != nil {
 		return err
 	}
-	all, err := p.readMirroredOrUnreadable(ctx, allBut(nil))
-	probed := p.unreadable.probeAll(ctx, names) // the role of a replica can be read without its name or its header
+	mirrored, err := p.readMirroredOrUnreadable(ctx, allBut(nil))
+	// Probe the images too, because the role of a replica can be read while its id or its header cannot.
+	probeErrs := p.unreadable.probeAll(ctx, names)
 	for i, name := range names {
-		image, mirrored := all[name]
-		unknown := image.unreadable != nil || isUnreadable(probed[i])
-		held[name] = append(held[name], imageAtSite{site: site, mirrored: mirrored, writable: image.primary || !mirrored, unknown: unknown})
+		image, isMirrored := mirrored[name]
+		images[name] = append(images[name], imageAtSite{
+			site:       site,
+			mirrored:   isMirrored,
+			writable:   image.primary || !isMirrored,
+			unreadable: image.unreadable != nil || isUnreadable(probeErrs[i]),
+		})
 	}
 	return err
 }
@@ -158,8 +197,9 @@ func (d *Driver) readSizesAndOwners(ctx context.Context, images map[string][]str
 	for site, names := range images {
 		err := d.viewEach(ctx, site, names, func(i *rbd.Image) (keep func(), err error) {
 			size, err := i.GetSize()
-			owner, unread := ownerOf(i)
-			return func() { found[i.GetName()] = driverhost.FoundVolume{SizeGiB: wholeGiB(size), Owner: owner} }, cmp.Or(err, unread)
+			owner, ownerErr := ownerOf(i)
+			keep = func() { found[i.GetName()] = driverhost.FoundVolume{SizeGiB: wholeGiB(size), Owner: owner} }
+			return keep, cmp.Or(err, ownerErr)
 		})
 		if err != nil {
 			return nil, err
@@ -168,37 +208,40 @@ func (d *Driver) readSizesAndOwners(ctx context.Context, images map[string][]str
 	return found, nil
 }
 
-// findSnapshots looks at the active site, or at that of the volume's group.
+// findSnapshots reports which snapshots exist at the active site, or at that of their volume's group.
 func (d *Driver) findSnapshots(ctx context.Context, req driverhost.FindRequest) (found []driverhost.FoundSnapshot, err error) {
 	images := map[string][]string{} // by site
-	for _, sn := range req.Snapshots {
+	for _, snapshot := range req.Snapshots {
 		site := req.ActiveBackendID
-		if sn.Volume.Group != "" {
-			site = sn.Volume.Site
+		if snapshot.Volume.Group != "" {
+			site = snapshot.Volume.Site
 		}
-		images[site] = append(images[site], d.imageOf(sn.Volume))
+		images[site] = append(images[site], d.imageOf(snapshot.Volume))
 	}
-	there := map[string]bool{}
+
+	exists := map[string]bool{} // by snapshot name
 	read := func(i *rbd.Image) (keep func(), err error) {
 		snapshots, err := i.GetSnapshotNames()
-		return func() {
+		keep = func() {
 			for _, s := range snapshots {
-				there[s.Name] = true
+				exists[s.Name] = true
 			}
-		}, err
+		}
+		return keep, err
 	}
 	for site, names := range images {
 		slices.Sort(names)
 		err = errors.Join(err, d.viewEach(ctx, site, slices.Compact(names), read))
 	}
-	for _, sn := range req.Snapshots {
-		found = append(found, driverhost.FoundSnapshot{ID: sn.ID, Absent: !there[d.snapshotOf(sn)]})
+
+	for _, snapshot := range req.Snapshots {
+		found = append(found, driverhost.FoundSnapshot{ID: snapshot.ID, Absent: !exists[d.snapshotOf(snapshot)]})
 	}
 	return found, err
 }
 
-// viewEach reads those of the images that a site has, several at once. It calls the functions that
-// read returns one at a time.
+// viewEach calls read in parallel for those of the images that a site has. read returns a function that
+// stores its result. Those functions run one at a time, so they need no lock.
 func (d *Driver) viewEach(ctx context.Context, site string, images []string, read func(*rbd.Image) (keep func(), err error)) error {
 	s, err := d.site(site)
 	if err != nil {

@@ -19,16 +19,19 @@ import (
 // catches a placement group that was only peering.
 const forcedPasses = 2
 
-// runForced promotes as many images as it can. One that does not answer is pending: it stays demoted
-// at both sites until a later call completes it.
+// runForced promotes as many images as it can. An image that does not answer is pending: it stays
+// non-primary at both sites until a later call completes its failover.
 func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverResult, err error) {
-	old, demoted, err := o.fenceOldSite(ctx)
+	// Fence the old site if it answers.
+	oldSite, demoted, err := o.fenceOldSite(ctx)
 	if o.req.From != o.req.Target || o.req.Completes {
-		res.OldSite = old
+		res.OldSite = oldSite
 	}
 	if err != nil {
 		return res, err
 	}
+
+	// A volume without a replica fails.
 	images, err := o.existingImages()
 	if err != nil {
 		return res, err
@@ -38,6 +41,7 @@ func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverR
 		failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 	}
 
+	// Promote the others. Each further pass tries only those that have not answered.
 	withoutForce := o.verifyPrimaries
 	if demoted {
 		withoutForce = o.promoteAfterLastWrites
@@ -50,11 +54,12 @@ func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverR
 		if err := o.forcePass(ctx, images, withoutForce, failed); err != nil {
 			return res, err
 		}
-		images = imageSet(func(name string) bool { return mayAnswerLater(failed[name]) }).filter(images)
+		images = filterImages(images, func(name string) bool { return mayAnswerLater(failed[name]) })
 		if len(images) == 0 {
 			break
 		}
 	}
+
 	for _, name := range images {
 		o.d.log.Warn("image not promoted, because it does not answer", "image", name, "error", failed[name])
 	}
@@ -62,7 +67,7 @@ func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverR
 	return res, driverhost.Allowed(ctx)
 }
 
-// mayAnswerLater reports whether an error says nothing against the replica itself.
+// mayAnswerLater reports whether an error only says that Ceph has not answered. The replica may be intact.
 func mayAnswerLater(err error) bool {
 	return isUnanswered(err) || isUnreadable(err) || errors.Is(err, errStillRunning)
 }
@@ -70,33 +75,39 @@ func mayAnswerLater(err error) bool {
 // unforcedStep makes the images writable that need no force, and returns an error for each.
 type unforcedStep func(ctx context.Context, images []string) ([]error, error)
 
-// forcePass tries each image once, and notes its error in failed.
+// forcePass tries to promote each image once. It sets the image's entry in failed, to nil on success.
 func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutForce unforcedStep, failed map[string]error) error {
-	// note records the results of a step, and returns the images whose error is of a kind.
-	note := func(names []string, errs []error, chosen func(error) bool) []string {
+	// recordAndKeep records the errors of a step, and returns the images whose error satisfies keep.
+	recordAndKeep := func(names []string, errs []error, keep func(error) bool) []string {
 		for i, name := range names {
 			failed[name] = errs[i]
 		}
-		return imageSet(func(name string) bool { return chosen(failed[name]) }).filter(names)
+		return filterImages(names, func(name string) bool { return keep(failed[name]) })
 	}
 	succeeded := func(err error) bool { return err == nil }
+	needsForce := func(err error) bool { return err != nil && !mayAnswerLater(err) }
 
-	// Leave an image alone if its promotion would stop in the middle.
-	images = note(images, o.p.unreadable.probeAll(ctx, images), succeeded)
-	images = note(images, inParallel(images, func(name string) error { return o.p.unreadable.awaitIdle(ctx, name) }), succeeded)
+	// Skip an image whose promotion would stop in the middle, or that an earlier request still uses.
+	errs := o.p.unreadable.probeAll(ctx, images)
+	images = recordAndKeep(images, errs, succeeded)
+	errs = inParallel(images, func(name string) error { return o.p.unreadable.awaitIdle(ctx, name) })
+	images = recordAndKeep(images, errs, succeeded)
 
+	// Use no force where that is possible, because it may lose the last writes.
 	errs, err := withoutForce(ctx, images)
 	if err != nil {
 		return err
 	}
-	images = note(images, errs, func(err error) bool { return err != nil && !mayAnswerLater(err) })
+	images = recordAndKeep(images, errs, needsForce)
 
+	// Take the remaining images from rbd-mirror, and promote them by force.
 	if err := o.d.blocklistClients(ctx, o.p, images, atTarget); err != nil && !isUnreadable(err) {
 		return err
 	}
 	errs = o.forcePromoteAll(ctx, images)
-	if lost := note(images, errs, isBlocklisted); len(lost) > 0 {
-		return failed[lost[0]]
+	interrupted := recordAndKeep(images, errs, isBlocklisted)
+	if len(interrupted) > 0 {
+		return failed[interrupted[0]] // another executor has taken over
 	}
 	return nil
 }
@@ -108,8 +119,9 @@ func (o *poolPromotion) promoteAfterLastWrites(ctx context.Context, images []str
 	return o.promoteAll(ctx, images, o.lastDataWait(), o.unforcedPromotion(ctx)), nil
 }
 
-// verifyPrimaries is the [unforcedStep] for the images that are primary already. When a site is
-// reopened, its servers may still use them, and must not be cut off.
+// verifyPrimaries is the [unforcedStep] if the old site is not demoted. It verifies the images that are
+// primary already, and leaves the others for a forced promotion. When a site is reopened, its servers
+// may still use the primary images, and must not be blocklisted. The images are sorted by name.
 func (o *poolPromotion) verifyPrimaries(ctx context.Context, images []string) ([]error, error) {
 	roles, err := o.p.readMirroredOrUnreadable(ctx, only(images))
 	if err != nil {
@@ -124,8 +136,9 @@ func (o *poolPromotion) verifyPrimaries(ctx context.Context, images []string) ([
 	return errs, nil
 }
 
-// lastDataWait returns for how long the last writes may fail to arrive. A completion keeps no other
-// volume offline, and its mirror daemon may first have to notice that the replica answers again.
+// lastDataWait returns how long the failover waits for last writes that make no progress. A completion
+// waits longer: it keeps no other volume offline, and rbd-mirror may first have to notice that the
+// replica answers again.
 func (o *poolPromotion) lastDataWait() time.Duration {
 	if o.req.Completes {
 		return dataStall
@@ -133,8 +146,9 @@ func (o *poolPromotion) lastDataWait() time.Duration {
 	return lastDataStall
 }
 
-// fenceOldSite tries to close the old site, and returns its state. Demoted says that it has demoted all
-// images that answer. It fails only if a newer failover has used that site, so that this one is over.
+// fenceOldSite tries to fence the old site, and returns its state. demoted says that all images there
+// that answer are demoted. It returns an error only if that site has seen the token of a newer
+// failover, which ends this one.
 func (o *poolPromotion) fenceOldSite(ctx context.Context) (state driverhost.OldSite, demoted bool, err error) {
 	from, what := o.siteToFence()
 	if from == nil {
@@ -154,17 +168,27 @@ func (o *poolPromotion) fenceOldSite(ctx context.Context) (state driverhost.OldS
 	return state, err == nil || isUnreadable(err), nil
 }
 
-// demoteLatePromotions demotes the replicas of the volumes that a planned failover returns to. A promotion
-// that timed out may have taken effect after its failover. Unless all are known to be plain replicas, the
-// site that is left needs CloseSite and a resync, which the returned state requests.
+// demoteLatePromotions handles the volumes that missed an earlier failover, when a planned failover
+// returns to their site. Their promotion at the other site timed out, but may have taken effect later.
+// It demotes such images.
+//
+// It returns [driverhost.OldSiteFenced] only if all of those images are known to have stayed replicas.
+// Otherwise the returned state makes the agent call CloseSite, and asks for a resync.
 func (o *poolPromotion) demoteLatePromotions(ctx context.Context) (driverhost.OldSite, error) {
-	missed := o.d.imagesOf(slices.DeleteFunc(slices.Clone(o.req.Volumes), func(v driverhost.Volume) bool { return !v.Missed }))
+	var missed []string
+	for _, v := range o.req.Volumes {
+		if v.Missed {
+			missed = append(missed, o.d.imageOf(v))
+		}
+	}
 	from := o.d.otherSite(o.req.Target)
 	if len(missed) == 0 || from == nil {
 		return driverhost.OldSiteFenced, nil // by Demote, or no image can be promoted
 	}
+
 	state := driverhost.OldSiteFenced
 	err := from.withPool(ctx, func(p *pool) error {
+		// Find the images that are primary, or may have been.
 		replicas, err := p.readMirroredOrUnreadable(ctx, only(missed))
 		if err != nil {
 			return err
@@ -182,6 +206,8 @@ func (o *poolPromotion) demoteLatePromotions(ctx context.Context) (driverhost.Ol
 		if len(late) == 0 {
 			return nil
 		}
+
+		// Demote them.
 		if err := p.admitToken(ctx, o.req.Token, nil); err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// siteOf returns the site for calls about a volume: that of its group, or the one in use.
+// siteOf returns the site for calls about a volume: that of its group, or else the active site.
 func (d *Driver) siteOf(v driverhost.Volume) (*site, error) {
 	if v.Group == "" {
 		return d.activeSite(), nil
@@ -43,21 +43,27 @@ func (d *Driver) checkSameSite(req driverhost.CopyRequest) error {
 	return err
 }
 
-// imageSet selects images by their names.
+// imageSet is a set of images. It reports whether a name belongs to it.
 type imageSet func(name string) bool
 
+// only returns the set of the given images.
 func only(images []string) imageSet {
 	sorted := slices.Sorted(slices.Values(images))
 	return func(name string) bool { _, found := slices.BinarySearch(sorted, name); return found }
 }
 
+// allBut returns the set of all other images.
 func allBut(images []string) imageSet {
 	excluded := only(images)
 	return func(name string) bool { return !excluded(name) }
 }
 
-func (in imageSet) filter(images []string) []string {
-	return slices.DeleteFunc(slices.Clone(images), func(name string) bool { return !in(name) })
+// filter returns those of the images that are in the set, in their order.
+func (contains imageSet) filter(images []string) []string { return filterImages(images, contains) }
+
+// filterImages returns a new slice with the images that satisfy keep, in their order.
+func filterImages(images []string, keep func(name string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(images), func(name string) bool { return !keep(name) })
 }
 
 // imagesOfGroups returns the images of the groups whose move is chosen.
@@ -74,7 +80,7 @@ func (n naming) imagesOfGroups(volumes []driverhost.Volume, moves []driverhost.G
 	return images
 }
 
-// imagesOfGroupsAt returns the images of the groups that work at a site.
+// imagesOfGroupsAt returns the images of the groups that are active at a site.
 func (n naming) imagesOfGroupsAt(site string, volumes []driverhost.Volume) (images []string) {
 	for _, v := range volumes {
 		if v.Group != "" && v.Site == site && !v.Missed {
@@ -84,39 +90,53 @@ func (n naming) imagesOfGroupsAt(site string, volumes []driverhost.Volume) (imag
 	return images
 }
 
-// newPromotion divides the volumes of a request. The promotion has no pool yet.
+// newPromotion sorts out the volumes of a request. The caller sets the pool.
 func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
-	o := &poolPromotion{d: d, req: req, allVolumes: req.Volumes, volumes: map[string]driverhost.Volume{}}
-	o.stayingAway = d.imagesOfGroups(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.Target != req.Target })
-	o.alreadyAtTarget = d.imagesOfGroups(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.Target })
-	o.comparisonDeadline = sync.OnceValue(func() time.Time { return time.Now().Add(forcedComparisonWithin) })
-	away := only(o.stayingAway)
-	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return away(d.imageOf(v)) })
+	startsAtTarget := func(m driverhost.GroupMove) bool { return m.From == req.Target }
+	endsElsewhere := func(m driverhost.GroupMove) bool { return m.Target != req.Target }
+	o := &poolPromotion{
+		d:                  d,
+		req:                req,
+		allVolumes:         req.Volumes,
+		volumes:            map[string]driverhost.Volume{},
+		alreadyAtTarget:    d.imagesOfGroups(req.Volumes, req.Groups, startsAtTarget),
+		stayingAway:        d.imagesOfGroups(req.Volumes, req.Groups, endsElsewhere),
+		comparisonDeadline: sync.OnceValue(func() time.Time { return time.Now().Add(forcedComparisonWithin) }),
+	}
+
+	staysAway := only(o.stayingAway)
+	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return staysAway(d.imageOf(v)) })
 	for _, v := range o.req.Volumes {
 		o.volumes[d.imageOf(v)] = v
 	}
 	return o
 }
 
-// siteToFence returns what a forced failover closes before it promotes, or a nil site. If the backend
-// stays where it is, that is only the images of groups: they are at the other site, or a failover
-// with an unknown outcome may have opened them there. A completion closes only its own images.
+// siteToFence returns what a forced failover fences before it promotes. The site is nil if there is nothing.
 func (o *poolPromotion) siteToFence() (*site, fenceRequest) {
-	c := fenceRequest{token: o.req.Token, failover: o.req.ID}
+	req := fenceRequest{token: o.req.Token, failover: o.req.ID}
+
+	// A completion fences only its own images.
 	if o.req.Completes {
-		c.images = only(o.d.imagesOf(o.req.Volumes))
-		return o.d.otherSite(o.req.Target), c
+		req.images = only(o.d.imagesOf(o.req.Volumes))
+		return o.d.otherSite(o.req.Target), req
 	}
+
+	// The whole backend moves.
 	if o.req.Group == "" && o.req.From != o.req.Target {
-		c.wholeBackend, c.images = true, allBut(o.stayingAway)
-		return o.d.sites[o.req.From], c
+		req.wholeBackend = true
+		req.images = allBut(o.stayingAway)
+		return o.d.sites[o.req.From], req
 	}
+
+	// The backend stays where it is, so only the images of groups are fenced. They are active at the
+	// other site, or a failover with an unknown outcome may have promoted them there.
 	images := o.d.imagesOfGroups(o.req.Volumes, o.req.Groups, func(driverhost.GroupMove) bool { return true })
 	if len(images) == 0 {
-		return nil, c
+		return nil, req
 	}
-	c.images = only(images)
-	return o.d.otherSite(o.req.Target), c
+	req.images = only(images)
+	return o.d.otherSite(o.req.Target), req
 }
 
 // otherSite returns the other of the two sites, or nil if the backend has only one.
@@ -129,47 +149,55 @@ func (d *Driver) otherSite(id string) *site {
 	return nil
 }
 
-// refuseOutdated refuses to force a group to images that are set aside, while the site with its
-// newest data answers.
+// refuseOutdated refuses the forced failover of a group to quarantined images, as long as the site with
+// its newest data answers.
 func (o *poolPromotion) refuseOutdated(ctx context.Context) error {
 	from := o.d.sites[o.req.From]
 	if o.req.Group == "" || from == nil || o.req.From == o.req.Target {
 		return nil
 	}
-	here, err := o.p.readGroupLocations()
-	if err != nil || len(here[o.req.Group].Aside) == 0 || checkReachable(ctx, from) != nil {
+	locations, err := o.p.readGroupLocations()
+	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: site %s has older data of group %s, and does not follow site %s: run lockstep reprotect first",
-		driverhost.ErrUnableToFailOver, o.req.Target, o.req.Group, from.id)
+	isOutdated := len(locations[o.req.Group].Aside) > 0
+	if isOutdated && checkReachable(ctx, from) == nil {
+		return fmt.Errorf("%w: site %s has older data of group %s, and does not follow site %s: run lockstep reprotect first",
+			driverhost.ErrUnableToFailOver, o.req.Target, o.req.Group, from.id)
+	}
+	return nil
 }
 
-// recordGroupLocations records at the target where the failover has left the groups. It is the last step,
-// so that it names only volumes that were proved to accept writes.
+// recordGroupLocations records at the target where the failover has left the groups. It is the last
+// step, so that it names only images that were verified as writable.
 func (o *poolPromotion) recordGroupLocations(ctx context.Context, results []driverhost.VolumeResult) error {
-	failed, images := failedVolumes(results), map[string][]string{}
+	failed := failedVolumes(results)
+	images := map[string][]string{} // by group
 	for _, v := range o.allVolumes {
 		if !failed[v.ID] {
 			images[v.Group] = append(images[v.Group], o.d.imageOf(v))
 		}
 	}
+
+	// The request of a completion lacks the volumes that have failed over already.
 	var before groupLocations
-	if o.req.Completes { // its request lacks the volumes that have failed over already
+	if o.req.Completes {
 		var err error
 		if before, err = o.p.readGroupLocations(); err != nil {
 			return err
 		}
 	}
-	now := groupLocations{}
-	for _, m := range o.req.Groups {
-		earlier := allBut(images[m.ID]).filter(before[m.ID].Images)
-		now[m.ID] = groupLocation{Site: m.Target, Token: o.req.Token, Images: append(earlier, images[m.ID]...)}
+
+	locations := groupLocations{}
+	for _, move := range o.req.Groups {
+		earlier := allBut(images[move.ID]).filter(before[move.ID].Images)
+		locations[move.ID] = groupLocation{Site: move.Target, Token: o.req.Token, Images: append(earlier, images[move.ID]...)}
 	}
-	if len(now) == 0 {
+	if len(locations) == 0 {
 		return nil
 	}
 	if err := o.p.admitToken(ctx, o.req.Token, nil); err != nil {
 		return err
 	}
-	return o.p.writeGroupLocations(now)
+	return o.p.writeGroupLocations(locations)
 }

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// groupsObject is the object in a pool whose map has the place of each group. It is apart from
-// the site's record, which stays as released programs read it.
+// groupsObject is the RADOS object whose omap has the location of each group. It is separate from the
+// site's record, which must stay as released programs read it.
 const groupsObject = "lockstep.groups"
 
-// groupLocations has the places of groups by their ids.
+// groupLocations has the locations of groups, by group id.
 type groupLocations map[string]groupLocation
 
 func (p *pool) readGroupLocations() (groupLocations, error) {
@@ -33,7 +33,7 @@ func (p *pool) readGroupLocations() (groupLocations, error) {
 	return all, nil
 }
 
-// writeGroupLocations replaces the places of some groups in one step.
+// writeGroupLocations replaces the locations of some groups in one transaction.
 func (p *pool) writeGroupLocations(some groupLocations) (err error) {
 	if len(some) == 0 {
 		return nil
@@ -50,7 +50,7 @@ func (p *pool) writeGroupLocations(some groupLocations) (err error) {
 	return nil
 }
 
-// newestLocations returns the later place of each group.
+// newestLocations merges what two sites know. For each group, the location with the greater token wins.
 func newestLocations(a, b groupLocations) groupLocations {
 	all := groupLocations{}
 	maps.Copy(all, a)
@@ -62,13 +62,13 @@ func newestLocations(a, b groupLocations) groupLocations {
 	return all
 }
 
-// tendLockDuration is how long a member that has crashed keeps the others from the places of a site.
+// tendLockDuration is how long the lock of [pool.withTendLock] outlives a member that has crashed.
 const tendLockDuration = time.Minute
 
 var errOtherMember = errors.New("another member works on the groups of the site")
 
-// withTendLock calls do unless another member does so at this site. Two members that close the same
-// images would take each other for their clients, and cut each other off.
+// withTendLock calls do under a RADOS lock, or returns [errOtherMember] if another member holds it. Two
+// members that demote the same images would take each other for clients, and blocklist each other.
 func (p *pool) withTendLock(do func() error) error {
 	const name = "tend"
 	refused, err := p.io.LockExclusive(groupsObject, name, name, "", tendLockDuration, nil)
@@ -80,7 +80,7 @@ func (p *pool) withTendLock(do func() error) error {
 	}
 	defer func() { _, _ = p.io.Unlock(groupsObject, name, name) }() // or it expires
 
-	// Closing many images can outlast the lock, so it is renewed.
+	// Demoting many images can outlast the lock, so it is renewed.
 	done := make(chan struct{})
 	var renewer sync.WaitGroup
 	defer renewer.Wait()

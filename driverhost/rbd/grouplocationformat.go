@@ -8,11 +8,11 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// groupLocationVersion is the newest version of a place that this release reads. A place without the
-// field "version" has version 1.
+// groupLocationVersion is the newest version of a group location that this release reads. One without
+// the field "version" has version 1.
 const groupLocationVersion = 1
 
-// groupLocation is where the last failover that a site knows of has left a group.
+// groupLocation says where a group is active, after the last failover that a site knows of.
 type groupLocation struct {
 	Version int              `json:"version,omitempty"`
 	Site    string           `json:"site"`
@@ -21,11 +21,11 @@ type groupLocation struct {
 
 	// Only the site that the group has left has the following.
 
-	Aside     []string  `json:"aside,omitempty"`    // images with data of their own, which do not follow Site
-	Discarded time.Time `json:"discarded,omitzero"` // when such images were last asked to start again
+	Aside     []string  `json:"aside,omitempty"`    // quarantined images: they have unreplicated writes
+	Discarded time.Time `json:"discarded,omitzero"` // when a resync of such images was last requested
 }
 
-// decodeGroupLocation refuses a newer place.
+// decodeGroupLocation refuses a version that is newer than [groupLocationVersion].
 func decodeGroupLocation(raw []byte) (one groupLocation, err error) {
 	err = json.Unmarshal(raw, &one)
 	if one.Version > groupLocationVersion {

@@ -14,8 +14,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
-// The mirror daemon of each site greets the pool of the other, also while no image changes. The pool keeps the time in
-// its record of that peer. librbd's C interface omits it, so the driver compares the stored records.
+// The mirror daemon of each site pings the pool of the other, also while no image changes. The pool keeps
+// the time of the last ping in its record of that peer. librbd's C interface omits that time, so the driver
+// reports a hash of the stored records.
 const (
 	peerPrefix     = "mirror_peer_"
 	heartbeatEvery = 30 * time.Second
@@ -29,7 +30,7 @@ func (s *site) heartbeat(p *pool) string {
 		return ""
 	}
 
-	// A daemon needs no storage to greet, so the greetings of one that has lost its cluster do not count.
+	// A daemon needs no storage to ping, so the pings of one that has lost its cluster do not count.
 	images, err := s.sampleImages(p)
 	if err != nil {
 		return ""
@@ -60,12 +61,13 @@ func (s *site) sampleImages(p *pool) ([]cls.MirroredImage, error) {
 	return images, nil
 }
 
-// isUnanswered reports whether an error lacks any word of the cluster. A wrong key or a missing pool is an answer.
+// isUnanswered reports whether an error is a timeout. A wrong key or a missing pool is an answer.
 func isUnanswered(err error) bool {
 	return errors.Is(err, errNoAnswer) || cephCode(err) == codeTimedOut
 }
 
-// isUnreachable is [driverhost.SiteReport].Silent for a read that has failed. A slow cluster answers after its report.
+// isUnreachable is [driverhost.SiteReport].Silent for a read that has failed. A cluster that answers late
+// is slow, and not unreachable.
 func (s *site) isUnreachable(err error) bool { return isUnanswered(err) && !s.isSlow() }
 
 // isSlow reports whether the site has recently answered, but too late for its report.
@@ -75,6 +77,7 @@ func (s *site) isSlow() bool {
 	return time.Since(s.answeredLate) <= driverhost.SlowSite
 }
 
+// noteLateAnswer records the time if a read that began at asked was answered, but after [answerWithin].
 func (s *site) noteLateAnswer(asked time.Time, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// incomingPrefix begins the name of a new volume until it has all its data. Under the volume's
-// name, what a failover leaves behind would be in the way of the replica.
+// incomingPrefix begins the name of a new volume until it has all its data. If a failover left an
+// unfinished image under the volume's own name, rbd-mirror could not create the replica there.
 const incomingPrefix = "incoming-"
 
 // WriteImage implements [driverhost.ImageCopier].
@@ -30,9 +30,10 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
+	err = d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
 		return d.writeVolumeData(ctx, p, req, disk{file, info.Size()})
 	})
+	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, err
 }
 
 // writeVolumeData gives the volume of a request the bytes of a source. A new volume is mirrored only once

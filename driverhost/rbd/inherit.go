@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
-// flawError is what an operator must mend in an image. After any other error, the agent asks again.
+// flawError is a problem of an image that an operator must fix. After any other error, the agent retries.
 type flawError string
 
 func (f flawError) Error() string { return string(f) }
@@ -38,8 +38,8 @@ const (
 	errReplicaBehind   flawError = "is missing or behind: wait until rbd mirror image status shows that it has caught up"
 )
 
-// toFlaw returns the report of a flaw at a site. After a failover of Cinder, the primary is an old
-// site, which need not follow before it is reprotected.
+// toFlaw returns the report of a problem at a site. After a failover by Cinder, the site "default" is the
+// former primary, which need not have working replicas before it is reprotected.
 func (f flawError) toFlaw(v driverhost.Volume, s *site, problem string) driverhost.Flaw {
 	kind := driverhost.FlawNotFollowing
 	switch {
@@ -53,7 +53,7 @@ func (f flawError) toFlaw(v driverhost.Volume, s *site, problem string) driverho
 	return driverhost.Flaw{ID: v.ID, Kind: kind, Problem: problem}
 }
 
-// importCheck is one call of Inherit.
+// importCheck is one call of Inherit, which checks the volumes that are migrated from Cinder.
 type importCheck struct {
 	d       *Driver
 	token   driverhost.Token
@@ -78,71 +78,85 @@ func (d *Driver) preview(ctx context.Context, req driverhost.PreviewRequest) ([]
 	return in.findFlaws(ctx, req.Volumes, req.Snapshots)
 }
 
+// findFlaws checks the volumes, their replicas and their snapshots.
 func (in *importCheck) findFlaws(ctx context.Context, volumes []driverhost.Volume, snapshots []driverhost.Snapshot) ([]driverhost.Flaw, error) {
-	d, images := in.d, map[*site][]string{}
+	d := in.d
 	in.volumes = map[string]driverhost.Volume{}
+	imagesAt := map[*site][]string{}
 	for _, v := range volumes {
 		s, err := d.siteOf(v)
 		if err != nil {
 			return nil, err
 		}
-		in.volumes[d.imageOf(v)], images[s] = v, append(images[s], d.imageOf(v))
+		name := d.imageOf(v)
+		in.volumes[name] = v
+		imagesAt[s] = append(imagesAt[s], name)
 	}
-	for s, names := range images {
+	for s, names := range imagesAt {
 		if err := in.checkSite(ctx, s, names); err != nil {
 			return nil, err
 		}
 	}
+
 	found, err := d.findSnapshots(ctx, driverhost.FindRequest{ActiveBackendID: d.activeSite().id, Snapshots: snapshots})
 	if err != nil {
 		return nil, err
 	}
 	for i, s := range snapshots {
 		if found[i].Absent {
-			in.flaws = append(in.flaws, driverhost.Flaw{ID: s.ID, Kind: driverhost.FlawMissing, Problem: fmt.Sprintf(
-				"%s@%s does not exist: check snapshot_name_template, or delete the snapshot in Cinder", d.imageOf(s.Volume), d.snapshotOf(s))})
+			problem := fmt.Sprintf("%s@%s does not exist: check snapshot_name_template, or delete the snapshot in Cinder", d.imageOf(s.Volume), d.snapshotOf(s))
+			in.flaws = append(in.flaws, driverhost.Flaw{ID: s.ID, Kind: driverhost.FlawMissing, Problem: problem})
 		}
 	}
 	return in.flaws, nil
 }
 
-// checkSite checks images at their site, and then their replicas.
+// checkSite checks images at their own site, and then their replicas.
 func (in *importCheck) checkSite(ctx context.Context, s *site, names []string) error {
 	other := in.d.otherSite(s.id)
-	originals := func(p *pool) (err error) {
-		names, err = in.collectFlaws(s, names, inParallel(names, withProgress(ctx, func(name string) error { return in.checkOriginal(ctx, p, name, other != nil) })))
+
+	// Check the originals. Only a real import changes them, and needs the token.
+	var sound []string
+	checkOriginals := func(p *pool) (err error) {
+		errs := inParallel(names, withProgress(ctx, func(name string) error { return in.checkOriginal(ctx, p, name, other != nil) }))
+		sound, err = in.collectFlaws(s, names, errs)
 		return err
 	}
 	var err error
 	if in.preview {
-		err = s.withPool(ctx, originals)
+		err = s.withPool(ctx, checkOriginals)
 	} else {
-		err = in.d.withToken(ctx, in.token, in.volumes[names[0]], originals)
+		err = in.d.withToken(ctx, in.token, in.volumes[names[0]], checkOriginals)
 	}
-	names = imageSet(func(name string) bool { return in.volumes[name].Replicated }).filter(names)
-	if err != nil || other == nil || len(names) == 0 {
+	replicated := filterImages(sound, func(name string) bool { return in.volumes[name].Replicated })
+	if err != nil || other == nil || len(replicated) == 0 {
 		return err
 	}
-	errs, err := in.checkReplicas(ctx, other, names)
+
+	// Check the replicas of the sound ones.
+	errs, err := in.checkReplicas(ctx, other, replicated)
 	if err != nil {
 		return err
 	}
-	wait := in.markOf(names[0])
+
+	// A replica that is behind is no flaw as long as data arrive.
 	var behind []string
-	for i, name := range names {
+	for i, name := range replicated {
 		if errors.Is(errs[i], errReplicaBehind) {
 			behind = append(behind, name)
 		}
 	}
-	if !in.preview && len(behind) > 0 && in.d.keepWaiting(ctx, wait, other, behind, dataStall) {
+	waitID := in.markOf(replicated[0])
+	if !in.preview && len(behind) > 0 && in.d.keepWaiting(ctx, waitID, other, behind, dataStall) {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the replicas at site %s", other.id))
 	}
-	in.d.endWait(wait)
-	_, err = in.collectFlaws(other, names, errs)
+	in.d.endWait(waitID)
+	_, err = in.collectFlaws(other, replicated, errs)
 	return err
 }
 
-// collectFlaws keeps the flaws among the errors of images, and returns the sound images.
+// collectFlaws adds each [flawError] among the images' errors to the result, and returns the images
+// without an error. Any other error fails the call.
 func (in *importCheck) collectFlaws(s *site, names []string, errs []error) (sound []string, err error) {
 	for i, name := range names {
 		flaw, found := errors.AsType[flawError](errs[i])
@@ -167,8 +181,8 @@ func (in *importCheck) markOf(name string) string {
 	return fmt.Sprintf("import %d.%d %s", in.token.Epoch, in.token.Claim, name)
 }
 
-// checkOriginal checks the image of a volume. It seals a replicated one even if the size is wrong,
-// because the operator may accept that.
+// checkOriginal checks the image of a volume at its own site. It marks a replicated image as complete even
+// if the size is wrong, because the operator may accept that size.
 func (in *importCheck) checkOriginal(ctx context.Context, p *pool, name string, hasTarget bool) error {
 	v := in.volumes[name]
 	var size uint64
@@ -176,45 +190,55 @@ func (in *importCheck) checkOriginal(ctx context.Context, p *pool, name string, 
 		size, err = i.GetSize()
 		return cmp.Or(err, checkMirroringMatches(i, v, hasTarget), driverhost.Allowed(ctx))
 	})
-	if err == nil && v.Replicated && in.preview {
-		err = p.viewImage(name, p.refuseSilentOwner)
-	} else if err == nil && v.Replicated {
-		err = p.withImage(name, func(i *rbd.Image) error { return p.markComplete(ctx, i, in.markOf(name)) })
+	if err == nil && v.Replicated {
+		if in.preview {
+			err = p.viewImage(name, p.refuseSilentOwner)
+		} else {
+			err = p.withImage(name, func(i *rbd.Image) error { return p.markComplete(ctx, i, in.markOf(name)) })
+		}
 	}
-	switch {
-	case cephCode(err) == codeNotFound:
+	if cephCode(err) == codeNotFound {
 		return errAbsent
-	case err == nil && wholeGiB(size) != v.SizeGiB && !p.hasLUKSHeader(name, int64(size)-v.SizeGiB*gib):
+	}
+	if err != nil {
+		return err
+	}
+
+	excess := int64(size) - v.SizeGiB*gib
+	if wholeGiB(size) != v.SizeGiB && !p.hasLUKSHeader(name, excess) {
 		return fmt.Errorf("has %d GiB, not %d: %w", wholeGiB(size), v.SizeGiB, errSize)
 	}
-	return err
+	return nil
 }
 
+// checkMirroringMatches returns a [flawError] if an image's mirroring contradicts its volume's record.
 func checkMirroringMatches(image *rbd.Image, v driverhost.Volume, hasTarget bool) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return err
 	}
-	has, err := image.GetFeatures()
-	switch mirrored := info.State == rbd.MirrorImageEnabled; {
-	case err != nil:
+	features, err := image.GetFeatures()
+	if err != nil {
 		return err
+	}
+	mirrored := info.State == rbd.MirrorImageEnabled
+	switch {
 	case mirrored && !info.Primary:
 		return errStale
 	case mirrored && !v.Replicated && hasTarget:
 		return errMirrored
 	case v.Replicated && !mirrored:
 		return errUnmirrored
-	case v.Replicated && has&rbd.FeatureExclusiveLock == 0:
+	case v.Replicated && features&rbd.FeatureExclusiveLock == 0:
 		return errNoExclusiveLock
 	}
 	return nil
 }
 
-// markComplete sets completeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
+// markComplete sets [completeKey], and then a mark. It refuses an image whose lock owner does not answer,
 // because librbd would blocklist that client.
-func (p *pool) markComplete(ctx context.Context, image *rbd.Image, proof string) error {
-	if p.hasSentMark(image, proof) {
+func (p *pool) markComplete(ctx context.Context, image *rbd.Image, mark string) error {
+	if p.hasSentMark(image, mark) {
 		return nil
 	}
 	if err := p.refuseSilentOwner(image); err != nil {
@@ -222,7 +246,7 @@ func (p *pool) markComplete(ctx context.Context, image *rbd.Image, proof string)
 	}
 	err := image.SetMetadata(completeKey, "true")
 	if err == nil {
-		err = p.sendMark(ctx, image, proof)
+		err = p.sendMark(ctx, image, mark)
 	}
 	if cephCode(err) == codeReadOnly || cephCode(err) == codeUnsupported {
 		return errMetadataRefused
@@ -232,8 +256,9 @@ func (p *pool) markComplete(ctx context.Context, image *rbd.Image, proof string)
 
 // checkReplicas returns an error for each replica that has not received its mark.
 func (in *importCheck) checkReplicas(ctx context.Context, s *site, names []string) (errs []error, err error) {
-	if _, err = s.connect(ctx); err == nil {
-		err = retry(ctx, callWithin, func() (bool, error) { return true, checkReachable(ctx, s) })
+	_, err = s.connect(ctx)
+	if err == nil {
+		err = awaitReachable(ctx, s)
 	}
 	if err != nil {
 		return slices.Repeat([]error{errSiteUnreachable}, len(names)), driverhost.Allowed(ctx)
@@ -254,37 +279,50 @@ func (in *importCheck) checkReplicas(ctx context.Context, s *site, names []strin
 	return errs, err
 }
 
-// checkImportMark returns nil if a replica has a mark. The mirror daemon's report may be 30 s old, so it
-// only decides whether to wait. Without a mark to look for, that report is all there is.
-func (p *pool) checkImportMark(image *rbd.Image, proof string) error {
+// checkImportMark returns nil if a replica has the mark. The mirror daemon's status may be 30 s old, so it
+// only decides whether waiting can help. A preview passes no mark, and has to rely on that status.
+func (p *pool) checkImportMark(image *rbd.Image, mark string) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return err
 	}
 	if info.Primary {
-		if answering, _, err := p.lockOwners(image); err != nil || len(answering) > 0 {
-			return cmp.Or[error](err, errReplicaInUse)
+		answering, _, err := p.lockOwners(image)
+		if err != nil {
+			return err
+		}
+		if len(answering) > 0 {
+			return errReplicaInUse
 		}
 		return errSplitBrain
 	}
-	if has, err := image.GetMetadata(markKey); err == nil && has == proof && proof != "" {
+
+	arrived, err := image.GetMetadata(markKey)
+	if err == nil && mark != "" && arrived == mark {
 		_, err = image.GetMetadata(completeKey)
 		return err
 	}
-	s := localStatus(image)
-	daemonIsDown := !s.Up && !s.Updated.IsZero()
-	if s.State == cls.StateError || daemonIsDown {
+
+	status := localStatus(image)
+	daemonIsDown := !status.Up && !status.Updated.IsZero()
+	if status.State == cls.StateError || daemonIsDown {
 		return errReplicaBroken
 	}
-	if proof == "" && s.State != cls.StateSyncing {
+	if mark == "" && status.State != cls.StateSyncing {
 		return nil
 	}
 	return errReplicaBehind
 }
 
-// hasLUKSHeader reports whether the bytes by which an image exceeds its volume are those of its encryption.
+// hasLUKSHeader reports whether an encryption header explains the bytes by which an image exceeds its volume.
 func (p *pool) hasLUKSHeader(name string, excess int64) bool {
+	if excess <= 0 || excess > driverhost.MaxHeader {
+		return false
+	}
 	magic := make([]byte, len("LUKS"))
-	read := func(i *rbd.Image) error { _, err := i.ReadAt(magic, 0); return err }
-	return excess > 0 && excess <= driverhost.MaxHeader && p.viewImage(name, read) == nil && string(magic) == "LUKS"
+	err := p.viewImage(name, func(i *rbd.Image) error {
+		_, err := i.ReadAt(magic, 0)
+		return err
+	})
+	return err == nil && string(magic) == "LUKS"
 }

@@ -17,7 +17,11 @@ const inheritedKey = "lockstep.inherited"
 // inheritSite records that Cinder has left the volumes at a site, whatever an earlier deployment
 // has recorded. It changes no image. The other site may be lost.
 func (d *Driver) inheritSite(ctx context.Context, s *site, p *pool, token driverhost.Token) error {
-	if err := p.markInherited(ctx, token, func(r *siteRecord) { r.Open, r.Since = true, token }); err != nil {
+	open := func(r *siteRecord) {
+		r.Open = true
+		r.Since = token
+	}
+	if err := p.markInherited(ctx, token, open); err != nil {
 		return err
 	}
 	other := d.otherSite(s.id)
@@ -32,6 +36,7 @@ func (d *Driver) inheritSite(ctx context.Context, s *site, p *pool, token driver
 	})
 }
 
+// markInherited admits the token, and sets [inheritedKey].
 func (p *pool) markInherited(ctx context.Context, token driverhost.Token, change func(*siteRecord)) error {
 	if err := p.admitToken(ctx, token, change); err != nil {
 		return err
@@ -50,7 +55,8 @@ func (p *pool) isInherited() (bool, error) {
 	return err == nil, nil
 }
 
-// admitResync admits a resync at an old site, which may have missed the import.
+// admitResync admits the token of a resync at an old site. If that site has missed the import from Cinder,
+// it also gets [inheritedKey].
 func (p *pool) admitResync(ctx context.Context, token driverhost.Token, active *site) error {
 	var inherited bool
 	err := active.withPool(ctx, func(p *pool) (err error) {

@@ -16,36 +16,41 @@ import (
 
 var _ driverhost.BlockDriver = (*Driver)(nil)
 
-// blockJob is an open job of blocks.
+// blockJob is an open job that reads or writes the blocks of a volume, such as a backup or a restore.
 type blockJob struct {
 	sharedImage
-
 	id     string       // of the image
 	size   int64        // in bytes
-	source rbd.SnapInfo // zero: the image itself
-	base   rbd.SnapInfo // for ChangedExtents; zero if there is no reliable one
+	source rbd.SnapInfo // the snapshot that the job reads; zero for the image itself
+	base   rbd.SnapInfo // the snapshot with which ChangedExtents compares; zero if there is no reliable one
 	link   parentLink   // zero unless the source is a snapshot of a clone
 }
 
 // OpenBlocks implements [driverhost.BlockDriver].
 func (d *Driver) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.OpenedBlocks, error) {
 	d.forgetJob(req.Job)
-	s, err := d.siteOf(req.Volume)
-	if err == nil {
-		err = blockjobs.Check(req)
-	}
-	j := &blockJob{sharedImage: sharedImage{site: s, name: d.imageOf(req.Volume), writable: req.Write}}
-	if err == nil && req.Draft {
-		j.name, err = d.beginDraft(ctx, req)
-	}
-	if err == nil {
-		err = d.withToken(ctx, req.Token, req.Volume, func(p *pool) error { return j.prepare(ctx, p, req) })
-	}
-	if err != nil {
+	j := &blockJob{sharedImage: sharedImage{name: d.imageOf(req.Volume), writable: req.Write}}
+	if err := d.openJob(ctx, j, req); err != nil {
 		return driverhost.OpenedBlocks{}, fmt.Errorf("open the blocks of %s: %w", j.name, err)
 	}
 	d.jobs.Open(req, j.size, j)
 	return driverhost.OpenedBlocks{Size: j.size}, nil
+}
+
+// openJob checks a request, and fills in the rest of its job.
+func (d *Driver) openJob(ctx context.Context, j *blockJob, req driverhost.BlocksJob) (err error) {
+	if j.site, err = d.siteOf(req.Volume); err != nil {
+		return err
+	}
+	if err := blockjobs.Check(req); err != nil {
+		return err
+	}
+	if req.Draft {
+		if j.name, err = d.beginDraft(ctx, req); err != nil {
+			return err
+		}
+	}
+	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error { return j.prepare(ctx, p, req) })
 }
 
 func (d *Driver) forgetJob(id string) {
@@ -56,26 +61,35 @@ func (d *Driver) forgetJob(id string) {
 
 // prepare chooses the source and the base of a job.
 func (j *blockJob) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) error {
-	if replica, err := p.isReplica(j.name); err != nil {
-		return err
-	} else if replica {
-		return fmt.Errorf("site %s has only a replica, which may lack data", j.site.id)
-	}
-	h, err := p.takeJobSnapshot(ctx, j.name, req)
+	isReplica, err := p.isReplica(j.name)
 	if err != nil {
 		return err
 	}
-	if req.Snapshot != nil {
-		j.source = h.oldest(func(s rbd.SnapInfo) bool { return s.Name == p.snapshotOf(*req.Snapshot) })
-	} else if !req.Write {
-		j.source = h.takenFor(req.Job)
+	if isReplica {
+		return fmt.Errorf("site %s has only a replica, which may lack data", j.site.id)
 	}
-	j.id, j.size, j.snapshot, j.base = h.id, int64(h.size), j.source.Name, h.incrementalBase(req.Since, j.source)
+	history, err := p.takeJobSnapshot(ctx, j.name, req)
+	if err != nil {
+		return err
+	}
+
+	// A job reads the requested snapshot, or else its own.
+	if req.Snapshot != nil {
+		j.source = history.oldest(func(s rbd.SnapInfo) bool { return s.Name == p.snapshotOf(*req.Snapshot) })
+	} else if !req.Write {
+		j.source = history.takenFor(req.Job)
+	}
+	j.id = history.id
+	j.size = int64(history.size)
+	j.snapshot = j.source.Name
+	j.base = history.incrementalBase(req.Since, j.source)
 	if j.source.Name != "" {
 		j.size = int64(j.source.Size)
 		j.link, err = p.parentLinkOf(j.name)
 		return err
 	}
+
+	// Without a snapshot it uses the image itself, if the request allows that.
 	if req.Freeze || req.Snapshot != nil {
 		return fmt.Errorf("site %s lacks the snapshot that job %s reads: %w", j.site.id, req.Job, fs.ErrNotExist)
 	}
@@ -87,7 +101,8 @@ func (p *pool) isReplica(name string) (bool, error) {
 	return state.State == rbd.MirrorImageEnabled && !state.Primary, err
 }
 
-// takeJobSnapshot takes the snapshot of a new job that needs one. It is both the frozen copy and the mark.
+// takeJobSnapshot takes the snapshot of a new job that needs one, and returns the image's snapshots. The
+// job reads that snapshot, and the next incremental backup compares with it.
 func (p *pool) takeJobSnapshot(ctx context.Context, name string, req driverhost.BlocksJob) (snapshotHistory, error) {
 	h, err := p.historyOf(name, req.Token)
 	needed := (req.Freeze || req.Track) && req.Snapshot == nil && !req.Write && !req.Resume
@@ -119,26 +134,32 @@ func (d *Driver) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) erro
 	return nil
 }
 
-// closeJob removes what the volume's own image has for a job.
+// closeJob releases what a job holds in the volume's own image: a writer's lock, or a reader's snapshots.
 func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
 	name := p.imageOf(req.Volume)
-	if replica, err := p.isReplica(name); err != nil || replica {
+	isReplica, err := p.isReplica(name)
+	if err != nil || isReplica {
 		return err
 	}
-	h, err := p.historyOf(name, req.Token)
-	if err == nil {
-		err = driverhost.Allowed(ctx)
+	history, err := p.historyOf(name, req.Token)
+	if err != nil {
+		return err
 	}
-	switch {
-	case err == nil && req.Write:
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+
+	if req.Write {
 		return p.withImage(name, func(i *rbd.Image) error { return p.endWrites(ctx, i) })
-	case err == nil && slices.ContainsFunc(h.snapshots, h.obsoleteAfter(req)):
-		return p.withImage(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsoleteAfter(req)) })
 	}
-	return err
+	isObsolete := history.obsoleteAfter(req)
+	if !slices.ContainsFunc(history.snapshots, isObsolete) {
+		return nil
+	}
+	return p.withImage(name, func(i *rbd.Image) error { return dropSnapshots(i, isObsolete) })
 }
 
-// endWrites breaks the lock that a killed writer has left, and sends the writes on their way.
+// endWrites breaks the lock that a killed writer has left, and starts the replication of the writes.
 func (p *pool) endWrites(ctx context.Context, image *rbd.Image) error {
 	_, owners, err := image.ListLockers()
 	if err == nil && len(owners) > 0 {

@@ -36,11 +36,13 @@ func (d *Driver) WriteBlocks(ctx context.Context, req driverhost.BlocksRequest, 
 	})
 }
 
-// ZeroBlocks implements [driverhost.BlockDriver]. A discard may skip small parts. librbd frees the
-// space of repeated zeros too, and skips nothing.
+// ZeroBlocks implements [driverhost.BlockDriver]. It does not use a discard, which may skip small parts.
+// librbd also frees the space if one block of zeros is written repeatedly, and skips nothing then.
 func (d *Driver) ZeroBlocks(ctx context.Context, req driverhost.BlocksRequest) error {
+	// The length of the block must divide that of the range.
 	const page = 4096
-	zeros := make([]byte, min(page, max(0, req.Length&-req.Length))) // their length must divide the range's
+	largestPowerOfTwoDivisor := req.Length & -req.Length
+	zeros := make([]byte, min(page, max(0, largestPowerOfTwoDivisor)))
 	return d.changeBlocks(ctx, req, func(i *rbd.Image) error {
 		_, err := i.WriteSame(uint64(req.Offset), uint64(req.Length), zeros, rados.OpFlagNone)
 		return err
@@ -66,7 +68,8 @@ func (d *Driver) changeBlocks(ctx context.Context, req driverhost.BlocksRequest,
 	return j.withAdmittedImage(ctx, req, func(_ *pool, i *rbd.Image) error { return errors.Join(change(i), i.Flush()) })
 }
 
-// withAdmittedImage calls do with the image of a job, after the site has admitted the token.
+// withAdmittedImage calls do with the image of a job, after the site has admitted the token. It fails
+// if the snapshot or its parent has vanished meanwhile, because do may then have read zeros.
 func (j *blockJob) withAdmittedImage(ctx context.Context, req driverhost.BlocksRequest, do func(*pool, *rbd.Image) error) error {
 	err := j.site.withPool(ctx, func(p *pool) error {
 		return j.with(p, func(i *rbd.Image) error {

@@ -29,14 +29,17 @@ func (d *Driver) beginDraft(ctx context.Context, req driverhost.BlocksJob) (name
 // PublishBlocks implements [driverhost.Drafter].
 func (d *Driver) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.VolumeUpdate, error) {
 	name := d.imageOf(req.Volume)
-	return driverhost.VolumeUpdate{ProviderID: &name}, d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
-		if d.forgetJob(req.Job); !p.mayExist(name) {
-			if err := p.finishIncoming(ctx, req.Volume, func(i *rbd.Image) error { return p.endWrites(ctx, i) }); err != nil {
+	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+		d.forgetJob(req.Job)
+		if !p.mayExist(name) {
+			endWrites := func(i *rbd.Image) error { return p.endWrites(ctx, i) }
+			if err := p.finishIncoming(ctx, req.Volume, endWrites); err != nil {
 				return err
 			}
 		}
 		return p.withImage(name, func(i *rbd.Image) error { return d.applyVolumeType(ctx, p, i, req.Volume) })
 	})
+	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }
 
 // dropDraft removes the image of a new volume that a job has not published.

@@ -57,31 +57,48 @@ func (j *blockJob) changedExtents(p *pool, image *rbd.Image, within driverhost.E
 		return nil, err
 	}
 	defer func() { _ = base.Close() }()
-	written, discarded, errSince := j.diff(image, j.base.Name, within)
-	had, _, errBase := j.diff(base, rbd.NoSnapshot, within)
-	has, _, errNow := j.diff(image, rbd.NoSnapshot, within)
-	has = mergeExtents(has)
-	lost := slices.DeleteFunc(had, func(old driverhost.Extent) bool {
-		return slices.ContainsFunc(has, func(e driverhost.Extent) bool { return e.Offset <= old.Offset && old.End() <= e.End() })
-	})
-	return mergeExtents(slices.Concat(written, discarded, lost)), errors.Join(errSince, errBase, errNow, p.confirmSnapshot(j.id, j.base))
+
+	written, discarded, diffErr := j.diff(image, j.base.Name, within)
+	allocatedInBase, _, baseErr := j.diff(base, rbd.NoSnapshot, within)
+	allocatedNow, _, nowErr := j.diff(image, rbd.NoSnapshot, within)
+
+	allocatedNow = mergeExtents(allocatedNow)
+	isStillAllocated := func(old driverhost.Extent) bool {
+		return slices.ContainsFunc(allocatedNow, func(e driverhost.Extent) bool { return e.Offset <= old.Offset && old.End() <= e.End() })
+	}
+	lost := slices.DeleteFunc(allocatedInBase, isStillAllocated)
+
+	changed := mergeExtents(slices.Concat(written, discarded, lost))
+	return changed, errors.Join(diffErr, baseErr, nowErr, p.confirmSnapshot(j.id, j.base))
 }
 
 // diff returns what a range has gained and lost since a snapshot, in any order. It asks the objects
 // themselves, because an object map may be out of date.
 func (j *blockJob) diff(image *rbd.Image, since string, within driverhost.Extent) (data, holes []driverhost.Extent, err error) {
-	note := func(offset, length uint64, exists int, _ any) int {
-		start, end := max(int64(offset), within.Offset), min(int64(offset+length), within.End())
-		if e := (driverhost.Extent{Offset: start, Length: end - start}); start < end && exists != 0 {
-			data = append(data, e)
-		} else if start < end {
-			holes = append(holes, e)
+	addExtent := func(offset, length uint64, exists int, _ any) int {
+		start := max(int64(offset), within.Offset)
+		end := min(int64(offset+length), within.End())
+		if start >= end {
+			return 0
+		}
+		extent := driverhost.Extent{Offset: start, Length: end - start}
+		if exists != 0 {
+			data = append(data, extent)
+		} else {
+			holes = append(holes, extent)
 		}
 		return 0
 	}
-	from, to := within.Offset/blockSize*blockSize, min((within.End()+blockSize-1)/blockSize*blockSize, j.size)
+
+	// Ask for whole blocks. addExtent cuts the answer to the range.
+	from := within.Offset / blockSize * blockSize
+	to := min((within.End()+blockSize-1)/blockSize*blockSize, j.size)
 	err = image.DiffIterate(rbd.DiffIterateConfig{
-		SnapName: since, Offset: uint64(from), Length: uint64(to - from), IncludeParent: rbd.IncludeParent, Callback: note,
+		SnapName:      since,
+		Offset:        uint64(from),
+		Length:        uint64(to - from),
+		IncludeParent: rbd.IncludeParent,
+		Callback:      addExtent,
 	})
 	return data, holes, err
 }

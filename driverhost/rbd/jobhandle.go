@@ -61,7 +61,8 @@ func (h *sharedImage) release() {
 	h.idle.Reset(idleCloseDelay)
 }
 
-// closeIfIdle does not make callers wait for each other, because closing hangs at a lost site.
+// closeIfIdle closes the image unless a call uses it. It closes without holding h.mu, because that hangs
+// at an unreachable site.
 func (h *sharedImage) closeIfIdle() {
 	h.mu.Lock()
 	image := h.image
@@ -77,7 +78,8 @@ func (h *sharedImage) closeIfIdle() {
 	h.site.users.Done()
 }
 
-// closeHandles does not let the images linger. A driver that is killed for that would leave their locks.
+// closeHandles closes the idle images of jobs at once. If a shutdown waited for [idleCloseDelay], the driver
+// might be killed first, and leave their locks behind.
 func (s *site) closeHandles() {
 	for key := range s.handles.Range {
 		if h, ok := key.(*sharedImage); ok {

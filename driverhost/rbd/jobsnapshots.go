@@ -24,8 +24,8 @@ func isOwnBackup(s rbd.SnapInfo) bool { return ownBackup.MatchString(s.Name) }
 
 func backupPrefix(job string) string { return "backup." + job + ".snap." }
 
-// snapshotStamp has two checksums of the circumstances of a snapshot. In its name, they appear and vanish
-// with it in one step.
+// snapshotStamp has two checksums of the circumstances in which a snapshot was taken. They are a part of
+// its name, so they are created and removed with it in one step.
 type snapshotStamp struct {
 	image string // of the pool and the image: a replica's snapshot may be incomplete, or differ
 	state string // of the token, the size, and whether the image had a parent
@@ -43,24 +43,27 @@ type snapshotHistory struct {
 	id        string
 	size      uint64
 	clone     bool
-	stamp     snapshotStamp
+	stamp     snapshotStamp  // of a snapshot that is taken now
 	snapshots []rbd.SnapInfo // the oldest first
 }
 
 func (p *pool) historyOf(name string, token driverhost.Token) (h snapshotHistory, err error) {
 	err = p.viewImage(name, func(i *rbd.Image) error {
-		var errs [3]error
-		h.id, errs[0] = i.GetId()
-		h.size, errs[1] = i.GetSize()
-		h.snapshots, errs[2] = i.GetSnapshotNames()
-		_, err := i.GetParent()
-		h.clone = cephCode(err) != codeNotFound
-		return errors.Join(errs[:]...)
+		var idErr, sizeErr, snapshotsErr error
+		h.id, idErr = i.GetId()
+		h.size, sizeErr = i.GetSize()
+		h.snapshots, snapshotsErr = i.GetSnapshotNames()
+		_, parentErr := i.GetParent()
+		h.clone = cephCode(parentErr) != codeNotFound
+		return errors.Join(idErr, sizeErr, snapshotsErr)
 	})
-	sum := func(format string, facts ...any) string {
-		return fmt.Sprintf("%010d", crc32.ChecksumIEEE(fmt.Appendf(nil, format, facts...)))
+	checksum := func(format string, values ...any) string {
+		return fmt.Sprintf("%010d", crc32.ChecksumIEEE(fmt.Appendf(nil, format, values...)))
 	}
-	h.stamp = snapshotStamp{sum("%s %s", p.identity, h.id), sum("%d %d %d %t", token.Epoch, token.Claim, h.size, h.clone)}
+	h.stamp = snapshotStamp{
+		image: checksum("%s %s", p.identity, h.id),
+		state: checksum("%d %d %d %t", token.Epoch, token.Claim, h.size, h.clone),
+	}
 	return h, err
 }
 
@@ -83,25 +86,31 @@ func (h snapshotHistory) takenFor(job string) rbd.SnapInfo {
 	})
 }
 
-// incrementalBase returns the mark of an earlier job, or the zero value if Ceph's differences between it and the
-// source are in any doubt.
+// incrementalBase returns the snapshot of the earlier job since. It returns the zero value if Ceph's diff
+// between that snapshot and the source is in any doubt.
 func (h snapshotHistory) incrementalBase(since string, source rbd.SnapInfo) rbd.SnapInfo {
 	base := h.takenFor(since)
-	if h.clone || stampOf(base) != h.stamp || source.Name != "" && (source.Id <= base.Id || source.Size != base.Size) {
+	if h.clone || stampOf(base) != h.stamp {
+		return rbd.SnapInfo{}
+	}
+	readsSnapshot := source.Name != ""
+	if readsSnapshot && (source.Id <= base.Id || source.Size != base.Size) {
 		return rbd.SnapInfo{}
 	}
 	return base
 }
 
-// obsoleteAfter chooses the snapshots that the end of a job removes. Those that cinder-backup has taken
-// for other backups stay, because its incrementals need them after a move out.
+// obsoleteAfter returns the test for the snapshots that the end of a job removes. Those that cinder-backup
+// has taken for other backups stay, because its incremental backups need them after a rollback to Cinder.
 func (h snapshotHistory) obsoleteAfter(req driverhost.BlocksJob) func(rbd.SnapInfo) bool {
-	var kept rbd.SnapInfo
+	var nextBase rbd.SnapInfo
 	if req.Track {
-		kept = h.takenFor(req.Job)
+		nextBase = h.takenFor(req.Job)
 	}
 	return func(s rbd.SnapInfo) bool {
-		return strings.HasPrefix(s.Name, backupPrefix(req.Job)) && s.Name != kept.Name || isOwnBackup(s) && s.Id < kept.Id
+		ofThisJob := strings.HasPrefix(s.Name, backupPrefix(req.Job)) && s.Name != nextBase.Name
+		isOlderBase := isOwnBackup(s) && s.Id < nextBase.Id
+		return ofThisJob || isOlderBase
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 )
 
+// refuseSilentOwner returns [errSilentOwner] if a client holds an image's lock, but no longer watches the
+// image. It may be a paused server, and librbd would blocklist it to take the lock.
 func (p *pool) refuseSilentOwner(image *rbd.Image) error {
 	_, silent, err := p.lockOwners(image)
 	if err == nil && len(silent) > 0 {
@@ -18,36 +20,41 @@ func (p *pool) refuseSilentOwner(image *rbd.Image) error {
 	return err
 }
 
-// lockOwners returns the clients that have locked an image, by whether Ceph still hears from them.
-// One look can mistake a client that has just closed the image, as rbd-mirror does again and again
-// before a first copy. So an owner counts as silent only if every look finds one.
+// lockOwners returns the clients that have locked an image: those that still watch it, and those that do not.
+//
+// One check can mistake a client that has just closed the image, as rbd-mirror does again and again before
+// a first copy. So it returns silent owners only if each of three checks finds one.
 func (p *pool) lockOwners(image *rbd.Image) (answering, silent []string, err error) {
-	const looks, pause = 3, 500 * time.Millisecond
-	look := func(i *rbd.Image) (err error) {
+	const (
+		checks = 3
+		pause  = 500 * time.Millisecond
+	)
+	check := func(i *rbd.Image) (err error) {
 		answering, silent, err = lockOwnersNow(i)
 		return err
 	}
-	err = look(image)
-	for n := 1; n < looks && err == nil && len(silent) > 0; n++ {
+	err = check(image)
+	for n := 1; n < checks && err == nil && len(silent) > 0; n++ {
 		time.Sleep(pause) //nolint:forbidigo // a second in all, between calls of librbd that cannot be cancelled either
-		err = p.viewImage(image.GetName(), look)
+		err = p.viewImage(image.GetName(), check)
 	}
 	return answering, silent, err
 }
 
-// lockOwnersNow is one look. librbd lists the locks as they were when the image was opened, so
-// another look needs another handle.
+// lockOwnersNow is one check of [pool.lockOwners]. librbd lists the locks as they were when the image was
+// opened, so another check needs another handle.
 func lockOwnersNow(image *rbd.Image) (answering, silent []string, err error) {
 	_, owners, err := image.ListLockers()
 	if err != nil {
 		return nil, nil, err
 	}
 	watchers, err := image.ListWatchers()
-	for _, o := range owners {
-		if slices.ContainsFunc(watchers, func(w rbd.ImageWatcher) bool { return o.Client == fmt.Sprintf("client.%d", w.Id) }) {
-			answering = append(answering, o.Client)
+	for _, owner := range owners {
+		isOwner := func(w rbd.ImageWatcher) bool { return owner.Client == fmt.Sprintf("client.%d", w.Id) }
+		if slices.ContainsFunc(watchers, isOwner) {
+			answering = append(answering, owner.Client)
 		} else {
-			silent = append(silent, o.Client)
+			silent = append(silent, owner.Client)
 		}
 	}
 	return answering, silent, err

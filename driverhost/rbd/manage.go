@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -55,6 +54,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 	return managed, err
 }
 
+// wholeGiB rounds a size in bytes up to GiB, and to at least one.
 func wholeGiB(size uint64) int64 { return max(1, int64((size+gib-1)/gib)) }
 
 // adoptImage renames an image, unless an earlier attempt has done so.
@@ -96,11 +96,12 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 		if err := p.beforeReplicationChange(ctx, req.Volume, released); err != nil {
 			return err
 		}
-		free := unmanagedPrefix + req.Volume.ID
-		was := free
+
+		fallbackName := unmanagedPrefix + req.Volume.ID
+		formerName := fallbackName
 		err := p.withImage(name, func(i *rbd.Image) error {
-			if before, err := i.GetMetadata(nameKey); err == nil && !d.isVolume(before) {
-				was = before
+			if stored, err := i.GetMetadata(nameKey); err == nil && !d.isVolume(stored) {
+				formerName = stored
 			}
 			return errors.Join(d.applyMirroring(ctx, p, i, released), dropSnapshots(i, isOwnBackup))
 		})
@@ -110,18 +111,18 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 		if err != nil {
 			return err
 		}
-		return p.restoreName(ctx, name, was, free)
+		return p.restoreName(ctx, name, formerName, fallbackName)
 	})
 }
 
-// restoreName gives an image the name that it had, or a free one if that is taken.
-func (p *pool) restoreName(ctx context.Context, name, was, free string) error {
+// restoreName gives an image its former name, or the fallback name if that is taken.
+func (p *pool) restoreName(ctx context.Context, name, formerName, fallbackName string) error {
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
-	err := rbd.GetImage(p.io, name).Rename(was)
+	err := rbd.GetImage(p.io, name).Rename(formerName)
 	if cephCode(err) == codeExists {
-		err = rbd.GetImage(p.io, name).Rename(free)
+		err = rbd.GetImage(p.io, name).Rename(fallbackName)
 	}
 	if err != nil {
 		return fmt.Errorf("release %s: %w", name, err)
@@ -138,7 +139,7 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 			if err != nil {
 				return fmt.Errorf("list the images: %w", err)
 			}
-			names = slices.DeleteFunc(names, func(name string) bool { return !utf8.ValidString(name) }) // a reference is text
+			names = filterImages(names, utf8.ValidString) // a reference is text
 			all = inParallel(driverhost.NamesAfter(names, req.After, req.Limit), func(name string) driverhost.Manageable {
 				defer driverhost.ReportProgress(ctx)
 				return p.describeManageable(name)
@@ -188,11 +189,15 @@ func (p *pool) describeManageable(name string) driverhost.Manageable {
 // RetypeVolume implements [driverhost.Driver].
 func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	v.Replicated, v.Type, v.Multiattach = req.Replicated, req.Type, isMultiattach(req.Type)
-	if err := checkSupported(v); err != nil && checkSupported(req.Volume) == nil { // an earlier release has made such volumes
+	v.Replicated = req.Replicated
+	v.Type = req.Type
+	v.Multiattach = isMultiattach(req.Type)
+
+	// An earlier release has made volumes that are unsupported already. Those may still change their type.
+	if err := checkSupported(v); err != nil && checkSupported(req.Volume) == nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{}, d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.beforeReplicationChange(ctx, req.Volume, v); err != nil {
 			return err
 		}
@@ -203,4 +208,5 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 			return dropLimits(i, req.Volume.Type, v.Type)
 		})
 	})
+	return driverhost.VolumeUpdate{}, err
 }

@@ -25,8 +25,8 @@ const completeKey = "lockstep.whole"
 // rewriting is the value of completeKey while a reimage or a revert replaces the data.
 const rewriting = "rewriting"
 
-// applyMirroring starts or stops the mirroring of a volume's image, as its type wants. It fails if
-// the image is a copy that no failover has promoted.
+// applyMirroring enables or disables the mirroring of a volume's image, as its type asks, and updates the
+// roster. It fails if the image is a replica that no failover has promoted.
 func (d *Driver) applyMirroring(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
@@ -35,43 +35,58 @@ func (d *Driver) applyMirroring(ctx context.Context, p *pool, image *rbd.Image, 
 	if info.State == rbd.MirrorImageEnabled && !info.Primary {
 		return fmt.Errorf("image %s is a copy from the other site, and no failover has promoted it", image.GetName())
 	}
-	has, err := modeOf(image)
-	if err == nil {
-		err = driverhost.Allowed(ctx)
-	}
-	if err == nil && v.Replicated && has == "" {
-		err = p.requireImageMode()
-	}
-	switch {
-	case err == nil && v.Replicated:
-		err = d.ensureMirrored(ctx, p, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
-	case err == nil && has != "":
-		err = stopMirroring(image)
-	}
-	if err != nil {
+	if err := d.changeMirroring(ctx, p, image, v); err != nil {
 		return fmt.Errorf("change the mirroring of %s: %w", image.GetName(), err)
 	}
 	return p.updateRoster(v)
 }
 
-// ensureMirrored starts the mirroring of an image unless it runs. Asked is the mode that the volume's
-// type names, if any. A mirrored image keeps its mode, because a change would drop its copy.
-func (d *Driver) ensureMirrored(ctx context.Context, p *pool, image *rbd.Image, has, asked Mirroring) error {
-	wanted := cmp.Or(asked, has, d.cfg.Mirroring)
+func (d *Driver) changeMirroring(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
+	current, err := modeOf(image)
+	if err != nil {
+		return err
+	}
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	isMirrored := current != ""
+
+	if !v.Replicated {
+		if isMirrored {
+			return stopMirroring(image)
+		}
+		return nil
+	}
+	if !isMirrored {
+		if err := p.requireImageMode(); err != nil {
+			return err
+		}
+	}
+	return d.ensureMirrored(ctx, p, image, current, Mirroring(v.Type.ExtraSpecs[modeSpec]))
+}
+
+// ensureMirrored sets [completeKey], and enables the mirroring of an image unless it has a current mode.
+// requested is the mode that the volume's type names, if any. A mirrored image keeps its mode, because a
+// change would drop its replica.
+func (d *Driver) ensureMirrored(ctx context.Context, p *pool, image *rbd.Image, current, requested Mirroring) error {
+	wanted := cmp.Or(requested, current, d.cfg.Mirroring)
 	switch {
 	case wanted != Journal && wanted != Snapshot:
 		return fmt.Errorf("extra spec %s: %q is neither %q nor %q: %w", modeSpec, wanted, Journal, Snapshot, fs.ErrInvalid)
-	case has != "" && has != wanted:
-		return fmt.Errorf("its mode is %s, and its type asks for %s: change to an unreplicated type first: %w", has, wanted, errors.ErrUnsupported)
+	case current != "" && current != wanted:
+		return fmt.Errorf("its mode is %s, and its type asks for %s: change to an unreplicated type first: %w", current, wanted, errors.ErrUnsupported)
 	}
-	err := image.SetMetadata(completeKey, "true")
-	switch {
-	case err == nil && has == "":
-		err = startMirroring(ctx, image, wanted)
-	case err == nil && has == Snapshot:
-		err = p.createMirrorSnapshot(ctx, image) // or the key waits for the next one on the schedule
+
+	if err := image.SetMetadata(completeKey, "true"); err != nil {
+		return err
 	}
-	return err
+	if current == "" {
+		return startMirroring(ctx, image, wanted)
+	}
+	if current == Snapshot {
+		return p.createMirrorSnapshot(ctx, image) // or the key waits for the next one on the schedule
+	}
+	return nil
 }
 
 // readMirrorInfo returns the state of an image's mirroring.
@@ -99,25 +114,30 @@ func modeOf(image *rbd.Image) (Mirroring, error) {
 	return Journal, err
 }
 
-// startMirroring first gives an image what Cinder's may lack. Ceph mirrors no clone of a parent
-// that is not mirrored, such as an image of Glance. And a failover proves by the exclusive lock that
-// an image accepts writes.
+// startMirroring enables the mirroring of an image, after it has added what one of Cinder's may lack.
 func startMirroring(ctx context.Context, image *rbd.Image, mode Mirroring) error {
+	// Ceph mirrors no clone of an unmirrored parent, such as a Glance image.
 	if err := flatten(ctx, image); err != nil {
 		return err
 	}
-	needs, way := rbd.FeatureExclusiveLock|rbd.FeatureJournaling, rbd.ImageMirrorModeJournal
+
+	// Both modes get the exclusive lock, by which a failover verifies that an image accepts writes.
+	required := rbd.FeatureExclusiveLock | rbd.FeatureJournaling
+	cephMode := rbd.ImageMirrorModeJournal
 	if mode == Snapshot {
-		needs, way = rbd.FeatureExclusiveLock, rbd.ImageMirrorModeSnapshot
+		required = rbd.FeatureExclusiveLock
+		cephMode = rbd.ImageMirrorModeSnapshot
 	}
-	has, err := image.GetFeatures()
-	if missing := needs &^ has; err == nil && missing != 0 {
-		err = image.UpdateFeatures(missing, true)
-	}
+	features, err := image.GetFeatures()
 	if err != nil {
 		return err
 	}
-	return image.MirrorEnable(way)
+	if missing := required &^ features; missing != 0 {
+		if err := image.UpdateFeatures(missing, true); err != nil {
+			return err
+		}
+	}
+	return image.MirrorEnable(cephMode)
 }
 
 // syncPointPrefix begins the name of a snapshot that the mirror daemon takes for the first

@@ -22,7 +22,7 @@ const directoryObject = "rbd_directory"
 // listPage is how many images one request lists.
 const listPage = 512
 
-// mirroredImage is a volume's image that is mirrored.
+// mirroredImage is the mirrored image of a volume, with the status that the mirror daemons report.
 type mirroredImage struct {
 	cls.MirroredImage
 
@@ -38,6 +38,7 @@ type mirroredImage struct {
 	backlog       backlog              // of the other site's replica
 }
 
+// classes returns a reader for the methods of Ceph's object classes.
 func (p *pool) classes() cls.Reader { return native.Reader(p.io) }
 
 // listMirrored returns the mirrored images of all volumes by name, without saying which are
@@ -76,15 +77,18 @@ func (p *pool) readRoles(ctx context.Context, images map[string]mirroredImage, n
 		err     error
 	}
 	roles := inParallel(names, func(name string) (r role) {
-		r.err = withProgress(ctx, func(name string) (err error) {
+		readRole := withProgress(ctx, func(name string) (err error) {
 			image := images[name]
 			r.primary, err = unlessUnreadable(ctx, p, name, func(context.Context) (bool, error) { return p.isPrimary(image) })
 			return err
-		})(name)
+		})
+		r.err = readRole(name)
 		return r
 	})
+
 	for i, name := range names {
-		switch err := roles[i].err; {
+		err := roles[i].err
+		switch {
 		case err == nil, isUnreadable(err):
 			image := images[name]
 			image.primary = roles[i].primary
@@ -111,7 +115,8 @@ func (p *pool) isPrimary(image mirroredImage) (bool, error) {
 
 // listedMirrorInfo asks librbd for a list of one image, which is cheaper than opening the image.
 func (p *pool) listedMirrorInfo(image mirroredImage) (rbd.MirrorImageInfo, error) {
-	justBefore := []byte(image.ID + "~") // ids are hexadecimal
+	// The list begins after a given id. Ids are hexadecimal, so "ab3~" sorts just before "ab4".
+	justBefore := []byte(image.ID + "~")
 	justBefore[len(image.ID)-1]--
 	listed, err := rbd.MirrorImageInfoList(p.io, nil, string(justBefore), 1)
 	if err == nil && len(listed) == 1 && listed[0].ID == image.ID {
@@ -122,12 +127,13 @@ func (p *pool) listedMirrorInfo(image mirroredImage) (rbd.MirrorImageInfo, error
 	return p.readMirrorInfo(image.name)
 }
 
-// readMirrored returns the mirrored images of all volumes, as they are now.
+// readMirrored returns the mirrored images of all volumes by name, with their present roles. It fails if
+// one is unreadable.
 func (p *pool) readMirrored(ctx context.Context) (map[string]mirroredImage, error) {
 	return p.readMirroredIn(ctx, allBut(nil))
 }
 
-// readMirroredIn is mirrored for some images.
+// readMirroredIn is [pool.readMirrored] for some images.
 func (p *pool) readMirroredIn(ctx context.Context, chosen imageSet) (map[string]mirroredImage, error) {
 	images, err := p.readMirroredOrUnreadable(ctx, chosen)
 	if err != nil {
@@ -136,7 +142,8 @@ func (p *pool) readMirroredIn(ctx context.Context, chosen imageSet) (map[string]
 	return images, firstUnreadable(images)
 }
 
-// readMirroredOrUnreadable is readMirroredIn for a caller that can do without the roles of unreadable images.
+// readMirroredOrUnreadable is [pool.readMirroredIn], but only sets the field unreadable of an image that
+// does not answer.
 func (p *pool) readMirroredOrUnreadable(ctx context.Context, chosen imageSet) (map[string]mirroredImage, error) {
 	images, err := p.listMirrored()
 	if err != nil {
@@ -149,7 +156,8 @@ func (p *pool) readMirroredOrUnreadable(ctx context.Context, chosen imageSet) (m
 	return images, nil
 }
 
-// markUnreadable probes some of the images. The role of an image can be read while its other objects cannot.
+// markUnreadable probes the named images, and replaces the role of each unreadable one by its error. The
+// role of an image can be read while its other objects cannot.
 func (p *pool) markUnreadable(ctx context.Context, images map[string]mirroredImage, names []string) {
 	for i, err := range p.unreadable.probeAll(ctx, names) {
 		if image := images[names[i]]; isUnreadable(err) {
@@ -167,7 +175,7 @@ func firstUnreadable(images map[string]mirroredImage) error {
 	return nil
 }
 
-// primaryNames returns the names of the images that accept writes.
+// primaryNames returns the names of the primary images.
 func primaryNames(images map[string]mirroredImage) (names []string) {
 	for _, one := range images {
 		if one.primary {
@@ -187,14 +195,14 @@ func localStatus(image *rbd.Image) cls.Status {
 	return cls.Status{State: cls.State(local.State), Description: local.Description, Updated: time.Unix(local.LastUpdate, 0), Up: local.Up}
 }
 
-// isReplaying reports whether this site follows the other one.
+// isReplaying reports whether this site's mirror daemon replicates the image from the other site.
 func (m mirroredImage) isReplaying() bool { return m.Local.Up && m.Local.State == cls.StateReplaying }
 
-// hasFirstCopy is follows for an image whose first copy has ended. With snapshot mirroring, the daemon
-// reports that it replays from the start.
+// hasFirstCopy reports whether the image is replaying, and its first copy has ended. With snapshot
+// mirroring, the daemon reports "replaying" from the start.
 func (m mirroredImage) hasFirstCopy() bool {
 	return m.isReplaying() && (m.Journal || !m.Local.LastSnapshot().IsZero())
 }
 
-// isSplitBrain reports whether this site has data that the other one does not descend from.
+// isSplitBrain reports whether the image at this site has writes that the other site lacks.
 func (m mirroredImage) isSplitBrain() bool { return m.Local.SplitBrain() }

@@ -94,6 +94,7 @@ func (m *monitor) update(ctx context.Context, p *pool, open roster) (images map[
 
 // updateRoles sets the role of each image, and carries over what is known about the image in that role.
 func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mirroredImage, open roster) error {
+	// Choose the images whose role must be read.
 	var due []string
 	checks := 0
 	m.rotation++
@@ -106,7 +107,9 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 		_, isDoubtful := m.doubtful.LoadAndDelete(name)
 		_, isOpen := open[name]
 		_, wasOpen := m.roster[name]
-		isDue := before.ID != image.ID || before.unreadable != nil || isDoubtful || isOpen != wasOpen || i == m.rotation%len(images)
+		isUnknown := before.ID != image.ID || before.unreadable != nil
+		hasItsTurn := i == m.rotation%len(images)
+		isDue := isUnknown || isDoubtful || isOpen != wasOpen || hasItsTurn
 
 		// A daemon that reports another state may have noticed a switch.
 		states := before.statesAtRole.Update(image.MirroredImage)
@@ -125,6 +128,7 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 		return err
 	}
 
+	// Forget what was measured in another role, or for another image of that name.
 	for name, image := range images {
 		before := m.images[name]
 		if before.ID != image.ID || before.primary != image.primary {
@@ -144,6 +148,7 @@ func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[
 	for name, image := range images {
 		switch {
 		case !image.primary:
+			// The other site measures it.
 		case image.Journal:
 			journal := cmp.Or(m.journals[image.ID], &journalState{})
 			journals[image.ID] = journal

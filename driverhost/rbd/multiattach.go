@@ -25,18 +25,24 @@ func checkSupported(v driverhost.Volume) error {
 	return nil
 }
 
-// applyVolumeType gives an image the limits, mirroring and features that its volume's type wants. Several
-// writers would pass an exclusive lock back and forth, so a multiattach volume loses it.
+// applyVolumeType gives an image the QoS limits, mirroring and features that its volume's type asks for.
 func (d *Driver) applyVolumeType(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	if err := setLimits(image, v.Type); err != nil {
 		return err
 	}
-	if err := d.applyMirroring(ctx, p, image, v); err != nil || !v.Multiattach || v.Replicated {
+	if err := d.applyMirroring(ctx, p, image, v); err != nil {
 		return err
 	}
-	has, err := image.GetFeatures()
-	if locking := has & (rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff | rbd.FeatureJournaling); err == nil && locking != 0 {
-		err = image.UpdateFeatures(locking, false)
+	if !v.Multiattach || v.Replicated {
+		return nil
+	}
+
+	// Several writers would pass an exclusive lock back and forth. So a multiattach volume loses that
+	// feature, and those that depend on it.
+	const lockingFeatures = rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff | rbd.FeatureJournaling
+	features, err := image.GetFeatures()
+	if err == nil && features&lockingFeatures != 0 {
+		err = image.UpdateFeatures(features&lockingFeatures, false)
 	}
 	if err != nil {
 		return fmt.Errorf("let several servers write to %s: %w", image.GetName(), err)

@@ -23,8 +23,8 @@ func (n naming) imagesOf(volumes []driverhost.Volume) []string {
 	return names
 }
 
-// isVolume reports whether an image has the name of a volume. One that Cinder has deleted and
-// kept for its clones has not, so no failover or resync touches it.
+// isVolume reports whether an image has the name of a volume. An image that Cinder has deleted, and kept
+// for its clones, has another name, so no failover or resync touches it.
 func (n naming) isVolume(image string) bool { return n.storageID(image) != "" }
 
 // storageID returns the UUID in the name of a volume's image, or "" for any other name.

@@ -13,8 +13,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// ownerPrefix begins the keys of an image's metadata that record its transfers. It has the image's
-// name, because a copy inherits metadata. Each transfer has its own key, so a late call undoes none.
+// ownerPrefix begins the metadata keys that record the transfers of an image's volume. It contains the
+// image's name, because a clone inherits metadata. Each transfer has its own key, so a delayed call
+// cannot overwrite a later transfer.
 func ownerPrefix(i *rbd.Image) string { return "lockstep.owner." + i.GetName() + "." }
 
 // RecordOwner implements [driverhost.OwnerKeeper].

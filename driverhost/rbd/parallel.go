@@ -19,11 +19,12 @@ const (
 	parallelCommits = 64
 )
 
-// inParallel calls do for all images, several at once, and returns the results in order.
+// inParallel calls do for all images, [parallelImages] at a time, and returns the results in order.
 func inParallel[T any](images []string, do func(string) T) []T {
 	return inParallelN(parallelImages, images, do)
 }
 
+// inParallelN is [inParallel] for any items, and a given number of workers.
 func inParallelN[I, T any](workers int, items []I, do func(I) T) []T {
 	results := make([]T, len(items))
 	next := make(chan int)
@@ -43,7 +44,8 @@ func inParallelN[I, T any](workers int, items []I, do func(I) T) []T {
 	return results
 }
 
-// withProgress makes do a unit of a call's work: it begins only under the lease, and its success is progress.
+// withProgress wraps the work on one image. The work begins only while the service has its lease, and
+// its success is reported to the agent as progress.
 func withProgress(ctx context.Context, do func(name string) error) func(name string) error {
 	return func(name string) error {
 		if err := driverhost.Allowed(ctx); err != nil {
@@ -69,10 +71,11 @@ func retryEach(ctx context.Context, images []string, stall time.Duration, try fu
 		err   error
 	}
 	tryOne := func(name string) (o outcome) {
-		o.err = withProgress(ctx, func(name string) (err error) {
+		run := withProgress(ctx, func(name string) (err error) {
 			o.again, err = try(name)
 			return err
-		})(name)
+		})
+		o.err = run(name)
 		return o
 	}
 
@@ -81,16 +84,16 @@ func retryEach(ctx context.Context, images []string, stall time.Duration, try fu
 	lastSuccess := time.Now()
 	for {
 		began := time.Now()
-		var failed []string
+		var toRetry []string
 		for i, o := range inParallelN(parallelCommits, pending, tryOne) {
 			last[pending[i]] = o.err
 			if o.err == nil {
 				lastSuccess = time.Now()
 			} else if o.again {
-				failed = append(failed, pending[i])
+				toRetry = append(toRetry, pending[i])
 			}
 		}
-		pending = failed
+		pending = toRetry
 		if len(pending) == 0 || began.Sub(lastSuccess) >= stall {
 			break
 		}
@@ -136,7 +139,8 @@ func retryWhile(ctx context.Context, try func() (again bool, err error)) error {
 	}
 }
 
-// runCancellable returns what read returns, or an error as soon as ctx ends.
+// runCancellable runs read in a goroutine, because calls of librados cannot be cancelled. It returns the
+// result, or an error as soon as ctx ends. In that case read continues in the background.
 func runCancellable[T any](ctx context.Context, read func() (T, error)) (T, error) {
 	type answer struct {
 		value T

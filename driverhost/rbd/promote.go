@@ -16,24 +16,32 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
-// promoteAll makes images primary with how, and returns an error for each.
-func (o *poolPromotion) promoteAll(ctx context.Context, images []string, stall time.Duration, how func(*rbd.Image) error) []error {
-	return o.tryEach(ctx, images, stall, func(ctx context.Context, name string) error { return o.makeWritable(ctx, name, how) })
+// promoteAll calls [poolPromotion.makeWritable] for each image, and returns the errors in the same order.
+func (o *poolPromotion) promoteAll(ctx context.Context, images []string, stall time.Duration, promote promoteFunc) []error {
+	return o.tryEach(ctx, images, stall, func(ctx context.Context, name string) error {
+		return o.makeWritable(ctx, name, promote)
+	})
 }
 
-// tryEach repeats a promotion while that may help. It gives up on an image that stops answering.
+// promoteFunc asks Ceph to make a non-primary image primary, with or without force.
+type promoteFunc func(*rbd.Image) error
+
+// tryEach calls try for each image, and retries transient errors until no image has succeeded for the
+// stall time. A forced failover gives up on an image that stops answering.
 func (o *poolPromotion) tryEach(ctx context.Context, images []string, stall time.Duration, try func(context.Context, string) error) []error {
-	return retryEach(ctx, images, stall, func(name string) (bool, error) {
-		if o.req.Planned { // it promotes all images or none, so it must not leave a request running
-			err := try(ctx, name)
+	return retryEach(ctx, images, stall, func(name string) (again bool, err error) {
+		// A planned failover promotes all images or none, so it must not leave a request running.
+		if o.req.Planned {
+			err = try(ctx, name)
 			return isTransient(err), err
 		}
-		_, err := unlessUnreadable(ctx, o.p, name, func(ctx context.Context) (struct{}, error) { return struct{}{}, try(ctx, name) })
+		_, err = unlessUnreadable(ctx, o.p, name, func(ctx context.Context) (struct{}, error) { return struct{}{}, try(ctx, name) })
 		return isTransient(err) && !mayAnswerLater(err), err
 	})
 }
 
-// forcePromoteAll promotes images with their newest complete data, and returns an error for each.
+// forcePromoteAll promotes images by force, each with its newest complete data. It returns the errors
+// in the same order.
 func (o *poolPromotion) forcePromoteAll(ctx context.Context, images []string) []error {
 	byForce := func(i *rbd.Image) error { return i.MirrorPromote(true) }
 	return o.tryEach(ctx, images, promoteStall, func(ctx context.Context, name string) error {
@@ -49,8 +57,8 @@ func isTransient(err error) bool {
 	return cephCode(err) != codeNotFound && !isBlocklisted(err) && !errors.Is(err, replica.ErrIncomplete)
 }
 
-// prepareForce does what Ceph's forced promotion omits. It refuses an incomplete replica, because
-// a resync would then overwrite the only whole image.
+// prepareForce does what Ceph's forced promotion omits. It frees the exclusive lock, refuses an
+// incomplete replica, and rolls back an interrupted copy.
 func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) error {
 	name := image.GetName()
 	info, err := image.GetMirrorImageInfo()
@@ -70,9 +78,13 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 	if info.Primary {
 		return nil
 	}
+
+	// If an incomplete replica were promoted, a resync would overwrite the only complete image.
 	if err := checkComplete(image, o.volumes[name].Rewriting); err != nil {
 		return fmt.Errorf("promote %s: %w", name, err)
 	}
+
+	// Only snapshot mirroring can leave a mixture of two states at the replica.
 	mode, err := modeOf(image)
 	if err != nil || mode != Snapshot {
 		return err
@@ -83,8 +95,8 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 	return nil
 }
 
-// finishPromotion takes the last step of a promotion, if the executor has crashed before it.
-// Ceph calls such an image primary, but opens it read-only.
+// finishPromotion clears the feature "non-primary", which is the last step of Ceph's promotion. If an
+// executor has crashed before that step, Ceph calls the image primary, but opens it read-only.
 func (p *pool) finishPromotion(image *rbd.Image) error {
 	features, err := image.GetFeatures()
 	if err != nil || features&cls.FeatureNonPrimary == 0 {
@@ -97,33 +109,42 @@ func (p *pool) finishPromotion(image *rbd.Image) error {
 	return native.Write(p.io, cls.Header(id), nil, cls.AllowWrites())
 }
 
-// makeWritable promotes an image with how, unless it is primary, and verifies the result.
-func (o *poolPromotion) makeWritable(ctx context.Context, name string, how func(*rbd.Image) error) error {
+// makeWritable promotes an image unless it is primary, and then verifies that it accepts writes.
+//
+// A failover calls an image writable only if this function returns nil. Ceph's flag "primary" is not
+// enough: a promotion can succeed and leave the image read-only, as when rbd-mirror still holds the
+// exclusive lock. So an image that is primary already is verified too.
+func (o *poolPromotion) makeWritable(ctx context.Context, name string, promote promoteFunc) error {
 	verified := false
-	err := o.p.withImage(name, func(i *rbd.Image) error {
-		if err := o.promoteOne(ctx, i, how); err != nil {
+	err := o.p.withImage(name, func(image *rbd.Image) error {
+		if err := o.promoteOne(ctx, image, promote); err != nil {
 			return err
 		}
-		verified = o.verifyWritable(ctx, i) == nil
+		verified = o.verifyWritable(ctx, image) == nil
 		return nil
 	})
 	if err != nil || verified {
 		return err
 	}
 
-	// A handle that was opened on a replica may stay read-only.
-	return o.p.withImage(name, func(i *rbd.Image) error { return o.verifyWritable(ctx, i) })
+	// A handle that was opened before the promotion may stay read-only, so a new handle decides.
+	return o.p.withImage(name, func(image *rbd.Image) error { return o.verifyWritable(ctx, image) })
 }
 
-// verifyWritable proves that a promoted image accepts writes, and repeats an extension that had not arrived.
+// verifyWritable returns nil if a promoted image has at least its volume's size, and this driver can
+// take its exclusive lock. It writes no data, and does not check that the data objects are readable.
 func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) error {
 	name := image.GetName()
+
+	// Repeat an extension of the volume that had not been replicated yet.
 	if err := growImage(ctx, image, o.volumes[name].SizeGiB); err != nil {
 		return err
 	}
 	if err := checkExclusiveLock(image); err != nil {
 		return err
 	}
+
+	// Report a rollback to an older state, even if an earlier call of this failover has done it.
 	rolledBackIn, err := o.p.headerAttribute(image, olderAttribute)
 	if rolledBackIn == o.req.ID {
 		o.rolledBack.Store(name, true)
@@ -131,7 +152,8 @@ func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) er
 	return err
 }
 
-func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, how func(*rbd.Image) error) error {
+// promoteOne makes an image primary, or completes an earlier promotion. It does not verify the result.
+func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, promote promoteFunc) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
@@ -145,21 +167,23 @@ func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, how fu
 	if info.State == rbd.MirrorImageDisabled && o.returnsToItsSite(image.GetName()) {
 		return nil // it has stayed here because its mirroring was turned off, and was never demoted
 	}
-	if err := how(image); err != nil {
+	if err := promote(image); err != nil {
 		return fmt.Errorf("promote %s: %w", image.GetName(), err)
 	}
 	o.d.log.Debug("promoted", "image", image.GetName())
 	return nil
 }
 
-// returnsToItsSite reports whether a volume has missed a failover away from the target, which has its newest data.
+// returnsToItsSite reports whether a volume stayed at the target when an earlier failover left that
+// site. The target then has its newest data.
 func (o *poolPromotion) returnsToItsSite(name string) bool {
 	v := o.volumes[name]
 	return v.Missed && v.Site == o.req.Target
 }
 
-// unforcedPromotion returns the step that promotes an image that has all data.
-func (o *poolPromotion) unforcedPromotion(ctx context.Context) func(*rbd.Image) error {
+// unforcedPromotion returns the [promoteFunc] that loses no writes. That function fails until the
+// replica has all data of the demoted image.
+func (o *poolPromotion) unforcedPromotion(ctx context.Context) promoteFunc {
 	return func(image *rbd.Image) error {
 		if err := o.checkLastWritesArrived(image); err != nil {
 			return err
@@ -174,8 +198,9 @@ func (o *poolPromotion) unforcedPromotion(ctx context.Context) func(*rbd.Image) 
 	}
 }
 
-// checkLastWritesArrived returns an error unless the target has the last data of an image. A volume that has
-// missed a failover has no mark: either it has only older data elsewhere, or its site was demoted earlier.
+// checkLastWritesArrived returns an error unless the replica has this failover's mark. A volume that
+// has missed a failover gets no mark: either the other site has only older data, or its image there
+// was demoted earlier.
 func (o *poolPromotion) checkLastWritesArrived(image *rbd.Image) error {
 	if o.volumes[image.GetName()].Missed {
 		return nil
@@ -183,20 +208,25 @@ func (o *poolPromotion) checkLastWritesArrived(image *rbd.Image) error {
 	return checkMarkArrived(image, o.req.ID)
 }
 
-// checkComplete returns an error if a replica has half of a copy, unless a member will repeat that.
-func checkComplete(image *rbd.Image, repeated bool) error {
-	switch state, err := image.GetMetadata(completeKey); {
+// checkComplete returns [replica.ErrIncomplete] if a replica has only a part of its first copy, or of
+// a reimage or a revert. allowRewrite accepts the latter, as when a member will repeat that operation.
+func checkComplete(image *rbd.Image, allowRewrite bool) error {
+	state, err := image.GetMetadata(completeKey)
+	switch {
 	case cephCode(err) == codeNotFound:
 		return fmt.Errorf("its first %w: it lacks the metadata %s", replica.ErrIncomplete, completeKey)
 	case err != nil:
 		return err
-	case state == rewriting && !repeated:
+	case state == rewriting && !allowRewrite:
 		return fmt.Errorf("its %w: only a part of a reimage or a revert has arrived", replica.ErrIncomplete)
 	}
 	return nil
 }
 
-// checkExclusiveLock takes the exclusive lock of an image, which only a writable one gives.
+// checkExclusiveLock takes the exclusive lock of an image, and releases it. librbd needs that lock for
+// every write. It refuses the lock of a read-only image, and one that its owner will not give up.
+//
+// Taking the lock also replays the image's journal, and breaks the lock of a dead client.
 func checkExclusiveLock(image *rbd.Image) error {
 	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
 		return fmt.Errorf("%s accepts no writes: %w", image.GetName(), err)

@@ -22,7 +22,7 @@ const maxRecord = 1024
 // errRecordChanged means that somebody else has changed the record meanwhile.
 var errRecordChanged = errors.New("the record of the site has changed")
 
-// readRecord reads the record of the pool, and its bytes. Without one, both are empty.
+// readRecord returns the pool's record, decoded and as stored. Both are empty if it has none.
 func (p *pool) readRecord() (r siteRecord, raw []byte, err error) {
 	raw = make([]byte, maxRecord)
 	n, err := p.io.Read(recordObject, raw, 0)
@@ -77,30 +77,35 @@ func (r *siteRecord) refuseLower(token driverhost.Token) error {
 	return nil
 }
 
-// admitToken refuses a token that is lower than one that the site has seen. It writes the record
-// if the token is greater or if change, which may be nil, changes it. change still sees the
-// old token. Every call that changes the storage begins with admit.
+// admitToken fences out stale callers. It returns [driverhost.ErrFenced] if the site has seen a greater
+// token, and otherwise stores this one. Every call that changes the storage begins with it.
+//
+// change, if not nil, edits the record in the same write, and still sees the old token. It runs again
+// if another caller has written the record meanwhile.
 func (p *pool) admitToken(ctx context.Context, token driverhost.Token, change func(*siteRecord)) error {
 	for {
-		was, raw, err := p.readRecord()
+		stored, raw, err := p.readRecord()
 		if err != nil {
 			return err
 		}
-		if err := was.refuseLower(token); err != nil {
+		if err := stored.refuseLower(token); err != nil {
 			return err
 		}
-		now := was
+
+		updated := stored
 		if change != nil {
-			change(&now)
+			change(&updated)
 		}
-		now.Token = token
+		updated.Token = token
+
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		if raw != nil && now == was {
+		if raw != nil && updated == stored {
 			return nil
 		}
-		if err := p.compareAndSwapRecord(raw, now); !errors.Is(err, errRecordChanged) {
+		err = p.compareAndSwapRecord(raw, updated)
+		if !errors.Is(err, errRecordChanged) {
 			return err
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// withTokenForCreate is [Driver.withToken] for a call that may create its volume.
+// withTokenForCreate is [Driver.withToken] for a call that may create its volume. It also refuses a full
+// pool, and frees the volume's name.
 func (d *Driver) withTokenForCreate(ctx context.Context, token driverhost.Token, v driverhost.Volume, do func(*pool) error) error {
 	return d.withToken(ctx, token, v, func(p *pool) error {
 		if err := p.refuseIfFull(siteSpace.blocksData); err != nil {
@@ -26,8 +27,9 @@ func (d *Driver) withTokenForCreate(ctx context.Context, token driverhost.Token,
 	})
 }
 
-// quarantineStaleReplica sets aside the replica of a creation that a failover has interrupted, and so has not
-// promoted. It deletes nothing: a restored log may repeat the creation of a volume that has data.
+// quarantineStaleReplica frees the name of a volume whose creation a failover has interrupted. The
+// failover has not promoted its replica. Nothing is deleted, because a restored Raft log may repeat the
+// creation of a volume that has data.
 func (d *Driver) quarantineStaleReplica(ctx context.Context, p *pool, token driverhost.Token, v driverhost.Volume) error {
 	name := d.imageOf(v)
 	replica, err := p.readMirrorInfo(name)
@@ -46,7 +48,8 @@ func (d *Driver) quarantineStaleReplica(ctx context.Context, p *pool, token driv
 	return driverhost.Allowed(ctx)
 }
 
-// quarantineOriginal frees the name for the new replica, because no resync follows a planned failover.
+// quarantineOriginal frees the name at the old site for the new replica, because no resync follows a
+// planned failover.
 func (d *Driver) quarantineOriginal(ctx context.Context, token driverhost.Token, v driverhost.Volume, globalID string) error {
 	home, err := d.siteOf(v)
 	if err != nil {
@@ -61,7 +64,8 @@ func (d *Driver) quarantineOriginal(ctx context.Context, token driverhost.Token,
 	}
 	return old.withPool(ctx, func(p *pool) error {
 		original, err := p.readMirrorInfo(d.imageOf(v))
-		if err = cmp.Or(p.checkIdentity(old.boundIdentity()), err); err != nil || original.GlobalID != globalID {
+		err = cmp.Or(p.checkIdentity(old.boundIdentity()), err)
+		if err != nil || original.GlobalID != globalID {
 			return err
 		}
 		if err := p.admitToken(ctx, token, nil); err != nil {

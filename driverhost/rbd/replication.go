@@ -37,6 +37,7 @@ func (d *Driver) describeReplication(r replication, faults []driverhost.SetupFau
 	target := driverhost.TargetStats{BackendID: r.target, Group: r.group, Unknown: r.source.err != nil}
 	linkError := cmp.Or(r.source.err, cannotReceive(r.target, faults))
 
+	// Describe each replica.
 	var replicas []driverhost.ReplicaStats
 	var oldest time.Time // recovery point
 	var firstProblem error
@@ -58,6 +59,8 @@ func (d *Driver) describeReplication(r replication, faults []driverhost.SetupFau
 		}
 		replicas = append(replicas, one)
 	}
+
+	// The target is unhealthy if its link is, or if all replicas are.
 	target.Volumes = uint64(len(replicas))
 
 	if linkError == nil && target.Unhealthy > 0 && target.Unhealthy == target.Volumes {
@@ -92,7 +95,8 @@ func (r replication) images() []string {
 	for name, image := range r.source.images {
 		_, isStray := r.strays[name]
 		_, isListed := r.source.roster[name]
-		if r.chosen(name) && (image.primary || isStray || isListed && image.unreadable != nil) {
+		mayBePrimary := image.primary || (isListed && image.unreadable != nil)
+		if r.chosen(name) && (mayBePrimary || isStray) {
 			names = append(names, name)
 		}
 	}
@@ -136,7 +140,7 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 
 // earlierTime returns the earlier of two times, and ignores a zero one.
 func earlierTime(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

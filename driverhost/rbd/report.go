@@ -24,37 +24,48 @@ func (d *Driver) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
 	return readReports(ctx, d.sites), nil
 }
 
-// readReports reads all sites at once.
+// readReports reads all sites at once, and returns their reports in the order of their ids.
 func readReports(ctx context.Context, sites map[string]*site) []driverhost.SiteReport {
 	ids := slices.Sorted(maps.Keys(sites))
-	all := make([]driverhost.SiteReport, len(ids))
+	reports := make([]driverhost.SiteReport, len(ids))
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		wg.Go(func() {
-			within := answerWithin
-			if sites[id].isAwaited(ctx) {
-				within = driverhost.SlowSite
-			}
-			ctx, cancel := context.WithTimeoutCause(ctx, within, errNoAnswer)
-			defer cancel()
-			r, err := sites[id].report(ctx)
-			if err != nil {
-				r = driverhost.SiteReport{Error: sites[id].withCause(ctx, err).Error(), Silent: sites[id].isUnreachable(err)}
-			}
-			r.BackendID = id
-			all[i] = r
+			reports[i] = sites[id].reportInTime(ctx)
+			reports[i].BackendID = id
 		})
 	}
 	wg.Wait()
-	return all
+	return reports
 }
 
-// checkReachable returns an error unless a site reports itself in time.
+// reportInTime returns the site's report, or one that says why the site has not answered in time.
+func (s *site) reportInTime(ctx context.Context) driverhost.SiteReport {
+	timeout := answerWithin
+	if s.isAwaited(ctx) {
+		timeout = driverhost.SlowSite
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoAnswer)
+	defer cancel()
+	report, err := s.report(ctx)
+	if err != nil {
+		return driverhost.SiteReport{Error: s.withCause(ctx, err).Error(), Silent: s.isUnreachable(err)}
+	}
+	return report
+}
+
+// checkReachable returns an error unless a site's report can be read in time.
 func checkReachable(ctx context.Context, s *site) error {
-	if r := readReports(ctx, map[string]*site{s.id: s})[0]; r.Error != "" {
-		return errors.New(r.Error)
+	report := readReports(ctx, map[string]*site{s.id: s})[0]
+	if report.Error != "" {
+		return errors.New(report.Error)
 	}
 	return nil
+}
+
+// awaitReachable repeats [checkReachable] for up to [callWithin].
+func awaitReachable(ctx context.Context, s *site) error {
+	return retry(ctx, callWithin, func() (again bool, err error) { return true, checkReachable(ctx, s) })
 }
 
 // isAwaited reports whether a failover cannot do without the site.
@@ -62,21 +73,23 @@ func (s *site) isAwaited(ctx context.Context) bool {
 	return slices.Contains(driverhost.Awaited(ctx), s.id)
 }
 
-// report returns what the site says about itself. While an earlier question is overdue, it
-// returns an error at once. That saves a failover the wait for a lost site, and keeps
-// questions from piling up. A site that a failover awaits is asked anyway.
+// report reads the site's report. While an earlier read is overdue, it returns an error at once. That
+// saves a failover the wait for an unreachable site, and keeps reads from piling up. A site that a
+// failover awaits is read anyway.
 func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 	s.mu.Lock()
-	first, overdue := s.asked.IsZero(), s.isOverdueLocked()
-	if first {
+	isOldestRead := s.asked.IsZero()
+	overdue := s.isOverdueLocked()
+	if isOldestRead {
 		s.asked = time.Now()
 	}
 	s.mu.Unlock()
 	if overdue && !s.isAwaited(ctx) {
 		return driverhost.SiteReport{}, errNoAnswer
 	}
+
 	return runCancellable(ctx, func() (r driverhost.SiteReport, err error) {
-		if first {
+		if isOldestRead {
 			defer func() {
 				s.mu.Lock()
 				defer s.mu.Unlock()
@@ -85,19 +98,18 @@ func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 		}
 		asked := time.Now()
 		r, err = s.readReport(ctx)
-		if cephCode(err) == codeBlocklisted { // the next call connects again
-			r, err = s.readReport(ctx)
+		if isBlocklisted(err) {
+			r, err = s.readReport(ctx) // with a new connection
 		}
 		s.noteLateAnswer(asked, err)
 		return r, err
 	})
 }
 
-// isOverdueLocked reports whether the site has failed to answer a question in time. The caller holds
-// the lock.
+// isOverdueLocked is [site.isOverdue] for a caller that holds s.mu.
 func (s *site) isOverdueLocked() bool { return !s.asked.IsZero() && time.Since(s.asked) > answerWithin }
 
-// isOverdue is overdue for a caller without the lock.
+// isOverdue reports whether a read of the site's report has been running for over [answerWithin].
 func (s *site) isOverdue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,25 +120,29 @@ func (s *site) readReport(ctx context.Context) (r driverhost.SiteReport, err err
 	err = s.withPool(ctx, func(p *pool) error {
 		// On a loaded cluster, these requests would not fit into answerWithin one after the other.
 		var (
-			rec          siteRecord
-			names, aside []string
-			groups       groupLocations
-			errs         [3]error
-			wg           sync.WaitGroup
+			record                          siteRecord
+			volumes, quarantined            []string
+			groups                          groupLocations
+			recordErr, imagesErr, groupsErr error
+			wg                              sync.WaitGroup
 		)
-		wg.Go(func() { rec, _, errs[0] = p.readRecord() })
-		wg.Go(func() { names, aside, errs[1] = s.recentContents(p) })
-		wg.Go(func() { groups, errs[2] = p.readGroupLocations() })
+		wg.Go(func() { record, _, recordErr = p.readRecord() })
+		wg.Go(func() { volumes, quarantined, imagesErr = s.recentContents(p) })
+		wg.Go(func() { groups, groupsErr = p.readGroupLocations() })
 		wg.Go(func() { r.Pulse = s.heartbeat(p) })
 		wg.Wait()
-		if err := cmp.Or(errs[:]...); err != nil {
+		if err := cmp.Or(recordErr, imagesErr, groupsErr); err != nil {
 			return err
 		}
-		r.Volumes, r.Aside = uint64(len(names)), groups.describeQuarantined(aside)
-		r.Identity, r.Token, r.InUse = p.identity, rec.Token, rec.Open
+
+		r.Volumes = uint64(len(volumes))
+		r.Aside = groups.describeQuarantined(quarantined)
+		r.Identity = p.identity
+		r.Token = record.Token
+		r.InUse = record.Open
 		r.PulseEvery = heartbeatEvery
-		if rec.Open {
-			r.Since = rec.Since
+		if record.Open {
+			r.Since = record.Since
 		}
 		return nil
 	})

@@ -43,37 +43,44 @@ func (d *Driver) LostWrites(ctx context.Context, req driverhost.LostWritesReques
 	})
 }
 
-// imagesWithLostWrites returns the images that may have writes which only a site has. None accepts writes, and
-// whatever closed it has replayed its journal.
+// imagesWithLostWrites returns the images at a site that may have unreplicated writes. None of them accepts
+// writes, and their demotion or quarantine has replayed their journals.
 func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []string, err error) {
-	active, told := d.activeSite(), d.lastCompleted()
-	if err := retry(ctx, callWithin, func() (bool, error) { return true, checkReachable(ctx, s) }); err != nil {
+	active := d.activeSite()
+	completed := d.lastCompleted()
+	if err := awaitReachable(ctx, s); err != nil {
 		return nil, fmt.Errorf("site %s: %w: bring it back first", s.id, err)
 	}
-	v := s.readView(ctx)
-	if v.err != nil {
-		return nil, v.err
+	view := s.readView(ctx)
+	if view.err != nil {
+		return nil, view.err
 	}
-	for name := range v.images {
-		if one := v.stateOf(name, told); one.primary && !one.expected && (one.listed || s != active && v.record.Open) {
+
+	// Refuse while CloseSite or Tend still has to demote an image.
+	siteAwaitsFencing := s != active && view.record.Open
+	for name := range view.images {
+		state := view.stateOf(name, completed)
+		if state.primary && !state.expected && (state.listed || siteAwaitsFencing) {
 			return nil, fmt.Errorf("site %s is not closed yet: %s accepts writes: try again in a minute", s.id, name)
 		}
 	}
-	for _, one := range v.groups {
-		names = append(names, one.Aside...)
+
+	// List the quarantined images, and at the former primary also those that do not replicate.
+	for _, location := range view.groups {
+		names = append(names, location.Aside...)
 	}
 	err = withBothPools(ctx, s, active, func(p, home *pool) error {
-		volumes, aside, err := p.listImages()
-		names = append(names, aside...)
+		volumes, quarantined, err := p.listImages()
+		names = append(names, quarantined...)
 		if s == active || err != nil {
 			return err
 		}
-		hasOwn := inParallel(volumes, func(name string) bool {
+		hasOwnWrites := inParallel(volumes, func(name string) bool {
 			defer driverhost.ReportProgress(ctx)
-			return v.mayHaveOwnWrites(name, p, home)
+			return view.mayHaveOwnWrites(name, p, home)
 		})
 		for i, name := range volumes {
-			if hasOwn[i] {
+			if hasOwnWrites[i] {
 				names = append(names, name)
 			}
 		}
@@ -82,41 +89,48 @@ func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []str
 	return names, err
 }
 
-// mayHaveOwnWrites reports whether an image of the site that is not in use may have writes of its own.
-// rbd-mirror replays only onto an ancestor of the volume.
+// mayHaveOwnWrites reports whether an image at the inactive site may have unreplicated writes. A replaying
+// image has none, because rbd-mirror replays only onto an earlier state of the volume.
 func (v siteView) mayHaveOwnWrites(name string, p, home *pool) bool {
-	one, isMirrored := v.images[name]
+	image, isMirrored := v.images[name]
 	if !isMirrored {
 		return p.isNameConflict(name, home)
 	}
-	if _, listed := v.roster[name]; listed || one.primary || one.isReplaying() {
+	_, listed := v.roster[name]
+	if listed || image.primary || image.isReplaying() {
 		return false
 	}
-	return !errors.Is(p.viewImage(name, func(i *rbd.Image) error { return checkComplete(i, true) }), replica.ErrIncomplete)
+	err := p.viewImage(name, func(i *rbd.Image) error { return checkComplete(i, true) })
+	return !errors.Is(err, replica.ErrIncomplete)
 }
 
 // RescueVolume implements [driverhost.Rescuer].
 func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
-	v, name := req.Volume, d.imageOf(req.Volume)
+	v := req.Volume
+	name := d.imageOf(v)
 	s, err := d.site(req.BackendID)
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: &name}, d.withTokenForCreate(ctx, req.Token, v, func(p *pool) error {
-		if err := p.withImage(name, func(i *rbd.Image) error { return d.applyVolumeType(ctx, p, i, v) }); cephCode(err) != codeNotFound {
-			return err // an earlier call has copied it
+	err = d.withTokenForCreate(ctx, req.Token, v, func(p *pool) error {
+		// If the image exists, an earlier call has copied the data.
+		err := p.withImage(name, func(i *rbd.Image) error { return d.applyVolumeType(ctx, p, i, v) })
+		if cephCode(err) != codeNotFound {
+			return err
 		}
-		lost, err := d.imagesWithLostWrites(ctx, s)
+
+		candidates, err := d.imagesWithLostWrites(ctx, s)
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(lost, req.Reference) {
+		if !slices.Contains(candidates, req.Reference) {
 			return fmt.Errorf("%w: site %s has no lost writes in %q: run lockstep lost-writes list", fs.ErrNotExist, s.id, req.Reference)
 		}
 		return s.withPool(ctx, func(old *pool) error {
 			return old.viewImage(req.Reference, func(lost *rbd.Image) error { return d.copyLostImage(ctx, p, v, old, lost) })
 		})
 	})
+	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }
 
 func (d *Driver) copyLostImage(ctx context.Context, p *pool, v driverhost.Volume, old *pool, lost *rbd.Image) error {
@@ -136,13 +150,16 @@ func (d *Driver) copyLostImage(ctx context.Context, p *pool, v driverhost.Volume
 }
 
 // checkSameImage returns an error if an open image was deleted or replaced. Reads then return zeros.
-func (p *pool) checkSameImage(image *rbd.Image) error {
-	return p.viewImage(image.GetName(), func(now *rbd.Image) error {
-		was, errWas := image.GetId()
-		is, errIs := now.GetId()
-		if err := errors.Join(errWas, errIs); err != nil || is == was {
+func (p *pool) checkSameImage(opened *rbd.Image) error {
+	return p.viewImage(opened.GetName(), func(current *rbd.Image) error {
+		openedID, openedErr := opened.GetId()
+		currentID, currentErr := current.GetId()
+		if err := errors.Join(openedErr, currentErr); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: %s was discarded during the copy", fs.ErrNotExist, image.GetName())
+		if currentID != openedID {
+			return fmt.Errorf("%w: %s was discarded during the copy", fs.ErrNotExist, opened.GetName())
+		}
+		return nil
 	})
 }

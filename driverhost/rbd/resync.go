@@ -17,10 +17,10 @@ import (
 // reportedWithin is how old the last report of a mirror daemon about an image may be.
 const reportedWithin = time.Minute
 
-// ResyncSite implements [driverhost.Driver]. Images whose demotion was complete follow the
-// active site by themselves. rbd-mirror refuses the others, which have data of their own,
-// until they are asked to start again from an empty image. It also keeps the images of volumes
-// that were deleted meanwhile, so ResyncSite removes them.
+// ResyncSite implements [driverhost.Driver]. An image whose demotion was replicated becomes a replica of
+// the active site by itself. The others have unreplicated writes, so rbd-mirror reports a split brain until
+// a resync copies them anew. rbd-mirror also keeps the images of volumes that were deleted meanwhile, so
+// ResyncSite removes them.
 func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
 	s, err := d.inactiveSite(req)
 	if err != nil {
@@ -79,32 +79,38 @@ func (d *Driver) resyncRound(ctx context.Context, p *pool, active *site, req dri
 // compareAndResync compares the images of both sites, removes the obsolete ones, and resyncs the others.
 func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
 	began := time.Now()
-	all, err := p.readMirrored(ctx) // before those of the active site, which may get new ones
+	oldImages, err := p.readMirrored(ctx) // before those of the active site, which may get new ones
 	if err != nil {
 		return left, err
 	}
+
+	// Remove the images that no volume needs.
 	volumes := d.imagesOf(req.Volumes)
-	inUse, unknown, err := d.imagesToKeep(ctx, active, volumes, d.imagesOf(req.Others))
+	primary, unknown, err := d.imagesToKeep(ctx, active, volumes, d.imagesOf(req.Others))
 	if err != nil {
 		return left, err
 	}
-	others, err := onlyAtOldSite(ctx, active, d.imagesOf(req.Others))
+	onlyCopies, err := onlyAtOldSite(ctx, active, d.imagesOf(req.Others))
 	if err != nil {
 		return left, err
 	}
-	keep := slices.Concat(inUse, volumes, others, unknown)
-	if err := d.removeObsolete(ctx, p, active, all, keep); err != nil {
+	keep := slices.Concat(primary, volumes, onlyCopies, unknown)
+	if err := d.removeObsolete(ctx, p, active, oldImages, keep); err != nil {
 		return left, err
 	}
-	// A volume that did not follow the failover has nothing to follow here.
-	volumes = only(inUse).filter(volumes)
-	volumes = allBut(d.imagesOfGroupsAt(req.BackendID, req.Volumes)).filter(volumes) // nor has a group that works here
-	if err := d.removeInterrupted(ctx, p, active, req, all, volumes); err != nil {
+
+	// Skip the volumes that are not primary at the active site: those that have missed the failover, and
+	// those of groups that are active at this site.
+	volumes = only(primary).filter(volumes)
+	volumes = allBut(d.imagesOfGroupsAt(req.BackendID, req.Volumes)).filter(volumes)
+	if err := d.removeInterrupted(ctx, p, active, req, oldImages, volumes); err != nil {
 		return left, err
 	}
+
+	// Resync the rest.
 	initial := d.initialImages(req)
 	volumes = only(initial).filter(volumes)
-	left, err = d.resyncDiverged(ctx, p, all, volumes)
+	left, err = d.resyncDiverged(ctx, p, oldImages, volumes)
 	if err != nil {
 		return left, err
 	}
@@ -113,6 +119,7 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 		return left, nil
 	}
 
+	// Let the next rounds skip this comparison.
 	validFor := min(resyncPlanReuse*time.Since(began), longestResyncPlan)
 	d.resyncPlan.Store(&resyncPlan{token: req.Token, initial: initial, images: volumes, expires: time.Now().Add(validFor)})
 	return left, nil
@@ -128,82 +135,88 @@ func (d *Driver) initialImages(req driverhost.SiteRequest) []string {
 }
 
 // removeInterrupted removes what creations have left at the old site before they were repeated at the active one.
-func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, all map[string]mirroredImage, volumes []string) error {
-	there, err := rbd.GetImageNames(old.io)
+func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, oldImages map[string]mirroredImage, volumes []string) error {
+	existing, err := rbd.GetImageNames(old.io)
 	if err != nil {
 		return fmt.Errorf("list the images: %w", err)
 	}
-	var unfinished, replicas []string
+
+	// A creation leaves an incoming image, or an image with the volume's name that is not its replica.
+	var incoming, replicas []string
 	for _, v := range slices.Concat(req.Volumes, req.Others) {
-		unfinished = append(unfinished, incomingPrefix+v.ID)
+		incoming = append(incoming, incomingPrefix+v.ID)
 	}
-	for _, one := range all {
-		if one.primary || one.isReplaying() || one.isSplitBrain() {
-			replicas = append(replicas, one.name)
+	for _, image := range oldImages {
+		if image.primary || image.isReplaying() || image.isSplitBrain() {
+			replicas = append(replicas, image.name)
 		}
 	}
+	suspects := allBut(replicas).filter(only(volumes).filter(existing))
+
 	return active.withPool(ctx, func(home *pool) error {
-		errs := inParallel(allBut(replicas).filter(only(volumes).filter(there)), func(name string) error {
+		errs := inParallel(suspects, func(name string) error {
 			defer driverhost.ReportProgress(ctx)
 			if !old.isNameConflict(name, home) {
 				return nil
 			}
-			aside, err := d.quarantine(ctx, old, name)
+			newName, err := d.quarantine(ctx, old, name)
 			if err != nil {
 				return err
 			}
-			return old.removeCopy(ctx, aside)
+			return old.removeCopy(ctx, newName)
 		})
-		return errors.Join(append(errs, old.removeCopies(ctx, only(unfinished).filter(there)))...)
+		errs = append(errs, old.removeCopies(ctx, only(incoming).filter(existing)))
+		return errors.Join(errs...)
 	})
 }
 
-// imagesToKeep returns the images that accept writes at the active site, and those that the failover
-// has left behind there because the log does not know them, as after an older backup was
-// restored. No user has deleted these. Unlike the copies that removeCopies removes, they were
-// there before the site got its token. It does not read the others, which [onlyAtOldSite] keeps: the
-// replica of a volume that has missed the failover may not answer.
-func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others []string) (inUse, unknown []string, err error) {
+// imagesToKeep returns two kinds of images at the active site: the primary ones, and the replicas that the
+// failover has not promoted because the Raft log does not know them, as after an older state backup was
+// restored. No user has deleted the latter. Unlike the copies that [Driver.removeDeletedAtActive] removes,
+// they were there before the site got its token.
+//
+// It does not read the images in others, which [onlyAtOldSite] handles: the replica of a volume that has
+// missed the failover may not answer.
+func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others []string) (primary, unknown []string, err error) {
 	isKnown := only(volumes)
 	err = active.withPool(ctx, func(p *pool) error {
-		all, err := p.readMirroredIn(ctx, allBut(others))
+		images, err := p.readMirroredIn(ctx, allBut(others))
 		if err != nil {
 			return err
 		}
-		token, err := p.io.Stat(recordObject)
+		record, err := p.io.Stat(recordObject)
 		if err != nil {
 			return fmt.Errorf("read the age of the site's record: %w", err)
 		}
-		for _, one := range all {
+		for _, image := range images {
 			switch {
-			case one.primary:
-				inUse = append(inUse, one.name)
-			case !isKnown(one.name) && !p.createdAfter(one.name, token.ModTime):
-				d.log.Warn("keeping an image that the log does not know", "image", one.name)
-				unknown = append(unknown, one.name)
+			case image.primary:
+				primary = append(primary, image.name)
+			case !isKnown(image.name) && !p.createdAfter(image.name, record.ModTime):
+				d.log.Warn("keeping an image that the log does not know", "image", image.name)
+				unknown = append(unknown, image.name)
 			}
 		}
 		return nil
 	})
-	return inUse, unknown, err
+	return primary, unknown, err
 }
 
-// onlyAtOldSite returns the images that only the old site may have whole: those of unreplicated
-// volumes, and of volumes that have missed the failover.
-// It leaves out those whose replication was stopped at the active site: their old copies are
-// outdated.
+// onlyAtOldSite returns the images whose only complete copy may be at the old site. others are the images
+// of unreplicated volumes, and of volumes that have missed the failover. It omits those that exist
+// unmirrored at the active site: their replication was stopped there, so their old copies are outdated.
 func onlyAtOldSite(ctx context.Context, active *site, others []string) (found []string, err error) {
 	err = active.withPool(ctx, func(p *pool) error {
-		there, err := p.listVolumes()
+		volumes, err := p.listVolumes()
 		if err != nil {
 			return err
 		}
-		copies, err := p.listMirrored()
-		there = slices.DeleteFunc(there, func(name string) bool {
-			_, isMirrored := copies[name]
+		mirrored, err := p.listMirrored()
+		unmirrored := slices.DeleteFunc(volumes, func(name string) bool {
+			_, isMirrored := mirrored[name]
 			return isMirrored
 		})
-		found = slices.DeleteFunc(others, func(name string) bool { _, lives := slices.BinarySearch(there, name); return lives })
+		found = allBut(unmirrored).filter(others)
 		return err
 	})
 	return found, err
@@ -224,24 +237,25 @@ func (p *pool) creationTime(name string) (time.Time, error) {
 	return time.Unix(created.Sec, 0), err
 }
 
-// resyncDiverged starts what is needed to make images follow the active site, and returns what is left.
+// resyncDiverged requests a resync of those images that need one. It returns how many of the images are not
+// complete replicas yet.
 func (d *Driver) resyncDiverged(ctx context.Context, p *pool, all map[string]mirroredImage, images []string) (left driverhost.Resync, err error) {
-	var split []string
+	var diverged []string
 	for _, name := range images {
-		one := all[name]
-		if one.primary {
+		image := all[name]
+		if image.primary {
 			return left, fmt.Errorf("the site is not closed: %s accepts writes", name)
 		}
-		if one.hasFirstCopy() {
+		if image.hasFirstCopy() {
 			continue
 		}
 		left.Left++
 		left.Note = "rbd-mirror copies the images"
-		if d.needsResync(one) {
-			split = append(split, name)
+		if d.needsResync(image) {
+			diverged = append(diverged, name)
 		}
 	}
-	return left, d.requestResync(ctx, p, split)
+	return left, d.requestResync(ctx, p, diverged)
 }
 
 // removeObsolete removes the images that are not in keep from the old site, and then from the active one.
@@ -252,8 +266,8 @@ func (d *Driver) removeObsolete(ctx context.Context, old *pool, active *site, al
 	return d.removeDeletedAtActive(ctx, active, keep)
 }
 
-// removeDeletedAtActive removes the images of deleted volumes from the active site. rbd-mirror may have copied them
-// back there, because they were still primary at the closed site.
+// removeDeletedAtActive removes the images of deleted volumes from the active site. rbd-mirror may have
+// copied them back there, because they were still primary at the old site.
 func (d *Driver) removeDeletedAtActive(ctx context.Context, active *site, keep []string) error {
 	return active.withPool(ctx, func(p *pool) error {
 		all, err := p.readMirroredIn(ctx, allBut(keep))
@@ -264,8 +278,8 @@ func (d *Driver) removeDeletedAtActive(ctx context.Context, active *site, keep [
 	})
 }
 
-// removeDeleted removes the images of volumes that were deleted while the site was closed.
-// It never removes an image that accepts writes, or whose data a clone still shares.
+// removeDeleted removes the images that are not in keep, because their volumes were deleted while the site
+// was inactive. It never removes a primary image, or one whose data a clone still shares.
 func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirroredImage, keep []string) error {
 	var gone []string
 	isKept := only(keep)
@@ -286,8 +300,8 @@ func (d *Driver) removeDeleted(ctx context.Context, p *pool, all map[string]mirr
 
 var errMirroringChanged = errors.New("its mirroring has just changed")
 
-// removeReplica removes a mirrored image that accepts no writes, with its snapshots. A crash in
-// the middle may leave an unused image behind.
+// removeReplica removes a non-primary image with its snapshots. A crash in the middle may leave an unused
+// image behind.
 func (p *pool) removeReplica(ctx context.Context, name string) error {
 	err := p.withImage(name, func(i *rbd.Image) error {
 		info, err := i.GetMirrorImageInfo()
@@ -326,12 +340,12 @@ func (d *Driver) needsResync(image mirroredImage) bool {
 	return image.needsResyncSince(d.resyncs[image.name])
 }
 
-// needsResyncSince is refused for an image whose last resync was at that time.
+// needsResyncSince is [Driver.needsResync] for an image whose last resync was requested at that time.
 func (m mirroredImage) needsResyncSince(resync time.Time) bool {
 	return m.Local.NeedsResync() && m.Local.Updated.After(resync.Add(reportedWithin))
 }
 
-// requestResync has the mirror daemon replace images by copies of those at the active site.
+// requestResync has the mirror daemon replace images by new copies of those at the active site.
 func (d *Driver) requestResync(ctx context.Context, p *pool, images []string) error {
 	return errors.Join(inParallel(images, withProgress(ctx, func(name string) error {
 		d.log.Info("copying an image again", "image", name)

@@ -11,14 +11,14 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// rosterObject is the object in a pool whose map is its roster.
+// rosterObject is the RADOS object whose omap is the pool's roster.
 const rosterObject = "lockstep.open"
 
-// roster maps the mirrored images that Lockstep has opened at a site, and not closed since, to their
-// groups. Ceph's own state is the same after a failover and after a switch by hand.
+// roster lists the mirrored images that Lockstep has made primary at a site, and not demoted since. It
+// maps each to its group. Ceph's own state does not tell a failover from a promotion by hand.
 type roster map[string]string
 
-// readOmap returns the map of an object, which is empty if the object does not exist.
+// readOmap returns the omap of an object, which is empty if the object does not exist.
 func (p *pool) readOmap(object string) (map[string]string, error) {
 	const atOnce = 1000
 	raw, err := p.io.GetAllOmapValues(object, "", "", atOnce)
@@ -85,7 +85,7 @@ func (p *pool) updateRoster(v driverhost.Volume) error {
 	return p.addToRoster(roster{p.imageOf(v): v.Group})
 }
 
-// addPromotedToRoster lists the volumes of a failover at its target.
+// addPromotedToRoster adds the volumes that have failed over to the target's roster.
 func (o *poolPromotion) addPromotedToRoster(results []driverhost.VolumeResult) error {
 	failed, promoted := failedVolumes(results), roster{}
 	for _, v := range o.req.Volumes {
@@ -96,27 +96,34 @@ func (o *poolPromotion) addPromotedToRoster(results []driverhost.VolumeResult) e
 	return o.p.addToRoster(promoted)
 }
 
-// backfillRoster lists the images that Cinder or an earlier release has opened, once after each
-// FailoverCompleted. It needs both sites.
+// backfillRoster adds the images that Cinder or an earlier release has made primary to the rosters. It
+// does that once after each FailoverCompleted, as soon as both sites answer.
 func (d *Driver) backfillRoster(ctx context.Context) error {
-	told, active := d.lastCompleted(), d.activeSite()
+	completed := d.lastCompleted()
+	active := d.activeSite()
 	other := d.otherSite(active.id)
 	if d.rosterBackfilled.Load() || other == nil {
 		return nil
 	}
-	there := other.viewWithTimeout(ctx, (*site).readView)
-	if there.err != nil {
+
+	otherView := other.viewWithTimeout(ctx, (*site).readView)
+	if otherView.err != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	here := active.viewWithTimeout(ctx, (*site).readView)
-	if here.err != nil {
-		return here.err
+	activeView := active.viewWithTimeout(ctx, (*site).readView)
+	if activeView.err != nil {
+		return activeView.err
 	}
-	for s, more := range map[*site]roster{active: here.missingFromRoster(there, told), other: there.missingFromRoster(here, told)} {
+
+	missing := map[*site]roster{
+		active: activeView.missingFromRoster(otherView, completed),
+		other:  otherView.missingFromRoster(activeView, completed),
+	}
+	for s, entries := range missing {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		if err := s.withPool(ctx, func(p *pool) error { return p.addToRoster(more) }); err != nil {
+		if err := s.withPool(ctx, func(p *pool) error { return p.addToRoster(entries) }); err != nil {
 			return err
 		}
 	}
@@ -124,19 +131,27 @@ func (d *Driver) backfillRoster(ctx context.Context) error {
 	return nil
 }
 
-// missingFromRoster returns the images that are rightly open at a site, and that its roster lacks.
-func (v siteView) missingFromRoster(other siteView, told driverhost.FailoverCompletedRequest) roster {
-	groups, more := roster{}, roster{}
-	for group, one := range newestLocations(v.groups, other.groups) {
-		for _, name := range one.Images {
-			groups[name] = group
+// missingFromRoster returns the images that are primary at a site as they should be, but are not in its roster.
+func (v siteView) missingFromRoster(other siteView, completed driverhost.FailoverCompletedRequest) roster {
+	groupOf := map[string]string{}
+	for group, location := range newestLocations(v.groups, other.groups) {
+		for _, name := range location.Images {
+			groupOf[name] = group
 		}
 	}
+
+	missing := roster{}
 	for name := range v.images {
-		group, here := groups[name], v.stateOf(name, told)
-		if here.primary && !here.listed && told.SiteOf(group) == v.site && (group != "" || !other.stateOf(name, told).expected) {
-			more[name] = group
+		group := groupOf[name]
+		state := v.stateOf(name, completed)
+		if !state.primary || state.listed || completed.SiteOf(group) != v.site {
+			continue
 		}
+		// No location names the image, but the other site's roster may have it in a group that is active there.
+		if group == "" && other.stateOf(name, completed).expected {
+			continue
+		}
+		missing[name] = group
 	}
-	return more
+	return missing
 }

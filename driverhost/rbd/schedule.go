@@ -131,11 +131,13 @@ func (p *pool) ensureSchedule(name string, interval time.Duration) error {
 	// Ceph uses only the most specific schedule: that of the image, the namespace, the pool or the cluster.
 	poolIsCovered := false
 	for _, schedule := range schedules {
-		switch below := strings.TrimPrefix(schedule.Name, name+"/"); {
-		case below == "":
+		below := strings.TrimPrefix(schedule.Name, name+"/")
+		switch {
+		case below == "": // the schedule of the pool
 			poolIsCovered = isOftenEnough(schedule, interval, outdated)
-		case below != "/" && !p.isVolume(below), isOftenEnough(schedule, interval, 0):
-		default:
+		case below != "/" && !p.isVolume(below):
+		// It is neither that of the default namespace nor that of a volume.
+		case !isOftenEnough(schedule, interval, 0):
 			if err := add(admin.NewRawLevelSpec(schedule.Name)); err != nil {
 				return fmt.Errorf("add a schedule to %s: %w", schedule.Name, err)
 			}

@@ -15,12 +15,12 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// settleWithin is how long the mirror daemons may send nothing. They may have to turn round first.
+// settleWithin is how long rbd-mirror may make no progress. It may have to reverse its direction first.
 const settleWithin = 2 * time.Minute
 
 var _ driverhost.Settler = (*Driver)(nil)
 
-// settlement is one call of SettleVolume.
+// settlement is one call of SettleVolume. home is the site at which the image should be primary.
 type settlement struct {
 	d           *Driver
 	home, other *pool
@@ -28,8 +28,9 @@ type settlement struct {
 	homeSite    *site
 }
 
-// SettleVolume implements [driverhost.Settler]. It is a planned failover of one image, unless the
-// two sites have diverged. Each step follows from the state of the images, so any member can continue.
+// SettleVolume implements [driverhost.Settler]. It reconciles a promotion or a demotion by hand. That is
+// a planned failover of one image, unless the two sites have diverged. Each step follows from the state
+// of the images, so any member can continue.
 func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	home, err := d.siteOf(req.Volume)
 	if err != nil {
@@ -39,7 +40,7 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if other == nil || !req.Volume.Replicated || req.Volume.Missed {
 		return nil
 	}
-	if err := retry(ctx, callWithin, func() (bool, error) { return true, checkReachable(ctx, other) }); err != nil {
+	if err := awaitReachable(ctx, other); err != nil {
 		return fmt.Errorf("site %s may have newer data: %w: bring it back, then run lockstep cluster settle", other.id, err)
 	}
 	return withBothPools(ctx, home, other, func(here, there *pool) error {
@@ -48,54 +49,70 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 				return err
 			}
 		}
-		return settlement{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home}.run(ctx)
+		s := settlement{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home}
+		return s.run(ctx)
 	})
 }
 
 func (s settlement) run(ctx context.Context) error {
-	here, err := s.home.readMirrorInfo(s.name)
-	if err != nil || here.State != rbd.MirrorImageEnabled {
-		return cmp.Or(err, errNotMirrored)
+	// Make the image primary at home.
+	atHome, err := s.home.readMirrorInfo(s.name)
+	if err != nil {
+		return err
 	}
-	if !here.Primary {
+	if atHome.State != rbd.MirrorImageEnabled {
+		return errNotMirrored
+	}
+	if !atHome.Primary {
 		if err := s.promoteAtHome(ctx); err != nil {
 			return err
 		}
 	}
-	there, err := s.other.readMirrorInfo(s.name)
-	switch {
-	case cephCode(err) == codeNotFound:
+
+	// Quarantine the other image if it cannot become the replica.
+	atOther, err := s.other.readMirrorInfo(s.name)
+	if cephCode(err) == codeNotFound {
 		return nil
-	case err != nil || !there.Primary && !s.other.isNameConflict(s.name, s.home):
+	}
+	if err != nil {
 		return err
 	}
-	_, err = s.d.quarantine(ctx, s.other, s.name)
+	if atOther.Primary || s.other.isNameConflict(s.name, s.home) {
+		_, err = s.d.quarantine(ctx, s.other, s.name)
+	}
 	return err
 }
 
-// promoteAtHome opens the image at home. The other one stays open only if the two have diverged.
+// promoteAtHome makes the image primary at home. The other one stays primary only if the two have diverged.
 func (s settlement) promoteAtHome(ctx context.Context) error {
-	there, err := s.other.readMirrorInfo(s.name)
+	images := []string{s.name}
+	atOther, err := s.other.readMirrorInfo(s.name)
 	if err != nil && cephCode(err) != codeNotFound {
 		return err
 	}
-	if there.Primary {
-		err = catchUp(ctx, s.other, s.home, s.name)
+
+	// Fetch what was written at the other site, and demote the image there.
+	if atOther.Primary {
+		err := catchUp(ctx, s.other, s.home, s.name)
 		if errors.Is(err, errDiverged) {
-			return withStatusHint(s.promotion().forcePromoteAll(ctx, []string{s.name})[0])
-		}
-		if err == nil {
-			err = s.d.demoteAll(ctx, s.other, []string{s.name}, "")
+			errs := s.promotion().forcePromoteAll(ctx, images)
+			return withStatusHint(errs[0])
 		}
 		if err != nil {
 			return err
 		}
+		if err := s.d.demoteAll(ctx, s.other, images, ""); err != nil {
+			return err
+		}
 	}
+
 	afterDemotion := func(image *rbd.Image) error { return s.afterDemotion(ctx, image) }
-	return withStatusHint(s.promotion().promoteAll(ctx, []string{s.name}, settleWithin, afterDemotion)[0])
+	errs := s.promotion().promoteAll(ctx, images, settleWithin, afterDemotion)
+	return withStatusHint(errs[0])
 }
 
-// promotion opens the image at home even if it is half rewritten: it is the volume itself, not a replica.
+// promotion returns a promotion at home that accepts a half-rewritten image. The image is the volume
+// itself, and not a replica.
 func (s settlement) promotion() *poolPromotion {
 	return &poolPromotion{d: s.d, p: s.home, volumes: map[string]driverhost.Volume{s.name: {Rewriting: true}}}
 }
@@ -127,22 +144,29 @@ const probeKey = "lockstep.probe"
 
 var errDiverged = errors.New("the two sites have diverged")
 
-// catchUp waits until a replica has all that its source has now.
+// catchUp waits until a replica has all writes that its source has now. It returns [errDiverged] if
+// rbd-mirror reports a split brain.
 func catchUp(ctx context.Context, source, replica *pool, name string) error {
+	// Send a random value behind the writes.
 	probe := rand.Text()
-	if err := source.forEachPrimary(ctx, []string{name}, func(i *rbd.Image) error { return source.replicateMetadata(ctx, i, probeKey, probe) }); err != nil {
+	sendProbe := func(i *rbd.Image) error { return source.replicateMetadata(ctx, i, probeKey, probe) }
+	if err := source.forEachPrimary(ctx, []string{name}, sendProbe); err != nil {
 		return err
 	}
+
+	// Wait for it as long as data arrive.
 	var wait dataWait
 	err := replica.viewImage(name, func(i *rbd.Image) error {
-		return retryWhile(ctx, func() (bool, error) {
-			if has, err := i.GetMetadata(probeKey); has == probe || isBlocklisted(err) {
+		return retryWhile(ctx, func() (again bool, err error) {
+			value, err := i.GetMetadata(probeKey)
+			if value == probe || isBlocklisted(err) {
 				return false, err
 			}
 			if localStatus(i).SplitBrain() {
 				return false, errDiverged
 			}
-			return wait.continues(ctx, replica, []string{name}, settleWithin), errors.New("its last writes have not arrived")
+			again = wait.continues(ctx, replica, []string{name}, settleWithin)
+			return again, errors.New("its last writes have not arrived")
 		})
 	})
 	if err != nil {

@@ -28,14 +28,15 @@ type siteSetup struct {
 	hasDaemon  bool
 }
 
-// monitorViewWithSetup is observe, with the set-up of the pool and how full it is.
+// monitorViewWithSetup is [site.monitorView], with the set-up of the pool and how full it is.
 func (s *site) monitorViewWithSetup(ctx context.Context) siteView {
 	v := s.monitorView(ctx)
 	if v.err != nil {
 		return v
 	}
 	err := s.withPool(ctx, func(p *pool) (err error) {
-		if v.space, err = p.recentSpace(); err == nil {
+		v.space, err = p.recentSpace()
+		if err == nil {
 			v.journals = s.journalStats(p, v.space)
 		}
 		return err
@@ -125,7 +126,9 @@ func (s *site) setupFaults(own, other siteView) (faults []driverhost.SetupFault)
 // cannotReceive returns an error if a fault stops all replication to a site.
 func cannotReceive(site string, faults []driverhost.SetupFault) error {
 	for _, fault := range faults {
-		stopsAll := fault.Code == driverhost.SetupPeer || fault.Code == driverhost.SetupMirrorDaemon || fault.Code == driverhost.SetupPoolFull
+		stopsAll := fault.Code == driverhost.SetupPeer ||
+			fault.Code == driverhost.SetupMirrorDaemon ||
+			fault.Code == driverhost.SetupPoolFull
 		if fault.BackendID == site && stopsAll {
 			return errors.New(fault.Message)
 		}

@@ -20,7 +20,7 @@ const (
 	operationTimeout = 30 * time.Second
 )
 
-// site is the pool of one Ceph cluster.
+// site is one Ceph cluster of the backend, and manages the connection to its pool.
 type site struct {
 	id      string
 	cfg     SiteConfig
@@ -33,8 +33,8 @@ type site struct {
 	pool         *pool        // nil if not connected
 	dialing      *dialAttempt // the running attempt to connect, or nil
 	closed       bool
-	asked        time.Time      // when the oldest question without an answer was asked; see report
-	answeredLate time.Time      // when a question was last answered after its report
+	asked        time.Time      // when the oldest running read of the report began
+	answeredLate time.Time      // when a read of the report last ended too late
 	retired      []*pool        // blocklisted connections; calls may still use them
 	users        sync.WaitGroup // calls that use a connection
 	sampleAfter  string         // the image id after which sampleImages reads
@@ -44,7 +44,7 @@ type site struct {
 	handles      sync.Map // of jobs, as keys, while their images are open
 }
 
-// pool is a connection to a site.
+// pool is a connection to the pool of a site.
 type pool struct {
 	naming
 
@@ -166,7 +166,7 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 
 func seconds(d time.Duration) string { return fmt.Sprint(int(d.Seconds())) }
 
-// close leaves a connection with abandoned work open. That ends with the process.
+// close closes the connection, unless abandoned work still uses it. It then ends with the process.
 func (p *pool) close() {
 	if !p.unreadable.close() {
 		return
@@ -178,8 +178,8 @@ func (p *pool) close() {
 	p.conn.Shutdown()
 }
 
-// withPool calls do with the connection. If another member has blocklisted this one, the next
-// call connects again. Its token then decides whether it may still change anything.
+// withPool calls do with the connection. If another member has blocklisted this one, the next call
+// connects again. Its token then decides whether it may still change anything.
 func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 	p, err := s.connect(ctx)
 	if err != nil {
@@ -197,7 +197,8 @@ func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 	if cephCode(err) == codeBlocklisted {
 		s.mu.Lock()
 		if s.pool == p {
-			s.pool, s.retired = nil, append(s.retired, p)
+			s.retired = append(s.retired, p)
+			s.pool = nil
 		}
 		s.mu.Unlock()
 	}

@@ -22,7 +22,8 @@ type imageSize struct {
 	at             time.Time // zero if it was not read
 }
 
-// sizeOf returns a zero time for an image that was deleted meanwhile, or that must be asked for again.
+// sizeOf reads the size of an image. The result has a zero time if the image was deleted meanwhile, or must
+// be read again.
 func (p *pool) sizeOf(ctx context.Context, name string) imageSize {
 	s, err := unlessUnreadable(ctx, p, name, func(context.Context) (imageSize, error) { return p.readSize(name) })
 	if err == nil {
@@ -37,9 +38,10 @@ func (p *pool) sizeOf(ctx context.Context, name string) imageSize {
 func (p *pool) readSize(name string) (s imageSize, err error) {
 	err = p.viewImage(name, func(i *rbd.Image) error {
 		_, err := i.GetMetadata(completeKey)
-		if s.hasCompleteKey = err == nil; !s.hasCompleteKey && cephCode(err) != codeNotFound {
+		if err != nil && cephCode(err) != codeNotFound {
 			return err
 		}
+		s.hasCompleteKey = err == nil
 		size, err := i.GetSize()
 		s.gib = float64(size) / gib
 		return err
@@ -54,7 +56,7 @@ const sizeLifetime = 10 * time.Minute
 // imagesPerRenewal lets measurements that are two seconds apart renew all sizes within sizeLifetime.
 const imagesPerRenewal = 300
 
-// provisionedGiB returns the sum of the sizes of all volumes at the site in use.
+// provisionedGiB returns the sum of the sizes of all volumes at the active site.
 func (d *Driver) provisionedGiB(ctx context.Context, p *pool) (sum float64, err error) {
 	names, err := p.listVolumes()
 	if err != nil {
@@ -72,8 +74,11 @@ func (d *Driver) provisionedGiB(ctx context.Context, p *pool) (sum float64, err 
 		if time.Since(s.at) < sizeLifetime || ctx.Err() != nil {
 			return s
 		}
-		if !s.at.IsZero() && renewals.Add(-1) < 0 {
-			return s
+		if !s.at.IsZero() { // it is a renewal
+			remaining := renewals.Add(-1)
+			if remaining < 0 {
+				return s
+			}
 		}
 		return p.sizeOf(ctx, name)
 	})
@@ -90,30 +95,34 @@ func (d *Driver) provisionedGiB(ctx context.Context, p *pool) (sum float64, err 
 
 var errNoCompleteKey = errors.New("a forced failover would leave it behind: set its metadata " + completeKey + " to true, or stop mirroring it if it is no volume")
 
-// lackingCompleteKey returns the primary images that lack completeKey. It opens only those that were last
-// seen without it.
-func (d *Driver) lackingCompleteKey(ctx context.Context, p *pool, all map[string]mirroredImage) imageSet {
+// lackingCompleteKey returns the primary images that lack [completeKey], and so would miss a forced
+// failover. It opens only those that were last seen without the key.
+func (d *Driver) lackingCompleteKey(ctx context.Context, p *pool, images map[string]mirroredImage) imageSet {
 	const recheckEvery = 30 * time.Second
-	var doubtful, lacking []string
+	var toRead, lacking []string
 	d.mu.Lock()
-	for name, one := range all {
-		switch s := d.sizes[name]; {
-		case !one.primary || s.hasCompleteKey:
-		case s.mirrored && time.Since(s.at) < recheckEvery:
+	for name, image := range images {
+		last := d.sizes[name]
+		if !image.primary || last.hasCompleteKey {
+			continue
+		}
+		if last.mirrored && time.Since(last.at) < recheckEvery {
 			lacking = append(lacking, name)
-		default:
-			doubtful = append(doubtful, name)
+		} else {
+			toRead = append(toRead, name)
 		}
 	}
 	d.mu.Unlock()
-	fresh := inParallel(doubtful, func(name string) imageSize { return p.sizeOf(ctx, name) })
+
+	sizes := inParallel(toRead, func(name string) imageSize { return p.sizeOf(ctx, name) })
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for i, s := range fresh {
-		s.mirrored = true
-		d.sizes[doubtful[i]] = s
-		if !s.hasCompleteKey && !s.at.IsZero() {
-			lacking = append(lacking, doubtful[i])
+	for i, size := range sizes {
+		size.mirrored = true
+		d.sizes[toRead[i]] = size
+		if !size.hasCompleteKey && !size.at.IsZero() {
+			lacking = append(lacking, toRead[i])
 		}
 	}
 	return only(lacking)

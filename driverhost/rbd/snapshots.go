@@ -69,7 +69,8 @@ func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapsh
 			if err := i.GetSnapshot(name).Unprotect(); err != nil && cephCode(err) != codeInvalid {
 				d.log.Warn("adopted snapshot stays protected", "snapshot", name, "error", err)
 			}
-			return errors.Join(p.protectIfInherited(i, name), d.applyMirroring(ctx, p, i, v)) // or the name waits for the next mirror snapshot
+			// applyMirroring takes a mirror snapshot, or the new name would wait for the next one.
+			return errors.Join(p.protectIfInherited(i, name), d.applyMirroring(ctx, p, i, v))
 		})
 	})
 	return managed, err

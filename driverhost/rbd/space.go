@@ -218,7 +218,7 @@ func refuseFullSite(ctx context.Context, s *site, blocks func(siteSpace) error) 
 func (h switchover) refuseFullSites(ctx context.Context) error {
 	err := cmp.Or(refuseFullSite(ctx, h.target, siteSpace.blocksData), refuseFullSite(ctx, h.from, siteSpace.blocksData))
 	if err != nil {
-		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+		return notBegun(err)
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func (o *poolPromotion) refuseFullTarget(ctx context.Context, was siteRecord) er
 	}
 	err := refuseFullSite(ctx, target, blocks)
 	if err != nil && !hasBegun {
-		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+		return notBegun(err)
 	}
 	return err
 }

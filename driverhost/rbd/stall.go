@@ -67,7 +67,8 @@ type stall struct {
 // observe adds a measurement of both sites.
 func (s *stallDetector) observe(source, target siteView) stall {
 	// The daemon is not to blame for a lost or full site.
-	canWork := source.err == nil && target.err == nil && source.space.blocksData() == nil && target.space.blocksData() == nil
+	bothAnswer := source.err == nil && target.err == nil
+	canWork := bothAnswer && source.space.blocksData() == nil && target.space.blocksData() == nil
 
 	reports := map[string]string{}
 	firstCopies := map[string]string{}
@@ -79,6 +80,7 @@ func (s *stallDetector) observe(source, target siteView) stall {
 		reports[name] = fmt.Sprint(image.Remote.Updated.UnixNano())
 		switch {
 		case image.backlog.position == "", !image.Remote.IsAtWork():
+			// No copy is pending.
 		case image.backlog.firstCopy:
 			firstCopies[name] = image.backlog.position
 		default:

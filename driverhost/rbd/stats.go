@@ -3,7 +3,6 @@
 package rbd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,7 +15,7 @@ import (
 
 // Stats implements [driverhost.Driver]. What it says about a replica comes from the site of its volume.
 func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
-	told := d.lastCompleted()
+	completed := d.lastCompleted()
 	active := d.activeSite()
 	other := d.otherSite(active.id)
 
@@ -40,17 +39,18 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	here := m.here
 
 	// A role that a monitor remembers may be outdated, so a stray is confirmed by reading it again.
-	strays := d.straysOfBoth(here, there, told)
+	strays := d.straysOfBoth(here, there, completed)
 	if len(strays) > 0 {
 		here = active.recheckRoles(ctx, here, strays)
 		there = other.recheckRoles(ctx, there, strays)
 		suspects := strays
-		strays = d.straysOfBoth(here, there, told)
+		strays = d.straysOfBoth(here, there, completed)
 		maps.DeleteFunc(strays, func(name string, _ driverhost.Stray) bool { return suspects[name].StorageID == "" })
 	}
 	for _, name := range slices.Sorted(maps.Keys(strays)) {
 		stats.Strays = append(stats.Strays, strays[name])
 	}
+	// Collect the faults of both sites.
 	outgoing := active.stalls.observe(here, there)
 	incoming := other.stalls.observe(there, here)
 	stats.SetupFaults = slices.Concat(active.setupFaults(here, there), other.setupFaults(there, here), outgoing.faults(other.id), incoming.faults(active.id))
@@ -63,16 +63,16 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		stats.SetupFaults = append(stats.SetupFaults, unreadableFaults(other.id, unreadableThere)...)
 	}
 
-	// Describe the replicas of the active site, and then those of each group that works at the other one.
-	backend := replication{source: here, target: other.id, strays: strays, lacksCompleteKey: m.lacksCompleteKey, unmirrored: d.mirroringDisabled(here, told)}
+	// Describe the replicas of the active site, and then those of each group that is active at the other one.
+	backend := replication{source: here, target: other.id, strays: strays, lacksCompleteKey: m.lacksCompleteKey, unmirrored: d.mirroringDisabled(here, completed)}
 	backend.stalled = only(outgoing.images)
 	backend.unreadable = unreadableThere
-	backend.chosen = func(name string) bool { return !there.stateOf(name, told).expected }
+	backend.chosen = func(name string) bool { return !there.stateOf(name, completed).expected }
 	target, replicas := d.describeReplication(backend, stats.SetupFaults)
 	stats.Targets = []driverhost.TargetStats{target}
 	stats.Replicas = replicas
-	for _, group := range slices.Sorted(maps.Keys(*cmp.Or(told.Groups, &driverhost.GroupSites{}))) {
-		if told.SiteOf(group) != other.id {
+	for _, group := range slices.Sorted(maps.Keys(groupSites(completed))) {
+		if completed.SiteOf(group) != other.id {
 			continue
 		}
 		away := replication{source: there, target: active.id, group: group, strays: strays, lacksCompleteKey: only(nil)}
@@ -88,7 +88,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	return stats, err
 }
 
-// activeMeasurement is what Stats reads at the site in use.
+// activeMeasurement is what Stats reads at the active site.
 type activeMeasurement struct {
 	stats            driverhost.Stats
 	here             siteView

@@ -18,7 +18,7 @@ const viewStall = 6 * time.Second
 
 var errStray = errors.New("it was demoted or promoted by hand: run lockstep cluster settle")
 
-// siteView is what one site shows of its mirrored images.
+// siteView is the state of a site's mirrored images at one time.
 type siteView struct {
 	site     string
 	roster   roster
@@ -31,20 +31,21 @@ type siteView struct {
 	err      error                     // if not nil, only site is set
 }
 
-// readView reads every image of a site now.
+// readView reads the present role of every image at a site.
 func (s *site) readView(ctx context.Context) siteView {
 	return s.readViewWith(ctx, func(p *pool, _ roster) (map[string]mirroredImage, error) {
 		return p.readMirroredOrUnreadable(ctx, allBut(nil))
 	})
 }
 
-// monitorView is look for periodic work. It takes the images from the site's monitor.
+// monitorView is a cheaper [site.readView] for periodic work. The roles come from the site's [monitor],
+// and may be outdated.
 func (s *site) monitorView(ctx context.Context) siteView {
 	return s.readViewWith(ctx, func(p *pool, open roster) (map[string]mirroredImage, error) { return s.monitor.update(ctx, p, open) })
 }
 
-// readViewWith reads in the opposite order of a failover's writes: token, images, roster. So a change that
-// it sees comes with its explanation.
+// readViewWith reads the roster, the images and the record, in that order. A failover writes them in the
+// opposite order. So a view that has a failover's change also has its token, and shows no false stray.
 func (s *site) readViewWith(ctx context.Context, images func(*pool, roster) (map[string]mirroredImage, error)) siteView {
 	v := siteView{site: s.id}
 	err := s.withPool(ctx, func(p *pool) (err error) {
@@ -66,11 +67,12 @@ func (s *site) readViewWith(ctx context.Context, images func(*pool, roster) (map
 	return v
 }
 
+// failedView returns the view of a site that could not be read.
 func (s *site) failedView(err error) siteView {
 	return siteView{site: s.id, err: fmt.Errorf("site %s: %w", s.id, err)}
 }
 
-// viewWithTimeout reads a site that may hang.
+// viewWithTimeout reads a site that may hang. It gives up after [viewStall] without progress.
 func (s *site) viewWithTimeout(ctx context.Context, read siteReader) siteView {
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, viewStall)
 	defer cancel()
@@ -84,20 +86,24 @@ func (s *site) viewWithTimeout(ctx context.Context, read siteReader) siteView {
 	return v
 }
 
-func (v siteView) stateOf(name string, told driverhost.FailoverCompletedRequest) imageState {
+func (v siteView) stateOf(name string, completed driverhost.FailoverCompletedRequest) imageState {
 	group, listed := v.roster[name]
-	return imageState{listed: listed, expected: listed && told.SiteOf(group) == v.site, primary: v.images[name].primary}
+	return imageState{
+		listed:   listed,
+		expected: listed && completed.SiteOf(group) == v.site,
+		primary:  v.images[name].primary,
+	}
 }
 
-// findStrays returns the strays that belong at a site, by image. It finds none during a failover, which
-// has a later epoch than the driver was told.
-func (n naming) findStrays(home, other siteView, told driverhost.FailoverCompletedRequest) map[string]driverhost.Stray {
+// findStrays returns the images that should be primary at home, but were switched by hand. It finds none
+// during a failover, when a site has a later epoch than the last FailoverCompleted.
+func (n naming) findStrays(home, other siteView, completed driverhost.FailoverCompletedRequest) map[string]driverhost.Stray {
 	found := map[string]driverhost.Stray{}
-	if max(home.record.Token.Epoch, other.record.Token.Epoch) > told.Token.Epoch {
+	if max(home.record.Token.Epoch, other.record.Token.Epoch) > completed.Token.Epoch {
 		return found
 	}
 	for name, one := range home.images {
-		if one.unreadable != nil || !wasSwitchedByHand(home.stateOf(name, told), other.stateOf(name, told)) {
+		if one.unreadable != nil || !wasSwitchedByHand(home.stateOf(name, completed), other.stateOf(name, completed)) {
 			continue
 		}
 		stray := driverhost.Stray{StorageID: n.storageID(name), Twice: one.primary}
@@ -109,13 +115,13 @@ func (n naming) findStrays(home, other siteView, told driverhost.FailoverComplet
 	return found
 }
 
-func (n naming) straysOfBoth(a, b siteView, told driverhost.FailoverCompletedRequest) map[string]driverhost.Stray {
-	strays := n.findStrays(a, b, told)
-	maps.Copy(strays, n.findStrays(b, a, told))
+func (n naming) straysOfBoth(a, b siteView, completed driverhost.FailoverCompletedRequest) map[string]driverhost.Stray {
+	strays := n.findStrays(a, b, completed)
+	maps.Copy(strays, n.findStrays(b, a, completed))
 	return strays
 }
 
-// recheckRoles observes a site again, with the present roles of the suspected images.
+// recheckRoles returns a new view of a site, for which the monitor reads the roles of the suspects again.
 func (s *site) recheckRoles(ctx context.Context, last siteView, suspects map[string]driverhost.Stray) siteView {
 	if last.err != nil {
 		return last
@@ -126,7 +132,7 @@ func (s *site) recheckRoles(ctx context.Context, last siteView, suspects map[str
 	return s.viewWithTimeout(ctx, (*site).monitorViewWithSetup)
 }
 
-// withBothPools calls do with the pools of two sites, if they are the cluster's.
+// withBothPools calls do with the pools of two sites, after it has checked their identities.
 func withBothPools(ctx context.Context, a, b *site, do func(a, b *pool) error) error {
 	return a.withPool(ctx, func(first *pool) error {
 		return b.withPool(ctx, func(second *pool) error {

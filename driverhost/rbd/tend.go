@@ -13,12 +13,12 @@ import (
 
 var _ driverhost.Tender = (*Driver)(nil)
 
-// Tend implements [driverhost.Tender]. It closes the images that groups have left at a site that
-// was lost, and notes those that have data of their own. The agent does not call CloseSite for
-// such a site, because other volumes may work there.
+// Tend implements [driverhost.Tender]. It demotes the images that groups have left at a site while it
+// was unreachable, and quarantines those with unreplicated writes. The agent does not call CloseSite
+// for such a site, because other volumes may be active there.
 //
-// FailoverCompleted must not do this. After an adoption, it is told the sites of the groups
-// before a survey has corrected them.
+// FailoverCompleted must not do this. After an adoption, it is told the sites of the groups before a
+// survey has corrected them.
 func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 	var errs []error
 	for _, s := range d.sites {
@@ -29,20 +29,25 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 			errs = append(errs, fmt.Errorf("site %s: %w", s.id, err))
 		}
 	}
-	return errors.Join(append(errs, d.backfillRoster(ctx), d.tendSchedules(ctx, req.RPOTarget))...)
+	errs = append(errs, d.backfillRoster(ctx))
+	errs = append(errs, d.tendSchedules(ctx, req.RPOTarget))
+	return errors.Join(errs...)
 }
 
-// tendSite first only reads, and gives that up when ctx ends. It waits for its changes, so that
-// none is on its way when a failover leads to the site.
+// tendSite cleans up after the groups that have left a site.
 func (d *Driver) tendSite(ctx context.Context, s *site, token driverhost.Token) error {
 	home := d.otherSite(s.id)
 	if home == nil || !d.hasGroupLocations(ctx, home) || checkReachable(ctx, s) != nil {
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
-	due, err := runCancellable(ctx, func() (groupCleanup, error) { return d.planCleanup(ctx, s, home, (*site).monitorView) })
-	if err != nil || len(due.undemoted)+len(due.nameConflicts)+len(due.changed) == 0 {
+
+	// Planning only reads, so it can be abandoned when ctx ends.
+	plan, err := runCancellable(ctx, func() (groupCleanup, error) { return d.planCleanup(ctx, s, home, (*site).monitorView) })
+	if err != nil || plan.isEmpty() {
 		return err
 	}
+
+	// Wait for the changes, so that none is on its way when a failover leads to the site.
 	return s.withPool(ctx, func(p *pool) error {
 		return p.withTendLock(func() error { return d.runCleanup(ctx, s, home, token) })
 	})
@@ -59,15 +64,16 @@ func (d *Driver) hasGroupLocations(ctx context.Context, s *site) bool {
 	return err == nil && len(all) > 0
 }
 
-// readGroupLocations reads the places of a site, which must be the storage that it is bound to.
-func (s *site) readGroupLocations(ctx context.Context) (all groupLocations, err error) {
+// readGroupLocations reads the group locations at a site, after it has checked the pool's identity.
+func (s *site) readGroupLocations(ctx context.Context) (locations groupLocations, err error) {
 	err = s.withPool(ctx, func(p *pool) error {
-		if err = p.checkIdentity(s.boundIdentity()); err == nil {
-			all, err = p.readGroupLocations()
+		if err := p.checkIdentity(s.boundIdentity()); err != nil {
+			return err
 		}
+		locations, err = p.readGroupLocations()
 		return err
 	})
-	return all, err
+	return locations, err
 }
 
 // readMirrored returns the mirrored images of a site by name.
@@ -82,86 +88,102 @@ func (s *site) readMirrored(ctx context.Context) (images map[string]mirroredImag
 // siteReader is [site.readView], or the cheaper [site.monitorView].
 type siteReader func(*site, context.Context) siteView
 
-// groupCleanup is what is due at a site for the groups that have left it.
+// groupCleanup is the work that is due at a site for the groups that have left it.
 type groupCleanup struct {
-	undemoted     []string // images that still accept writes
-	nameConflicts []string // of volumes that the groups have got since
-	changed       groupLocations
+	undemoted     []string       // images that may still be primary
+	nameConflicts []string       // images that have the names of volumes which the groups have got since
+	changed       groupLocations // the locations to write
 }
 
-// departedGroups returns the groups that have left s for home, with the places that s should have, and
-// those that it has. The storage and the log must agree that a group is at home.
-func (d *Driver) departedGroups(ctx context.Context, s, home *site) (gone, here groupLocations, err error) {
-	if here, err = s.readGroupLocations(ctx); err != nil {
+func (c groupCleanup) isEmpty() bool {
+	return len(c.undemoted) == 0 && len(c.nameConflicts) == 0 && len(c.changed) == 0
+}
+
+// departedGroups returns the newest locations of the groups that have left s for home, and all locations
+// that s has stored. Ceph and the Raft log must agree that a group is at home.
+func (d *Driver) departedGroups(ctx context.Context, s, home *site) (departed, stored groupLocations, err error) {
+	if stored, err = s.readGroupLocations(ctx); err != nil {
 		return nil, nil, err
 	}
-	there, err := home.readGroupLocations(ctx)
+	atHome, err := home.readGroupLocations(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	told := d.lastCompleted()
-	gone = groupLocations{}
-	for group, one := range newestLocations(here, there) {
-		if one.Site == home.id && told.Groups != nil && told.SiteOf(group) == home.id {
-			gone[group] = one
+	completed := d.lastCompleted()
+	departed = groupLocations{}
+	for group, location := range newestLocations(stored, atHome) {
+		if location.Site == home.id && completed.Groups != nil && completed.SiteOf(group) == home.id {
+			departed[group] = location
 		}
 	}
-	return gone, here, nil
+	return departed, stored, nil
 }
 
-func (d *Driver) planCleanup(ctx context.Context, s, home *site, read siteReader) (due groupCleanup, err error) {
-	gone, here, err := d.departedGroups(ctx, s, home)
+// planCleanup finds what is due at s for the groups that have left it for home. It changes nothing.
+func (d *Driver) planCleanup(ctx context.Context, s, home *site, read siteReader) (plan groupCleanup, err error) {
+	departed, stored, err := d.departedGroups(ctx, s, home)
 	if err != nil {
-		return due, err
+		return plan, err
 	}
-	due.changed = groupLocations{}
-	for group, was := range here {
-		if _, ok := gone[group]; !ok && len(was.Aside) > 0 { // the group was deleted
-			was.Aside = nil
-			due.changed[group] = was
+
+	// A deleted group no longer has quarantined images.
+	plan.changed = groupLocations{}
+	for group, location := range stored {
+		_, hasDeparted := departed[group]
+		if !hasDeparted && len(location.Aside) > 0 {
+			location.Aside = nil
+			plan.changed[group] = location
 		}
 	}
-	if len(gone) == 0 {
-		return due, nil
+	if len(departed) == 0 {
+		return plan, nil
 	}
-	old := read(s, ctx)
-	if old.err != nil {
-		return due, old.err
+
+	// Find the images that each group has left primary, or with unreplicated writes.
+	view := read(s, ctx)
+	if view.err != nil {
+		return plan, view.err
 	}
-	for group, now := range gone {
-		due.undemoted = append(due.undemoted, old.undemotedImages(group, now)...)
-		if now.Aside, err = divergedImages(ctx, home, read, old.images, now); err != nil {
-			return due, err
+	for group, location := range departed {
+		plan.undemoted = append(plan.undemoted, view.undemotedImages(group, location)...)
+		if location.Aside, err = divergedImages(ctx, home, read, view.images, location); err != nil {
+			return plan, err
 		}
-		if was := here[group]; was.Token != now.Token || !slices.Equal(was.Aside, now.Aside) {
-			due.changed[group] = now
+		before := stored[group]
+		if before.Token != location.Token || !slices.Equal(before.Aside, location.Aside) {
+			plan.changed[group] = location
 		}
 	}
-	due.nameConflicts, err = old.nameConflicts(ctx, s, home, gone)
-	return due, err
+	plan.nameConflicts, err = view.nameConflicts(ctx, s, home, departed)
+	return plan, err
 }
 
-// undemotedImages returns the images that Lockstep has left open for a group that is elsewhere now. One
-// that was promoted by hand after its closing is a stray, and may have the newest data.
-func (v siteView) undemotedImages(group string, now groupLocation) []string {
-	var open []string
-	if v.groups[group].Token != now.Token {
-		open = imageSet(func(name string) bool { return v.images[name].primary }).filter(now.Images)
+// undemotedImages returns the images that Lockstep has left primary for a group that is elsewhere now.
+// It omits one that was promoted by hand after its demotion: that is a stray, and may have the newest data.
+func (v siteView) undemotedImages(group string, location groupLocation) []string {
+	var names []string
+	// The site gets the new location only after its images were demoted.
+	if v.groups[group].Token != location.Token {
+		names = filterImages(location.Images, func(name string) bool { return v.images[name].primary })
 	}
-	for name, of := range v.roster {
-		if of == group {
-			open = append(open, name)
+	for name, listedGroup := range v.roster {
+		if listedGroup == group {
+			names = append(names, name)
 		}
 	}
-	return open
+	return names
 }
 
-// nameConflicts returns the images at s that are in the way of the replicas of groups.
-func (v siteView) nameConflicts(ctx context.Context, s, home *site, gone groupLocations) (found []string, err error) {
-	err = withBothPools(ctx, s, home, func(old, p *pool) error {
-		listed, err := p.readRoster()
+// nameConflicts returns the images at s that occupy the names of the departed groups' replicas.
+func (v siteView) nameConflicts(ctx context.Context, s, home *site, departed groupLocations) (found []string, err error) {
+	err = withBothPools(ctx, s, home, func(oldPool, homePool *pool) error {
+		listed, err := homePool.readRoster()
 		for name, group := range listed {
-			if now, ok := gone[group]; ok && !v.images[name].isReplaying() && !slices.Contains(now.Images, name) && old.isNameConflict(name, p) {
+			location, hasDeparted := departed[group]
+			if !hasDeparted || v.images[name].isReplaying() || slices.Contains(location.Images, name) {
+				continue
+			}
+			if oldPool.isNameConflict(name, homePool) {
 				found = append(found, name)
 			}
 		}
@@ -170,40 +192,43 @@ func (v siteView) nameConflicts(ctx context.Context, s, home *site, gone groupLo
 	return found, err
 }
 
-// divergedImages returns the closed images of a group that do not follow the volumes at home.
+// divergedImages returns the demoted images of a group that need a resync, and whose volumes are primary at home.
 func divergedImages(ctx context.Context, home *site, read siteReader, old map[string]mirroredImage, group groupLocation) ([]string, error) {
-	split := imageSet(func(name string) bool { return !old[name].primary && old[name].needsResyncSince(group.Discarded) }).filter(group.Images)
-	if len(split) == 0 {
+	diverged := filterImages(group.Images, func(name string) bool { return !old[name].primary && old[name].needsResyncSince(group.Discarded) })
+	if len(diverged) == 0 {
 		return nil, nil
 	}
-	live := read(home, ctx)
-	return imageSet(func(name string) bool { return live.images[name].primary }).filter(split), live.err
+	homeView := read(home, ctx)
+	diverged = filterImages(diverged, func(name string) bool { return homeView.images[name].primary })
+	return diverged, homeView.err
 }
 
-// runCleanup looks again, because another member may have been first.
+// runCleanup plans again with the present roles, because another member may have been first. It then
+// carries out that plan. The caller holds the lock of [pool.withTendLock].
 func (d *Driver) runCleanup(ctx context.Context, s, home *site, token driverhost.Token) error {
-	due, err := d.planCleanup(ctx, s, home, (*site).readView)
+	plan, err := d.planCleanup(ctx, s, home, (*site).readView)
 	if err != nil {
 		return err
 	}
-	if len(due.undemoted) > 0 {
-		d.log.Warn("closing images that their groups have left", "site", s.id, "images", len(due.undemoted))
-		if err := d.fence(ctx, s, fenceRequest{token: token, images: only(due.undemoted)}); err != nil {
+	if len(plan.undemoted) > 0 {
+		d.log.Warn("closing images that their groups have left", "site", s.id, "images", len(plan.undemoted))
+		if err := d.fence(ctx, s, fenceRequest{token: token, images: only(plan.undemoted)}); err != nil {
 			return err
 		}
 	}
-	if len(due.changed)+len(due.nameConflicts) == 0 {
+	if len(plan.changed) == 0 && len(plan.nameConflicts) == 0 {
 		return nil
 	}
+
 	return s.withPool(ctx, func(p *pool) error {
 		if err := p.admitToken(ctx, token, nil); err != nil {
 			return err
 		}
-		for _, name := range due.nameConflicts {
+		for _, name := range plan.nameConflicts {
 			if _, err := d.quarantine(ctx, p, name); err != nil {
 				return err
 			}
 		}
-		return p.writeGroupLocations(due.changed)
+		return p.writeGroupLocations(plan.changed)
 	})
 }

@@ -8,19 +8,22 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// mirroringDisabled returns the volumes at the site in use whose mirroring someone has disabled. Ceph's
-// reports just omit those. One measurement is not enough, because a retype changes the roster last.
-func (d *Driver) mirroringDisabled(here siteView, told driverhost.FailoverCompletedRequest) (names []string) {
+// mirroringDisabled returns the images at the active site whose mirroring someone has disabled. Ceph's
+// reports just omit those. An image counts only if two measurements in a row find it, because a retype
+// disables the mirroring before it changes the roster.
+func (d *Driver) mirroringDisabled(view siteView, completed driverhost.FailoverCompletedRequest) (names []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	before := d.unmirrored
+	foundBefore := d.unmirrored
 	d.unmirrored = map[string]bool{}
-	for name := range here.roster {
+	for name := range view.roster {
 		_, exists := d.sizes[name]
-		if _, on := here.images[name]; on || !exists || !here.stateOf(name, told).expected {
+		_, isMirrored := view.images[name]
+		if isMirrored || !exists || !view.stateOf(name, completed).expected {
 			continue
 		}
-		if d.unmirrored[name] = true; before[name] {
+		d.unmirrored[name] = true
+		if foundBefore[name] {
 			names = append(names, name)
 		}
 	}

@@ -163,7 +163,8 @@ func (u *unreadableImages) probeAll(ctx context.Context, images []string) []erro
 func (u *unreadableImages) addRunning(name string, change int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.running[name] += change; u.running[name] == 0 {
+	u.running[name] += change
+	if u.running[name] == 0 {
 		delete(u.running, name)
 	}
 }
@@ -262,7 +263,8 @@ func (s *site) unreadableReasons(ctx context.Context) map[string]error {
 	return p.unreadable.allFindings(ctx)
 }
 
-// probeReplicas probes some of a site's replicas in the background, unless the monitors vouch for all of them.
+// probeReplicas probes some of a site's replicas in the background, unless the monitors report that all
+// placement groups are active.
 func (s *site) probeReplicas(ctx context.Context, seen siteView) {
 	p := s.connectedPool()
 	if p == nil || seen.err != nil {

@@ -27,18 +27,18 @@ func (p *pool) listVolumes() ([]string, error) {
 	return names, err
 }
 
-// listImages also returns those of the images that are set aside.
-func (p *pool) listImages() (volumes, aside []string, err error) {
+// listImages returns the names of the volumes' images, and those of the quarantined images, both in order.
+func (p *pool) listImages() (volumes, quarantined []string, err error) {
 	names, err := rbd.GetImageNames(p.io)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the images: %w", err)
 	}
 	slices.Sort(names)
-	return imageSet(p.isVolume).filter(names), imageSet(p.isQuarantined).filter(names), nil
+	return filterImages(names, p.isVolume), filterImages(names, p.isQuarantined), nil
 }
 
-// withImage opens an image, and closes it after do. That registers a watch, for which librbd would wait
-// without a timeout in a full pool.
+// withImage opens an image for writing, and closes it after do. It refuses a full pool, where librbd would
+// wait without a timeout to register its watch.
 func (p *pool) withImage(name string, do func(*rbd.Image) error) error {
 	if err := p.refuseIfFull(siteSpace.blocksMetadata); err != nil {
 		return fmt.Errorf("open %s: %w", name, err)
@@ -51,7 +51,7 @@ func (p *pool) withImage(name string, do func(*rbd.Image) error) error {
 	return do(image)
 }
 
-// viewImage is with for an image that do does not write.
+// viewImage opens an image read-only, and closes it after do. That needs no watch.
 func (p *pool) viewImage(name string, do func(*rbd.Image) error) error {
 	image, err := rbd.OpenImageReadOnly(p.io, name, rbd.NoSnapshot)
 	if err != nil {
@@ -132,6 +132,7 @@ const removeWithin = 10 * time.Second
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := d.imageOf(req.Volume)
 	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+		// Remove the image, its roster entry, and what an interrupted creation has left.
 		err := p.prepareRemoval(req.Volume)
 		if err == nil {
 			err = d.removeVolume(ctx, p.deletions, req.Volume)
@@ -173,7 +174,8 @@ func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume)
 	parent := p.cinderParentOf(name)
 	err := p.removeImage(ctx, name, removeWithin)
 	if cephCode(err) == codeNotEmpty {
-		if err = d.removeInternalSnapshots(ctx, p, v); err == nil {
+		err = d.removeInternalSnapshots(ctx, p, v)
+		if err == nil {
 			err = p.removeImage(ctx, name, removeWithin)
 		}
 	}
@@ -243,12 +245,13 @@ func (d *Driver) removeInternalSnapshots(ctx context.Context, p *pool, v driverh
 // ExtendVolume implements [driverhost.Driver].
 func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
 	name := d.imageOf(req.Volume)
-	return driverhost.VolumeUpdate{}, d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		return p.withImage(name, func(i *rbd.Image) error { return growImage(ctx, i, req.NewSizeGiB) })
 	})
+	return driverhost.VolumeUpdate{}, err
 }
 
-// growImage makes an image at least so large.
+// growImage enlarges an image that is smaller than sizeGiB.
 func growImage(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 	size, err := image.GetSize()
 	if err == nil && size < uint64(sizeGiB)*gib {
@@ -266,10 +269,11 @@ func growImage(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 // CreateSnapshot implements [driverhost.Driver].
 func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {
 	name := d.snapshotOf(req.Snapshot)
-	return driverhost.SnapshotUpdate{ProviderID: &name}, d.withToken(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
+	err := d.withToken(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		protect := func(i *rbd.Image) error { return p.protectIfInherited(i, name) }
 		return p.takeSnapshot(ctx, snapshotRequest{image: d.imageOf(req.Snapshot.Volume), name: name, finish: protect})
 	})
+	return driverhost.SnapshotUpdate{ProviderID: &name}, err
 }
 
 // DeleteSnapshot implements [driverhost.Driver].

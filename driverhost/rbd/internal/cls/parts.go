@@ -12,13 +12,15 @@ func (read Reader) ImageParts(
 ) (object string, err error) {
 	var id string
 	object = "rbd_id." + name
-	if err := read.decode(object, Call{"rbd", "get_id", nil}, func(d *decoder) { id = d.string() }); err != nil {
+	err = read.decode(object, Call{"rbd", "get_id", nil}, func(d *decoder) { id = d.string() })
+	if err != nil {
 		return object, err
 	}
 
 	var features uint64
 	object = Header(id)
-	if err := read.decode(object, Call{"rbd", "get_features", encoder{}.uint64(Head)}, func(d *decoder) { features = d.uint64() }); err != nil {
+	err = read.decode(object, Call{"rbd", "get_features", encoder{}.uint64(Head)}, func(d *decoder) { features = d.uint64() })
+	if err != nil {
 		return object, err
 	}
 
@@ -50,14 +52,17 @@ func (read Reader) activeJournalObjects(imageID string, poolID int64) ([]string,
 	header := JournalHeader(imageID)
 	var dataPool int64
 	err := read.decode(header, Call{"journal", "get_pool_id", nil}, func(d *decoder) { dataPool = int64(d.uint64()) })
-	if err != nil || dataPool >= 0 && dataPool != poolID {
+	inOtherPool := dataPool >= 0 && dataPool != poolID
+	if err != nil || inOtherPool {
 		return nil, err
 	}
 	var width, set uint64
-	if err := read.decode(header, Call{"journal", "get_splay_width", nil}, func(d *decoder) { width = uint64(d.uint8()) }); err != nil {
+	err = read.decode(header, Call{"journal", "get_splay_width", nil}, func(d *decoder) { width = uint64(d.uint8()) })
+	if err != nil {
 		return nil, err
 	}
-	if err := read.decode(header, Call{"journal", "get_active_set", nil}, func(d *decoder) { set = d.uint64() }); err != nil {
+	err = read.decode(header, Call{"journal", "get_active_set", nil}, func(d *decoder) { set = d.uint64() })
+	if err != nil {
 		return nil, err
 	}
 	objects := make([]string, width)
