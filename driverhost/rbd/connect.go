@@ -107,7 +107,8 @@ func (p *pool) monitorAddresses() (hosts, ports []string, err error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("address of a monitor: %w", err)
 		}
-		hosts, ports = append(hosts, host), append(ports, port)
+		hosts = append(hosts, host)
+		ports = append(ports, port)
 	}
 	return hosts, ports, nil
 }

@@ -49,7 +49,8 @@ func (p *pool) addToLedger(more drillLedger) (drillLedger, error) {
 func (l drillLedger) copies() (copies, images []string) {
 	for name, image := range l {
 		if image != "" {
-			copies, images = append(copies, name), append(images, image)
+			copies = append(copies, name)
+			images = append(images, image)
 		}
 	}
 	slices.Sort(images)

@@ -61,8 +61,15 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
 	d := &Driver{
-		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID,
-		recoveryPoints: map[string]time.Time{}, sizes: map[string]imageSize{}, waits: map[string]dataWait{}, resyncs: map[string]time.Time{},
+		naming:         cfg.naming(),
+		cfg:            cfg,
+		log:            req.Logger,
+		sites:          sites,
+		active:         req.ActiveBackendID,
+		recoveryPoints: map[string]time.Time{},
+		sizes:          map[string]imageSize{},
+		waits:          map[string]dataWait{},
+		resyncs:        map[string]time.Time{},
 	}
 	for id, s := range d.sites {
 		s.bind(req.Identities[id])
@@ -178,9 +185,12 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	if err != nil {
 		return fmt.Errorf("use site %s: %w", s.id, err)
 	}
+
+	// The site has admitted the token. Use it from now on, and forget what belongs to earlier epochs.
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.active, d.completed = s.id, req
+	d.active = s.id
+	d.completed = req
 	d.rosterBackfilled.Store(false)
 	d.jobs.ForgetBefore(req.Token)
 	maps.DeleteFunc(d.recoveryPoints, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == s.id })
@@ -190,7 +200,8 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 // markOpen records that the site accepts writes, and since which token.
 func (r *siteRecord) markOpen(token driverhost.Token) {
 	if !r.Open {
-		r.Open, r.Since = true, token
+		r.Open = true
+		r.Since = token
 	}
 }
 

@@ -88,7 +88,7 @@ func (o *poolPromotion) run(ctx context.Context) (res driverhost.FailoverResult,
 
 	// Promote the images.
 	if o.req.Planned {
-		res.OldSite, err = o.demoteLatePromotions(ctx)
+		res.OldSite, err = o.closeLatePromotions(ctx)
 		if err == nil {
 			err = o.runPlanned(ctx)
 		}

@@ -168,13 +168,13 @@ func (o *poolPromotion) fenceOldSite(ctx context.Context) (state driverhost.OldS
 	return state, err == nil || isUnreadable(err), nil
 }
 
-// demoteLatePromotions handles the volumes that missed an earlier failover, when a planned failover
+// closeLatePromotions handles the volumes that missed an earlier failover, when a planned failover
 // returns to their site. Their promotion at the other site timed out, but may have taken effect later.
 // It demotes such images.
 //
 // It returns [driverhost.OldSiteFenced] only if all of those images are known to have stayed replicas.
 // Otherwise the returned state makes the agent call CloseSite, and asks for a resync.
-func (o *poolPromotion) demoteLatePromotions(ctx context.Context) (driverhost.OldSite, error) {
+func (o *poolPromotion) closeLatePromotions(ctx context.Context) (driverhost.OldSite, error) {
 	var missed []string
 	for _, v := range o.req.Volumes {
 		if v.Missed {

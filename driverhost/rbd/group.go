@@ -49,7 +49,10 @@ type imageSet func(name string) bool
 // only returns the set of the given images.
 func only(images []string) imageSet {
 	sorted := slices.Sorted(slices.Values(images))
-	return func(name string) bool { _, found := slices.BinarySearch(sorted, name); return found }
+	return func(name string) bool {
+		_, found := slices.BinarySearch(sorted, name)
+		return found
+	}
 }
 
 // allBut returns the set of all other images.

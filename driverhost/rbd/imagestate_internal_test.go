@@ -5,22 +5,23 @@ import (
 )
 
 func TestOnlyASwitchByHandMakesAStray(t *testing.T) {
-	open, closed := imageState{listed: true, expected: true, primary: true}, imageState{listed: true, expected: true}
+	open := imageState{listed: true, expected: true, primary: true}
+	closed := imageState{listed: true, expected: true}
 	for name, c := range map[string]struct {
 		home, other imageState
-		want        bool
+		wantStray   bool
 	}{
-		"sound":                  {open, imageState{}, false},
-		"demoted":                {closed, imageState{}, true},
-		"switched":               {closed, imageState{primary: true}, true},
-		"open twice":             {open, imageState{primary: true}, true},
-		"old site not closed":    {open, imageState{listed: true, primary: true}, false},
-		"left behind":            {imageState{}, imageState{listed: true, primary: true}, false},
-		"taken away by a group":  {closed, open, false},
-		"closed by the failover": {imageState{listed: true}, imageState{}, false},
+		"sound":                  {home: open},
+		"demoted":                {home: closed, wantStray: true},
+		"switched":               {home: closed, other: imageState{primary: true}, wantStray: true},
+		"open twice":             {home: open, other: imageState{primary: true}, wantStray: true},
+		"old site not closed":    {home: open, other: imageState{listed: true, primary: true}},
+		"left behind":            {other: imageState{listed: true, primary: true}},
+		"taken away by a group":  {home: closed, other: open},
+		"closed by the failover": {home: imageState{listed: true}},
 	} {
-		if got := wasSwitchedByHand(c.home, c.other); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		if got := wasSwitchedByHand(c.home, c.other); got != c.wantStray {
+			t.Errorf("%s: got %v, want %v", name, got, c.wantStray)
 		}
 	}
 }

@@ -48,7 +48,8 @@ func (f flawError) toFlaw(v driverhost.Volume, s *site, problem string) driverho
 	case f == errSize:
 		kind = driverhost.FlawSize
 	case s.id == Primary && slices.Contains([]flawError{errSiteUnreachable, errSplitBrain, errReplicaBroken, errReplicaBehind}, f):
-		kind, problem = driverhost.FlawUnchecked, "replicas at site default, which do not follow until lockstep reprotect"
+		kind = driverhost.FlawUnchecked
+		problem = "replicas at site default, which do not follow until lockstep reprotect"
 	}
 	return driverhost.Flaw{ID: v.ID, Kind: kind, Problem: problem}
 }

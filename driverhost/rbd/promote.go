@@ -35,7 +35,9 @@ func (o *poolPromotion) tryEach(ctx context.Context, images []string, stall time
 			err = try(ctx, name)
 			return isTransient(err), err
 		}
-		_, err = unlessUnreadable(ctx, o.p, name, func(ctx context.Context) (struct{}, error) { return struct{}{}, try(ctx, name) })
+		_, err = unlessUnreadable(ctx, o.p, name, func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, try(ctx, name)
+		})
 		return isTransient(err) && !mayAnswerLater(err), err
 	})
 }

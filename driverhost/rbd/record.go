@@ -22,7 +22,7 @@ const maxRecord = 1024
 // errRecordChanged means that somebody else has changed the record meanwhile.
 var errRecordChanged = errors.New("the record of the site has changed")
 
-// readRecord returns the pool's record, decoded and as stored. Both are empty if it has none.
+// readRecord returns the pool's record, decoded and as stored. Both are empty without a record.
 func (p *pool) readRecord() (r siteRecord, raw []byte, err error) {
 	raw = make([]byte, maxRecord)
 	n, err := p.io.Read(recordObject, raw, 0)

@@ -90,7 +90,7 @@ func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []str
 }
 
 // mayHaveOwnWrites reports whether an image at the inactive site may have unreplicated writes. A replaying
-// image has none, because rbd-mirror replays only onto an earlier state of the volume.
+// image cannot, because rbd-mirror replays only onto an earlier state of the volume.
 func (v siteView) mayHaveOwnWrites(name string, p, home *pool) bool {
 	image, isMirrored := v.images[name]
 	if !isMirrored {

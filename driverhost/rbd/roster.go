@@ -87,7 +87,8 @@ func (p *pool) updateRoster(v driverhost.Volume) error {
 
 // addPromotedToRoster adds the volumes that have failed over to the target's roster.
 func (o *poolPromotion) addPromotedToRoster(results []driverhost.VolumeResult) error {
-	failed, promoted := failedVolumes(results), roster{}
+	failed := failedVolumes(results)
+	promoted := roster{}
 	for _, v := range o.req.Volumes {
 		if !failed[v.ID] {
 			promoted[o.d.imageOf(v)] = v.Group

@@ -177,7 +177,8 @@ func (s *site) scheduleFaults() []driverhost.SetupFault {
 	defer s.mu.Unlock()
 	fault := driverhost.SetupFault{Code: driverhost.SetupSchedule, BackendID: s.id}
 	last := s.schedule
-	switch problem := last.problem(); {
+	problem := last.problem()
+	switch {
 	case problem != nil:
 		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, problem)
 		fault.Remedy = fmt.Sprintf("check that ceph-mgr runs with its module rbd_support, and that client.%s has the capability mgr 'profile rbd'", s.cfg.User)

@@ -102,7 +102,8 @@ func (s *site) dial(d *dialAttempt) {
 		p.close()
 		d.err = s.errClosed()
 	} else {
-		d.pool, s.pool = p, p
+		d.pool = p
+		s.pool = p
 	}
 	s.dialing = nil
 	close(d.done)
@@ -240,5 +241,6 @@ func (s *site) close() {
 	for _, p := range s.retired {
 		p.close()
 	}
-	s.pool, s.retired = nil, nil
+	s.pool = nil
+	s.retired = nil
 }

@@ -58,7 +58,8 @@ func viewSnapshot(io *rados.IOContext, name, snapshot string, do func(disk) erro
 // ManageSnapshot implements [driverhost.SnapshotAdopter]. A reference is the name of a snapshot of
 // the volume's image.
 func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapshotRequest) (driverhost.ManagedSnapshot, error) {
-	v, name := req.Snapshot.Volume, d.snapshotOf(req.Snapshot)
+	v := req.Snapshot.Volume
+	name := d.snapshotOf(req.Snapshot)
 	managed := driverhost.ManagedSnapshot{SnapshotUpdate: driverhost.SnapshotUpdate{ProviderID: &name}}
 	err := d.withToken(ctx, req.Token, v, func(p *pool) error {
 		return p.withImage(d.imageOf(v), func(i *rbd.Image) (err error) {

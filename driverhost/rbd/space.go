@@ -68,9 +68,11 @@ func (s poolSpace) problem() (message, remedy string) {
 	)
 	bytesUsed := usedFraction(s.Bytes, s.MaxBytes)
 	objectsUsed := usedFraction(s.Objects, s.MaxObjects)
-	quota, used := "max_bytes", bytesUsed
+	quota := "max_bytes"
+	used := bytesUsed
 	if objectsUsed > bytesUsed {
-		quota, used = "max_objects", objectsUsed
+		quota = "max_objects"
+		used = objectsUsed
 	}
 	raiseQuota := fmt.Sprintf("%sraise the quota with ceph osd pool set-quota %s %s LIMIT", freeSpace, s.Name, quota)
 

@@ -2,7 +2,7 @@ package rbd
 
 import (
 	"errors"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -10,31 +10,45 @@ import (
 
 func TestRepeatedCallTriesOnlyWhatIsLeft(t *testing.T) {
 	t.Parallel()
-	var f stepProgress
-	expect := func(when string, a attempt, fails, want string) {
-		t.Helper()
-		rest, _ := f.runStep(a, []string{"a", "b", "c"}, func(left []string) []error {
-			if got := strings.Join(left, ""); got != want {
-				t.Errorf("%s: tried %q, want %q", when, got, want)
-			}
-			errs := make([]error, len(left))
-			for i, name := range left {
-				if strings.Contains(fails, name) {
+	all := []string{"a", "b", "c"}
+	first := attempt{failover: "f", token: driverhost.Token{Epoch: 2, Claim: 1}}
+	second := attempt{failover: "f", token: driverhost.Token{Epoch: 2, Claim: 2}}
+
+	// The calls follow each other, on the same progress.
+	var progress stepProgress
+	for _, call := range []struct {
+		name       string
+		resetFirst bool
+		attempt    attempt
+		failing    []string
+		wantTried  []string
+	}{
+		{name: "first call", attempt: first, failing: []string{"b", "c"}, wantTried: all},
+		{name: "second call", attempt: first, failing: []string{"c"}, wantTried: []string{"b", "c"}},
+		{name: "third call", attempt: first, wantTried: []string{"c"}},
+		{name: "another attempt", attempt: second, wantTried: all},
+		{name: "after its end", resetFirst: true, attempt: second, wantTried: all},
+		{name: "another failover", attempt: attempt{failover: "g", token: second.token}, wantTried: all},
+	} {
+		if call.resetFirst {
+			progress.reset()
+		}
+		var tried []string
+		left, _ := progress.runStep(call.attempt, all, func(images []string) []error {
+			tried = slices.Clone(images)
+			errs := make([]error, len(images))
+			for i, name := range images {
+				if slices.Contains(call.failing, name) {
 					errs[i] = errors.ErrUnsupported
 				}
 			}
 			return errs
 		})
-		if got := strings.Join(rest, ""); got != fails {
-			t.Errorf("%s: %q are left, want %q", when, got, fails)
+		if !slices.Equal(tried, call.wantTried) {
+			t.Errorf("%s: tried %q, want %q", call.name, tried, call.wantTried)
+		}
+		if !slices.Equal(left, call.failing) {
+			t.Errorf("%s: %q are left, want %q", call.name, left, call.failing)
 		}
 	}
-	first, second := attempt{"f", driverhost.Token{Epoch: 2, Claim: 1}}, attempt{"f", driverhost.Token{Epoch: 2, Claim: 2}}
-	expect("first call", first, "bc", "abc")
-	expect("second call", first, "c", "bc")
-	expect("third call", first, "", "c")
-	expect("another attempt", second, "", "abc")
-	f.reset()
-	expect("after its end", second, "", "abc")
-	expect("another failover", attempt{"g", second.token}, "", "abc")
 }

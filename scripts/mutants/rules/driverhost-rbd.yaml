@@ -1,7 +1,7 @@
 - name: rbd-left-behind-is-a-stray
   guarantee: G17
   rule: an image that a failover has left behind does not count as switched by hand
-  new: 'if other.due {'
+  new: 'if other.expected {'
   tests: [./driverhost/rbd MakesAStray]
 
 - name: rbd-open-twice-unseen
