@@ -84,7 +84,7 @@ func TestSpaceRunsLow(t *testing.T) {
 	}
 
 	empty := v.fill(t, 8<<20)
-	waitFor(t, "the shortage", func() bool { return a.space().short() })
+	waitFor(t, "the shortage", func() bool { return a.diskSpace().isLow() })
 	err := offered(t, a.Node, newType("refused"))
 	if fsm.CodeOf(err) != fsm.ErrNoSpace || !strings.Contains(err.Error(), v.dir) || !strings.Contains(err.Error(), "MiB free") {
 		t.Errorf("without space: %v", err)
@@ -97,7 +97,7 @@ func TestSpaceRunsLow(t *testing.T) {
 	}
 
 	empty()
-	waitFor(t, "space", func() bool { return !a.space().short() })
+	waitFor(t, "space", func() bool { return !a.diskSpace().isLow() })
 	if err := offered(t, a.Node, newType("after")); err != nil {
 		t.Errorf("with space again: %v", err)
 	}
@@ -120,7 +120,7 @@ func TestDiskStaysFull(t *testing.T) {
 	commit(t, a, "first")
 	waitFor(t, "the space of the next segment and snapshot", func() bool { return held(v, "wal/spare") && held(v, "snapshot.spare") })
 	empty := v.fill(t, 0)
-	waitFor(t, "the shortage", func() bool { return a.space().short() })
+	waitFor(t, "the shortage", func() bool { return a.diskSpace().isLow() })
 	// The log takes its spare segment when the last one is full, and gets a new one when a
 	// snapshot has made an old segment superfluous. So the last command may find it taken.
 	for i := 0; i < 4*segmentCommands || !held(v, "wal/spare"); i++ {
@@ -128,14 +128,14 @@ func TestDiskStaysFull(t *testing.T) {
 			t.Fatal("the space of the next segment is not held again")
 		}
 		waitFor(t, "a snapshot", func() bool {
-			return a.replica.Unsaved().Bytes < 2*scarceBytes
+			return a.replica.Unsaved().Bytes < 2*lowSpaceSnapshotBytes
 		})
 		if err := logged(t.Context(), t, a, bulk()); err != nil {
 			t.Fatalf("command %d: %v", i, err)
 		}
 	}
 	empty()
-	waitFor(t, "space", func() bool { return !a.space().short() })
+	waitFor(t, "space", func() bool { return !a.diskSpace().isLow() })
 	commit(t, a, "after")
 	stop()
 }

@@ -16,11 +16,13 @@ import (
 // errUnreadable marks an error of [New] that lies in what the node has stored.
 var errUnreadable = errors.New("its data cannot be read")
 
-func unreadable(err error) error { return fmt.Errorf("%w: %w", errUnreadable, disk.WithCure(err)) }
+func unreadableError(err error) error {
+	return fmt.Errorf("%w: %w", errUnreadable, disk.WithRemedy(err))
+}
 
-// firstRestore keeps why the snapshot of a starting node cannot be read. Raft would only log
+// startupFSM keeps why the snapshot of a starting node cannot be read. Raft would only log
 // that, and try an older snapshot, to which the log may not reach back.
-type firstRestore struct {
+type startupFSM struct {
 	*replica.Replica
 
 	started atomic.Bool
@@ -28,7 +30,7 @@ type firstRestore struct {
 }
 
 // Restore implements [raft.FSM].
-func (f *firstRestore) Restore(snapshot io.ReadCloser) error {
+func (f *startupFSM) Restore(snapshot io.ReadCloser) error {
 	if f.started.Load() {
 		return f.Replica.Restore(snapshot)
 	}
@@ -40,14 +42,14 @@ func (f *firstRestore) Restore(snapshot io.ReadCloser) error {
 
 // startRaft starts Raft from the newest intact snapshot.
 func (n *Node) startRaft(settings *raft.Config) (err error) {
-	state := &firstRestore{Replica: n.replica}
+	state := &startupFSM{Replica: n.replica}
 	defer state.started.Store(true)
 	n.raft, err = raft.NewRaft(settings, state, n.transport.Logs, raftshim.ChangesOnly{StableStore: n.cfg.Storage.Stable}, n.transport.Snapshots, n.transport)
 	switch {
 	case err == nil:
 		return nil
 	case state.err != nil:
-		return unreadable(fmt.Errorf("the newest snapshot: %w", state.err))
+		return unreadableError(fmt.Errorf("the newest snapshot: %w", state.err))
 	}
-	return unreadable(fmt.Errorf("start raft: %w", err))
+	return unreadableError(fmt.Errorf("start raft: %w", err))
 }

@@ -11,32 +11,32 @@ import (
 // in the log behind it. Raft only counts entries, and 16,384 of the largest take 16 GiB.
 const snapshotBytes = 64 << 20
 
-// scarceBytes is the same while the disk is short of space. With it, the log gives up a
+// lowSpaceSnapshotBytes is the same while the disk is short of space. With it, the log gives up a
 // segment before it needs the next one.
-const scarceBytes = snapshotBytes / 8
+const lowSpaceSnapshotBytes = snapshotBytes / 8
 
 // Raft refuses snapshots while the configuration changes, which is soon over. On a full
 // disk they fail for longer, and each attempt writes and logs something.
 const (
-	retrySnapshot     = time.Second
-	retrySnapshotMost = time.Minute
+	minSnapshotBackoff = time.Second
+	maxSnapshotBackoff = time.Minute
 )
 
 // snapshotByBytes takes a snapshot whenever the size of the log requires one, until ctx
 // ends. After a failure it waits longer before each attempt.
 func (n *Node) snapshotByBytes(ctx context.Context) {
-	pause := retrySnapshot
+	pause := minSnapshotBackoff
 	for receive(ctx, time.After(pause)) {
 		since := n.replica.Unsaved()
 		if n.cfg.watch != nil {
-			n.cfg.watch.Logged.Store(uint64(since.Bytes)) //nolint:gosec // a size is not negative
+			n.cfg.watch.LogBytes.Store(uint64(since.Bytes)) //nolint:gosec // a size is not negative
 		}
-		if since.Bytes < n.cfg.snapshotBytes && (since.Bytes < scarceBytes || !n.space().short()) { //mutant:snapshots-by-entries-only
-			pause = retrySnapshot
+		if since.Bytes < n.cfg.snapshotBytes && (since.Bytes < lowSpaceSnapshotBytes || !n.diskSpace().isLow()) { //mutant:snapshots-by-entries-only
+			pause = minSnapshotBackoff
 			continue
 		}
 		if err := n.snapshotKeeping(ctx, since.Entries); err != nil && ctx.Err() == nil {
-			pause = min(2*pause, retrySnapshotMost) //mutant:failed-snapshots-retried-at-once
+			pause = min(2*pause, maxSnapshotBackoff) //mutant:failed-snapshots-retried-at-once
 			n.logger.Warn("snapshot failed", "log_bytes", since.Bytes, "next_attempt", pause, "error", err)
 		}
 	}

@@ -14,49 +14,49 @@ import (
 const (
 	// spaceEvery is how often a leader asks the voters for their free space.
 	spaceEvery = time.Second
-	// handOverEvery is how often a leader without space tries to hand over its
+	// transferRetryInterval is how often a leader without space tries to hand over its
 	// leadership.
-	handOverEvery = 10 * time.Second
+	transferRetryInterval = 10 * time.Second
 )
 
-// spaceAnswer is the answer to methodSpace.
-type spaceAnswer struct {
+// spaceResponse is the answer to methodSpace.
+type spaceResponse struct {
 	Dir  string `cbor:"1,keyasint,omitempty"`
 	Free uint64 `cbor:"2,keyasint"`
 	Need uint64 `cbor:"3,keyasint"`
 }
 
-func (a spaceAnswer) short() bool { return a.Free < a.Need }
+func (a spaceResponse) isLow() bool { return a.Free < a.Need }
 
-func (a spaceAnswer) String() string {
+func (a spaceResponse) String() string {
 	return fmt.Sprintf("%d MiB free in %s, and keeps %d MiB for failovers: free space there, or enlarge it", a.Free>>20, a.Dir, a.Need>>20)
 }
 
-func (n *Node) space() spaceAnswer {
+func (n *Node) diskSpace() spaceResponse {
 	s := n.cfg.watch.Status()
-	return spaceAnswer{Dir: s.Dir, Free: s.Free, Need: s.Reserve}
+	return spaceResponse{Dir: s.Dir, Free: s.Free, Need: s.Reserve}
 }
 
-// shortages records which voters are short of space, according to their last answers.
-type shortages struct {
-	mu    sync.Mutex
-	short map[string]spaceAnswer
-	roomy int // number of other voters with enough space
-	of    int // number of all voters
+// voterSpace records which voters are short of space, according to their last answers.
+type voterSpace struct {
+	mu        sync.Mutex
+	short     map[string]spaceResponse
+	withSpace int // number of other voters with enough space
+	voters    int // number of all voters
 }
 
-// room returns an error if the deployment has no space for commands that grow the log and
+// checkSpace returns an error if the deployment has no space for commands that grow the log and
 // the state. That is the case if this leader is short of space. It is also the case if
 // another voter is, and the voters with enough space are not a majority. Failovers,
 // reports, deletions and votes continue.
-func (lead *leadership) room() error {
+func (lead *leadership) checkSpace() error {
 	n := lead.node
-	if own := n.space(); own.short() {
+	if own := n.diskSpace(); own.isLow() {
 		return refuseSpace(n.cfg.ID, own)
 	}
 	lead.space.mu.Lock()
 	defer lead.space.mu.Unlock()
-	if len(lead.space.short) == 0 || 2*(lead.space.roomy+1) > lead.space.of { //mutant:half-the-voters-have-space,silent-voter-has-space
+	if len(lead.space.short) == 0 || 2*(lead.space.withSpace+1) > lead.space.voters { //mutant:half-the-voters-have-space,silent-voter-has-space
 		return nil
 	}
 	for id, a := range lead.space.short {
@@ -65,7 +65,7 @@ func (lead *leadership) room() error {
 	return nil
 }
 
-func refuseSpace(node string, a spaceAnswer) error {
+func refuseSpace(node string, a spaceResponse) error {
 	return &fsm.Refusal{
 		Code: fsm.ErrNoSpace, Field: "node", Value: node,
 		Message: fmt.Sprintf("node %s has %s; nothing has changed", node, a),
@@ -77,33 +77,33 @@ func refuseSpace(node string, a spaceAnswer) error {
 func (lead *leadership) watchSpace(ctx context.Context) {
 	tick := time.NewTicker(spaceEvery)
 	defer tick.Stop()
-	var tried time.Time
+	var lastTransfer time.Time
 	for receive(ctx, tick.C) {
-		roomy, err := lead.askForSpace(ctx)
-		if err != nil || !lead.node.space().short() || len(roomy) == 0 || time.Since(tried) < handOverEvery {
+		withSpace, err := lead.askForSpace(ctx)
+		if err != nil || !lead.node.diskSpace().isLow() || len(withSpace) == 0 || time.Since(lastTransfer) < transferRetryInterval {
 			continue
 		}
-		tried = time.Now()
-		lead.logger.Warn("no space left, handing over leadership", "free", lead.node.space().Free, "to", roomy[0].ID)
+		lastTransfer = time.Now()
+		lead.logger.Warn("no space left, handing over leadership", "free", lead.node.diskSpace().Free, "to", withSpace[0].ID)
 		_, err = await(ctx, lead.node, func(time.Duration) raft.Future {
-			return lead.node.transport.HandOver(lead.node.raft, &roomy[0])
+			return lead.node.transport.TransferLeadership(lead.node.raft, &withSpace[0])
 		})
 		if err != nil {
-			lead.logger.Warn("not handed over", "to", roomy[0].ID, "error", err)
+			lead.logger.Warn("not handed over", "to", withSpace[0].ID, "error", err)
 		}
 	}
 }
 
 // askForSpace asks all other voters in parallel, and returns those that have enough
 // space.
-func (lead *leadership) askForSpace(ctx context.Context) (roomy []raft.Server, err error) {
+func (lead *leadership) askForSpace(ctx context.Context) (withSpace []raft.Server, err error) {
 	servers, err := lead.node.servers()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.answerWithin())
+	ctx, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.rpcTimeout())
 	defer cancel()
-	short := map[string]spaceAnswer{} // without this node, which checks its own space directly
+	short := map[string]spaceResponse{} // without this node, which checks its own space directly
 	voters := 0
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -116,21 +116,21 @@ func (lead *leadership) askForSpace(ctx context.Context) (roomy []raft.Server, e
 			continue
 		}
 		wg.Go(func() {
-			a, err := ask[spaceAnswer](ctx, lead.node, string(server.ID), methodSpace, struct{}{})
+			a, err := ask[spaceResponse](ctx, lead.node, string(server.ID), methodSpace, struct{}{})
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case err != nil: // a voter that does not answer counts as neither
-			case a.short():
+			case a.isLow():
 				short[string(server.ID)] = a
 			default:
-				roomy = append(roomy, server)
+				withSpace = append(withSpace, server)
 			}
 		})
 	}
 	wg.Wait()
 	lead.space.mu.Lock()
 	defer lead.space.mu.Unlock()
-	lead.space.short, lead.space.roomy, lead.space.of = short, len(roomy), voters
-	return roomy, nil
+	lead.space.short, lead.space.withSpace, lead.space.voters = short, len(withSpace), voters
+	return withSpace, nil
 }

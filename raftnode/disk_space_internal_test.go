@@ -45,11 +45,11 @@ func TestSpaceOfAMajority(t *testing.T) {
 		for short := range voters {
 			for away := range voters - short {
 				lead := newLeadership(&Node{cfg: Config{ID: "a", Clock: BootTime}, logger: hclog.NewNullLogger()})
-				lead.space.of, lead.space.roomy, lead.space.short = voters, voters-1-short-away, map[string]spaceAnswer{}
+				lead.space.voters, lead.space.withSpace, lead.space.short = voters, voters-1-short-away, map[string]spaceResponse{}
 				for i := range short {
-					lead.space.short[fmt.Sprint(i)] = spaceAnswer{Need: 1}
+					lead.space.short[fmt.Sprint(i)] = spaceResponse{Need: 1}
 				}
-				if err := lead.room(); (err == nil) != (short == 0 || short+away <= most) {
+				if err := lead.checkSpace(); (err == nil) != (short == 0 || short+away <= most) {
 					t.Errorf("of %d voters %d are short and %d away: %v", voters, short, away, err)
 				}
 			}

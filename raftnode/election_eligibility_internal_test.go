@@ -23,33 +23,33 @@ func TestALeaderThatWasAddedMeanwhile(t *testing.T) {
 	t.Parallel()
 	story(t, "a voter vouches for it", 3, 3, func(t *testing.T, f *fleet) {
 		away := f.follower()
-		ask := func(node string) raftshim.Standing { return away.standing(t.Context(), node) }
+		ask := func(node string) raftshim.Role { return away.roleOf(t.Context(), node) }
 		if is := ask(f.leader().id); is != raftshim.Voter {
 			t.Errorf("the leader is %d", is)
 		}
-		if is := ask("z"); is != raftshim.Stranger {
+		if is := ask("z"); is != raftshim.NonMember {
 			t.Errorf("a node that no voter knows is %d", is)
 		}
-		<-time.After(2 * deniedFor)
+		<-time.After(2 * denialTTL)
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 			if method == methodVoter {
-				return answerOf(testimony{Yes: true, Index: away.raft.AppliedIndex()})
+				return answerOf(membershipAnswer{Confirmed: true, Index: away.raft.AppliedIndex()})
 			}
 			return answer, nil
 		})
-		if is := ask("z"); is != raftshim.VouchedVoter {
+		if is := ask("z"); is != raftshim.ConfirmedVoter {
 			t.Errorf("a node that all voters vouch for is %d", is)
 		}
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 			if method == methodVoter {
-				return answerOf(testimony{Yes: true, Index: 1})
+				return answerOf(membershipAnswer{Confirmed: true, Index: 1})
 			}
 			return answer, nil
 		})
-		if is := ask("y"); is != raftshim.Stranger {
+		if is := ask("y"); is != raftshim.NonMember {
 			t.Errorf("a node that voters vouch for which are behind is %d", is)
 		}
-		if is := f.leader().standing(t.Context(), "x"); is != raftshim.Stranger {
+		if is := f.leader().roleOf(t.Context(), "x"); is != raftshim.NonMember {
 			t.Errorf("to a leader a stranger is %d", is)
 		}
 	})
@@ -92,21 +92,21 @@ func TestNewPeerTakesNothingBeforeItIsOne(t *testing.T) {
 // it claims that the new node is its peer.
 func TestNewPeerTakesNothingFromAFormerNode(t *testing.T) {
 	t.Parallel()
-	denies, confirms, behind, isNew := testimony{Index: 9}, testimony{Yes: true, Index: 9}, testimony{Yes: true, Index: 2}, testimony{}
+	denies, confirms, behind, isNew := membershipAnswer{Index: 9}, membershipAnswer{Confirmed: true, Index: 9}, membershipAnswer{Confirmed: true, Index: 2}, membershipAnswer{}
 	for _, test := range []struct {
 		name    string
-		answers []testimony // of the other nodes, about the sender
+		answers []membershipAnswer // of the other nodes, about the sender
 		takes   bool
 	}{
-		{"the others deny it", []testimony{denies, denies}, false},
-		{"a node that is behind confirms it", []testimony{denies, denies, behind}, false},
-		{"the others confirm it", []testimony{confirms, confirms, denies}, true},
-		{"the others are new, too", []testimony{isNew, isNew, isNew}, true},
+		{"the others deny it", []membershipAnswer{denies, denies}, false},
+		{"a node that is behind confirms it", []membershipAnswer{denies, denies, behind}, false},
+		{"the others confirm it", []membershipAnswer{confirms, confirms, denies}, true},
+		{"the others are new, too", []membershipAnswer{isNew, isNew, isNew}, true},
 		{"no other node answers", nil, true},
 	} {
 		story(t, test.name, 5, 5, func(t *testing.T, f *fleet) {
 			sender, node := f.leader(), f.follower()
-			answers := map[string]testimony{}
+			answers := map[string]membershipAnswer{}
 			for _, n := range f.nodes {
 				if n != sender && n != node && len(answers) < len(test.answers) {
 					answers[n.id] = test.answers[len(answers)]
@@ -121,7 +121,7 @@ func TestNewPeerTakesNothingFromAFormerNode(t *testing.T) {
 				}
 				return nil, errUnreachable
 			})
-			if err := node.isPeer(t.Context(), sender.id); (err == nil) != test.takes {
+			if err := node.confirmOwnMembership(t.Context(), sender.id); (err == nil) != test.takes {
 				t.Errorf("it accepts the entries: %v, want %v (%v)", err == nil, test.takes, err)
 			}
 		})
@@ -136,14 +136,14 @@ func TestCommittedPeer(t *testing.T) {
 		f.propose(other, fsm.RegisterNode{Node: known})
 		for _, test := range []struct {
 			name string
-			q    peerQuestion
+			q    membershipRequest
 			want error
 		}{
-			{"a peer of the beginning", peerQuestion{Node: other.id}, nil},
-			{"a stranger", peerQuestion{Node: "z"}, fsm.ErrConflict},
-			{"a peer with another directory", peerQuestion{Node: other.id, Directory: "other"}, fsm.ErrConflict},
+			{"a peer of the beginning", membershipRequest{Node: other.id}, nil},
+			{"a stranger", membershipRequest{Node: "z"}, fsm.ErrConflict},
+			{"a peer with another directory", membershipRequest{Node: other.id, Directory: "other"}, fsm.ErrConflict},
 		} {
-			if err := leader.committedPeer(t.Context(), test.q); test.want == nil && err != nil || !errors.Is(err, test.want) {
+			if err := leader.checkMembershipCommitted(t.Context(), test.q); test.want == nil && err != nil || !errors.Is(err, test.want) {
 				t.Errorf("%s: %v, want %v", test.name, err, test.want)
 			}
 		}
@@ -152,13 +152,13 @@ func TestCommittedPeer(t *testing.T) {
 		node, leader := emptied(t, f)
 		f.start(node)
 		f.until("it has joined", func() bool { return node.raft.LastIndex() > 0 })
-		if err := leader.committedPeer(t.Context(), peerQuestion{Node: node.id}); err != nil {
+		if err := leader.checkMembershipCommitted(t.Context(), membershipRequest{Node: node.id}); err != nil {
 			t.Error(err)
 		}
 		f.unplug(leader)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := leader.committedPeer(ctx, peerQuestion{Node: node.id}); !errors.Is(err, fsm.ErrNotLeader) {
+		if err := leader.checkMembershipCommitted(ctx, membershipRequest{Node: node.id}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("by a leader that is cut off: %v, want %v", err, fsm.ErrNotLeader)
 		}
 	})
@@ -177,7 +177,7 @@ func TestConfigurationOfAnEarlierTermIsNoProof(t *testing.T) {
 		node, leader := emptied(t, f)
 		f.start(node)
 		f.until("it has joined", func() bool { return node.raft.LastIndex() > 0 })
-		if err := leader.committedPeer(t.Context(), peerQuestion{Node: node.id}); err != nil {
+		if err := leader.checkMembershipCommitted(t.Context(), membershipRequest{Node: node.id}); err != nil {
 			t.Fatal(err)
 		}
 		term := leader.raft.CurrentTerm()
@@ -192,7 +192,7 @@ func TestConfigurationOfAnEarlierTermIsNoProof(t *testing.T) {
 				})
 			}
 		}))
-		if err := leader.committedPeer(t.Context(), peerQuestion{Node: node.id}); !errors.Is(err, fsm.ErrNotLeader) {
+		if err := leader.checkMembershipCommitted(t.Context(), membershipRequest{Node: node.id}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("after the leader was deposed and elected again: %v, want %v", err, fsm.ErrNotLeader)
 		}
 		if leader.raft.CurrentTerm() < term+2 {
@@ -257,7 +257,7 @@ func TestANodeSpeaksForItselfOnly(t *testing.T) {
 			fsm.EndOperation{Host: host},
 			fsm.Claim{Failover: "f1", Host: host},
 		} {
-			<-time.After(QuickTiming().settle()) // lets the leader write the barrier after the last commit
+			<-time.After(QuickTiming().firstRenewalWait()) // lets the leader write the barrier after the last commit
 			before := leader.raft.LastIndex()
 			for from, want := range map[string]error{other: fsm.ErrInvalid, "stranger": fsm.ErrNoLeader, "": fsm.ErrNoLeader} {
 				if err := say(from, cmd); !errors.Is(err, want) || leader.raft.LastIndex() != before {
@@ -346,7 +346,7 @@ func TestALeaderChecksTheBoundsOfWhatOthersEncode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(QuickTiming().settle()) // lets the leader write the barrier after the last commit
+		<-time.After(QuickTiming().firstRenewalWait()) // lets the leader write the barrier after the last commit
 		before := leader.raft.LastIndex()
 		_, err = leader.Answer(t.Context(), other.id, methodApply, append([]byte{fsm.Format, abort, 0xa0}, body...))
 		if !errors.Is(err, fsm.ErrInvalid) || leader.raft.LastIndex() != before {

@@ -14,12 +14,12 @@ import (
 // keyJoining is the stable store's key for whether this still holds.
 const keyJoining = "LockstepJoining"
 
-// noElection is an election timeout that does not expire.
-const noElection = 1000 * time.Hour
+// infiniteElectionTimeout is an election timeout that does not expire.
+const infiniteElectionTimeout = 1000 * time.Hour
 
-// joining reports whether a node must not start an election yet, and saves that for its next
+// loadJoining reports whether a node must not start an election yet, and saves that for its next
 // start.
-func (s Storage) joining() (bool, error) {
+func (s Storage) loadJoining() (bool, error) {
 	hasState, err := s.hasState()
 	if err != nil {
 		return true, err
@@ -30,15 +30,15 @@ func (s Storage) joining() (bool, error) {
 		}
 		return true, nil
 	}
-	is, err := s.saved(keyJoining)
+	is, err := s.loadUint64(keyJoining)
 	if err != nil {
 		return true, fmt.Errorf("read whether the node joins: %w", err)
 	}
 	return is == 1, nil
 }
 
-// saved returns a number from the stable store. It is zero if none was saved.
-func (s Storage) saved(key string) (uint64, error) {
+// loadUint64 returns a number from the stable store. It is zero if none was saved.
+func (s Storage) loadUint64(key string) (uint64, error) {
 	n, err := s.Stable.GetUint64([]byte(key))
 	if err != nil && err.Error() != "not found" { // as Raft recognizes a missing key
 		return 0, err
@@ -46,17 +46,19 @@ func (s Storage) saved(key string) (uint64, error) {
 	return n, nil
 }
 
-// joining reports whether this node has yet to reach its own registration in the log. It then
+// isJoining reports whether this node has yet to reach its own registration in the log. It then
 // knows an old configuration and old data directories of the others.
-func (n *Node) joining() bool { return n.raft.ReloadableConfig().ElectionTimeout == noElection }
+func (n *Node) isJoining() bool {
+	return n.raft.ReloadableConfig().ElectionTimeout == infiniteElectionTimeout
+}
 
-// awaitElectable lets this node start elections as soon as it may.
-func (n *Node) awaitElectable(ctx context.Context) {
+// enableElectionsWhenAllowed lets this node start elections as soon as it may.
+func (n *Node) enableElectionsWhenAllowed(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.Interval)
 	defer tick.Stop()
-	for n.joining() {
-		if n.electable() {
-			n.startElections()
+	for n.isJoining() {
+		if n.mayCampaign() {
+			n.enableElections()
 			return
 		}
 		if !receive(ctx, tick.C) {
@@ -65,8 +67,8 @@ func (n *Node) awaitElectable(ctx context.Context) {
 	}
 }
 
-// startElections gives this node its normal election timeout.
-func (n *Node) startElections() {
+// enableElections gives this node its normal election timeout.
+func (n *Node) enableElections() {
 	err := n.cfg.Storage.Stable.SetUint64([]byte(keyJoining), 0)
 	if err == nil {
 		timing := n.raft.ReloadableConfig()
@@ -78,21 +80,21 @@ func (n *Node) startElections() {
 	}
 }
 
-// electable reports whether this node may start an election: its directory is registered, or
+// mayCampaign reports whether this node may start an election: its directory is registered, or
 // it is one of several nodes that start the deployment, and none is registered in its name.
-func (n *Node) electable() bool {
+func (n *Node) mayCampaign() bool {
 	servers, err := n.servers()
 	if err != nil || len(servers) == 0 {
 		return false
 	}
-	known := n.cfg.known.Of(n.cfg.ID).ID
-	return known == n.cfg.Directory.ID || known == "" && len(servers) > 1 && n.founds()
+	known := n.cfg.directories.Registered(n.cfg.ID).ID
+	return known == n.cfg.Directory.ID || known == "" && len(servers) > 1 && n.isFoundingMember()
 }
 
-// founds reports whether this node and the leader that it follows are in the deployment's
+// isFoundingMember reports whether this node and the leader that it follows are in the deployment's
 // first configuration.
-func (n *Node) founds() bool {
+func (n *Node) isFoundingMember() bool {
 	leader, _ := n.leaderID()
-	first := n.firstServers()
+	first := n.bootstrapServers()
 	return hasServer(first, n.cfg.ID) && hasServer(first, leader)
 }

@@ -61,6 +61,6 @@ func TestTheFirstNodeJoinsAgain(t *testing.T) {
 		return b.RemovePeer(ctx, "", "a") == nil
 	})
 	again, _ := s.run(t.TempDir(), "a", disk.LogStoreWAL, 0, b.gossip.Addr())
-	waitFor(t, "it has the log", func() bool { return !again.joining() && again.raft.AppliedIndex() >= b.raft.AppliedIndex() })
+	waitFor(t, "it has the log", func() bool { return !again.isJoining() && again.raft.AppliedIndex() >= b.raft.AppliedIndex() })
 	commit(t, again, "once-more")
 }

@@ -13,10 +13,10 @@ import (
 // each write the term, and two parts of the vote. Each write takes two syncs.
 const syncsPerElection = 12
 
-// paceElections keeps the election timeout long enough until ctx ends. It starts from what
+// adjustElectionTimeout keeps the election timeout long enough until ctx ends. It starts from what
 // the disks are known to need, and doubles with each term that passes without a leader.
-func (n *Node) paceElections(ctx context.Context) {
-	n.awaitElectable(ctx)
+func (n *Node) adjustElectionTimeout(ctx context.Context) {
+	n.enableElectionsWhenAllowed(ctx)
 	tick := time.NewTicker(n.cfg.Timing.Heartbeat / 4)
 	defer tick.Stop()
 	led, current := n.raft.CurrentTerm(), n.cfg.Timing.Election
@@ -25,7 +25,7 @@ func (n *Node) paceElections(ctx context.Context) {
 			led = now.term
 		}
 		timeout := electionTimeout(n.cfg.Timing.Election, n.slowestSync(), n.raft.CurrentTerm()-led)
-		if !n.joining() && (timeout > current || timeout < current && n.raft.State() != raft.Candidate) {
+		if !n.isJoining() && (timeout > current || timeout < current && n.raft.State() != raft.Candidate) {
 			current = timeout
 			if err := n.setElectionTimeout(timeout); err != nil {
 				n.logger.Error("election timeout not changed", "timeout", timeout, "error", err)
@@ -54,26 +54,26 @@ func (n *Node) setElectionTimeout(timeout time.Duration) error {
 
 // electionTimeout returns how long a candidate waits for votes after some terms without a leader.
 func electionTimeout(configured, sync time.Duration, failed uint64) time.Duration {
-	timeout := configured + syncsPerElection*min(sync, raftshim.LongestElection) //mutant:election-ignores-the-disks
-	return min(timeout<<min(failed, 12), raftshim.LongestElection)               //mutant:election-timeout-stays
+	timeout := configured + syncsPerElection*min(sync, raftshim.MaxElectionTimeout) //mutant:election-ignores-the-disks
+	return min(timeout<<min(failed, 12), raftshim.MaxElectionTimeout)               //mutant:election-timeout-stays
 }
 
 // slowestSync returns how long a sync takes on the slowest disk of the nodes that answer.
 func (n *Node) slowestSync() time.Duration {
 	slowest := n.cfg.watch.Status().SlowSync
-	for _, p := range n.roster.Answering() {
-		said, _ := n.roster.Said(p.ID)
-		slowest = max(slowest, said.SlowSync)
+	for _, p := range n.roster.ReachablePeers() {
+		reported, _ := n.roster.LastIdentity(p.ID)
+		slowest = max(slowest, reported.SlowSync)
 	}
 	return slowest
 }
 
-// spare reports whether the other voters that answer are a majority without this node.
-func (n *Node) spare() bool {
+// hasQuorumWithoutSelf reports whether the other voters that answer are a majority without this node.
+func (n *Node) hasQuorumWithoutSelf() bool {
 	voters, err := n.voters()
 	others := 0
 	for _, id := range voters {
-		if alive, _, _ := n.roster.Reached(id); alive && id != n.cfg.ID {
+		if alive, _, _ := n.roster.Reachability(id); alive && id != n.cfg.ID {
 			others++
 		}
 	}

@@ -143,8 +143,8 @@ func TestOnlyANodeThatNoMajorityNeedsIsSpare(t *testing.T) {
 	t.Parallel()
 	story(t, "of three", 3, 3, func(_ *testing.T, f *fleet) {
 		leader := f.leader()
-		f.until("the others can do without it", leader.spare)
+		f.until("the others can do without it", leader.hasQuorumWithoutSelf)
 		f.kill(f.follower())
-		f.until("they need it", func() bool { return !leader.spare() })
+		f.until("they need it", func() bool { return !leader.hasQuorumWithoutSelf() })
 	})
 }

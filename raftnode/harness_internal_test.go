@@ -82,7 +82,7 @@ func startAdapted(tb testing.TB, size, expect int, adapt func(*fleet, *fleetNode
 	f.until("a leader that has caught up", func() bool { return f.leader() != nil })
 	f.until("all know all", func() bool {
 		return !slices.ContainsFunc(f.nodes, func(n *fleetNode) bool {
-			return n.joining() || slices.ContainsFunc(f.nodes, func(o *fleetNode) bool { return !hasNode(n, o.id) })
+			return n.isJoining() || slices.ContainsFunc(f.nodes, func(o *fleetNode) bool { return !hasNode(n, o.id) })
 		})
 	})
 	return f
@@ -125,9 +125,9 @@ func fleetLease() LeaseTiming {
 }
 
 // question returns the lease request of a service.
-func (f *fleet) question(host, node string) leaseQuestion {
+func (f *fleet) question(host, node string) leaseRequest {
 	t := fleetLease()
-	return leaseQuestion{Host: host, Node: node, Cluster: "c@aa", Applied: math.MaxUint64, Duration: t.Duration, Kill: t.Kill, ClockError: t.ClockError}
+	return leaseRequest{Host: host, Node: node, Cluster: "c@aa", Applied: math.MaxUint64, Duration: t.Duration, Kill: t.Kill, ClockError: t.ClockError}
 }
 
 func (f *fleet) start(n *fleetNode) {
@@ -401,4 +401,4 @@ func contextOf(tb testing.TB) (context.Context, context.CancelFunc) {
 	return context.WithCancel(tb.Context())
 }
 
-func answerOf[A any](a A) ([]byte, error) { return answer(a, nil) }
+func answerOf[A any](a A) ([]byte, error) { return encodeResponse(a, nil) }

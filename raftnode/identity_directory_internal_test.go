@@ -139,7 +139,7 @@ func TestRestoredDirectoryIsRefused(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- old.Run(t.Context()) }()
 	commit(t, at["a"], "without-b")
-	err = at["a"].known.Check("b", old.claim.Directory)
+	err = at["a"].directories.Check("b", old.claim.Directory)
 	if err == nil || !strings.Contains(err.Error(), "older copy") {
 		t.Fatalf("a copy of the directory is taken for it: %v", err)
 	}
@@ -218,11 +218,11 @@ func (f *fleet) refusing(victim string, by ...string) {
 	f.tamper(func(from, to, method string, answer []byte) ([]byte, error) {
 		for _, id := range by {
 			if method == methodWho && from == victim && to == id {
-				var a roster.Answer
+				var a roster.Response
 				if err := cbor.Unmarshal(answer, &a); err != nil {
 					return nil, err
 				}
-				a.Refuses = "made up"
+				a.Rejection = "made up"
 				return answerOf(a)
 			}
 		}
@@ -262,9 +262,9 @@ func TestG13_NoDirectoryIsAcceptedWhileTheSnapshotIsRead(t *testing.T) {
 		f.until("a snapshot", func() bool { return n.Snapshot() == nil })
 		f.kill(n)
 		f.adapt = func(_ *fleet, started *fleetNode, cfg *Config) {
-			cfg.known = &roster.Directories{}
+			cfg.directories = &roster.Directories{}
 			cfg.Storage.Snapshots = openedSnapshots{cfg.Storage.Snapshots, func() {
-				if started == n && cfg.known.Check(other.id, fsm.Directory{ID: "another", Start: 1}) == nil {
+				if started == n && cfg.directories.Check(other.id, fsm.Directory{ID: "another", Start: 1}) == nil {
 					t.Error("the node accepts an unknown directory")
 				}
 			}}

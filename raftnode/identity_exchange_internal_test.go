@@ -144,7 +144,7 @@ func TestEmptiedNodeThatSaysSoIsTakenBack(t *testing.T) {
 // whoAsker answers identity questions in place of some nodes.
 type whoAsker struct {
 	Asker
-	answer func(node, address string) (roster.Introduction, error) // an empty Node lets the real node answer
+	answer func(node, address string) (roster.Identity, error) // an empty Node lets the real node answer
 }
 
 func (a whoAsker) Ask(ctx context.Context, node, address, method string, body []byte) ([]byte, error) {
@@ -161,54 +161,54 @@ func (a whoAsker) Ask(ctx context.Context, node, address, method string, body []
 }
 
 // whoStory runs a test on a fleet of three nodes whose identity questions go to answer.
-func whoStory(t *testing.T, name string, answer func(f *fleet, node, address string) (roster.Introduction, error), tell func(t *testing.T, f *fleet)) {
+func whoStory(t *testing.T, name string, answer func(f *fleet, node, address string) (roster.Identity, error), tell func(t *testing.T, f *fleet)) {
 	t.Helper()
 	storyWith(t, name, 3, 3, withWho(answer), tell)
 }
 
 // withWho gives each node a data directory, and sends its identity questions to answer.
-func withWho(answer func(f *fleet, node, address string) (roster.Introduction, error)) func(*fleet, *fleetNode, *Config) {
+func withWho(answer func(f *fleet, node, address string) (roster.Identity, error)) func(*fleet, *fleetNode, *Config) {
 	directories := withDirectories()
 	return func(f *fleet, n *fleetNode, cfg *Config) {
 		directories(f, n, cfg)
-		cfg.Asker = whoAsker{cfg.Asker, func(node, address string) (roster.Introduction, error) { return answer(f, node, address) }}
+		cfg.Asker = whoAsker{cfg.Asker, func(node, address string) (roster.Identity, error) { return answer(f, node, address) }}
 	}
 }
 
 func TestAnswersThatProveNothing(t *testing.T) {
 	t.Parallel()
-	at := func(node, address string) roster.Introduction {
-		return roster.Introduction{Node: node, Meta: identity.Meta{
+	at := func(node, address string) roster.Identity {
+		return roster.Identity{Node: node, Meta: identity.Meta{
 			Deployment: "test", Raft: address, API: "elsewhere:80", Format: int(fsm.Format), Directory: "ffffffffffffffff",
 		}, Start: 1}
 	}
-	of := func(change func(*roster.Introduction)) func(roster.Introduction) roster.Introduction {
-		return func(i roster.Introduction) roster.Introduction { change(&i); return i }
+	of := func(change func(*roster.Identity)) func(roster.Identity) roster.Identity {
+		return func(i roster.Identity) roster.Identity { change(&i); return i }
 	}
 	for name, test := range map[string]struct {
-		impostor func(roster.Introduction) roster.Introduction
+		impostor func(roster.Identity) roster.Identity
 		silent   bool // whether the node itself does not answer
 	}{
-		"another directory, while the node answers elsewhere": {of(func(*roster.Introduction) {}), false},
-		"another node":       {of(func(i *roster.Introduction) { i.Node = "z" }), true},
-		"another deployment": {of(func(i *roster.Introduction) { i.Meta.Deployment = "west" }), true},
-		"no address":         {of(func(i *roster.Introduction) { i.Meta.Raft = "" }), true},
-		"a text too long":    {of(func(i *roster.Introduction) { i.Meta.Version = strings.Repeat("a", 4000) }), true},
-		"an older copy of its directory": {of(func(i *roster.Introduction) {
+		"another directory, while the node answers elsewhere": {of(func(*roster.Identity) {}), false},
+		"another node":       {of(func(i *roster.Identity) { i.Node = "z" }), true},
+		"another deployment": {of(func(i *roster.Identity) { i.Meta.Deployment = "west" }), true},
+		"no address":         {of(func(i *roster.Identity) { i.Meta.Raft = "" }), true},
+		"a text too long":    {of(func(i *roster.Identity) { i.Meta.Version = strings.Repeat("a", 4000) }), true},
+		"an older copy of its directory": {of(func(i *roster.Identity) {
 			i.Meta.Directory, i.Start, i.Meta.HasState = i.Nonce, 0, true
 		}), true},
 	} {
 		var victim atomic.Value
-		whoStory(t, name, func(f *fleet, node, address string) (roster.Introduction, error) {
+		whoStory(t, name, func(f *fleet, node, address string) (roster.Identity, error) {
 			switch {
 			case address == "elsewhere:80":
 				i := at(node, "elsewhere:1")
 				i.Nonce = f.directoryOf(node).ID
 				return test.impostor(i), nil
 			case test.silent && victim.Load() == node:
-				return roster.Introduction{}, errUnreachable
+				return roster.Identity{}, errUnreachable
 			}
-			return roster.Introduction{}, nil
+			return roster.Identity{}, nil
 		}, func(t *testing.T, f *fleet) {
 			before := configured(t, f)
 			id := f.follower().id
@@ -228,7 +228,7 @@ func TestAnswersThatProveNothing(t *testing.T) {
 			if address, _ := f.leader().addressOf(id); address != id+":80" {
 				t.Errorf("the node is asked at %s", address)
 			}
-			if alive, _, why := f.leader().roster.Reached(id); alive == test.silent || test.silent && why == "" {
+			if alive, _, why := f.leader().roster.Reachability(id); alive == test.silent || test.silent && why == "" {
 				t.Errorf("it answers: %v, %q", alive, why)
 			}
 		})
@@ -248,11 +248,11 @@ func (f *fleet) directoryOf(id string) fsm.Directory {
 func TestLeaderAsksAgainBeforeItActs(t *testing.T) {
 	t.Parallel()
 	var times atomic.Int32
-	whoStory(t, "a node that has got a log meanwhile is not added", func(_ *fleet, node, _ string) (roster.Introduction, error) {
+	whoStory(t, "a node that has got a log meanwhile is not added", func(_ *fleet, node, _ string) (roster.Identity, error) {
 		if node != "new" {
-			return roster.Introduction{}, nil
+			return roster.Identity{}, nil
 		}
-		return roster.Introduction{Node: node, Meta: identity.Meta{
+		return roster.Identity{Node: node, Meta: identity.Meta{
 			Deployment: "test", Raft: "new:1", API: "new:80", Format: int(fsm.Format), HasState: times.Add(1) > 1,
 		}}, nil
 	}, func(t *testing.T, f *fleet) {
@@ -273,14 +273,14 @@ func TestLeaderAsksAgainBeforeItActs(t *testing.T) {
 func TestNodeThatNeverReplicatedIsForgotten(t *testing.T) {
 	t.Parallel()
 	var gone atomic.Bool
-	answering := withWho(func(_ *fleet, node, _ string) (roster.Introduction, error) {
+	answering := withWho(func(_ *fleet, node, _ string) (roster.Identity, error) {
 		if node != "new" {
-			return roster.Introduction{}, nil
+			return roster.Identity{}, nil
 		}
 		if gone.Load() {
-			return roster.Introduction{}, errUnreachable
+			return roster.Identity{}, errUnreachable
 		}
-		return roster.Introduction{Node: node, Meta: identity.Meta{
+		return roster.Identity{Node: node, Meta: identity.Meta{
 			Deployment: "test", Raft: "new:1", API: "new:80", Format: int(fsm.Format), Directory: "made up",
 		}}, nil
 	})
@@ -337,8 +337,8 @@ func TestNodeWithoutALeaderSoonKnowsWhoIsLost(t *testing.T) {
 		<-asked
 		f.isolate(leader)
 		f.isolate(lost)
-		<-time.After(roster.AskEvery * 3 / 4)
-		if alive, _, _ := left.roster.Reached(lost.id); alive {
+		<-time.After(roster.ProbeInterval * 3 / 4)
+		if alive, _, _ := left.roster.Reachability(lost.id); alive {
 			t.Errorf("%s still counts as alive", lost.id)
 		}
 	})

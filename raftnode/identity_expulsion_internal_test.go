@@ -87,7 +87,7 @@ func TestOneRefusalStopsNobody(t *testing.T) {
 		f.refusing(n.id, "a", "b", "c")
 		f.until("it knows", func() bool { return n.Expelled() != nil })
 		servers, err := n.servers()
-		if err != nil || n.judge(servers, time.Now().Add(2*expelledAfter)) {
+		if err != nil || n.updateExpulsion(servers, time.Now().Add(2*expelledAfter)) {
 			t.Errorf("it stops when it wakes (%v)", err)
 		}
 		f.tamper(nil)
@@ -97,7 +97,7 @@ func TestOneRefusalStopsNobody(t *testing.T) {
 		f.refusing(n.id, "a", "b", "c")
 		refused := func() bool {
 			servers, err := n.servers()
-			return err == nil && n.refusedBy(servers, time.Time{}) != nil
+			return err == nil && n.expulsionReason(servers, time.Time{}) != nil
 		}
 		f.until("it has heard so", refused)
 		f.tamper(nil)
@@ -158,7 +158,7 @@ func TestNewNodeIsNotTakenForARefusedOne(t *testing.T) {
 		})
 	})
 	story(t, "that asks before it has joined", 3, 3, func(t *testing.T, f *fleet) {
-		said := f.leader().refusal("z", fsm.Directory{ID: "z"})
+		said := f.leader().rejectionOf("z", fsm.Directory{ID: "z"})
 		if !strings.Contains(said, "has not joined yet") {
 			t.Errorf("it is told %q", said)
 		}

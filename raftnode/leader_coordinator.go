@@ -20,28 +20,28 @@ import (
 // it has granted. The node discards it when the term ends, so no stale knowledge reaches
 // the next term. Only the end of each grant may be passed on, see succeed.
 type leadership struct {
-	node     *Node
-	last     *leadership   // the one before it in this process, until awaitBarrier takes it
-	caught   chan struct{} // closed once this node has applied everything that earlier leaders committed
-	logger   hclog.Logger
-	space    shortages
-	changing chan struct{} // capacity one: a lock for changes of the Raft configuration
-	adding   chan struct{} // capacity one: a lock for the search for a new node
+	node           *Node
+	previous       *leadership   // the one before it in this process, until awaitBarrier takes it
+	caughtUp       chan struct{} // closed once this node has applied everything that earlier leaders committed
+	logger         hclog.Logger
+	space          voterSpace
+	membershipLock chan struct{} // capacity one: a lock for changes of the Raft configuration
+	addPeerLock    chan struct{} // capacity one: a lock for the search for a new node
 
 	leases *lease.Grants
 
-	mu     sync.Mutex      // never held while this node waits for anything
-	number uint64          // the term; set before caught is closed
-	steps  map[string]step // of unfinished failovers, by id
+	mu         sync.Mutex              // never held while this node waits for anything
+	termNumber uint64                  // the term; set before caught is closed
+	steps      map[string]observedStep // of unfinished failovers, by id
 
 	pending pendingFormat
 }
 
 func newLeadership(n *Node) *leadership {
 	return &leadership{
-		node: n, caught: make(chan struct{}), logger: n.logger.Named("coordinator"),
-		changing: make(chan struct{}, 1), adding: make(chan struct{}, 1),
-		leases: lease.NewGrants(n.cfg.Lease.rules()), steps: map[string]step{},
+		node: n, caughtUp: make(chan struct{}), logger: n.logger.Named("coordinator"),
+		membershipLock: make(chan struct{}, 1), addPeerLock: make(chan struct{}, 1),
+		leases: lease.NewGrants(n.cfg.Lease.rules()), steps: map[string]observedStep{},
 	}
 }
 
@@ -53,7 +53,7 @@ func (lead *leadership) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { lead.watchMembers(ctx) })
 	wg.Go(func() { lead.watchSpace(ctx) })
-	wg.Go(func() { lead.node.announceQuiet(ctx) })
+	wg.Go(func() { lead.node.announceWhenIdle(ctx) })
 	lead.coordinate(ctx)
 	wg.Wait()
 }
@@ -66,22 +66,22 @@ func (lead *leadership) run(ctx context.Context) {
 // in between. So the election counts as a moment when this node already led in the
 // barrier's term.
 func (lead *leadership) awaitBarrier(ctx context.Context) bool {
-	last := lead.last
-	lead.last = nil // or each leadership would keep all earlier ones in memory
+	last := lead.previous
+	lead.previous = nil // or each leadership would keep all earlier ones in memory
 	for ctx.Err() == nil {
 		term := lead.node.raft.CurrentTerm()
 		// A single voter needs no vote from others, and could lead before they have told it that
 		// a recovery has left it behind.
-		leads := lead.node.takesPart() && lead.node.raft.State() == raft.Leader
+		leads := lead.node.isRaftAllowed() && lead.node.raft.State() == raft.Leader
 		elected := lead.node.cfg.Clock() // must come after the check of the state
-		if leads && lead.node.commitsIn(ctx, term) == nil && lead.found(ctx) == nil {
-			inherited := lead.node.inherited(ctx, term, elected)
+		if leads && lead.node.commitBarrier(ctx, term) == nil && lead.chooseInitialFormat(ctx) == nil {
+			inherited := lead.node.inheritedLeases(ctx, term, elected)
 			lead.leases.Begin(lead.node.cfg.Clock(), inherited) //mutant:wait-counts-from-an-earlier-term
 			lead.mu.Lock()
-			lead.number = term
+			lead.termNumber = term
 			lead.mu.Unlock()
-			lead.succeed(last)
-			close(lead.caught)
+			lead.takeOverGrants(last)
+			close(lead.caughtUp)
 			lead.logger.Info("leading", "term", term)
 			return true
 		}
@@ -92,7 +92,7 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 
 func (lead *leadership) ready() bool {
 	select {
-	case <-lead.caught:
+	case <-lead.caughtUp:
 		return true
 	default:
 		return false
@@ -102,7 +102,7 @@ func (lead *leadership) ready() bool {
 func (lead *leadership) term() uint64 {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	return lead.number
+	return lead.termNumber
 }
 
 // coordinate is the leader's loop: observe, plan, commit, wait. It keeps no state of its
@@ -112,7 +112,7 @@ func (lead *leadership) coordinate(ctx context.Context) {
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		select {
-		case <-lead.step(ctx):
+		case <-lead.commitPlan(ctx):
 		case <-lead.node.appends.report:
 		case <-tick.C:
 		case <-ctx.Done():
@@ -120,18 +120,18 @@ func (lead *leadership) coordinate(ctx context.Context) {
 	}
 }
 
-// step commits every command that is due now. It returns the channel of plan,
+// commitPlan commits every command that is due now. It returns the channel of plan,
 // or nil after a failure, which delays the retry until the next tick.
 // A command that fails for one cluster does not hold up the others.
-func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
+func (lead *leadership) commitPlan(ctx context.Context) (changed <-chan struct{}) {
 	plan, changed := lead.plan()
-	lead.withhold(plan)
+	lead.withholdLeases(plan)
 	var failed atomic.Bool
 	for part := range slices.Chunk(plan, decisionsAtOnce) {
 		var deciding sync.WaitGroup
 		for _, cmd := range part {
 			deciding.Go(func() {
-				attempt, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.commitWithin())
+				attempt, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.commitTimeout())
 				defer cancel()
 				if err := lead.decide(attempt, cmd); err != nil {
 					lead.logger.Debug("step not committed", "step", fmt.Sprintf("%T", cmd), "error", err)
@@ -188,7 +188,7 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 	var span time.Duration
 	lead.node.View(func(s *fsm.State) {
 		svc, _ := s.Service(from)
-		span = spanOf(s, svc.Node)
+		span = leaseSpanOf(s, svc.Node)
 	})
 	if !lead.leases.Block(from, span, lead.node.cfg.Clock()) {
 		return refuseLease(from, "the service may hold a lease")
@@ -202,7 +202,7 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 func (lead *leadership) decideBlocked(ctx context.Context, request, host string, cmd fsm.Command) error {
 	_, err := runDetached(ctx, lead.node, func() (struct{}, error) {
 		err := lead.node.proposeFor(context.WithoutCancel(ctx), request, cmd)
-		if decided(err) { //mutant:readmitted-before-the-deletion-is-decided
+		if outcomeKnown(err) { //mutant:readmitted-before-the-deletion-is-decided
 			lead.leases.Unblock(host)
 		}
 		return struct{}{}, err
@@ -210,10 +210,10 @@ func (lead *leadership) decideBlocked(ctx context.Context, request, host string,
 	return err
 }
 
-// decided reports whether the outcome of an entry is certain: Raft has applied it, or it
+// outcomeKnown reports whether the outcome of an entry is certain: Raft has applied it, or it
 // never entered the log. After any other error the leader has lost its term, and the next
 // leader decides the outcome.
-func decided(err error) bool {
+func outcomeKnown(err error) bool {
 	_, refused := errors.AsType[*fsm.Refusal](err)
 	return err == nil || refused || errors.Is(err, raft.ErrEnqueueTimeout) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
 }
@@ -221,12 +221,12 @@ func decided(err error) bool {
 // observe returns what the leader knows and the log does not contain, such as leases.
 func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	now := lead.node.cfg.Clock()
-	o := lead.paceAll(s, now)
+	o := lead.observeAllSteps(s, now)
 	o.Term, o.Node, o.Live, o.LeaseExpired = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
 	o.Late, o.Date = lead.node.replica.Late(), fsm.TimeOf(time.Now())
 	for svc := range s.Services() {
 		o.Live[svc.Host] = lead.leases.Live(svc.Host, now)
-		o.LeaseExpired[svc.Host] = lead.leases.Gone(svc.Host, spanOf(s, svc.Node), now)
+		o.LeaseExpired[svc.Host] = lead.leases.Gone(svc.Host, leaseSpanOf(s, svc.Node), now)
 	}
 	lead.leases.Forget(o.Live, now)
 	return o

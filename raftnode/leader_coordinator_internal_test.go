@@ -28,7 +28,7 @@ func TestWhatIsMovedIsOwedByNobodyWithALease(t *testing.T) {
 		}
 		move = fsm.MoveOperations{From: lost, To: f.service(leader), Term: lead.term()}
 		return leader, lost, move, func() error {
-			_, err := leader.grant(t.Context(), f.question(lost, n.id))
+			_, err := leader.grantLease(t.Context(), f.question(lost, n.id))
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func TestWhatIsMovedIsOwedByNobodyWithALease(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 { // two passes of the coordinator
-			lead.withhold([]fsm.Command{move})
+			lead.withholdLeases([]fsm.Command{move})
 			if err := lead.decide(t.Context(), move); !errors.Is(err, fsm.ErrConflict) || !owes(leader, able) {
 				t.Errorf("decide = %v, still owed: %v", err, owes(leader, able))
 			}
@@ -72,11 +72,11 @@ func TestWhatIsMovedIsOwedByNobodyWithALease(t *testing.T) {
 		}
 		<-time.After(2 * fleetLease().Grace)
 		move.Unable = false // the member now counts as lost
-		lead.withhold([]fsm.Command{move})
+		lead.withholdLeases([]fsm.Command{move})
 		if err := lead.decide(t.Context(), move); err != nil || owes(leader, able) {
 			t.Errorf("decide = %v, still owed: %v", err, owes(leader, able))
 		}
-		lead.withhold(nil)
+		lead.withholdLeases(nil)
 		if err := ask(); err != nil {
 			t.Errorf("grant = %v once it owes nothing", err)
 		}
@@ -88,7 +88,7 @@ func TestWhatIsMovedIsOwedByNobodyWithALease(t *testing.T) {
 		if err := lead.decide(t.Context(), move); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("decide = %v, want %v", err, fsm.ErrNotLeader)
 		}
-		if lead.leases.Note(lost, 0, 0, leader.clock.now()) {
+		if lead.leases.Reserve(lost, 0, 0, leader.clock.now()) {
 			t.Error("a lease was granted, and the next leader may commit what rests on there being none")
 		}
 	})
@@ -102,21 +102,21 @@ func TestALeaderThatHasNotCaughtUpDecidesNothing(t *testing.T) {
 		leader := f.leader()
 		host := f.service(leader)
 		early := newLeadership(leader.Node)
-		early.number = leader.raft.CurrentTerm()
+		early.termNumber = leader.raft.CurrentTerm()
 		leader.mu.Lock()
 		caughtUp := leader.leadership
 		leader.leadership = early
 		leader.mu.Unlock()
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); !errors.Is(err, fsm.ErrNotLeader) {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("grant = %v, want %v", err, fsm.ErrNotLeader)
 		}
-		if err := leader.removeService(t.Context(), removalQuestion{Host: host}); !errors.Is(err, fsm.ErrNotLeader) {
+		if err := leader.removeService(t.Context(), serviceRemoval{Host: host}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("removeService = %v, want %v", err, fsm.ErrNotLeader)
 		}
 		leader.mu.Lock()
 		leader.leadership = caughtUp
 		leader.mu.Unlock()
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); err != nil {
 			t.Errorf("afterwards: %v", err)
 		}
 	})
@@ -150,7 +150,7 @@ func TestPaceOfAnAttempt(t *testing.T) {
 			do(step())
 			begins := time.Duration(2*i+1) * time.Minute
 			for _, look := range []time.Duration{begins, begins + time.Minute} {
-				if seen := lead.pace(s, look, "c@aa").FirstSeen["f"]; seen != fsm.Time(begins.Microseconds()) {
+				if seen := lead.observeSteps(s, look, "c@aa").FirstSeen["f"]; seen != fsm.Time(begins.Microseconds()) {
 					t.Errorf("step %d: its time counts from %v, want %v", i, time.Duration(seen)*time.Microsecond, begins)
 				}
 			}
@@ -190,7 +190,7 @@ func TestRemoveService(t *testing.T) {
 		if err := f.follower().RemoveService(t.Context(), "", host); !errors.Is(err, fsm.ErrConflict) {
 			t.Errorf("RemoveService = %v, want %v", err, fsm.ErrConflict)
 		}
-		if _, err := leader.grant(t.Context(), f.question(host, n.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); err != nil {
 			t.Errorf("grant = %v", err)
 		}
 	})
@@ -238,13 +238,13 @@ func TestLeadershipOfAnOlderTermIsOver(t *testing.T) {
 			t.Fatal(err)
 		}
 		lead.mu.Lock()
-		lead.number--
+		lead.termNumber--
 		lead.mu.Unlock()
 		if _, err := f.nodes[0].leading(); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("leading = %v, want %v", err, fsm.ErrNotLeader)
 		}
 		lead.mu.Lock()
-		lead.number++
+		lead.termNumber++
 		lead.mu.Unlock()
 	})
 }
@@ -261,7 +261,7 @@ func TestWaitCountsFromTheTermThatIsLed(t *testing.T) {
 		host := f.service(other)
 		<-time.After(time.Minute)
 		between := n.cfg.Clock()
-		if _, err := other.grant(t.Context(), f.question(host, other.id)); err != nil {
+		if _, err := other.grantLease(t.Context(), f.question(host, other.id)); err != nil {
 			t.Fatal(err)
 		}
 		f.leads(n)
@@ -283,7 +283,7 @@ func TestG23_AStandbyTakesOverOnlyAfterTheLease(t *testing.T) {
 		<-time.After(2 * fleetLease().Grace)
 		f.propose(n, fsm.ReportDriverMode{Host: active, Exclusive: true})
 		takeOver := fsm.TakeOver{From: active, To: f.service(leader), Term: leader.leadership.term()}
-		if _, err := leader.grant(t.Context(), f.question(active, n.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(active, n.id)); err != nil {
 			t.Fatal(err)
 		}
 		if err := leader.leadership.decide(t.Context(), takeOver); !errors.Is(err, fsm.ErrConflict) {
@@ -302,7 +302,7 @@ func TestLocksAreFreedOnlyWithoutALease(t *testing.T) {
 		leader, n := f.leader(), f.follower()
 		lost := f.service(n)
 		<-time.After(2 * fleetLease().Grace)
-		if _, err := leader.grant(t.Context(), f.question(lost, n.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(lost, n.id)); err != nil {
 			t.Fatal(err)
 		}
 		f.propose(n, fsm.TakeLock{Host: lost, Name: "array", Ticket: 1})

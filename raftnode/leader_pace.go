@@ -7,20 +7,20 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// step records when this leader first saw the current step of a failover. The log also
+// observedStep records when this leader first saw the current step of a failover. The log also
 // contains a time for each step, but from the wall clock of an earlier leader. If that
 // clock was an hour ahead, a comparison would make this leader wait for an hour (G5).
-type step struct {
+type observedStep struct {
 	phase   fsm.Phase
 	attempt uint64
 	at      fsm.Time
 	seen    fsm.Time // on this node's clock; not before this leader had caught up
 }
 
-// pace returns the times from which the deadlines of some clusters' failover steps count.
+// observeSteps returns the times from which the deadlines of some clusters' failover steps count.
 // Each deadline counts from the moment when this leader first saw the step. So after a
 // change of leader, a step gets its full time again.
-func (lead *leadership) pace(s *fsm.State, now time.Duration, clusters ...string) fsm.Observation {
+func (lead *leadership) observeSteps(s *fsm.State, now time.Duration, clusters ...string) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
 	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, FirstSeen: map[string]fsm.Time{}}
@@ -29,37 +29,37 @@ func (lead *leadership) pace(s *fsm.State, now time.Duration, clusters ...string
 		if !ok {
 			continue
 		}
-		is, known := lead.steps[f.ID]
-		if !known || is.phase != f.Phase || is.attempt != f.Attempt || is.at != f.StepAt { //mutant:claim-has-no-time-of-its-own
-			is = step{f.Phase, f.Attempt, f.StepAt, o.Now}
-			lead.steps[f.ID] = is
+		step, known := lead.steps[f.ID]
+		if !known || step.phase != f.Phase || step.attempt != f.Attempt || step.at != f.StepAt { //mutant:claim-has-no-time-of-its-own
+			step = observedStep{f.Phase, f.Attempt, f.StepAt, o.Now}
+			lead.steps[f.ID] = step
 		}
-		o.FirstSeen[f.ID] = is.seen
+		o.FirstSeen[f.ID] = step.seen
 	}
 	return o
 }
 
-// paced returns what pace has recorded. It records nothing itself, because the state of a
+// observedSteps returns what pace has recorded. It records nothing itself, because the state of a
 // reader may be older than the last step that the leader saw.
-func (lead *leadership) paced(now time.Duration) fsm.Observation {
+func (lead *leadership) observedSteps(now time.Duration) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
 	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, FirstSeen: map[string]fsm.Time{}}
-	for id, is := range lead.steps {
-		o.FirstSeen[id] = is.seen
+	for id, step := range lead.steps {
+		o.FirstSeen[id] = step.seen
 	}
 	return o
 }
 
-// paceAll returns pace for all clusters, and drops the records of finished failovers.
-func (lead *leadership) paceAll(s *fsm.State, now time.Duration) fsm.Observation {
+// observeAllSteps returns pace for all clusters, and drops the records of finished failovers.
+func (lead *leadership) observeAllSteps(s *fsm.State, now time.Duration) fsm.Observation {
 	var clusters []string
 	for cl := range s.Clusters() {
 		clusters = append(clusters, cl.Name)
 	}
-	o := lead.pace(s, now, clusters...)
+	o := lead.observeSteps(s, now, clusters...)
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	maps.DeleteFunc(lead.steps, func(id string, _ step) bool { _, unfinished := o.FirstSeen[id]; return !unfinished })
+	maps.DeleteFunc(lead.steps, func(id string, _ observedStep) bool { _, unfinished := o.FirstSeen[id]; return !unfinished })
 	return o
 }

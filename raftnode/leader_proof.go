@@ -21,11 +21,11 @@ import (
 // of the directory may have forgotten a vote for a newer leader.
 func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	began := n.cfg.Clock()
-	question, round := n.reads.question(term, began, n.cfg.Timing.ReadLease) // must come before the look at the voters
-	question.For = n.requests.Purpose()
-	_, err := n.askVoters(ctx, question, func(votes tally) {
+	request, round := n.readLease.newRequest(term, began, n.cfg.Timing.ReadLease) // must come before the look at the voters
+	request.Scope = n.requests.Scope()
+	_, err := n.askVoters(ctx, request, func(votes termTally) {
 		if votes.withheld > votes.voters/2 {
-			n.reads.extend(round, term, began+n.cfg.Lease.rules().Shortened(question.Withhold))
+			n.readLease.extend(round, term, began+n.cfg.Lease.rules().Shortened(request.Withhold))
 		}
 	})
 	return err
@@ -33,41 +33,41 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 
 // askVoters returns the answers of a majority that is in the term of the question. It calls
 // early with them before it may have to wait for the stragglers.
-func (n *Node) askVoters(ctx context.Context, question termQuestion, early func(tally)) (tally, error) {
+func (n *Node) askVoters(ctx context.Context, request termRequest, onTally func(termTally)) (termTally, error) {
 	voters, err := n.voters()
 	if err != nil {
-		return tally{}, err
+		return termTally{}, err
 	}
-	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.cfg.Timing.answerWithin())
+	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.cfg.Timing.rpcTimeout())
 	defer context.AfterFunc(ctx, cancel)()
-	open := &openQuestions{cancel: cancel}
-	votes := countTerms(n.askTerms(asking, &open.asking, voters, question), question.Term, len(voters))
-	early(votes)
-	n.stragglers.leave(open)
+	open := &pendingRequests{cancel: cancel}
+	votes := countTerms(n.askTerms(asking, &open.running, voters, request), request.Term, len(voters))
+	onTally(votes)
+	n.stragglers.adopt(open)
 	if votes.confirmed <= len(voters)/2 { //mutant:majority-of-one
-		return votes, fmt.Errorf("%d of %d voters confirm term %d: %w", votes.confirmed, len(voters), question.Term, fsm.ErrNotLeader)
+		return votes, fmt.Errorf("%d of %d voters confirm term %d: %w", votes.confirmed, len(voters), request.Term, fsm.ErrNotLeader)
 	}
 	return votes, nil
 }
 
-// reader is a node that asks the leader on behalf of reads, with its term after they began.
-type reader struct {
+// readRequester is a node that asks the leader on behalf of reads, with its term after they began.
+type readRequester struct {
 	id string
-	termAnswer
+	termResponse
 }
 
-// asReader returns the body of such a question. Earlier releases neither send nor read it.
-func (n *Node) asReader() termAnswer {
-	if n.cfg.watch.Dead() {
-		return termAnswer{}
+// readerTerm returns the body of such a question. Earlier releases neither send nor read it.
+func (n *Node) readerTerm() termResponse {
+	if n.cfg.watch.Unusable() {
+		return termResponse{}
 	}
-	return termAnswer{Term: n.raft.CurrentTerm(), Directory: n.cfg.Directory}
+	return termResponse{Term: n.raft.CurrentTerm(), Directory: n.cfg.Directory}
 }
 
-// provesWith reports whether this leader and a reader are a majority of the voters in its term.
+// isQuorumWith reports whether this leader and a reader are a majority of the voters in its term.
 // That proves as much for the reads of that node as [Node.confirmTerm] would.
-func (n *Node) provesWith(r reader, term uint64) bool {
-	if r.Term != term || r.id == n.cfg.ID || n.cfg.known.Check(r.id, r.Directory) != nil { //mutant:reader-of-any-term
+func (n *Node) isQuorumWith(r readRequester, term uint64) bool {
+	if r.Term != term || r.id == n.cfg.ID || n.cfg.directories.Check(r.id, r.Directory) != nil { //mutant:reader-of-any-term
 		return false
 	}
 	voters, err := n.voters()
@@ -75,17 +75,17 @@ func (n *Node) provesWith(r reader, term uint64) bool {
 }
 
 // askTerms asks each voter for its term. An answer that does not count has the term zero.
-func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string, question termQuestion) <-chan termAnswer {
-	answers := make(chan termAnswer, len(voters))
+func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string, request termRequest) <-chan termResponse {
+	answers := make(chan termResponse, len(voters))
 	for _, id := range voters {
 		if id == n.cfg.ID {
-			answers <- n.ownTerm(question)
+			answers <- n.ownTerm(request)
 			continue
 		}
 		wg.Go(func() {
-			a, err := ask[termAnswer](ctx, n, id, methodTerm, question)
-			if err != nil || n.cfg.known.Check(id, a.Directory) != nil { //mutant:older-copy-proves-a-term
-				a = termAnswer{}
+			a, err := ask[termResponse](ctx, n, id, methodTerm, request)
+			if err != nil || n.cfg.directories.Check(id, a.Directory) != nil { //mutant:older-copy-proves-a-term
+				a = termResponse{}
 			}
 			answers <- a
 		})
@@ -93,16 +93,16 @@ func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string
 	return answers
 }
 
-// tally sums up the answers of the voters that confirm a term.
-type tally struct {
+// termTally sums up the answers of the voters that confirm a term.
+type termTally struct {
 	voters, confirmed int
-	withheld          int           // of those that confirm it
-	quiet             []lease.Quiet // of each of them
+	withheld          int                      // of those that confirm it
+	ages              []lease.ConfirmationAges // of each of them
 }
 
 // countTerms returns as soon as a majority has confirmed a term, or no longer can.
-func countTerms(answers <-chan termAnswer, term uint64, voters int) tally {
-	t := tally{voters: voters}
+func countTerms(answers <-chan termResponse, term uint64, voters int) termTally {
+	t := termTally{voters: voters}
 	for denied := 0; t.confirmed <= voters/2 && denied < (voters+1)/2; {
 		a := <-answers
 		if a.Term != term {
@@ -110,7 +110,7 @@ func countTerms(answers <-chan termAnswer, term uint64, voters int) tally {
 			continue
 		}
 		t.confirmed++
-		t.quiet = append(t.quiet, *cmp.Or(a.Leases, &lease.Quiet{All: a.Quiet}))
+		t.ages = append(t.ages, *cmp.Or(a.Leases, &lease.ConfirmationAges{All: a.EarlierTermAge}))
 		if a.Withheld {
 			t.withheld++
 		}

@@ -7,11 +7,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// underLeader returns a context that ends when this node learns of a new leader: another
+// untilLeaderChanges returns a context that ends when this node learns of a new leader: another
 // node, or the same one in a later term. If this node knows no leader now, any leader is
 // new. The context also ends with ctx.
-func (n *Node) underLeader(ctx context.Context) (context.Context, context.CancelFunc) {
-	return n.untilAfter(ctx, n.leaderTerm())
+func (n *Node) untilLeaderChanges(ctx context.Context) (context.Context, context.CancelFunc) {
+	return n.untilLeaderDiffers(ctx, n.leaderTerm())
 }
 
 // leaderTerm is a leader with its term. The leader is empty if this node knows none.
@@ -26,9 +26,9 @@ func (n *Node) leaderTerm() leaderTerm {
 	return leaderTerm{leader, term}
 }
 
-// untilAfter returns a context like underLeader's, but a leader is new if it came after
+// untilLeaderDiffers returns a context like untilLeaderChanges's, but a leader is new if it came after
 // the one before.
-func (n *Node) untilAfter(ctx context.Context, before leaderTerm) (context.Context, context.CancelFunc) {
+func (n *Node) untilLeaderDiffers(ctx context.Context, before leaderTerm) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	look := func() {
 		if now := n.leaderTerm(); now.leader != "" && now != before { //mutant:stopped-leader-is-waited-for

@@ -27,11 +27,11 @@ func TestLeaseThatIsGivenBackCostsNoWait(t *testing.T) {
 		_, l := leased(t, f)
 		leader := f.leader()
 		back := leaseReturn{Host: l.host, Holder: l.holder.ID(), Term: leader.raft.CurrentTerm()}
-		if err := leader.takeBack("z", back); !errors.Is(err, fsm.ErrInvalid) || gone(f, l) {
+		if err := leader.handleLeaseReturn("z", back); !errors.Is(err, fsm.ErrInvalid) || gone(f, l) {
 			t.Errorf("from another node: %v", err)
 		}
 		back.Term--
-		if err := leader.takeBack(l.node.cfg.ID, back); !errors.Is(err, fsm.ErrNotLeader) || gone(f, l) {
+		if err := leader.handleLeaseReturn(l.node.cfg.ID, back); !errors.Is(err, fsm.ErrNotLeader) || gone(f, l) {
 			t.Errorf("for an earlier term: %v", err)
 		}
 	})

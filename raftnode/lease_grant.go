@@ -9,10 +9,10 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
-// withhold stops granting leases to members that cannot work and whose operations or role the
+// withholdLeases stops granting leases to members that cannot work and whose operations or role the
 // plan moves to another member. Their current leases then expire, which the move waits
 // for. It lasts until the plan no longer contains the move.
-func (lead *leadership) withhold(plan []fsm.Command) {
+func (lead *leadership) withholdLeases(plan []fsm.Command) {
 	moved := map[string]bool{}
 	for _, cmd := range plan {
 		switch c := cmd.(type) {
@@ -34,26 +34,26 @@ func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observat
 	if _, seen := o.FirstSeen[f.ID]; phase == "" || !seen {
 		return 0
 	}
-	left, gone := max(left, 0), max(lead.leases.GoneAt(svc.Host, spanOf(s, svc.Node))-now, 0)
+	left, gone := max(left, 0), max(lead.leases.GoneAt(svc.Host, leaseSpanOf(s, svc.Node))-now, 0)
 	switch {
 	case phase == fsm.Switching:
 		return min(left, gone)
 	case lead.leases.Live(svc.Host, now):
-		return left + gone + lead.node.cfg.Lease.rules().ToReport() // it will ask in vain
+		return left + gone + lead.node.cfg.Lease.rules().StuckReportGrace() // it will ask in vain
 	}
 	return gone
 }
 
-// spanOf returns the span of the leases of a node's services, or zero if the node has not
+// leaseSpanOf returns the span of the leases of a node's services, or zero if the node has not
 // registered one.
-func spanOf(s *fsm.State, node string) time.Duration {
+func leaseSpanOf(s *fsm.State, node string) time.Duration {
 	registered, _ := s.Node(node)
 	return registered.LeaseSpan
 }
 
-// grant answers a lease request. It returns the log index that the node must apply before
+// grantLease answers a lease request. It returns the log index that the node must apply before
 // the lease takes effect.
-func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
+func (n *Node) grantLease(ctx context.Context, q leaseRequest) (uint64, error) {
 	lead, err := n.leading()
 	if err != nil {
 		return 0, err
@@ -62,7 +62,7 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 	// The order matters: the leader notes the grant before it reads the commit index. A
 	// plan that did not see the grant is therefore committed at or before that index.
 	if err := n.admitLease(q, lead, now); err != nil {
-		lead.leases.Refuse(q.Host)
+		lead.leases.RecordRefusal(q.Host)
 		return 0, err
 	}
 	defer n.requests.Add(q.Host)() // so that the proof names the service //mutant:proof-names-no-service
@@ -74,8 +74,8 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 	return index, nil
 }
 
-// takeBack answers a node that gives the lease of one of its services back.
-func (n *Node) takeBack(from string, r leaseReturn) error {
+// handleLeaseReturn answers a node that gives the lease of one of its services back.
+func (n *Node) handleLeaseReturn(from string, r leaseReturn) error {
 	lead, err := n.leading()
 	if err != nil {
 		return err
@@ -90,30 +90,30 @@ func (n *Node) takeBack(from string, r leaseReturn) error {
 	if err := requireSelf(from, svc.Node); err != nil { //mutant:lease-returned-by-another-node
 		return err
 	}
-	lead.leases.Return(r.Host, r.Holder)
+	lead.leases.Release(r.Host, r.Holder)
 	return nil
 }
 
 // admitLease notes a grant, or returns why the service gets no lease now.
-func (n *Node) admitLease(q leaseQuestion, lead *leadership, now time.Duration) error {
-	if err := n.mayLease(q, lead); err != nil {
+func (n *Node) admitLease(q leaseRequest, lead *leadership, now time.Duration) error {
+	if err := n.checkLeaseRequest(q, lead); err != nil {
 		return err
 	}
-	if index := lead.leases.Stalled(q.Host, q.Applied); index > 0 { //mutant:lease-while-replication-stands-still
+	if index := lead.leases.UnappliedIndex(q.Host, q.Applied); index > 0 { //mutant:lease-while-replication-stands-still
 		return &fsm.Refusal{
 			Code: fsm.ErrBehind, Field: "host", Value: q.Host,
 			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: its replication stands still", q.Node, q.Applied, index),
 		}
 	}
-	if !lead.leases.Note(q.Host, q.Holder, q.span(), now) {
+	if !lead.leases.Reserve(q.Host, q.Holder, q.span(), now) {
 		return refuseLease(q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
 	}
 	return nil
 }
 
-// mayLease rejects a request from a service that must not serve. It also rejects a lease
+// checkLeaseRequest rejects a request from a service that must not serve. It also rejects a lease
 // that outlasts the span that its node has registered: the next leader waits no longer.
-func (n *Node) mayLease(q leaseQuestion, lead *leadership) error {
+func (n *Node) checkLeaseRequest(q leaseRequest, lead *leadership) error {
 	if err := q.check(); err != nil {
 		return err
 	}
@@ -124,8 +124,8 @@ func (n *Node) mayLease(q leaseQuestion, lead *leadership) error {
 		svc, ok := s.Service(q.Host)
 		known = ok && svc.Node == q.Node
 		misplaced = s.Misplaced(q.Host, q.Cluster)
-		overdue = s.Overdue(q.Host, lead.pace(s, n.cfg.Clock(), svc.ClusterName()))
-		registered = spanOf(s, q.Node)
+		overdue = s.Overdue(q.Host, lead.observeSteps(s, n.cfg.Clock(), svc.ClusterName()))
+		registered = leaseSpanOf(s, q.Node)
 	})
 	switch {
 	case !known:

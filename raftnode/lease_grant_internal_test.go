@@ -18,7 +18,7 @@ func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
 		<-time.After(2 * fleetLease().Grace)
 		f.onlyCandidate(leader)
 		granted := leader.clock.now()
-		if _, err := leader.grant(t.Context(), f.question(host, lost.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, lost.id)); err != nil {
 			t.Fatal(err)
 		}
 		term := leader.raft.CurrentTerm()
@@ -45,7 +45,7 @@ func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
 		f.leads(other)
 		<-time.After(2 * fleetLease().Grace)
 		granted := first.clock.now()
-		if _, err := other.grant(t.Context(), f.question(host, other.id)); err != nil {
+		if _, err := other.grantLease(t.Context(), f.question(host, other.id)); err != nil {
 			t.Fatal(err)
 		}
 		f.leads(first)
@@ -66,13 +66,13 @@ func TestMemberThatAsksInVainHasTimeToReport(t *testing.T) {
 		host, lease := f.service(leader), fleetLease()
 		<-time.After(time.Minute)
 		q, granted := f.question(host, leader.id), leader.clock.now()
-		if _, err := leader.grant(t.Context(), q); err != nil {
+		if _, err := leader.grantLease(t.Context(), q); err != nil {
 			t.Fatal(err)
 		}
 		q.Applied = 0
 		for range 3 {
 			<-time.After(lease.Duration / 3)
-			if _, err := leader.grant(t.Context(), q); !errors.Is(err, fsm.ErrBehind) {
+			if _, err := leader.grantLease(t.Context(), q); !errors.Is(err, fsm.ErrBehind) {
 				t.Fatalf("grant = %v, want %v", err, fsm.ErrBehind)
 			}
 		}

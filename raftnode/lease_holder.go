@@ -28,7 +28,7 @@ type Lease struct {
 func (n *Node) NewLease(host, cluster string) *Lease {
 	l := &Lease{node: n, host: host, cluster: cluster}
 	l.holder = lease.NewHolder(lease.Config{
-		Timing: n.cfg.Lease.rules(), Clock: n.cfg.Clock, Began: n.began, Ask: l.renew, UnderLeader: n.underLeader,
+		Timing: n.cfg.Lease.rules(), Clock: n.cfg.Clock, Began: n.began, Ask: l.renew, UnderLeader: n.untilLeaderChanges,
 		Logger: n.logger.Named("lease").With("service", host),
 	})
 	n.mu.Lock()
@@ -76,7 +76,7 @@ func (l *Lease) Run(ctx context.Context) { l.holder.Run(ctx) }
 func (l *Lease) GiveBack(ctx context.Context) error {
 	l.holder.End()
 	n := l.node
-	if _, led := n.leaderID(); !led && !n.spare() { // a node that stops does not wait for a majority
+	if _, led := n.leaderID(); !led && !n.hasQuorumWithoutSelf() { // a node that stops does not wait for a majority
 		return fsm.ErrNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.Election)
@@ -96,10 +96,10 @@ func (l *Lease) renew(ctx context.Context) error {
 	return l.node.Wait(ctx, index) //mutant:lease-before-applied
 }
 
-// question returns the request that the leader needs to decide on the lease.
-func (l *Lease) question() leaseQuestion {
+// request returns the request that the leader needs to decide on the lease.
+func (l *Lease) request() leaseRequest {
 	n := l.node
-	return leaseQuestion{
+	return leaseRequest{
 		Host: l.host, Node: n.cfg.ID, Cluster: l.cluster, Applied: n.replica.Index(), Holder: l.holder.ID(),
 		Duration: n.cfg.Lease.Duration, Kill: n.cfg.Lease.Kill, ClockError: n.cfg.Lease.ClockError,
 	}

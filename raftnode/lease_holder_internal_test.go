@@ -129,7 +129,7 @@ func TestG4_Lease(t *testing.T) {
 		ahead := n.replica.Index() + 1
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 			if method == methodLease {
-				return answerOf(indexAnswer{ahead})
+				return answerOf(indexResponse{ahead})
 			}
 			return answer, nil
 		})
@@ -175,15 +175,15 @@ func TestG15_NoQuorumNoLease(t *testing.T) {
 	story(t, "not even for the leader itself", 3, 3, func(t *testing.T, f *fleet) {
 		leader := f.leader()
 		host := f.service(leader)
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); err != nil {
 			t.Fatalf("with a quorum: %v", err)
 		}
 		f.isolate(leader)
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); err == nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); err == nil {
 			t.Error("granted by an unconfirmed leader")
 		}
 		<-time.After(10 * time.Second)
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); !errors.Is(err, fsm.ErrNotLeader) {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("after it stepped down: %v", err)
 		}
 	})
@@ -194,24 +194,24 @@ func TestGrant(t *testing.T) {
 	story(t, "only to services that the state shows on that node", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n := f.leader(), f.follower()
 		host := f.service(n)
-		if _, err := leader.grant(t.Context(), f.question(host, "another")); !errors.Is(err, fsm.ErrNotFound) {
+		if _, err := leader.grantLease(t.Context(), f.question(host, "another")); !errors.Is(err, fsm.ErrNotFound) {
 			t.Errorf("to another node: %v", err)
 		}
-		if _, err := leader.grant(t.Context(), f.question("other@aa", n.id)); !errors.Is(err, fsm.ErrNotFound) {
+		if _, err := leader.grantLease(t.Context(), f.question("other@aa", n.id)); !errors.Is(err, fsm.ErrNotFound) {
 			t.Errorf("to a service that is not registered: %v", err)
 		}
 		for _, other := range []string{"other@aa", ""} {
 			q := f.question(host, n.id)
 			q.Cluster = other
-			refusal, ok := errors.AsType[*fsm.Refusal](second(leader.grant(t.Context(), q)))
+			refusal, ok := errors.AsType[*fsm.Refusal](second(leader.grantLease(t.Context(), q)))
 			if !ok || refusal.Reason != fsm.ServiceMisplaced || refusal.Value != other || !slices.Contains(refusal.Args, "c@aa") {
 				t.Errorf("to a service that is configured with cluster %q: %v", other, refusal)
 			}
 		}
-		if _, err := n.grant(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrNotLeader) {
+		if _, err := n.grantLease(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("by a follower: %v", err)
 		}
-		index, err := leader.grant(t.Context(), f.question(host, n.id))
+		index, err := leader.grantLease(t.Context(), f.question(host, n.id))
 		if err != nil || index < leader.replica.Index() {
 			t.Errorf("index %d, %v; want at least %d", index, err, leader.replica.Index())
 		}
@@ -227,7 +227,7 @@ func TestGrant(t *testing.T) {
 			}
 			return nil
 		})
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); err == nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); err == nil {
 			t.Error("granted though no voter confirms the term")
 		}
 		lead, _ := leader.leading()
@@ -238,7 +238,7 @@ func TestGrant(t *testing.T) {
 	story(t, "a failover says until when it waits for a member", 3, 3, func(t *testing.T, f *fleet) {
 		leader := f.leader()
 		host := f.service(leader)
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); err != nil {
 			t.Fatal(err)
 		}
 		f.propose(leader, fsm.RequestFailover{ID: "f", Cluster: "c@aa", Target: "site-b", Mode: fsm.Forced})
@@ -249,7 +249,7 @@ func TestGrant(t *testing.T) {
 			{lease.Grace, 0, 0},              // it is given up
 		} {
 			<-time.After(want.after)
-			answer, err := leader.presence(t.Context(), reader{})
+			answer, err := leader.handlePresence(t.Context(), readRequester{})
 			if left := answer.Seen[host].GivenUpIn; err != nil || left < want.least || left > want.most {
 				t.Errorf("%v: %v, %v; want %v to %v", name, left, err, want.least, want.most)
 			}
@@ -260,7 +260,7 @@ func TestGrant(t *testing.T) {
 		host := f.service(leader)
 		f.propose(leader, fsm.RequestFailover{ID: "f", Cluster: "c@aa", Target: "site-b", Mode: fsm.Forced})
 		<-time.After(leader.cfg.Limits.Drain)
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); !errors.Is(err, fsm.ErrConflict) {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); !errors.Is(err, fsm.ErrConflict) {
 			t.Errorf("grant = %v, want %v", err, fsm.ErrConflict)
 		}
 	})

@@ -26,7 +26,7 @@ func (f *fleet) lastGrant(heir *fleetNode, backers ...*fleetNode) (host string, 
 		return nil
 	})
 	ended = heir.clock.now() + fleetLease().Span()
-	if _, err := old.grant(f.tb.Context(), f.question(host, old.id)); err != nil {
+	if _, err := old.grantLease(f.tb.Context(), f.question(host, old.id)); err != nil {
 		f.tb.Fatal(err)
 	}
 	return host, ended
@@ -69,7 +69,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 	story(t, "of that member, however recent those of others are", 3, 3, func(t *testing.T, f *fleet) {
 		old, others := f.leader(), f.followers()
 		dead := f.service(others[0])
-		if _, err := old.grant(t.Context(), f.question(dead, others[0].id)); err != nil {
+		if _, err := old.grantLease(t.Context(), f.question(dead, others[0].id)); err != nil {
 			t.Fatal(err)
 		}
 		f.lastGrant(others[0], others[1])
@@ -81,7 +81,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		old, others := f.leader(), f.followers()
 		host, ended := f.lastGrant(others[0], others[1])
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
-			var a termAnswer
+			var a termResponse
 			if method != methodTerm {
 				return answer, nil
 			}
@@ -142,7 +142,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		host, _ := f.lastGrant(others[0], others[1])
 		confirmed := time.Now()
 		f.succeeds(old, others[0], others[1])
-		if quiet := others[1].confirm(termQuestion{For: lease.Purpose{Named: true}, Inherits: true}).Leases.Hosts[host]; quiet == 0 || quiet > time.Since(confirmed)+stragglersGet/10 {
+		if quiet := others[1].recordTermConfirmation(termRequest{Scope: lease.Scope{Named: true}, Inherits: true}).Leases.Hosts[host]; quiet == 0 || quiet > time.Since(confirmed)+stragglerTimeout/10 {
 			t.Errorf("it claims %v after %v", quiet, time.Since(confirmed))
 		}
 	})

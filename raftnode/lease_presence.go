@@ -18,9 +18,9 @@ type Presence struct {
 	GivenUpIn time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
-// presenceAnswer contains the presence of all services, and the index of the last command
+// presenceResponse contains the presence of all services, and the index of the last command
 // that was committed when the leader proved its leadership.
-type presenceAnswer struct {
+type presenceResponse struct {
 	Seen  map[string]Presence `cbor:"1,keyasint"`
 	Index uint64              `cbor:"2,keyasint"`
 }
@@ -34,7 +34,7 @@ func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err erro
 			seen, err = n.presences.get(ctx, struct{}{})
 			return err
 		}
-		answer, err := n.presence(ctx, reader{})
+		answer, err := n.handlePresence(ctx, readRequester{})
 		seen = answer.Seen
 		return err
 	})
@@ -43,34 +43,34 @@ func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err erro
 
 // askPresence asks the leader, which may be this node, for all callers that wait.
 func (n *Node) askPresence(ctx context.Context, _ struct{}) (map[string]Presence, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*n.cfg.Timing.answerWithin())
+	ctx, cancel := context.WithTimeout(ctx, 2*n.cfg.Timing.rpcTimeout())
 	defer cancel()
-	answer, err := askLeader[presenceAnswer](ctx, n, methodPresence, n.asReader())
+	answer, err := askLeader[presenceResponse](ctx, n, methodPresence, n.readerTerm())
 	return answer.Seen, err
 }
 
-// settle returns how long a new leader waits for lease requests before it reports a service as
+// firstRenewalWait returns how long a new leader waits for lease requests before it reports a service as
 // down. Members send one as soon as they learn of the leader. A service without a request
 // in that time has no lease, or cannot reach the leader.
-func (t Timing) settle() time.Duration { return max(300*time.Millisecond, t.Heartbeat/2) }
+func (t Timing) firstRenewalWait() time.Duration { return max(300*time.Millisecond, t.Heartbeat/2) }
 
-// presence answers for the leader. It fails if no majority confirms this leader, because
+// handlePresence answers for the leader. It fails if no majority confirms this leader, because
 // another leader may have granted leases in the meantime.
-func (n *Node) presence(ctx context.Context, by reader) (presenceAnswer, error) {
+func (n *Node) handlePresence(ctx context.Context, by readRequester) (presenceResponse, error) {
 	lead, err := n.leading()
 	if err != nil {
-		return presenceAnswer{}, err
+		return presenceResponse{}, err
 	}
-	if err := lead.settled(ctx); err != nil {
-		return presenceAnswer{}, err
+	if err := lead.awaitFirstRenewals(ctx); err != nil {
+		return presenceResponse{}, err
 	}
 	read, err := n.readIndex(ctx, by) //mutant:presence-unproven
 	if err != nil {
-		return presenceAnswer{}, err
+		return presenceResponse{}, err
 	}
-	seen, before, now := map[string]Presence{}, n.remembered(), n.cfg.Clock()
+	seen, before, now := map[string]Presence{}, n.lastPresence(), n.cfg.Clock()
 	n.View(func(s *fsm.State) {
-		o := lead.paced(now)
+		o := lead.observedSteps(now)
 		for svc := range s.Services() { // drops services that are no longer registered
 			g, _ := lead.leases.Last(svc.Host)
 			seen[svc.Host] = Presence{
@@ -78,13 +78,13 @@ func (n *Node) presence(ctx context.Context, by reader) (presenceAnswer, error) 
 			}
 		}
 	})
-	return presenceAnswer{Seen: seen, Index: read.Index}, nil
+	return presenceResponse{Seen: seen, Index: read.Index}, nil
 }
 
-// settled waits until this leader has granted every service a lease, but no longer than
+// awaitFirstRenewals waits until this leader has granted every service a lease, but no longer than
 // settle after it began to lead.
-func (lead *leadership) settled(ctx context.Context) error {
-	left := lead.node.cfg.left(lead.leases.Since() + lead.node.cfg.Timing.settle())
+func (lead *leadership) awaitFirstRenewals(ctx context.Context) error {
+	left := lead.node.cfg.timeUntil(lead.leases.Since() + lead.node.cfg.Timing.firstRenewalWait())
 	if left == 0 {
 		return nil
 	}
@@ -112,28 +112,28 @@ func (lead *leadership) settled(ctx context.Context) error {
 	}
 }
 
-// follow regularly asks the leader for the presence of services. It remembers when each
+// pollLeader regularly asks the leader for the presence of services. It remembers when each
 // was last seen, so that a new leader can still report it. It also checks whether this
 // node keeps up with the leader. The results only inform operators.
-func (n *Node) follow(ctx context.Context) {
-	var kept keepingUp
+func (n *Node) pollLeader(ctx context.Context) {
+	var kept lagDetector
 	round := min(n.cfg.Lease.Duration, 7*time.Second) // long enough for two slow syncs
 	tick := time.NewTicker(round)
 	defer tick.Stop()
 	for receive(ctx, tick.C) {
 		attempt, cancel := context.WithTimeout(ctx, round)
-		answer, err := askLeader[presenceAnswer](attempt, n, methodPresence, n.asReader())
+		answer, err := askLeader[presenceResponse](attempt, n, methodPresence, n.readerTerm())
 		cancel()
 		if ctx.Err() != nil {
 			return
 		}
-		lags := kept.look(n.replica.Index(), answer.Index, err)
+		lags := kept.check(n.replica.Index(), answer.Index, err)
 		n.mu.Lock()
 		if err == nil {
-			n.seen = answer.Seen
+			n.knownPresence = answer.Seen
 		}
-		was := n.lags
-		n.lags = lags
+		was := n.lagError
+		n.lagError = lags
 		n.mu.Unlock()
 		switch {
 		case lags != nil && was == nil:
@@ -144,29 +144,29 @@ func (n *Node) follow(ctx context.Context) {
 	}
 }
 
-// silentRounds is how many questions in a row must fail before this node reports that it
+// failuresBeforeLagging is how many questions in a row must fail before this node reports that it
 // reaches no leader. An election alone costs one answer.
-const silentRounds = 2
+const failuresBeforeLagging = 2
 
-// keepingUp compares this node with the leader in each round.
-type keepingUp struct {
-	asked  uint64 // index that was committed at the leader's last answer
-	silent int    // failed questions since then
+// lagDetector compares this node with the leader in each round.
+type lagDetector struct {
+	lastCommitted uint64 // index that was committed at the leader's last answer
+	failures      int    // failed questions since then
 }
 
-// look returns why this node fell behind, or nil. A round is long enough to apply
+// check returns why this node fell behind, or nil. A round is long enough to apply
 // everything that was committed in the previous one, unless replication is stuck.
-func (k *keepingUp) look(applied, committed uint64, err error) error {
+func (k *lagDetector) check(applied, committed uint64, err error) error {
 	switch {
 	case err != nil:
-		if k.silent++; k.silent >= silentRounds {
+		if k.failures++; k.failures >= failuresBeforeLagging {
 			return fmt.Errorf("no leader that a majority confirms has answered lately: %w", err)
 		}
 		return nil
-	case applied < k.asked:
-		err = fmt.Errorf("this node has applied the log up to entry %d, and entry %d was committed a while ago: its replication stands still", applied, k.asked)
+	case applied < k.lastCommitted:
+		err = fmt.Errorf("this node has applied the log up to entry %d, and entry %d was committed a while ago: its replication stands still", applied, k.lastCommitted)
 	}
-	k.silent, k.asked = 0, committed
+	k.failures, k.lastCommitted = 0, committed
 	return err
 }
 
@@ -175,13 +175,13 @@ func (k *keepingUp) look(applied, committed uint64, err error) error {
 func (n *Node) Lags() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.lags
+	return n.lagError
 }
 
-// remembered returns the presence of services from the leader's last answer. Callers must
+// lastPresence returns the presence of services from the leader's last answer. Callers must
 // not modify it.
-func (n *Node) remembered() map[string]Presence {
+func (n *Node) lastPresence() map[string]Presence {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.seen
+	return n.knownPresence
 }

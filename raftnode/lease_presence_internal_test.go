@@ -40,8 +40,8 @@ func TestPresence(t *testing.T) {
 		n := f.follower()
 		host := leases[n].host
 		var log uint64
-		<-time.After(QuickTiming().settle() + 123*time.Millisecond) // avoids a whole second
-		first, err := f.leader().presence(t.Context(), reader{})
+		<-time.After(QuickTiming().firstRenewalWait() + 123*time.Millisecond) // avoids a whole second
+		first, err := f.leader().handlePresence(t.Context(), readRequester{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -153,10 +153,10 @@ func TestPresenceForgetsServicesThatAreRemoved(t *testing.T) {
 	story(t, "and so do its grants", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n := f.leader(), f.follower()
 		host := f.service(n)
-		if _, err := leader.grant(t.Context(), f.question(host, n.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); err != nil {
 			t.Fatal(err)
 		}
-		f.until("all know that it was seen", func() bool { return n.remembered()[host].LastSeen != 0 })
+		f.until("all know that it was seen", func() bool { return n.lastPresence()[host].LastSeen != 0 })
 		f.until("it is removed", func() bool { return n.RemoveService(t.Context(), "", host) == nil })
 		if seen, err := n.Presence(t.Context()); err != nil || len(seen) != 0 {
 			t.Errorf("the leader speaks of %v, %v", seen, err)
@@ -167,7 +167,7 @@ func TestPresenceForgetsServicesThatAreRemoved(t *testing.T) {
 		}
 		f.until("nothing is remembered of it", func() bool {
 			last, _ := lead.leases.Last(host)
-			return last.Until == 0 && len(n.remembered()) == 0
+			return last.Until == 0 && len(n.lastPresence()) == 0
 		})
 	})
 }
@@ -183,11 +183,11 @@ func TestPresenceCountsGrantedLeasesOnly(t *testing.T) {
 			}
 			return nil
 		})
-		if _, err := leader.grant(t.Context(), f.question(host, leader.id)); err == nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, leader.id)); err == nil {
 			t.Fatal("granted though no voter confirms the term")
 		}
 		f.losing(nil)
-		<-time.After(QuickTiming().settle())
+		<-time.After(QuickTiming().firstRenewalWait())
 		if seen, err := leader.Presence(t.Context()); err != nil || seen[host].Up {
 			t.Errorf("it is %+v, %v", seen[host], err)
 		}
@@ -275,7 +275,7 @@ func TestNodeThatReachesNoLeaderSaysSo(t *testing.T) {
 				t.Errorf("it says %v", err)
 			}
 			if method == methodTerm {
-				if _, err := f.leader().presence(t.Context(), reader{}); err == nil {
+				if _, err := f.leader().handlePresence(t.Context(), readRequester{}); err == nil {
 					t.Error("a leader without a majority reports which services are up")
 				}
 			}
@@ -301,9 +301,9 @@ func TestKeepingUp(t *testing.T) {
 		"late after no leader":    {{5, 9, nil, ""}, {5, 0, lost, ""}, {5, 12, nil, "up to entry 5, and entry 9"}},
 		"a node that has started": {{0, 900, nil, ""}, {900, 900, nil, ""}},
 	} {
-		var kept keepingUp
+		var kept lagDetector
 		for i, round := range rounds {
-			err := kept.look(round.applied, round.committed, round.err)
+			err := kept.check(round.applied, round.committed, round.err)
 			if (err == nil) != (round.says == "") || err != nil && !strings.Contains(err.Error(), round.says) {
 				t.Errorf("%s, round %d: says %v, want %q", name, i, err, round.says)
 			}

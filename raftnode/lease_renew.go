@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// gatherRenewals is how long a node with several services waits for all of them to ask.
+	// renewalBatchDelay is how long a node with several services waits for all of them to ask.
 	// Their timers fire together.
-	gatherRenewals = time.Millisecond
+	renewalBatchDelay = time.Millisecond
 	// maxRenewals limits the leases in one question.
 	maxRenewals = 512
 )
@@ -51,7 +51,7 @@ func (l *Lease) ask(ctx context.Context) (uint64, error) {
 }
 
 func (l *Lease) askAlone(ctx context.Context) (uint64, error) {
-	grant, err := askForLeases[indexAnswer](ctx, l.node, methodLease, func() any { return l.question() })
+	grant, err := askForLeases[indexResponse](ctx, l.node, methodLease, func() any { return l.request() })
 	return grant.Index, err
 }
 
@@ -63,7 +63,7 @@ func (n *Node) askLeases(ctx context.Context, _ struct{}) (outcomes map[string]l
 	asking := slices.DeleteFunc(slices.Clone(n.allLeases()), func(l *Lease) bool { return !l.asking.Load() })
 	outcomes = map[string]leaseOutcome{}
 	for part := range slices.Chunk(asking, maxRenewals) {
-		answers, err := askForLeases[[]leaseOutcome](ctx, n, methodLeaseAll, func() any { return questionsOf(part) })
+		answers, err := askForLeases[[]leaseOutcome](ctx, n, methodLeaseAll, func() any { return leaseRequestsOf(part) })
 		if err != nil {
 			return nil, err
 		}
@@ -74,50 +74,50 @@ func (n *Node) askLeases(ctx context.Context, _ struct{}) (outcomes map[string]l
 	return outcomes, nil
 }
 
-func questionsOf(leases []*Lease) (all []leaseQuestion) {
+func leaseRequestsOf(leases []*Lease) (all []leaseRequest) {
 	for _, l := range leases {
-		all = append(all, l.question())
+		all = append(all, l.request())
 	}
 	return all
 }
 
 // askForLeases asks the leader, and once more beside that if the answer is late. Between far sites,
 // a lost packet holds up its connection for a good part of a lease.
-func askForLeases[A any](ctx context.Context, n *Node, method string, question func() any) (A, error) {
+func askForLeases[A any](ctx context.Context, n *Node, method string, newRequest func() any) (A, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers := make(chan answered[A], 2)
+	answers := make(chan result[A], 2)
 	ask := func() {
-		is, err := askLeader[A](ctx, n, method, question())
-		answers <- answered[A]{is, err}
+		response, err := askLeader[A](ctx, n, method, newRequest())
+		answers <- result[A]{response, err}
 	}
 	asking.Go(ask)
 	select {
 	case a := <-answers:
-		return a.is, a.err
-	case <-time.After(n.cfg.Lease.rules().Renewal()):
+		return a.value, a.err
+	case <-time.After(n.cfg.Lease.rules().RenewInterval()):
 		asking.Go(ask) //mutant:late-lease-question-not-repeated
 	}
 	a := <-answers
 	if a.err != nil {
 		a = <-answers
 	}
-	return a.is, a.err
+	return a.value, a.err
 }
 
-// grantAll answers methodLeaseAll. The requests are independent of each other, and share the
+// handleLeaseBatch answers methodLeaseAll. The requests are independent of each other, and share the
 // proof of the term.
-func (n *Node) grantAll(ctx context.Context, from string, questions []leaseQuestion) ([]leaseOutcome, error) {
-	if len(questions) > maxRenewals {
-		return nil, fmt.Errorf("%d leases in a question, at most %d: %w", len(questions), maxRenewals, fsm.ErrInvalid)
+func (n *Node) handleLeaseBatch(ctx context.Context, from string, requests []leaseRequest) ([]leaseOutcome, error) {
+	if len(requests) > maxRenewals {
+		return nil, fmt.Errorf("%d leases in a question, at most %d: %w", len(requests), maxRenewals, fsm.ErrInvalid)
 	}
-	outcomes := make([]leaseOutcome, len(questions))
+	outcomes := make([]leaseOutcome, len(requests))
 	var granting sync.WaitGroup
-	for i, q := range questions {
+	for i, q := range requests {
 		granting.Go(func() {
-			grant, err := n.grantTo(ctx, from, q)
+			grant, err := n.handleLease(ctx, from, q)
 			outcomes[i] = leaseOutcome{grant.Index, asRefusal(err)}
 		})
 	}
@@ -125,11 +125,11 @@ func (n *Node) grantAll(ctx context.Context, from string, questions []leaseQuest
 	return outcomes, nil
 }
 
-// grantTo answers the lease request of a node, which may ask only for its own services.
-func (n *Node) grantTo(ctx context.Context, from string, q leaseQuestion) (indexAnswer, error) {
+// handleLease answers the lease request of a node, which may ask only for its own services.
+func (n *Node) handleLease(ctx context.Context, from string, q leaseRequest) (indexResponse, error) {
 	if err := requireSelf(from, q.Node); err != nil {
-		return indexAnswer{}, err
+		return indexResponse{}, err
 	}
-	index, err := n.grant(ctx, q)
-	return indexAnswer{index}, err
+	index, err := n.grantLease(ctx, q)
+	return indexResponse{index}, err
 }

@@ -98,7 +98,7 @@ func TestRenewalsOfSeveralServices(t *testing.T) {
 	})
 	story(t, "a node asks only for its own", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n := f.leader(), f.follower()
-		outcomes, err := leader.grantAll(t.Context(), n.id, []leaseQuestion{f.question(f.service(leader), leader.id)})
+		outcomes, err := leader.handleLeaseBatch(t.Context(), n.id, []leaseRequest{f.question(f.service(leader), leader.id)})
 		if err != nil || outcomes[0].Refusal == nil {
 			t.Errorf("outcomes %+v, error %v", outcomes, err)
 		}

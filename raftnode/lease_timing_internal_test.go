@@ -137,7 +137,7 @@ func (f *fleet) registered(n *fleetNode, span time.Duration) {
 }
 
 func (n *fleetNode) span(id string) (span time.Duration) {
-	n.View(func(s *fsm.State) { span = spanOf(s, id) })
+	n.View(func(s *fsm.State) { span = leaseSpanOf(s, id) })
 	return span
 }
 
@@ -179,7 +179,7 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 		f.registered(n, longLease().Span())
 		<-time.After(2 * longLease().Grace)
 		granted := leader.clock.now()
-		if _, err := leader.grant(t.Context(), n.NewLease(host, "c@aa").question()); err != nil {
+		if _, err := leader.grantLease(t.Context(), n.NewLease(host, "c@aa").request()); err != nil {
 			t.Fatal(err)
 		}
 		if lead := leader.leadership; lead.leases.Gone(host, longLease().Span(), granted+longLease().Span()) {
@@ -194,7 +194,7 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 		host := f.service(n)
 		f.registered(n, longLease().Span())
 		granted := next.clock.now()
-		if _, err := old.grant(t.Context(), n.NewLease(host, "c@aa").question()); err != nil {
+		if _, err := old.grantLease(t.Context(), n.NewLease(host, "c@aa").request()); err != nil {
 			t.Fatal(err)
 		}
 		f.kill(old)
@@ -217,15 +217,15 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 		host := f.service(n)
 		f.registered(n, fleetLease().Span())
 		q := f.question(host, n.id)
-		if _, err := leader.grant(t.Context(), q); err != nil {
+		if _, err := leader.grantLease(t.Context(), q); err != nil {
 			t.Fatal(err)
 		}
 		q.Duration++
-		if _, err := leader.grant(t.Context(), q); !errors.Is(err, fsm.ErrNotFound) {
+		if _, err := leader.grantLease(t.Context(), q); !errors.Is(err, fsm.ErrNotFound) {
 			t.Errorf("grant = %v, want %v", err, fsm.ErrNotFound)
 		}
 		q.Duration = 0
-		if _, err := leader.grant(t.Context(), q); !errors.Is(err, fsm.ErrInvalid) {
+		if _, err := leader.grantLease(t.Context(), q); !errors.Is(err, fsm.ErrInvalid) {
 			t.Errorf("grant of no lease = %v, want %v", err, fsm.ErrInvalid)
 		}
 	})

@@ -23,18 +23,18 @@ func (n *Node) followerWaits(from string, cmd fsm.Command) bool {
 	return from != n.cfg.ID
 }
 
-// quietAfter is how long the leader waits for another command before it announces a commit
+// announceDelay is how long the leader waits for another command before it announces a commit
 // that no follower waits for. A client that sends one change after the other would otherwise
 // cause twice as many messages.
-const quietAfter = 2 * time.Millisecond
+const announceDelay = 2 * time.Millisecond
 
-// announceQuiet announces each commit that no other entry has followed for quietAfter, until
+// announceWhenIdle announces each commit that no other entry has followed for announceDelay, until
 // ctx ends.
-func (n *Node) announceQuiet(ctx context.Context) {
+func (n *Node) announceWhenIdle(ctx context.Context) {
 	for {
 		changed := n.View(func(*fsm.State) {})
 		index := n.raft.CommitIndex()
-		if !receive(ctx, time.After(quietAfter)) {
+		if !receive(ctx, time.After(announceDelay)) {
 			return
 		}
 		if n.raft.LastIndex() == index {

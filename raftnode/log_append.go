@@ -11,23 +11,23 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// gatherReports is how long a member's report of its drain or its switch waits for another
+// reportBatchDelay is how long a member's report of its drain or its switch waits for another
 // entry. The failover continues only with the last member's report. So the leader appends all
 // of them together with its next decision, which saves several writes in a row.
-const gatherReports = 10 * time.Millisecond
+const reportBatchDelay = 10 * time.Millisecond
 
-// appending is an entry on its way into the log.
-type appending struct {
-	from    string // the node that submitted it
-	request string
-	entry   []byte
-	cmd     fsm.Command                     // in entry
-	latest  time.Time                       // for Raft to accept it
-	done    chan answered[raft.ApplyFuture] // capacity one
+// pendingEntry is an entry on its way into the log.
+type pendingEntry struct {
+	from     string // the node that submitted it
+	request  string
+	entry    []byte
+	cmd      fsm.Command                   // in entry
+	deadline time.Time                     // for Raft to accept it
+	done     chan result[raft.ApplyFuture] // capacity one
 }
 
 // isReport reports whether the entry is a member's report of its drain or its switch.
-func (a *appending) isReport() bool {
+func (a *pendingEntry) isReport() bool {
 	switch a.cmd.(type) {
 	case fsm.MemberDrained, fsm.MemberSwitched:
 		return true
@@ -37,30 +37,30 @@ func (a *appending) isReport() bool {
 
 // appendEntry returns Raft's answer to an entry, or gives up when ctx ends. An entry that Raft
 // has got by then may still commit.
-func (n *Node) appendEntry(ctx context.Context, a *appending) (raft.ApplyFuture, error) {
-	if !n.asked.begin() {
+func (n *Node) appendEntry(ctx context.Context, a *pendingEntry) (raft.ApplyFuture, error) {
+	if !n.raftCalls.begin() {
 		return nil, asNotLeader(raft.ErrRaftShutdown)
 	}
-	a.latest, a.done = time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)
+	a.deadline, a.done = time.Now().Add(timeLeft(ctx)), make(chan result[raft.ApplyFuture], 1)
 	if n.appends.add(a) {
 		notify(n.appends.report)
-		defer time.AfterFunc(gatherReports, func() { n.hurry(a) }).Stop() //mutant:report-waits-for-ever
+		defer time.AfterFunc(reportBatchDelay, func() { n.flushEntry(a) }).Stop() //mutant:report-waits-for-ever
 	} else {
-		n.hurry(a)
+		n.flushEntry(a)
 	}
 	select {
 	case done := <-a.done:
-		return done.is, done.err
+		return done.value, done.err
 	case <-ctx.Done():
 		if n.appends.withdraw(a) { //mutant:entry-waits-without-its-caller
-			n.appended(a)
+			n.finishEntry(a)
 		}
 		return nil, fmt.Errorf("%w: raft has not answered: %w", fsm.ErrNoLeader, context.Cause(ctx))
 	}
 }
 
-// hurry makes an entry part of the next group, with all that wait.
-func (n *Node) hurry(a *appending) {
+// flushEntry makes an entry part of the next group, with all that wait.
+func (n *Node) flushEntry(a *pendingEntry) {
 	if n.appends.makeDue(a) {
 		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
 	}
@@ -69,31 +69,31 @@ func (n *Node) hurry(a *appending) {
 // appendWaiting gives Raft one group after the other, until no entry is due.
 func (n *Node) appendWaiting() {
 	for {
-		n.appends.turn <- struct{}{}
+		n.appends.orderLock <- struct{}{}
 		group := n.appends.take()
 		futures := make([]raft.ApplyFuture, len(group))
 		for i, a := range group {
-			futures[i] = n.raft.Apply(a.entry, max(time.Until(a.latest), time.Millisecond))
+			futures[i] = n.raft.Apply(a.entry, max(time.Until(a.deadline), time.Millisecond))
 		}
-		<-n.appends.turn
+		<-n.appends.orderLock
 		if group == nil {
 			return
 		}
 		for i, a := range group {
 			err := asNotLeader(futures[i].Error())
-			n.appended(a)
-			a.done <- answered[raft.ApplyFuture]{futures[i], err}
+			n.finishEntry(a)
+			a.done <- result[raft.ApplyFuture]{futures[i], err}
 		}
 	}
 }
 
-// appended forgets an entry that Raft has answered, or will never get.
-func (n *Node) appended(a *appending) {
-	defer n.asked.asked.Done()
+// finishEntry forgets an entry that Raft has answered, or will never get.
+func (n *Node) finishEntry(a *pendingEntry) {
+	defer n.raftCalls.running.Done()
 	q := n.appends
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.reported = slices.DeleteFunc(q.reported, func(b *appending) bool { return b == a })
+	q.reported = slices.DeleteFunc(q.reported, func(b *pendingEntry) bool { return b == a })
 	if q.requests[a.request]--; q.requests[a.request] == 0 {
 		delete(q.requests, a.request)
 	}

@@ -70,13 +70,13 @@ func TestReportsShareTheirRoundWithTheDecision(t *testing.T) {
 		phase   fsm.Phase
 	}{
 		"of all members":  {[]int{0, 1, 2}, 0, fsm.Promoting},
-		"of two members":  {[]int{0, 1}, gatherReports, fsm.Draining},
+		"of two members":  {[]int{0, 1}, reportBatchDelay, fsm.Draining},
 		"two of one node": {[]int{1, 1}, 0, fsm.Draining},
 	} {
 		story(t, name, 3, 3, func(t *testing.T, f *fleet) {
 			leader := f.leader()
 			for _, n := range f.nodes {
-				if _, err := leader.grant(t.Context(), f.question(f.service(n), n.id)); err != nil {
+				if _, err := leader.grantLease(t.Context(), f.question(f.service(n), n.id)); err != nil {
 					t.Fatal(err)
 				}
 			}

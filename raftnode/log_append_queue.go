@@ -18,20 +18,20 @@ const farAppenders = 64
 // appendQueue holds the entries that wait for an appender. Each has a caller that waits, which
 // bounds their number.
 type appendQueue struct {
-	far    func() bool   // whether a follower is far
-	turn   chan struct{} // capacity one: a lock that keeps the groups in order
-	report chan struct{} // capacity one: a report has begun to wait
+	hasFarFollower func() bool   // whether a follower is far
+	orderLock      chan struct{} // capacity one: a lock that keeps the groups in order
+	report         chan struct{} // capacity one: a report has begun to wait
 
 	mu       sync.Mutex
-	waiting  []*appending
-	reported []*appending   // the reports among them, and those that Raft has not answered yet
-	due      bool           // one of them must not wait for further entries
-	running  int            // appenders
-	requests map[string]int // number of entries that Raft has not answered yet, by request
+	waiting  []*pendingEntry
+	reported []*pendingEntry // the reports among them, and those that Raft has not answered yet
+	due      bool            // one of them must not wait for further entries
+	running  int             // appenders
+	requests map[string]int  // number of entries that Raft has not answered yet, by request
 }
 
 func newAppendQueue(far func() bool) *appendQueue {
-	return &appendQueue{far: far, turn: make(chan struct{}, 1), report: make(chan struct{}, 1), requests: map[string]int{}}
+	return &appendQueue{hasFarFollower: far, orderLock: make(chan struct{}, 1), report: make(chan struct{}, 1), requests: map[string]int{}}
 }
 
 // has reports whether an entry of a request is on its way into the log.
@@ -43,10 +43,10 @@ func (q *appendQueue) has(request string) bool {
 
 // add queues an entry, and reports whether it should wait for others. Only one report of each node
 // does, because more could occupy all messages that the node may forward.
-func (q *appendQueue) add(a *appending) (waits bool) {
+func (q *appendQueue) add(a *pendingEntry) (waits bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *appending) bool { return b.from == a.from })
+	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *pendingEntry) bool { return b.from == a.from })
 	q.waiting = append(q.waiting, a)
 	if q.requests[a.request]++; a.isReport() {
 		q.reported = append(q.reported, a)
@@ -56,22 +56,22 @@ func (q *appendQueue) add(a *appending) (waits bool) {
 
 // makeDue ends the wait for further entries, unless a has left already. It reports whether the
 // caller must start an appender.
-func (q *appendQueue) makeDue(a *appending) (start bool) {
+func (q *appendQueue) makeDue(a *pendingEntry) (start bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !slices.Contains(q.waiting, a) {
 		return false
 	}
 	q.due = true
-	if start = q.running < q.most(); start {
+	if start = q.running < q.maxAppenders(); start {
 		q.running++
 	}
 	return start
 }
 
-// most returns how many appenders may run. The caller holds q.mu.
-func (q *appendQueue) most() int {
-	if q.far() {
+// maxAppenders returns how many appenders may run. The caller holds q.mu.
+func (q *appendQueue) maxAppenders() int {
+	if q.hasFarFollower() {
 		return farAppenders
 	}
 	return appenders
@@ -88,10 +88,10 @@ func (q *appendQueue) reports() (all []fsm.Command) {
 }
 
 // take returns the next group. If it returns nil, the appender must end.
-func (q *appendQueue) take() (group []*appending) {
+func (q *appendQueue) take() (group []*pendingEntry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.due || len(q.waiting) == 0 || q.running > q.most() {
+	if !q.due || len(q.waiting) == 0 || q.running > q.maxAppenders() {
 		q.running--
 		return nil
 	}
@@ -100,7 +100,7 @@ func (q *appendQueue) take() (group []*appending) {
 }
 
 // withdraw removes an entry, and reports whether it was still waiting.
-func (q *appendQueue) withdraw(a *appending) bool {
+func (q *appendQueue) withdraw(a *pendingEntry) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	i := slices.Index(q.waiting, a)

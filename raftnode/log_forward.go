@@ -23,38 +23,38 @@ const (
 // more than a command, so under load many commands share one.
 type forwarder struct {
 	node  *Node
-	queue chan forwarded
+	queue chan forwardedEntry
 	ended chan struct{} // closed once run has ended
 }
 
-// forwarded is an encoded entry that waits for the leader's answer.
-type forwarded struct {
+// forwardedEntry is an encoded entry that waits for the leader's answer.
+type forwardedEntry struct {
 	entry  []byte
-	answer chan answered[applyAnswer] // capacity one
+	answer chan result[applyResponse] // capacity one
 }
 
 func newForwarder(n *Node) *forwarder {
-	return &forwarder{node: n, queue: make(chan forwarded, forwarders*maxForwarded), ended: make(chan struct{})}
+	return &forwarder{node: n, queue: make(chan forwardedEntry, forwarders*maxForwarded), ended: make(chan struct{})}
 }
 
 // send returns the leader's answer to an entry. If ctx ends first, the entry may still
 // commit.
-func (f *forwarder) send(ctx context.Context, entry []byte) (applyAnswer, error) {
-	c := forwarded{entry, make(chan answered[applyAnswer], 1)}
+func (f *forwarder) send(ctx context.Context, entry []byte) (applyResponse, error) {
+	c := forwardedEntry{entry, make(chan result[applyResponse], 1)}
 	select {
 	case f.queue <- c:
 	case <-f.ended:
-		return askLeader[applyAnswer](ctx, f.node, methodApply, entry) // a node that stops still reports
+		return askLeader[applyResponse](ctx, f.node, methodApply, entry) // a node that stops still reports
 	case <-ctx.Done():
-		return applyAnswer{}, context.Cause(ctx)
+		return applyResponse{}, context.Cause(ctx)
 	}
 	select {
 	case a := <-c.answer:
-		return a.is, a.err
+		return a.value, a.err
 	case <-f.ended:
-		return applyAnswer{}, errStops() // or it has an answer, which a retry gets again
+		return applyResponse{}, errStopping() // or it has an answer, which a retry gets again
 	case <-ctx.Done():
-		return applyAnswer{}, context.Cause(ctx)
+		return applyResponse{}, context.Cause(ctx)
 	}
 }
 
@@ -67,7 +67,7 @@ func (f *forwarder) run(ctx context.Context) {
 			for {
 				select {
 				case first := <-f.queue:
-					f.forward(ctx, f.with(first))
+					f.forward(ctx, f.collectBatch(first))
 				case <-ctx.Done():
 					return
 				}
@@ -77,9 +77,9 @@ func (f *forwarder) run(ctx context.Context) {
 	senders.Wait()
 }
 
-// with returns an entry and those that wait with it, as far as they fit into a message.
-func (f *forwarder) with(first forwarded) []forwarded {
-	all, size := []forwarded{first}, len(first.entry)
+// collectBatch returns an entry and those that wait with it, as far as they fit into a message.
+func (f *forwarder) collectBatch(first forwardedEntry) []forwardedEntry {
+	all, size := []forwardedEntry{first}, len(first.entry)
 	for len(all) < maxForwarded && size < forwardedBytes {
 		select {
 		case next := <-f.queue:
@@ -92,12 +92,12 @@ func (f *forwarder) with(first forwarded) []forwarded {
 }
 
 // forward sends entries to the leader and passes on its answers.
-func (f *forwarder) forward(ctx context.Context, all []forwarded) {
-	ctx, cancel := context.WithTimeout(ctx, f.node.cfg.Timing.commitWithin()) // the senders can give up earlier
+func (f *forwarder) forward(ctx context.Context, all []forwardedEntry) {
+	ctx, cancel := context.WithTimeout(ctx, f.node.cfg.Timing.commitTimeout()) // the senders can give up earlier
 	defer cancel()
 	if len(all) == 1 {
-		is, err := askLeader[applyAnswer](ctx, f.node, methodApply, all[0].entry)
-		all[0].answer <- answered[applyAnswer]{is, err}
+		response, err := askLeader[applyResponse](ctx, f.node, methodApply, all[0].entry)
+		all[0].answer <- result[applyResponse]{response, err}
 		return
 	}
 	entries := make([][]byte, len(all))
@@ -107,32 +107,32 @@ func (f *forwarder) forward(ctx context.Context, all []forwarded) {
 	answers, err := askLeader[[]applyOutcome](ctx, f.node, methodApplyAll, entries)
 	if errors.Is(err, fsm.ErrInvalid) { // the leader has just returned with an earlier release
 		for _, c := range all {
-			f.forward(ctx, []forwarded{c})
+			f.forward(ctx, []forwardedEntry{c})
 		}
 		return
 	}
 	for i, c := range all {
 		switch {
 		case err != nil:
-			c.answer <- answered[applyAnswer]{err: err}
+			c.answer <- result[applyResponse]{err: err}
 		case i >= len(answers):
-			c.answer <- answered[applyAnswer]{err: fsm.ErrInternal}
+			c.answer <- result[applyResponse]{err: fsm.ErrInternal}
 		case answers[i].Failed != nil:
-			c.answer <- answered[applyAnswer]{err: answers[i].Failed}
+			c.answer <- result[applyResponse]{err: answers[i].Failed}
 		default:
-			c.answer <- answered[applyAnswer]{is: answers[i].Done}
+			c.answer <- result[applyResponse]{value: answers[i].Done}
 		}
 	}
 }
 
 // applyOutcome is the leader's answer to one of several entries.
 type applyOutcome struct {
-	Done   applyAnswer  `cbor:"1,keyasint"`
-	Failed *fsm.Refusal `cbor:"2,keyasint,omitempty"` // the entry did not enter the log, or may not have
+	Done   applyResponse `cbor:"1,keyasint"`
+	Failed *fsm.Refusal  `cbor:"2,keyasint,omitempty"` // the entry did not enter the log, or may not have
 }
 
-// applyAll answers methodApplyAll. The entries are independent of each other.
-func (n *Node) applyAll(ctx context.Context, from string, entries [][]byte) ([]applyOutcome, error) {
+// handleApplyBatch answers methodApplyAll. The entries are independent of each other.
+func (n *Node) handleApplyBatch(ctx context.Context, from string, entries [][]byte) ([]applyOutcome, error) {
 	if len(entries) > maxForwarded {
 		return nil, fmt.Errorf("%d entries in a message, at most %d: %w", len(entries), maxForwarded, fsm.ErrInvalid)
 	}

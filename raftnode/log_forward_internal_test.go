@@ -20,8 +20,8 @@ func TestManyCommandsAtAFollower(t *testing.T) {
 		n, leader := f.follower(), f.leader()
 		host := f.service(n)
 		f.until("it knows the leader's release", func() bool {
-			said, _ := n.roster.Said(leader.id)
-			return said.TakesMany
+			said, _ := n.roster.LastIdentity(leader.id)
+			return said.AcceptsBatches
 		})
 		var alone, shared atomic.Int64
 		queued := make(chan struct{}) // closed once every command waits
@@ -68,10 +68,10 @@ func TestAMessageHoldsAFewCommands(t *testing.T) {
 	t.Parallel()
 	story(t, "a message with too many", 3, 3, func(t *testing.T, f *fleet) {
 		leader := f.leader()
-		if _, err := leader.applyAll(t.Context(), f.follower().id, make([][]byte, maxForwarded+1)); !errors.Is(err, fsm.ErrInvalid) {
+		if _, err := leader.handleApplyBatch(t.Context(), f.follower().id, make([][]byte, maxForwarded+1)); !errors.Is(err, fsm.ErrInvalid) {
 			t.Errorf("got %v", err)
 		}
-		outcomes, err := leader.applyAll(t.Context(), f.follower().id, [][]byte{nil, []byte("no entry")})
+		outcomes, err := leader.handleApplyBatch(t.Context(), f.follower().id, [][]byte{nil, []byte("no entry")})
 		if err != nil || len(outcomes) != 2 || outcomes[0].Failed == nil || outcomes[1].Failed == nil {
 			t.Errorf("entries that cannot be read: %+v, %v", outcomes, err)
 		}

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// firstPause is the first wait before a retry. Each further wait is twice as long, up
-	// to longestPause: a lost answer needs only a short wait, an election a longer one.
-	firstPause   = 10 * time.Millisecond
-	longestPause = 160 * time.Millisecond
-	// patience is how many internal errors in a row end the retries. A leader with a
+	// minRetryBackoff is the first wait before a retry. Each further wait is twice as long, up
+	// to maxRetryBackoff: a lost answer needs only a short wait, an election a longer one.
+	minRetryBackoff = 10 * time.Millisecond
+	maxRetryBackoff = 160 * time.Millisecond
+	// maxInternalErrors is how many internal errors in a row end the retries. A leader with a
 	// failing disk steps down, so a retry can reach a healthy one. An error that the
 	// request itself causes would repeat forever.
-	patience = 5
+	maxInternalErrors = 5
 )
 
 // Propose commits cmd, directly or through the leader. It returns the log index after
@@ -33,10 +33,10 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 	if err != nil {
 		return 0, err
 	}
-	if err := n.supports(ctx, cmd); err != nil {
+	if err := n.checkFormatSupports(ctx, cmd); err != nil {
 		return 0, err
 	}
-	done, err := n.insist(ctx, entry)
+	done, err := n.submitWithRetry(ctx, entry)
 	if err != nil {
 		return 0, err
 	}
@@ -49,65 +49,65 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 	return done.Index, nil
 }
 
-// insist submits an entry until a leader answers. An attempt without an answer may still arrive
+// submitWithRetry submits an entry until a leader answers. An attempt without an answer may still arrive
 // when the reason for a refusal has passed, so the outcome is then unknown.
-func (n *Node) insist(ctx context.Context, entry []byte) (done applyAnswer, err error) {
+func (n *Node) submitWithRetry(ctx context.Context, entry []byte) (done applyResponse, err error) {
 	inTransit := false
 	err = n.retry(ctx, func() (err error) {
 		done, err = n.submit(ctx, entry)
-		entry = restamped(ctx, entry, err)
+		entry = restampIfDelayed(ctx, entry, err)
 		_, answered := errors.AsType[fsm.Code](err)
 		inTransit = inTransit || err != nil && !answered
 		return err
 	})
-	if inTransit && passing(err) { //mutant:refused-while-an-attempt-is-in-transit
+	if inTransit && isTransientRefusal(err) { //mutant:refused-while-an-attempt-is-in-transit
 		return done, fmt.Errorf("%w: an attempt got no answer, and may still commit; the next one got: %s", fsm.ErrNoLeader, err.Error())
 	}
 	return done, err
 }
 
-// passing reports whether the leader has kept a command out of the log for a reason that may pass.
-func passing(err error) bool {
+// isTransientRefusal reports whether the leader has kept a command out of the log for a reason that may pass.
+func isTransientRefusal(err error) bool {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
 	return ok && (refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards || refusal.Screened())
 }
 
 // submit returns the leader's answer to an entry.
-func (n *Node) submit(ctx context.Context, entry []byte) (applyAnswer, error) {
+func (n *Node) submit(ctx context.Context, entry []byte) (applyResponse, error) {
 	before := n.leaderTerm()
 	if before.leader == n.cfg.ID {
-		ctx, cancel := n.untilAfter(ctx, before)
+		ctx, cancel := n.untilLeaderDiffers(ctx, before)
 		defer cancel()
 		return n.apply(ctx, n.cfg.ID, entry)
 	}
-	if is, _ := n.roster.Said(before.leader); is.TakesMany {
+	if leader, _ := n.roster.LastIdentity(before.leader); leader.AcceptsBatches {
 		return n.forwarder.send(ctx, entry)
 	}
-	return askLeader[applyAnswer](ctx, n, methodApply, entry)
+	return askLeader[applyResponse](ctx, n, methodApply, entry)
 }
 
 // retry calls try until it succeeds or fails for good. If ctx ends first, it returns
 // [fsm.ErrNoLeader]. The pauses between the attempts grow, and end early when this node
 // learns of a new leader.
 func (n *Node) retry(ctx context.Context, try func() error) error {
-	pause, faults := firstPause, 0
+	pause, faults := minRetryBackoff, 0
 	for {
 		before := n.leaderTerm() // the attempt may take longer than an election
 		err := try()
-		if fault(err) {
+		if isInternalError(err) {
 			faults++
 		} else {
 			faults = 0
 		}
-		if err == nil || !retryable(err) || faults == patience {
+		if err == nil || !retryable(err) || faults == maxInternalErrors {
 			return err
 		}
-		leader, cancel := n.untilAfter(ctx, before)
+		leader, cancel := n.untilLeaderDiffers(ctx, before)
 		select {
 		case <-time.After(pause/2 + rand.N(pause)):
-			pause = min(2*pause, longestPause)
+			pause = min(2*pause, maxRetryBackoff)
 		case <-leader.Done():
-			pause = firstPause
+			pause = minRetryBackoff
 		}
 		cancel()
 		if ctx.Err() != nil {
@@ -122,50 +122,50 @@ func retryable(err error) bool {
 	return code == fsm.ErrNotLeader || code == fsm.ErrNoLeader || code == fsm.ErrInternal
 }
 
-// fault reports whether a node answered with an internal error. An error without a code
+// isInternalError reports whether a node answered with an internal error. An error without a code
 // comes from the network instead.
-func fault(err error) bool {
+func isInternalError(err error) bool {
 	code, answered := errors.AsType[fsm.Code](err)
 	return answered && code == fsm.ErrInternal
 }
 
 // apply commits an entry if this node leads, even before it has caught up. The node that
 // submitted the entry is from.
-func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswer, error) {
+func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyResponse, error) {
 	meta, cmd, err := fsm.Decode(entry)
 	if err != nil {
-		return applyAnswer{}, err // keeps undecodable entries out of the log
+		return applyResponse{}, err // keeps undecodable entries out of the log
 	}
 	if err := fsm.Check(meta, cmd); err != nil { //mutant:bounds-not-checked-at-the-leader
-		return applyAnswer{}, err
+		return applyResponse{}, err
 	}
-	if err := n.founded(cmd); err != nil {
-		return applyAnswer{}, err
+	if err := n.checkFormatChosen(cmd); err != nil {
+		return applyResponse{}, err
 	}
 	if err := n.authorizeProposal(ctx, from, cmd); err != nil {
 		return n.unlessRepeated(ctx, meta.Request, err) //mutant:repeat-of-a-demoted-node-refused
 	}
-	if n.cfg.watch.Dead() || !n.takesPart() { //mutant:only-voter-does-not-wait
-		return applyAnswer{}, fsm.ErrNotLeader
+	if n.cfg.watch.Unusable() || !n.isRaftAllowed() { //mutant:only-voter-does-not-wait
+		return applyResponse{}, fsm.ErrNotLeader
 	}
-	if err := n.roomFor(cmd); err != nil {
+	if err := n.checkSpaceFor(cmd); err != nil {
 		return n.unlessRepeated(ctx, meta.Request, err) //mutant:repeat-refused-for-space
 	}
 	if err := n.refuseDelayed(meta, cmd); err != nil {
-		return applyAnswer{}, err
+		return applyResponse{}, err
 	}
-	if entry, err = n.inFormat(entry, meta, cmd); err != nil {
-		return applyAnswer{}, err
+	if entry, err = n.inFinalizedFormat(entry, meta, cmd); err != nil {
+		return applyResponse{}, err
 	}
-	future, err := n.appendEntry(ctx, &appending{from: from, request: meta.Request, entry: entry, cmd: cmd})
+	future, err := n.appendEntry(ctx, &pendingEntry{from: from, request: meta.Request, entry: entry, cmd: cmd})
 	if err != nil {
-		return applyAnswer{}, err
+		return applyResponse{}, err
 	}
 	if n.followerWaits(from, cmd) {
 		n.transport.Announce(future.Index())
 	}
 	refused, _ := future.Response().(error)
-	return applyAnswer{future.Index(), asRefusal(refused)}, nil
+	return applyResponse{future.Index(), asRefusal(refused)}, nil
 }
 
 // asRefusal returns an error in the form that crosses the network, or nil for nil.
@@ -179,36 +179,36 @@ func asRefusal(err error) *fsm.Refusal {
 // unlessRepeated returns why the leader does not append a user's command, unless the log
 // holds an earlier attempt at the same request. Its answer may have been lost before the disk
 // filled up or its node was demoted. A refusal would then claim that nothing has changed.
-func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (applyAnswer, error) {
-	if request == "" || !passing(why) {
-		return applyAnswer{}, why
+func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (applyResponse, error) {
+	if request == "" || !isTransientRefusal(why) {
+		return applyResponse{}, why
 	}
 	if n.appends.has(request) { //mutant:repeat-refused-while-it-is-queued
-		return applyAnswer{}, fmt.Errorf("%w: an earlier attempt has no answer yet", fsm.ErrNoLeader)
+		return applyResponse{}, fmt.Errorf("%w: an earlier attempt has no answer yet", fsm.ErrNoLeader)
 	}
 	last, err := n.lastCommand(n.raft.LastIndex()) // the attempt may not be committed yet
 	if err == nil {
 		err = n.Wait(ctx, last)
 	}
 	if err != nil {
-		return applyAnswer{}, err
+		return applyResponse{}, err
 	}
 	state := n.Applied()
 	if seen, refused := state.Repeated(request); seen {
-		return applyAnswer{state.Index(), asRefusal(refused)}, nil
+		return applyResponse{state.Index(), asRefusal(refused)}, nil
 	}
-	return applyAnswer{}, why
+	return applyResponse{}, why
 }
 
-// roomFor rejects a command that grows the state while disk space is short.
-func (n *Node) roomFor(cmd fsm.Command) error {
+// checkSpaceFor rejects a command that grows the state while disk space is short.
+func (n *Node) checkSpaceFor(cmd fsm.Command) error {
 	n.mu.Lock()
 	lead := n.leadership
 	n.mu.Unlock()
 	if lead == nil || !fsm.Grows(cmd) {
 		return nil
 	}
-	return lead.room()
+	return lead.checkSpace()
 }
 
 // propose commits a command that this node decided on as the leader. It never forwards

@@ -65,13 +65,13 @@ func TestPropose(t *testing.T) {
 				f.propose(n, newcomer(id))
 			}()
 			<-time.After(10 * time.Second) // by then, the node has forgotten the leader and its retries are slow
-			another, cancel := n.underLeader(t.Context())
+			another, cancel := n.untilLeaderChanges(t.Context())
 			f.heal(n)
 			<-another.Done()
 			cancel()
 			known := time.Now()
 			f.until("the leader has it", func() bool { return knows(f.leader(), id) })
-			if took := time.Since(known); took > longestPause/4 {
+			if took := time.Since(known); took > maxRetryBackoff/4 {
 				t.Errorf("committed %v after a leader was known", took)
 			}
 			<-done
@@ -95,7 +95,7 @@ func TestPropose(t *testing.T) {
 		n := f.follower()
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 			if method == methodApply {
-				return answerOf(applyAnswer{Index: 1000})
+				return answerOf(applyResponse{Index: 1000})
 			}
 			return answer, nil
 		})
@@ -132,7 +132,7 @@ func TestPropose(t *testing.T) {
 			}
 			return nil
 		})
-		if err := f.submit(n, time.Minute, "", newcomer("x")); !errors.Is(err, fsm.ErrInternal) || asked.Load() != patience {
+		if err := f.submit(n, time.Minute, "", newcomer("x")); !errors.Is(err, fsm.ErrInternal) || asked.Load() != maxInternalErrors {
 			t.Errorf("asked %d times: %v", asked.Load(), err)
 		}
 	})
@@ -300,11 +300,11 @@ func FuzzAnswer(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	lease, err := cbor.Marshal(leaseQuestion{Host: "a@aa", Node: "a"})
+	lease, err := cbor.Marshal(leaseRequest{Host: "a@aa", Node: "a"})
 	if err != nil {
 		f.Fatal(err)
 	}
-	peer, err := cbor.Marshal(peerQuestion{Node: "a", Directory: "d"})
+	peer, err := cbor.Marshal(membershipRequest{Node: "a", Directory: "d"})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func TestG7_RepeatIsNotRefusedForWhatHappenedSince(t *testing.T) {
 			synctest.Wait() // the next measurement comes only when time passes
 			lead.space.mu.Lock()
 			defer lead.space.mu.Unlock()
-			lead.space.short, lead.space.roomy, lead.space.of = map[string]spaceAnswer{n.id: {}}, 0, 3
+			lead.space.short, lead.space.withSpace, lead.space.voters = map[string]spaceResponse{n.id: {}}, 0, 3
 		},
 	} {
 		story(t, name, 3, 3, func(t *testing.T, f *fleet) {
@@ -88,7 +88,7 @@ func TestG7_RepeatIsAnsweredAlikeAfterItsTypeChanged(t *testing.T) {
 	t.Parallel()
 	story(t, "a refusal", 3, 3, func(t *testing.T, f *fleet) {
 		n := f.follower()
-		f.until("the newest format is final", func() bool { return f.leader().finalized() == fsm.Format })
+		f.until("the newest format is final", func() bool { return f.leader().finalizedFormat() == fsm.Format })
 		create := fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, VolumeType: "t"}}
 		first := f.submit(n, time.Minute, "r", create)
 		f.propose(n, fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "t"}})

@@ -15,9 +15,9 @@ func (n *Node) refuseDelayed(meta fsm.Meta, cmd fsm.Command) (err error) {
 	return err
 }
 
-// restamped returns the entry to submit after an attempt has failed with err. After a refusal
+// restampIfDelayed returns the entry to submit after an attempt has failed with err. After a refusal
 // for its age, the entry gets the leader's time, but only while its caller still waits.
-func restamped(ctx context.Context, entry []byte, err error) []byte {
+func restampIfDelayed(ctx context.Context, entry []byte, err error) []byte {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
 	if !ok || refusal.Reason != fsm.RequestDelayed {
 		return entry

@@ -45,7 +45,7 @@ func TestG20_ARequestExpires(t *testing.T) {
 		if _, err := other.submit(t.Context(), old); !errors.Is(err, fsm.ErrNoLeader) || leader.Applied().Pending(request.ID) {
 			t.Fatalf("an entry whose caller has left: %v", err)
 		}
-		if done, err := other.insist(t.Context(), old); err != nil || done.Refusal != nil || !leader.Applied().Pending(request.ID) {
+		if done, err := other.submitWithRetry(t.Context(), old); err != nil || done.Refusal != nil || !leader.Applied().Pending(request.ID) {
 			t.Errorf("an entry whose caller waits: %+v, %v", done, err)
 		}
 	})

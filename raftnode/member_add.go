@@ -19,8 +19,8 @@ import (
 // operator can tell the leader its address. That address is a hint like all of gossip: the
 // leader then asks the node itself, and adds it by the same rules as any other.
 
-// addPatience is how long the leader takes at most to add a node that answers gossip.
-const addPatience = 10 * time.Second
+// addPeerTimeout is how long the leader takes at most to add a node that answers gossip.
+const addPeerTimeout = 10 * time.Second
 
 // AddPeer lets the leader look for a node at its gossip address, a host:port. It returns the
 // name of the node once that is a member, which it may have been before.
@@ -61,8 +61,8 @@ func (n *Node) addPeer(ctx context.Context, address string) (id string, err erro
 		return "", err
 	}
 	select {
-	case lead.adding <- struct{}{}: // one at a time, so that many requests cannot make this node dial without end
-		defer func() { <-lead.adding }()
+	case lead.addPeerLock <- struct{}{}: // one at a time, so that many requests cannot make this node dial without end
+		defer func() { <-lead.addPeerLock }()
 	default:
 		return "", refuseAddress(address, "the leader still looks for another node: try again in a few seconds")
 	}
@@ -81,18 +81,18 @@ func refuseAddress(address, why string) error {
 // that is not possible, in words that repeat nothing of what the node's API said.
 func (lead *leadership) awaitMember(ctx context.Context, id string) error {
 	n := lead.node
-	ctx, cancel := context.WithTimeout(ctx, addPatience)
+	ctx, cancel := context.WithTimeout(ctx, addPeerTimeout)
 	defer cancel()
-	tick := time.NewTicker(meetEvery)
+	tick := time.NewTicker(probeTick)
 	defer tick.Stop()
 	for {
-		why, final := n.unfit(ctx, id)
+		why, final := n.whyNotAdded(ctx, id)
 		// This comes last, because a node that was just added has a log, too.
 		servers, err := n.servers()
 		if err != nil {
 			return err
 		}
-		if server, _ := find(servers, id); server != nil { //mutant:unfit-node-counts-as-added
+		if server, _ := findServer(servers, id); server != nil { //mutant:unfit-node-counts-as-added
 			return nil
 		}
 		if now, err := n.leading(); err != nil || now != lead {
@@ -107,19 +107,19 @@ func (lead *leadership) awaitMember(ctx context.Context, id string) error {
 	}
 }
 
-// unfit returns why the leader does not add a node, and whether a person must change that.
-func (n *Node) unfit(ctx context.Context, id string) (why string, final bool) {
+// whyNotAdded returns why the leader does not add a node, and whether a person must change that.
+func (n *Node) whyNotAdded(ctx context.Context, id string) (why string, final bool) {
 	hint, _ := n.peers.Peer(id)
 	hint.ID = id
-	met := n.introducedBy(ctx, hint)
-	if met.Untrusted() {
+	probed := n.probe(ctx, hint)
+	if probed.BadCertificate() {
 		return fmt.Sprintf("its certificate has expired, or is not from this deployment's CA: create one with 'lockstep security tls cert create %s'", id), true
 	}
-	if !met.Answered() {
+	if !probed.Answered() {
 		return fmt.Sprintf("its API does not answer the leader, %s: let that connect to %s", n.cfg.ID, hint.Meta.API), false
 	}
-	n.roster.Note(hint, met, time.Now())
-	in, err := n.observeMembers(ctx, new(sightings))
+	n.roster.Record(hint, probed, time.Now())
+	in, err := n.observeMembers(ctx, new(memberTimers))
 	if err != nil {
 		return err.Error(), false
 	}

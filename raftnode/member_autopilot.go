@@ -26,7 +26,7 @@ func (c Config) autopilot() fsm.Autopilot {
 // [fsm.State.Autopilot]. If this node knows no leader, it returns its own.
 func (n *Node) ConfiguredAutopilot(ctx context.Context) (node string, rules fsm.Autopilot, err error) {
 	err = n.retry(ctx, func() (err error) {
-		ctx, cancel := n.underLeader(ctx)
+		ctx, cancel := n.untilLeaderChanges(ctx)
 		defer cancel()
 		if node, _ = n.leaderID(); node == "" || node == n.cfg.ID {
 			node, rules = n.cfg.ID, n.cfg.autopilot()

@@ -85,7 +85,7 @@ func TestLeaderMustTellEveryRule(t *testing.T) {
 		f := startAdapted(t, 3, 3, func(*fleet, *fleetNode, *Config) {})
 		f.tamper(func(_, _, method string, said []byte) ([]byte, error) {
 			if method == methodAutopilot {
-				return answer(fsm.Autopilot{Voters: new(3)}, nil)
+				return encodeResponse(fsm.Autopilot{Voters: new(3)}, nil)
 			}
 			return said, nil
 		})

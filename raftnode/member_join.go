@@ -13,13 +13,13 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 )
 
-// peerQuestion asks whether the membership of a node with an empty log is committed.
-type peerQuestion struct {
+// membershipRequest asks whether the membership of a node with an empty log is committed.
+type membershipRequest struct {
 	Node      string `cbor:"1,keyasint"`
 	Directory string `cbor:"2,keyasint,omitempty"` // the id of its data directory
 }
 
-// isPeer checks the leader that sends this node its first entries, and asks it whether
+// confirmOwnMembership checks the leader that sends this node its first entries, and asks it whether
 // this node's membership is committed.
 //
 // Raft sends entries as soon as the leader has added the node to its own log, and for a
@@ -27,22 +27,22 @@ type peerQuestion struct {
 // could have a log without being a member. No leader would add it again with that log. So
 // until the leader confirms the membership, the node rejects the entries, and the leader
 // retries.
-func (n *Node) isPeer(ctx context.Context, leader string) error {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitWithin())
+func (n *Node) confirmOwnMembership(ctx context.Context, leader string) error {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitTimeout())
 	defer cancel()
-	if n.disowned(ctx, leader) {
+	if n.peersDenyVoter(ctx, leader) {
 		return fmt.Errorf("most other nodes say that node %q is not a voter: %w", leader, fsm.ErrNotLeader)
 	}
-	_, err := ask[struct{}](ctx, n, leader, methodPeer, peerQuestion{Node: n.cfg.ID, Directory: n.cfg.Directory.ID})
+	_, err := ask[struct{}](ctx, n, leader, methodPeer, membershipRequest{Node: n.cfg.ID, Directory: n.cfg.Directory.ID})
 	return err
 }
 
-// disowned reports whether most of the other nodes that have a log deny that the leader
+// peersDenyVoter reports whether most of the other nodes that have a log deny that the leader
 // is a voter. A node that was removed keeps its certificate. With a gossip key as well,
 // it could otherwise start the empty log of a new node, and the deployment would then
 // refuse that node.
-func (n *Node) disowned(ctx context.Context, leader string) bool {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.answerWithin()/2)
+func (n *Node) peersDenyVoter(ctx context.Context, leader string) bool {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.rpcTimeout()/2)
 	defer cancel()
 	var confirm, deny atomic.Int32
 	var wg sync.WaitGroup
@@ -51,10 +51,10 @@ func (n *Node) disowned(ctx context.Context, leader string) bool {
 			continue
 		}
 		wg.Go(func() {
-			a, err := ask[testimony](ctx, n, p.ID, methodVoter, leader)
+			a, err := ask[membershipAnswer](ctx, n, p.ID, methodVoter, leader)
 			switch {
 			case err != nil || a.Index == 0: // it knows no voters
-			case a.Yes:
+			case a.Confirmed:
 				confirm.Add(1)
 			default:
 				deny.Add(1)
@@ -65,10 +65,10 @@ func (n *Node) disowned(ctx context.Context, leader string) bool {
 	return deny.Load() > confirm.Load() //mutant:new-node-believes-its-first-leader
 }
 
-// committedPeer returns an error unless the node's membership is committed. It reads the
+// checkMembershipCommitted returns an error unless the node's membership is committed. It reads the
 // configuration in the current term, and then commits an entry in the same term. That
 // entry also commits everything before it, including the configuration.
-func (n *Node) committedPeer(ctx context.Context, q peerQuestion) error {
+func (n *Node) checkMembershipCommitted(ctx context.Context, q membershipRequest) error {
 	term := n.raft.CurrentTerm()
 	servers, err := n.servers()
 	if err != nil {
@@ -82,23 +82,23 @@ func (n *Node) committedPeer(ctx context.Context, q peerQuestion) error {
 			Message: fmt.Sprintf("node %q, with this data directory, is no peer of the deployment", q.Node),
 		}
 	}
-	if n.startedWith(servers) {
+	if n.isBootstrapConfiguration(servers) {
 		return nil
 	}
-	return n.commitsIn(ctx, term) //mutant:configuration-of-an-earlier-term
+	return n.commitBarrier(ctx, term) //mutant:configuration-of-an-earlier-term
 }
 
-// startedWith reports whether the servers are those with which the deployment started.
+// isBootstrapConfiguration reports whether the servers are those with which the deployment started.
 // That first configuration needs no commit as a proof. A commit would need a majority,
 // which cannot exist until these servers have a log.
-func (n *Node) startedWith(servers []raft.Server) bool {
-	first := n.firstServers()
+func (n *Node) isBootstrapConfiguration(servers []raft.Server) bool {
+	first := n.bootstrapServers()
 	return len(first) > 0 && slices.Equal(first, servers)
 }
 
-// firstServers returns the servers with which the deployment started, or none if the log does
+// bootstrapServers returns the servers with which the deployment started, or none if the log does
 // not reach back so far.
-func (n *Node) firstServers() []raft.Server {
+func (n *Node) bootstrapServers() []raft.Server {
 	var first raft.Log
 	if err := n.cfg.Storage.Logs.GetLog(1, &first); err != nil || first.Type != raft.LogConfiguration {
 		return nil

@@ -22,10 +22,10 @@ import (
 func (lead *leadership) watchMembers(ctx context.Context) {
 	tick := time.NewTicker(max(lead.node.cfg.Interval, 250*time.Millisecond))
 	defer tick.Stop()
-	var seen sightings
+	var seen memberTimers
 	logged := map[raft.ServerID]string{}
 	for receive(ctx, tick.C) {
-		_ = lead.change(ctx, func() error { // reconcileMembers logs its errors, and the next tick retries
+		_ = lead.withMembershipLock(ctx, func() error { // reconcileMembers logs its errors, and the next tick retries
 			lead.node.reconcileMembers(ctx, &seen, logged)
 			return nil
 		})
@@ -33,15 +33,15 @@ func (lead *leadership) watchMembers(ctx context.Context) {
 	}
 }
 
-// change runs fn while it holds the lock for changes of the Raft configuration. Without
+// withMembershipLock runs fn while it holds the lock for changes of the Raft configuration. Without
 // the lock, a change based on an earlier look could add a node again that was just
 // removed. Raft can compare the index of the configuration, but its API does not reveal
 // that index.
-func (lead *leadership) change(ctx context.Context, fn func() error) error {
+func (lead *leadership) withMembershipLock(ctx context.Context, fn func() error) error {
 	select {
-	case lead.changing <- struct{}{}:
-		defer func() { <-lead.changing }()
-		lead.node.reads.end() // it relies on a majority of the present voters
+	case lead.membershipLock <- struct{}{}:
+		defer func() { <-lead.membershipLock }()
+		lead.node.readLease.end() // it relies on a majority of the present voters
 		return fn()
 	case <-ctx.Done():
 		return fmt.Errorf("%w: another change of the membership is under way: %w", fsm.ErrNoLeader, context.Cause(ctx))
@@ -50,19 +50,19 @@ func (lead *leadership) change(ctx context.Context, fn func() error) error {
 
 // reconcileMembers makes the next due change of the Raft configuration. It records in
 // logged why nodes cannot join, so that each reason is logged only once.
-func (n *Node) reconcileMembers(ctx context.Context, seen *sightings, logged map[raft.ServerID]string) {
+func (n *Node) reconcileMembers(ctx context.Context, seen *memberTimers, logged map[raft.ServerID]string) {
 	in, err := n.observeMembers(ctx, seen)
 	if err != nil {
 		n.logger.Debug("membership unknown", "error", err)
 		return
 	}
 	action := membership.Step(in)
-	if id := string(action.Server.ID); action.Change.NeedsProof() && id != n.cfg.ID {
-		n.meetNow(ctx, id) // what was proved a while ago may be so no more //mutant:member-changed-on-an-old-answer
+	if id := string(action.Server.ID); action.Change.NeedsProbe() && id != n.cfg.ID {
+		n.probeNow(ctx, id) // what was proved a while ago may be so no more //mutant:member-changed-on-an-old-answer
 		if action.Change == membership.Demote {
-			n.meetVoters(ctx, in.Servers, id) // they must be a majority without it
+			n.probeVoters(ctx, in.Servers, id) // they must be a majority without it
 		}
-		in.Peers = n.present()
+		in.Peers = n.reachableNodes()
 		again := membership.Step(in)
 		if again.Change != action.Change || again.Server != action.Server {
 			return
@@ -92,7 +92,7 @@ func (n *Node) reconcileMembers(ctx context.Context, seen *sightings, logged map
 }
 
 // observeMembers collects the input for [membership.Step].
-func (n *Node) observeMembers(ctx context.Context, seen *sightings) (membership.Input, error) {
+func (n *Node) observeMembers(ctx context.Context, seen *memberTimers) (membership.Input, error) {
 	servers, err := n.servers()
 	if err != nil {
 		return membership.Input{}, err
@@ -118,7 +118,7 @@ func (n *Node) observeMembers(ctx context.Context, seen *sightings) (membership.
 			}
 		}
 	})
-	present, now := n.present(), time.Now()
+	present, now := n.reachableNodes(), time.Now()
 	var unheard, silent []raft.ServerID
 	for _, server := range servers {
 		if slices.ContainsFunc(present, func(p identity.Peer) bool { return p.ID == string(server.ID) }) {
@@ -129,23 +129,23 @@ func (n *Node) observeMembers(ctx context.Context, seen *sightings) (membership.
 			unheard = append(unheard, server.ID)
 		}
 	}
-	in.Peers, in.KeptUp = present, seen.kept.Observe(now, n.caughtUp(ctx, servers))
-	in.Unheard, in.Silent = seen.unheard.Observe(now, unheard), seen.silent.Observe(now, silent) //mutant:dead-voter-keeps-its-vote
+	in.Peers, in.CaughtUpFor = present, seen.caughtUp.Observe(now, n.caughtUpNonvoters(ctx, servers))
+	in.UnreachableUnregistered, in.Unreachable = seen.unregistered.Observe(now, unheard), seen.unreachable.Observe(now, silent) //mutant:dead-voter-keeps-its-vote
 	return in, nil
 }
 
-// sightings is what a leader remembers about other nodes during its term. The zero value
+// memberTimers is what a leader remembers about other nodes during its term. The zero value
 // is ready to use.
-type sightings struct {
-	kept    membership.Progress // non-voters that keep up
-	unheard membership.Progress // unreachable servers that have never registered themselves
-	silent  membership.Progress // unreachable servers
+type memberTimers struct {
+	caughtUp     membership.Stopwatch // non-voters that keep up
+	unregistered membership.Stopwatch // unreachable servers that have never registered themselves
+	unreachable  membership.Stopwatch // unreachable servers
 }
 
-// caughtUp asks all non-voters in parallel how far they have applied the log, and returns
+// caughtUpNonvoters asks all non-voters in parallel how far they have applied the log, and returns
 // those that follow this leader and keep up.
-func (n *Node) caughtUp(ctx context.Context, servers []raft.Server) (current []raft.ServerID) {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.answerWithin())
+func (n *Node) caughtUpNonvoters(ctx context.Context, servers []raft.Server) (current []raft.ServerID) {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.rpcTimeout())
 	defer cancel()
 	commit := n.raft.CommitIndex()
 	keepsUp := make([]bool, len(servers))
@@ -155,7 +155,7 @@ func (n *Node) caughtUp(ctx context.Context, servers []raft.Server) (current []r
 			continue
 		}
 		wg.Go(func() {
-			a, err := ask[appliedAnswer](ctx, n, string(server.ID), methodApplied, struct{}{})
+			a, err := ask[appliedResponse](ctx, n, string(server.ID), methodApplied, struct{}{})
 			keepsUp[i] = err == nil && a.Leader == n.cfg.ID && membership.CaughtUp(a.Index, commit) //mutant:vote-for-a-node-without-entries
 		})
 	}
@@ -176,22 +176,22 @@ func (n *Node) changeMembers(ctx context.Context, action membership.Action) erro
 		return err
 	case membership.Demote:
 		if string(server.ID) == n.cfg.ID {
-			return n.handOver(ctx, nil)
+			return n.transferLeadership(ctx, nil)
 		}
 		_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture { return n.raft.DemoteVoter(server.ID, 0, timeout) })
 		return err
 	case membership.Forget:
-		return n.forget(ctx, server.ID)
+		return n.removeUnregistered(ctx, server.ID)
 	case membership.Retire:
 		lead, err := n.leading()
 		if err != nil {
 			return err
 		}
-		return n.remove(ctx, lead, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: string(server.ID), Directory: n.registeredDirectories()[server.ID]}})
-	case membership.Renew:
-		return n.renew(ctx, string(server.ID))
+		return n.removeNode(ctx, lead, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: string(server.ID), Directory: n.registeredDirectories()[server.ID]}})
+	case membership.RegisterDirectory:
+		return n.registerDirectory(ctx, string(server.ID))
 	case membership.Add:
-		if err := n.renew(ctx, string(server.ID)); err != nil { //mutant:added-before-registered
+		if err := n.registerDirectory(ctx, string(server.ID)); err != nil { //mutant:added-before-registered
 			return err
 		}
 	case membership.Keep, membership.Promote:
@@ -204,10 +204,10 @@ func (n *Node) changeMembers(ctx context.Context, action membership.Action) erro
 	return err
 }
 
-// forget removes a server that has never registered itself. It deletes the registration
+// removeUnregistered removes a server that has never registered itself. It deletes the registration
 // first. If the removal then fails, the server still counts as never heard, and the
 // leader tries again.
-func (n *Node) forget(ctx context.Context, id raft.ServerID) error {
+func (n *Node) removeUnregistered(ctx context.Context, id raft.ServerID) error {
 	node, registered := n.registration(string(id))
 	if registered {
 		if err := n.propose(ctx, fsm.RemoveNode{ID: node.ID, Directory: node.Directory.ID}); err != nil {
@@ -218,25 +218,25 @@ func (n *Node) forget(ctx context.Context, id raft.ServerID) error {
 	return err
 }
 
-// renew registers the data directory that a node has now. The node can then join, and a
+// registerDirectory registers the data directory that a node has now. The node can then join, and a
 // late removal that names an earlier directory does not affect it.
-func (n *Node) renew(ctx context.Context, id string) error {
-	claim, ok := n.roster.Said(id)
+func (n *Node) registerDirectory(ctx context.Context, id string) error {
+	reported, ok := n.roster.LastIdentity(id)
 	if !ok {
 		return fmt.Errorf("node %q does not say which data directory it has: %w", id, fsm.ErrNotFound)
 	}
 	node, registered := n.registration(id)
 	lost := node.Directory.ID
-	if registered && lost == claim.Meta.Directory {
+	if registered && lost == reported.Meta.Directory {
 		return nil
 	}
 	if !registered {
 		hint, _ := n.peers.Peer(id)
 		node = fsm.Node{
-			ID: id, Raft: claim.Meta.Raft, API: identity.APIURL(claim.Meta.API), Gossip: hint.Addr,
-			Release: claim.Meta.Version, Format: uint8(max(0, min(claim.Meta.Format, math.MaxUint8))), //nolint:gosec // it fits
+			ID: id, Raft: reported.Meta.Raft, API: identity.APIURL(reported.Meta.API), Gossip: hint.Addr,
+			Release: reported.Meta.Version, Format: uint8(max(0, min(reported.Meta.Format, math.MaxUint8))), //nolint:gosec // it fits
 		}
 	}
-	node.Directory = fsm.Directory{ID: claim.Meta.Directory}
+	node.Directory = fsm.Directory{ID: reported.Meta.Directory}
 	return n.propose(ctx, fsm.RegisterNode{Node: node, Replaces: lost, Adds: !registered})
 }

@@ -93,7 +93,7 @@ func TestPeersAreChangedOneAtATime(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = lead.change(t.Context(), func() error {
+		err = lead.withMembershipLock(t.Context(), func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			return leader.removePeer(ctx, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}})
@@ -132,7 +132,7 @@ func TestSnapshotReachesANodeThatWasAway(t *testing.T) {
 			}
 			<-time.After(time.Second)
 		}
-		if _, err := away.grant(t.Context(), f.question(host, away.id)); err != nil {
+		if _, err := away.grantLease(t.Context(), f.question(host, away.id)); err != nil {
 			t.Errorf("it grants no lease: %v", err)
 		}
 		if err := away.Linearize(t.Context()); err != nil {

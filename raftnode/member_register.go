@@ -25,7 +25,7 @@ func (n *Node) keepRegistered(ctx context.Context) {
 		changed := n.replica.ViewNodes(func(s *fsm.State) {
 			is, ok := s.Node(want.ID)
 			is.CreatedAt, is.UpdatedAt, is.Index, is.Vote, is.VoteReason = 0, 0, 0, fsm.VoteByRule, ""
-			if n.running() < is.LeaseSpan {
+			if n.uptime() < is.LeaseSpan {
 				is.LeaseSpan = min(is.LeaseSpan, want.LeaseSpan) // leases with the longer span may still run
 			}
 			same = ok && is == want
@@ -46,16 +46,16 @@ func (n *Node) keepRegistered(ctx context.Context) {
 // recordStart tells the disk if this start is registered, and reports whether it has. A failed
 // write is not logged: the checks of the disk and of its space report the cause.
 func (n *Node) recordStart() bool {
-	is, _ := n.registration(n.cfg.ID)
-	return is.Directory == n.cfg.Directory && n.cfg.Registered() == nil //mutant:start-never-counts
+	registration, _ := n.registration(n.cfg.ID)
+	return registration.Directory == n.cfg.Directory && n.cfg.Registered() == nil //mutant:start-never-counts
 }
 
 // register submits this node's registration. It returns the last warning that it logged,
 // so that the next call does not repeat it.
 func (n *Node) register(ctx context.Context, as fsm.Node, logged string) string {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitWithin())
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitTimeout())
 	defer cancel()
-	_, err := n.Propose(ctx, "", fsm.RegisterNode{Node: as, Running: n.running()})
+	_, err := n.Propose(ctx, "", fsm.RegisterNode{Node: as, Running: n.uptime()})
 	if err == nil {
 		return ""
 	}

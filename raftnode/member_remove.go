@@ -47,25 +47,25 @@ func (n *Node) removePeer(ctx context.Context, removal nodeRemoval) error {
 	if err != nil {
 		return err
 	}
-	return lead.change(ctx, func() error { return n.remove(ctx, lead, removal) })
+	return lead.withMembershipLock(ctx, func() error { return n.removeNode(ctx, lead, removal) })
 }
 
-// remove removes a node, for an operator or because it is dead. The caller holds the lock
+// removeNode removes a node, for an operator or because it is dead. The caller holds the lock
 // for changes of the membership.
-func (n *Node) remove(ctx context.Context, lead *leadership, removal nodeRemoval) error {
-	registered, err := n.removable(removal.RemoveNode)
+func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRemoval) error {
+	registered, err := n.checkRemoval(removal.RemoveNode)
 	if err != nil {
 		return err
 	}
-	if err := n.leavesMajority(ctx, removal.ID); err != nil {
+	if err := n.checkQuorumWithout(ctx, removal.ID); err != nil {
 		return err
 	}
 	servers, err := n.servers()
 	if err != nil {
 		return err
 	}
-	if server, _ := find(servers, removal.ID); server == nil && registered {
-		return n.forgetRemoved(ctx, lead, removal) // an earlier request ended before it was done
+	if server, _ := findServer(servers, removal.ID); server == nil && registered {
+		return n.deregisterRemoved(ctx, lead, removal) // an earlier request ended before it was done
 	}
 	unblock, err := n.deleteServices(ctx, lead, removal.ID)
 	defer unblock()
@@ -73,7 +73,7 @@ func (n *Node) remove(ctx context.Context, lead *leadership, removal nodeRemoval
 		return err
 	}
 	if removal.ID == n.cfg.ID {
-		return n.handOver(ctx, nil)
+		return n.transferLeadership(ctx, nil)
 	}
 	// Raft identifies a server by name only. In a later term the name may belong to a
 	// node that has returned with a new directory.
@@ -84,14 +84,14 @@ func (n *Node) remove(ctx context.Context, lead *leadership, removal nodeRemoval
 	if err := n.changeMembers(ctx, gone); err != nil || !registered {
 		return err
 	}
-	return n.forgetRemoved(ctx, lead, removal)
+	return n.deregisterRemoved(ctx, lead, removal)
 }
 
-// forgetRemoved drops the registration of a node that Raft has removed. If the node still
+// deregisterRemoved drops the registration of a node that Raft has removed. If the node still
 // runs, it may have registered its services again just before, and got a lease for them. It
-// cannot do either any more, so forgetRemoved waits until the lease has ended. A refusal would
+// cannot do either any more, so deregisterRemoved waits until the lease has ended. A refusal would
 // say that the node was not removed.
-func (n *Node) forgetRemoved(ctx context.Context, lead *leadership, removal nodeRemoval) error {
+func (n *Node) deregisterRemoved(ctx context.Context, lead *leadership, removal nodeRemoval) error {
 	for request := removal.Request; ; {
 		unblock, err := n.deleteServices(ctx, lead, removal.ID) //mutant:half-a-removal
 		unblock()
@@ -111,11 +111,11 @@ func (n *Node) forgetRemoved(ctx context.Context, lead *leadership, removal node
 	}
 }
 
-// removable rejects the removal if the node has returned with another directory, or is
+// checkRemoval rejects the removal if the node has returned with another directory, or is
 // already removed. A server without a registration may be removed: it was there when the
 // deployment started and has not registered yet. The leader registers every other node
 // before it adds it.
-func (n *Node) removable(removal fsm.RemoveNode) (registered bool, err error) {
+func (n *Node) checkRemoval(removal fsm.RemoveNode) (registered bool, err error) {
 	n.View(func(s *fsm.State) { err = removal.Check(s) })
 	if err == nil || fsm.CodeOf(err) != fsm.ErrNotFound || removal.Directory != "" {
 		return err == nil, err
@@ -130,10 +130,10 @@ func (n *Node) removable(removal fsm.RemoveNode) (registered bool, err error) {
 	return false, err
 }
 
-// leavesMajority rejects the removal of a voter if the other voters have no live majority
+// checkQuorumWithout rejects the removal of a voter if the other voters have no live majority
 // without it. The deployment could then commit nothing, not even the return of the voter.
 // It asks every other voter now, because earlier answers may be out of date.
-func (n *Node) leavesMajority(ctx context.Context, id string) error {
+func (n *Node) checkQuorumWithout(ctx context.Context, id string) error {
 	servers, err := n.servers()
 	if err != nil {
 		return err
@@ -141,11 +141,11 @@ func (n *Node) leavesMajority(ctx context.Context, id string) error {
 	if !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id && s.Suffrage == raft.Voter }) {
 		return nil
 	}
-	n.meetVoters(ctx, servers, id)
+	n.probeVoters(ctx, servers, id)
 	down, others := membership.Input{
-		Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.present(), Registered: n.registeredDirectories(),
-	}.DownBut(raft.ServerID(id))
-	if others == 0 || 2*len(down) < others { // the only voter cannot hand over its leadership, which handOver reports //mutant:last-majority-removed,half-the-voters-suffice
+		Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.reachableNodes(), Registered: n.registeredDirectories(),
+	}.OtherVotersDown(raft.ServerID(id))
+	if others == 0 || 2*len(down) < others { // the only voter cannot hand over its leadership, which transferLeadership reports //mutant:last-majority-removed,half-the-voters-suffice
 		return nil
 	}
 	names := strings.Join(down, ", ")
@@ -175,7 +175,7 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 	var hosts, blocked []string
 	var span time.Duration
 	n.View(func(s *fsm.State) {
-		span = spanOf(s, id)
+		span = leaseSpanOf(s, id)
 		for svc := range s.Services() {
 			if svc.Node == id {
 				hosts = append(hosts, svc.Host)
@@ -189,7 +189,7 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 	}
 	for _, host := range hosts {
 		if now := n.cfg.Clock(); !lead.leases.Block(host, span, now) {
-			return unblock, lead.mayServe(ctx, host, id, span, now)
+			return unblock, lead.leaseHeldError(ctx, host, id, span, now)
 		}
 		blocked = append(blocked, host) //mutant:lease-during-a-removal
 		// An earlier attempt may have removed the service. But "not found" as an answer to
@@ -204,7 +204,7 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 // deleteLost removes a service whose node was lost for good.
 func (n *Node) deleteLost(ctx context.Context, lead *leadership, host, node string, span time.Duration) error {
 	if now := n.cfg.Clock(); !lead.leases.Block(host, span, now) {
-		return lead.mayServe(ctx, host, node, span, now)
+		return lead.leaseHeldError(ctx, host, node, span, now)
 	}
 	if err := n.clearStuck(ctx, host); err != nil {
 		lead.leases.Unblock(host) //mutant:locked-out-though-not-deleted
@@ -224,8 +224,8 @@ func (n *Node) clearStuck(ctx context.Context, host string) error {
 	return n.propose(ctx, fsm.ReportStuck{Host: host})
 }
 
-// removalQuestion asks the leader to remove one particular registration of a service.
-type removalQuestion struct {
+// serviceRemoval asks the leader to remove one particular registration of a service.
+type serviceRemoval struct {
 	Host       string `cbor:"1,keyasint"`
 	Registered uint64 `cbor:"2,keyasint"`
 	Request    string `cbor:"3,keyasint,omitempty"` // ID of the client's request
@@ -236,7 +236,7 @@ type removalQuestion struct {
 // another cluster, and a repeated or late request does not remove that new registration.
 // The ID of the client's request may be empty.
 func (n *Node) RemoveService(ctx context.Context, request, host string) error {
-	q := removalQuestion{Host: host, Request: request}
+	q := serviceRemoval{Host: host, Request: request}
 	n.View(func(s *fsm.State) {
 		svc, _ := s.Service(host)
 		q.Registered = svc.Registered
@@ -247,7 +247,7 @@ func (n *Node) RemoveService(ctx context.Context, request, host string) error {
 // removeService removes a service if this node leads. If the named registration is
 // already gone, it reports success, because the answer to an earlier request may have
 // been lost.
-func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
+func (n *Node) removeService(ctx context.Context, q serviceRemoval) error {
 	lead, err := n.leading()
 	if err != nil {
 		return err
@@ -256,7 +256,7 @@ func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
 	var span time.Duration
 	n.View(func(s *fsm.State) {
 		svc, _ = s.Service(q.Host)
-		span = spanOf(s, svc.Node)
+		span = leaseSpanOf(s, svc.Node)
 	})
 	switch {
 	case q.Registered != 0 && svc.Registered != q.Registered:
@@ -265,16 +265,16 @@ func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
 		return &fsm.Refusal{Code: fsm.ErrNotFound, Field: "host", Value: q.Host, Message: fmt.Sprintf("service %q could not be found", q.Host)}
 	}
 	if now := n.cfg.Clock(); !lead.leases.Block(q.Host, span, now) { //mutant:service-removed-under-a-lease
-		return lead.mayServe(ctx, q.Host, svc.Node, span, now)
+		return lead.leaseHeldError(ctx, q.Host, svc.Node, span, now)
 	}
 	return lead.decideBlocked(ctx, q.Request, q.Host, fsm.DeleteService{Host: q.Host, Term: lead.term(), Registered: q.Registered})
 }
 
-// mayServe returns the error for the removal of a service that may still hold a lease. The
+// leaseHeldError returns the error for the removal of a service that may still hold a lease. The
 // lease of a node that was just stopped is still current, so the leader asks the node: an
 // operator cannot stop it twice.
-func (lead *leadership) mayServe(ctx context.Context, host, node string, span, now time.Duration) error {
-	if lead.leases.Live(host, now) && lead.node.answers(ctx, node) == nil {
+func (lead *leadership) leaseHeldError(ctx context.Context, host, node string, span, now time.Duration) error {
+	if lead.leases.Live(host, now) && lead.node.requireReachable(ctx, node) == nil {
 		return refuseLease(host, fmt.Sprintf(
 			"service %q holds a lease: take its backend out of the configuration of node %q, or stop that node, and try again", host, node))
 	}

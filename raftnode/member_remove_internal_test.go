@@ -83,7 +83,7 @@ func TestRemovePeer(t *testing.T) {
 		}
 	})
 	story(t, "a transfer that ends together with its request is not a removal", 3, 3, func(t *testing.T, f *fleet) {
-		if err := f.leader().handOver(endedLate{t.Context()}, nil); !errors.Is(err, fsm.ErrNotLeader) {
+		if err := f.leader().transferLeadership(endedLate{t.Context()}, nil); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Errorf("got %v, want %v", err, fsm.ErrNotLeader)
 		}
 	})
@@ -151,7 +151,7 @@ func TestRemovePeer(t *testing.T) {
 	})
 	story(t, "a service comes back whose deletion outlasted the request", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n, host := undecidedRemoval(t, f)
-		if _, err := leader.grant(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrConflict) {
+		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrConflict) {
 			t.Errorf("while it is being deleted: grant = %v, want %v", err, fsm.ErrConflict)
 		}
 		f.connect(leader)
@@ -161,7 +161,7 @@ func TestRemovePeer(t *testing.T) {
 		})
 		f.start(n)
 		f.service(n)
-		if _, err := leader.grant(t.Context(), f.question(host, n.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); err != nil {
 			t.Errorf("once it is registered again: %v", err)
 		}
 	})
@@ -178,7 +178,7 @@ func TestRemovePeer(t *testing.T) {
 		if err := leader.removePeer(t.Context(), nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("removePeer = %v, want %v", err, fsm.ErrNotLeader)
 		}
-		if lead.leases.Note(host, 0, 0, leader.clock.now()) {
+		if lead.leases.Reserve(host, 0, 0, leader.clock.now()) {
 			t.Error("a lease was granted, and the next leader may commit the deletion")
 		}
 	})
@@ -196,7 +196,7 @@ func TestRemovePeer(t *testing.T) {
 		}
 		f.connect(leader)
 		f.start(n)
-		if _, err := leader.grant(t.Context(), f.question(host, n.id)); err != nil {
+		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); err != nil {
 			t.Errorf("its node is back, grant = %v", err)
 		}
 	})
@@ -214,7 +214,7 @@ func TestRemovePeer(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.service(n)
-		if _, err := leader.grant(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrConflict) {
+		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrConflict) {
 			t.Errorf("during the removal: grant = %v, want %v", err, fsm.ErrConflict)
 		}
 		gone := membership.Action{Change: membership.Remove, Server: raft.Server{ID: raft.ServerID(n.id)}}
@@ -228,7 +228,7 @@ func TestRemovePeer(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := leader.forgetRemoved(ctx, lead, nodeRemoval{removal, "once"}); err != nil || hasNode(leader, n.id) {
+		if err := leader.deregisterRemoved(ctx, lead, nodeRemoval{removal, "once"}); err != nil || hasNode(leader, n.id) {
 			t.Errorf("the removal answers %v, and the node is registered: %v", err, hasNode(leader, n.id))
 		}
 	})

@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// voteWish tells the leader what an operator wants. The log keeps the ID of the client's
+// voteChange tells the leader what an operator wants. The log keeps the ID of the client's
 // request.
-type voteWish struct {
+type voteChange struct {
 	fsm.SetVote
 
 	Request string `cbor:"100,keyasint,omitempty"`
@@ -23,39 +23,39 @@ type voteWish struct {
 // SetVote records whether an operator wants a node to vote, and why. The leader then
 // changes the voters as far as a majority stays up, and keeps to that wish in later terms.
 // The ID of the client's request may be empty.
-func (n *Node) SetVote(ctx context.Context, request string, wish fsm.SetVote) error {
-	if err := errors.Join(fsm.Check(fsm.Meta{}, wish), n.supports(ctx, wish)); err != nil {
+func (n *Node) SetVote(ctx context.Context, request string, change fsm.SetVote) error {
+	if err := errors.Join(fsm.Check(fsm.Meta{}, change), n.checkFormatSupports(ctx, change)); err != nil {
 		return err
 	}
-	return n.tellLeader(ctx, methodVote, voteWish{wish, request})
+	return n.tellLeader(ctx, methodVote, voteChange{change, request})
 }
 
 // setVote checks and commits the wish of an operator if this node leads.
-func (n *Node) setVote(ctx context.Context, wish voteWish) error {
+func (n *Node) setVote(ctx context.Context, change voteChange) error {
 	lead, err := n.leading()
 	if err != nil {
 		return err
 	}
-	return lead.change(ctx, func() error {
+	return lead.withMembershipLock(ctx, func() error {
 		servers, err := n.servers()
 		if err != nil {
 			return err
 		}
-		server, voters := find(servers, wish.Node)
+		server, voters := findServer(servers, change.Node)
 		switch {
 		case server == nil:
-			return notAPeer(wish.Node)
-		case wish.Vote != fsm.VoteNever:
-			err = n.answers(ctx, wish.Node)
+			return nodeNotFound(change.Node)
+		case change.Vote != fsm.VoteNever:
+			err = n.requireReachable(ctx, change.Node)
 		case server.Suffrage == raft.Voter && voters == 1:
-			err = refuseNode(wish.Node, "node %q is the only voter: let another one vote first, with 'lockstep node promote NODE'", wish.Node)
+			err = refuseNode(change.Node, "node %q is the only voter: let another one vote first, with 'lockstep node promote NODE'", change.Node)
 		default:
-			err = n.leavesMajority(ctx, wish.Node)
+			err = n.checkQuorumWithout(ctx, change.Node)
 		}
 		if err != nil {
 			return err
 		}
-		return n.proposeFor(ctx, wish.Request, wish.SetVote)
+		return n.proposeFor(ctx, change.Request, change.SetVote)
 	})
 }
 
@@ -64,38 +64,38 @@ func (n *Node) TransferLeadership(ctx context.Context, id string) error {
 	return n.tellLeader(ctx, methodLead, id)
 }
 
-// yield transfers the leadership to a voter. It returns nil only on that voter itself,
+// handleTransfer transfers the leadership to a voter. It returns nil only on that voter itself,
 // once it leads.
-func (n *Node) yield(ctx context.Context, id string) error {
+func (n *Node) handleTransfer(ctx context.Context, id string) error {
 	lead, err := n.leading()
 	if err != nil || id == n.cfg.ID {
 		return err
 	}
-	return lead.change(ctx, func() error {
+	return lead.withMembershipLock(ctx, func() error {
 		servers, err := n.servers()
 		if err != nil {
 			return err
 		}
-		server, _ := find(servers, id)
+		server, _ := findServer(servers, id)
 		switch {
 		case server == nil:
-			return notAPeer(id)
+			return nodeNotFound(id)
 		case server.Suffrage != raft.Voter:
 			return refuseNode(id, "node %q does not vote, so it cannot lead: let it vote with 'lockstep node promote %s'", id, id)
 		}
-		if err := n.answers(ctx, id); err != nil {
+		if err := n.requireReachable(ctx, id); err != nil {
 			return err
 		}
-		return n.handOver(ctx, server)
+		return n.transferLeadership(ctx, server)
 	})
 }
 
-// handOver transfers leadership to a voter, or with nil to the one that has the most of
+// transferLeadership transfers leadership to a voter, or with nil to the one that has the most of
 // the log. A leader cannot remove or demote itself, because it could not commit anything
 // afterwards. It returns [fsm.ErrNotLeader] after a transfer, [fsm.ErrNoLeader] if ctx
 // ended first, and otherwise the reason for the failure.
-func (n *Node) handOver(ctx context.Context, to *raft.Server) error {
-	_, err := await(ctx, n, func(time.Duration) raft.Future { return n.transport.HandOver(n.raft, to) })
+func (n *Node) transferLeadership(ctx context.Context, to *raft.Server) error {
+	_, err := await(ctx, n, func(time.Duration) raft.Future { return n.transport.TransferLeadership(n.raft, to) })
 	switch {
 	case err == nil:
 		return fsm.ErrNotLeader // even if ctx ended, as a caller takes nil for a made change
@@ -105,20 +105,20 @@ func (n *Node) handOver(ctx context.Context, to *raft.Server) error {
 	return refuseNode(n.cfg.ID, "node %q leads and no other node could take over: %v", n.cfg.ID, err)
 }
 
-// answers rejects a change that relies on a node that does not answer now.
-func (n *Node) answers(ctx context.Context, id string) error {
+// requireReachable rejects a change that relies on a node that does not answer now.
+func (n *Node) requireReachable(ctx context.Context, id string) error {
 	if id == n.cfg.ID {
 		return nil
 	}
-	n.meetNow(ctx, id)
-	if alive, _, why := n.roster.Reached(id); !alive {
+	n.probeNow(ctx, id)
+	if alive, _, why := n.roster.Reachability(id); !alive {
 		return refuseNode(id, "node %q does not answer: start it, and try again: %s", id, why)
 	}
 	return nil
 }
 
-// find returns the server with the given id or nil, and the number of voters.
-func find(servers []raft.Server, id string) (server *raft.Server, voters int) {
+// findServer returns the server with the given id or nil, and the number of voters.
+func findServer(servers []raft.Server, id string) (server *raft.Server, voters int) {
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter {
 			voters++
@@ -130,7 +130,7 @@ func find(servers []raft.Server, id string) (server *raft.Server, voters int) {
 	return server, voters
 }
 
-func notAPeer(id string) error {
+func nodeNotFound(id string) error {
 	return &fsm.Refusal{Code: fsm.ErrNotFound, Field: "node", Value: id, Message: fmt.Sprintf("node %q could not be found", id)}
 }
 
@@ -139,6 +139,6 @@ func refuseNode(id, format string, args ...any) error {
 }
 
 func hasServer(servers []raft.Server, id string) bool {
-	server, _ := find(servers, id)
+	server, _ := findServer(servers, id)
 	return server != nil
 }

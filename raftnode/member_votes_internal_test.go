@@ -251,7 +251,7 @@ func TestTransfersToASilentVoterStopNoCommits(t *testing.T) {
 		f.service(leader)
 		<-time.After(time.Minute) // Raft now tries only every ten seconds
 		for range 6 {
-			if err := leader.yield(t.Context(), silent.id); fsm.CodeOf(err) != fsm.ErrConflict {
+			if err := leader.handleTransfer(t.Context(), silent.id); fsm.CodeOf(err) != fsm.ErrConflict {
 				t.Fatalf("the transfer: %v", err)
 			}
 			if err := f.submit(leader, time.Second, "", fsm.SetVote{Node: leader.id, Vote: fsm.VotePreferred}); errors.Is(err, fsm.ErrNoLeader) || errors.Is(err, context.DeadlineExceeded) {

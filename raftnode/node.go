@@ -24,46 +24,46 @@ import (
 // Node is one member of a deployment: it replicates the state through Raft, and
 // coordinates failovers while it leads.
 type Node struct {
-	cfg       Config
-	replica   *replica.Replica
-	raft      *raft.Raft
-	asker     Asker
-	peers     Discovery
-	logger    hclog.Logger
-	prover    *rounds[uint64, struct{}] // proves that this node leads in a term
-	readers   *rounds[struct{}, uint64] // asks the leader what reads must wait for
-	presences *rounds[struct{}, map[string]Presence]
-	renewals  *rounds[struct{}, map[string]leaseOutcome]
-	reads     readLease
-	confirmed *lease.Confirmations
-	requests  lease.Requests // for leases, at the leader
-	forwarder *forwarder
-	votes     *raftshim.Votes
-	transport *raftshim.Transport
-	asked     pending // calls that Raft has not answered yet
-	appends   *appendQueue
-	began     time.Duration // on cfg.Clock
-	leader    *leaderWatch
-	roster    *roster.Roster
-	vouches   vouches
-	expelled  expulsion
-	committed committed
-	heard     func()        // closes cleared
-	cleared   chan struct{} // closed once the peers say that this node is not left behind
-	metLeader bool          // a leader that has worked for a while has answered; only meet uses it
+	cfg                  Config
+	replica              *replica.Replica
+	raft                 *raft.Raft
+	asker                Asker
+	peers                Discovery
+	logger               hclog.Logger
+	termChecks           *batcher[uint64, struct{}] // proves that this node leads in a term
+	readIndexes          *batcher[struct{}, uint64] // asks the leader what reads must wait for
+	presences            *batcher[struct{}, map[string]Presence]
+	renewals             *batcher[struct{}, map[string]leaseOutcome]
+	readLease            readLease
+	confirmed            *lease.Confirmations
+	requests             lease.Requests // for leases, at the leader
+	forwarder            *forwarder
+	votes                *raftshim.Votes
+	transport            *raftshim.Transport
+	raftCalls            pendingCalls // calls that Raft has not answered yet
+	appends              *appendQueue
+	began                time.Duration // on cfg.Clock
+	leader               *leaderWatch
+	roster               *roster.Roster
+	answerCache          answerCache
+	expelled             expulsion
+	committed            savedCommit
+	allowRaft            func()        // closes cleared
+	raftAllowed          chan struct{} // closed once the peers say that this node is not left behind
+	sawEstablishedLeader bool          // a leader that has worked for a while has answered; only meet uses it
 
 	stragglers   stragglers
 	reconfigured atomic.Int64 // when the voters may last have changed, on cfg.Clock
 
 	logged atomic.Pointer[loggedState] // the last result of stateOfWholeLog
 
-	mu           sync.Mutex
-	leadership   *leadership // nil unless this node leads
-	leases       []*Lease    // those of this node's services
-	seen         map[string]Presence
-	lags         error  // why the state that this node shows may be stale
-	notStarted   string // why the deployment has not started; empty once this node has a log
-	awaitedNodes int    // see [Status].AwaitedNodes
+	mu            sync.Mutex
+	leadership    *leadership // nil unless this node leads
+	leases        []*Lease    // those of this node's services
+	knownPresence map[string]Presence
+	lagError      error  // why the state that this node shows may be stale
+	notStarted    string // why the deployment has not started; empty once this node has a log
+	awaitedNodes  int    // see [Status].AwaitedNodes
 }
 
 // New opens the log and starts Raft. The caller must then call [Node.Run], which stops
@@ -78,56 +78,56 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,
 		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
-		cleared: make(chan struct{}),
+		raftAllowed: make(chan struct{}),
 	}
 	n.replica.WallClock = cfg.WallClock
-	n.heard = sync.OnceFunc(func() { close(n.cleared) })
+	n.allowRaft = sync.OnceFunc(func() { close(n.raftAllowed) })
 	if n.roster == nil {
 		n.roster = roster.New()
 	}
-	if n.cfg.known == nil {
-		n.cfg.known = &roster.Directories{}
-		if err := n.cfg.known.ReadLog(func(fn func(*raft.Log) error) error { return disk.ReadLog(cfg.Storage.Logs, fn) }); err != nil {
+	if n.cfg.directories == nil {
+		n.cfg.directories = &roster.Directories{}
+		if err := n.cfg.directories.ReadLog(func(fn func(*raft.Log) error) error { return disk.ReadLog(cfg.Storage.Logs, fn) }); err != nil {
 			return nil, fmt.Errorf("read the log: %w", err)
 		}
 	}
-	n.prepareQuestions()
-	n.recordConfirmations()
+	n.initBatchers()
+	n.initConfirmations()
 	n.votes = raftshim.NewVotes(cfg.Clock)
-	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
-	n.transport.BeforeHandOver = n.endReadLease
-	n.transport.Heartbeat, n.transport.Excuse = cfg.Timing.Heartbeat, cfg.Timing.LeaderLease-cfg.Timing.Heartbeat
-	n.appends = newAppendQueue(n.transport.Far)
+	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.confirmOwnMembership)
+	n.transport.BeforeTransfer = n.endReadLease
+	n.transport.Heartbeat, n.transport.HeartbeatGrace = cfg.Timing.Heartbeat, cfg.Timing.LeaderLease-cfg.Timing.Heartbeat
+	n.appends = newAppendQueue(n.transport.HasFarFollower)
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
 		return nil, err
 	}
 	n.cfg.Meta.HasState = hasState
 	settings := raftConfig(cfg.ID, cfg.Timing, cfg.Logger)
-	if n.committed.before, err = cfg.Storage.saved(keyCommitted); err != nil {
-		return nil, unreadable(fmt.Errorf("read how much was committed: %w", err))
+	if n.committed.atStart, err = cfg.Storage.loadUint64(keyCommitted); err != nil {
+		return nil, unreadableError(fmt.Errorf("read how much was committed: %w", err))
 	}
-	joining, err := cfg.Storage.joining()
+	joining, err := cfg.Storage.loadJoining()
 	if err != nil {
-		return nil, unreadable(err)
+		return nil, unreadableError(err)
 	}
 	if joining { //mutant:old-configuration-elects
-		settings.HeartbeatTimeout, settings.ElectionTimeout = noElection, noElection
+		settings.HeartbeatTimeout, settings.ElectionTimeout = infiniteElectionTimeout, infiniteElectionTimeout
 	}
 	if err := n.startRaft(settings); err != nil {
 		return nil, err
 	}
-	n.cfg.known.Reads(n.replica) // only now has Raft restored the last snapshot
+	n.cfg.directories.SetReplica(n.replica) // only now has Raft restored the last snapshot
 	return n, nil
 }
 
-// prepareQuestions sets up the questions to other nodes that many callers share.
-func (n *Node) prepareQuestions() {
-	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
-	n.forwarder, n.presences, n.readers = newForwarder(n), newRounds(n.askPresence), newRounds(n.askReadIndex)
-	n.prover.beside, n.presences.beside, n.readers.beside, n.stragglers = true, true, true, make(stragglers)
-	n.renewals = newRounds(n.askLeases)
-	n.renewals.gather = gatherRenewals
+// initBatchers sets up the questions to other nodes that many callers share.
+func (n *Node) initBatchers() {
+	n.termChecks = newBatcher(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
+	n.forwarder, n.presences, n.readIndexes = newForwarder(n), newBatcher(n.askPresence), newBatcher(n.askReadIndex)
+	n.termChecks.mayOverlap, n.presences.mayOverlap, n.readIndexes.mayOverlap, n.stragglers = true, true, true, make(stragglers)
+	n.renewals = newBatcher(n.askLeases)
+	n.renewals.batchDelay = renewalBatchDelay
 }
 
 // Run takes part in the deployment until ctx ends or the other nodes expel this one, and
@@ -137,7 +137,7 @@ func (n *Node) Run(ctx context.Context) error {
 	messages, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		if receive(messages, n.cleared) {
+		if receive(messages, n.raftAllowed) {
 			n.transport.Serve(messages, n.raft)
 		}
 	})
@@ -148,18 +148,18 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel(nil)
 	var tasks sync.WaitGroup
 	for _, task := range []func(context.Context){
-		n.prover.run, n.stragglers.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run,
-		n.bootstrap, n.paceElections, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
+		n.termChecks.run, n.stragglers.run, n.readIndexes.run, n.presences.run, n.renewals.run, n.forwarder.run,
+		n.bootstrap, n.adjustElectionTimeout, n.keepRegistered, n.announceState, n.pollLeader, n.snapshotByBytes,
 	} {
 		tasks.Go(func() { task(ctx) })
 	}
 	tasks.Go(func() { n.leader.run(ctx, n.raft) })
-	tasks.Go(func() { n.meet(ctx, func() { cancel(n.Expelled()) }) })
-	n.lead(ctx) // returns when ctx ends
+	tasks.Go(func() { n.probePeers(ctx, func() { cancel(n.Expelled()) }) })
+	n.runLeaderships(ctx) // returns when ctx ends
 
 	n.Leave(ctx)
 	tasks.Wait()
-	n.awaitAnswers()
+	n.drainRaftCalls()
 	defer n.transport.Wait()
 	if err := n.raft.Shutdown().Error(); err != nil {
 		return fmt.Errorf("stop raft: %w", err)
@@ -170,16 +170,16 @@ func (n *Node) Run(ctx context.Context) error {
 	return nil
 }
 
-// diskPatience is how long a node that stops waits for Raft while its disk hangs.
-const diskPatience = 10 * time.Minute
+// shutdownDiskTimeout is how long a node that stops waits for Raft while its disk hangs.
+const shutdownDiskTimeout = 10 * time.Minute
 
-// awaitAnswers rejects new calls of Raft and waits for the running ones. Raft never answers an
+// drainRaftCalls rejects new calls of Raft and waits for the running ones. Raft never answers an
 // entry that is in its queue when it shuts down. A leader that commits nothing answers its
 // entries only by stepping down, which it does once no follower hears from it.
-func (n *Node) awaitAnswers() {
-	if !n.asked.close(2 * n.cfg.Timing.Election) {
+func (n *Node) drainRaftCalls() {
+	if !n.raftCalls.close(2 * n.cfg.Timing.Election) {
 		n.transport.Resign()
-		n.asked.close(diskPatience)
+		n.raftCalls.close(shutdownDiskTimeout)
 	}
 }
 
@@ -192,13 +192,13 @@ func (n *Node) Leave(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*n.cfg.Timing.Election)
 	defer cancel()
-	if err := n.handOver(ctx, nil); !errors.Is(err, fsm.ErrNotLeader) {
+	if err := n.transferLeadership(ctx, nil); !errors.Is(err, fsm.ErrNotLeader) {
 		n.logger.Debug("leadership not handed over", "error", err)
 	}
 }
 
-// lead runs a leadership for every term in which this node leads.
-func (n *Node) lead(ctx context.Context) {
+// runLeaderships runs a leadership for every term in which this node leads.
+func (n *Node) runLeaderships(ctx context.Context) {
 	end := func() {}
 	var last *leadership
 	for {
@@ -222,7 +222,7 @@ func (n *Node) lead(ctx context.Context) {
 func (n *Node) startLeading(ctx context.Context, last *leadership) (_ *leadership, end func()) {
 	term, cancel := context.WithCancel(ctx)
 	lead := newLeadership(n)
-	lead.last = last
+	lead.previous = last
 	n.mu.Lock()
 	n.leadership = lead
 	n.mu.Unlock()
@@ -243,7 +243,7 @@ func (n *Node) leading() (*leadership, error) {
 	n.mu.Lock()
 	lead := n.leadership
 	n.mu.Unlock()
-	if lead == nil || n.cfg.watch.Dead() || !lead.ready() || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != lead.term() { //mutant:grants-before-its-barrier,leadership-of-an-older-term
+	if lead == nil || n.cfg.watch.Unusable() || !lead.ready() || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != lead.term() { //mutant:grants-before-its-barrier,leadership-of-an-older-term
 		return nil, fsm.ErrNotLeader
 	}
 	return lead, nil
@@ -259,13 +259,13 @@ func (n *Node) Leads() bool {
 func (n *Node) bootstrap(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.Interval)
 	defer tick.Stop()
-	logged, hindered := "", false
+	logged, blockerLogged := "", false
 	for !n.cfg.Meta.HasState && n.raft.LastIndex() == 0 {
-		decision, err := membership.Bootstrap(membership.Founding{
-			ID: raft.ServerID(n.cfg.ID), Address: n.cfg.Transport.LocalAddr(), Expect: n.cfg.Expect, Peers: n.founders(),
+		decision, err := membership.Bootstrap(membership.BootstrapInput{
+			ID: raft.ServerID(n.cfg.ID), Address: n.cfg.Transport.LocalAddr(), Expect: n.cfg.Expect, Peers: n.bootstrapPeers(),
 		})
-		obstacle := n.obstacle()
-		n.setNotStarted(decision, obstacle, err)
+		blocker := n.joinBlocker()
+		n.setNotStarted(decision, blocker, err)
 		switch {
 		case err != nil && logged != err.Error():
 			logged = err.Error()
@@ -273,11 +273,11 @@ func (n *Node) bootstrap(ctx context.Context) {
 		case err == nil && decision.Wait != "" && logged != decision.Wait:
 			logged = decision.Wait
 			n.logger.Info("waiting", "for", logged)
-		case obstacle != "" && !hindered:
-			hindered = true
-			n.logger.Warn("cannot join the other nodes", "error", obstacle)
+		case blocker != "" && !blockerLogged:
+			blockerLogged = true
+			n.logger.Warn("cannot join the other nodes", "error", blocker)
 		case decision.Servers != nil:
-			n.startElections() // it may be the only one
+			n.enableElections() // it may be the only one
 			if err := n.raft.BootstrapCluster(raft.Configuration{Servers: decision.Servers}).Error(); err != nil {
 				n.logger.Error("bootstrap failed", "error", err)
 				return
@@ -292,25 +292,25 @@ func (n *Node) bootstrap(ctx context.Context) {
 }
 
 // setNotStarted sets why this node does not take part yet.
-func (n *Node) setNotStarted(decision membership.Decision, obstacle string, err error) {
+func (n *Node) setNotStarted(decision membership.Decision, blocker string, err error) {
 	waits := decision.Wait
 	if err != nil {
 		waits = err.Error()
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.notStarted = strings.Trim(waits+"; "+obstacle, "; ")
+	n.notStarted = strings.Trim(waits+"; "+blocker, "; ")
 	n.awaitedNodes = decision.Missing
 }
 
-// obstacle returns why this node cannot join the others: it finds none, or a member does
+// joinBlocker returns why this node cannot join the others: it finds none, or a member does
 // not answer it. It is empty if nothing is wrong, or not yet for long enough.
-func (n *Node) obstacle() string {
+func (n *Node) joinBlocker() string {
 	if problem := n.peers.Problem(); problem != "" {
 		return "no other node is found: " + problem
 	}
 	for _, p := range n.peers.Peers() {
-		if alive, _, failure := n.roster.Reached(p.ID); p.Meta.HasState && !alive && failure != "" {
+		if alive, _, failure := n.roster.Reachability(p.ID); p.Meta.HasState && !alive && failure != "" {
 			return failure
 		}
 	}

@@ -22,13 +22,13 @@ func bootTime() (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
-// left returns how long a timer must run until the clock shows at. Timers stand still
+// timeUntil returns how long a timer must run until the clock shows at. Timers stand still
 // while the machine sleeps, but the clock of the leases does not. So code that a timer
 // wakes must read the clock, and wait again if it is early.
-func (c Config) left(at time.Duration) time.Duration { return max(at-c.Clock(), 0) }
+func (c Config) timeUntil(at time.Duration) time.Duration { return max(at-c.Clock(), 0) }
 
-// running returns a lower bound of how long this process has run. No earlier run of the
+// uptime returns a lower bound of how long this process has run. No earlier run of the
 // node can have requested a lease within that time.
-func (n *Node) running() time.Duration {
+func (n *Node) uptime() time.Duration {
 	return max(n.cfg.Lease.rules().Shortened(n.cfg.Clock()-n.began)-n.cfg.Lease.Lateness, 0)
 }

@@ -70,8 +70,8 @@ type Config struct {
 
 	snapshotBytes int // bytes of applied log that make a snapshot due; 0: snapshotBytes
 
-	known *roster.Directories // the other nodes' directories; nil: only those in the state
-	watch *disk.Watch         // watches the data directory; nil: no watch
+	directories *roster.Directories // the other nodes' directories; nil: only those in the state
+	watch       *disk.Watch         // watches the data directory; nil: no watch
 
 	roster *roster.Roster  // nil: a new one that is not saved
 	wire   *wire.Transport // nil: Transport is another one, in tests
@@ -216,30 +216,30 @@ func QuickTiming() Timing {
 	return t
 }
 
-// answerWithin returns how long another node has for an answer that needs no disk. With the
+// rpcTimeout returns how long another node has for an answer that needs no disk. With the
 // defaults, that includes a new connection with TLS over the longest round trip.
-func (t Timing) answerWithin() time.Duration { return max(time.Second, t.LeaderLease/3) }
+func (t Timing) rpcTimeout() time.Duration { return max(time.Second, t.LeaderLease/3) }
 
-// commitWithin returns how long one attempt to commit an entry may take. With the defaults, the
+// commitTimeout returns how long one attempt to commit an entry may take. With the defaults, the
 // entry may wait behind two others on the slowest disks.
-func (t Timing) commitWithin() time.Duration { return 8 * t.answerWithin() }
+func (t Timing) commitTimeout() time.Duration { return 8 * t.rpcTimeout() }
 
 // validate returns all errors, with the field names of the configuration file.
 func (t Timing) validate() error {
 	return errors.Join(
-		within("heartbeat", t.Heartbeat, 50*time.Millisecond, time.Minute),
-		within("election", t.Election, t.Heartbeat, time.Minute),
-		within("leader_lease", t.LeaderLease, 10*time.Millisecond, time.Minute),
-		within("commit", t.Commit, time.Millisecond, time.Second),
-		within("snapshot_interval", t.SnapshotInterval, time.Second, 24*time.Hour),
-		within("snapshot_threshold", t.SnapshotThreshold, 1, 1<<32),
-		within("trailing_logs", t.TrailingLogs, 1, 1<<32),
-		within("max_append_entries", t.MaxAppendEntries, 1, 1024),
-		within("read_lease", t.ReadLease, 0, raftshim.LongestWithheld),
+		checkRange("heartbeat", t.Heartbeat, 50*time.Millisecond, time.Minute),
+		checkRange("election", t.Election, t.Heartbeat, time.Minute),
+		checkRange("leader_lease", t.LeaderLease, 10*time.Millisecond, time.Minute),
+		checkRange("commit", t.Commit, time.Millisecond, time.Second),
+		checkRange("snapshot_interval", t.SnapshotInterval, time.Second, 24*time.Hour),
+		checkRange("snapshot_threshold", t.SnapshotThreshold, 1, 1<<32),
+		checkRange("trailing_logs", t.TrailingLogs, 1, 1<<32),
+		checkRange("max_append_entries", t.MaxAppendEntries, 1, 1024),
+		checkRange("read_lease", t.ReadLease, 0, raftshim.MaxWithhold),
 	)
 }
 
-func within[T time.Duration | uint64 | int](field string, value, least, most T) error {
+func checkRange[T time.Duration | uint64 | int](field string, value, least, most T) error {
 	if value < least || value > most {
 		return fmt.Errorf("%s %v: must be %v to %v", field, value, least, most)
 	}

@@ -21,10 +21,10 @@ type DataError struct {
 	Err error  // names the file, the problem and the remedy
 }
 
-// unopened returns the reason why a data directory cannot be opened. An intact directory
+// openError returns the reason why a data directory cannot be opened. An intact directory
 // on a full or read-only disk is not at fault. The node can start again once the disk
 // takes writes, without an operator who looks at the directory.
-func unopened(dir string, err error) error {
+func openError(dir string, err error) error {
 	for _, fault := range []error{unix.ENOSPC, unix.EDQUOT, unix.EROFS} {
 		if errors.Is(err, fault) {
 			return &DiskError{Dir: dir, Err: err}
@@ -39,4 +39,4 @@ func (e *DataError) Error() string { return fmt.Sprintf("data directory %s: %v",
 // Unwrap returns the underlying problem.
 func (e *DataError) Unwrap() error { return e.Err }
 
-func errStops() error { return fmt.Errorf("this node stops: %w", fsm.ErrNotLeader) }
+func errStopping() error { return fmt.Errorf("this node stops: %w", fsm.ErrNotLeader) }

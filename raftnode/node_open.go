@@ -74,12 +74,12 @@ func Owner(dir string) (deployment, node string) { return disk.Owner(dir) }
 // Process is a [Node] together with the files, sockets and gossip that it uses.
 type Process struct {
 	*Node
-	claim  *disk.Claim
-	stores *disk.Stores
-	gossip *gossip.List
-	wire   *wire.Transport
-	watch  *disk.Watch
-	known  roster.Directories
+	claim       *disk.Claim
+	stores      *disk.Stores
+	gossip      *gossip.List
+	wire        *wire.Transport
+	watch       *disk.Watch
+	directories roster.Directories
 
 	started atomic.Pointer[Node] // Node, for connections that come while Open runs
 }
@@ -101,16 +101,16 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 
 	// Only a node that has never met a later release looks for the first one. So a node that is
 	// started with it by mistake cannot keep an upgraded one from starting.
-	wary := !roster.Saved(place.Dir)
-	if wary {
-		if err := firstAtSeeds(ctx, place, cfg); err != nil {
+	checkFirstRelease := !roster.FileExists(place.Dir)
+	if checkFirstRelease {
+		if err := checkSeedsForFirstRelease(ctx, place, cfg); err != nil {
 			return nil, &DataError{Dir: place.Dir, Err: err}
 		}
 	}
 
 	// The lock comes first, because only its owner may read or write the directory.
 	if p.claim, err = disk.OpenClaim(place.Dir, cfg.Deployment, cfg.ID); err != nil {
-		return nil, unopened(place.Dir, err)
+		return nil, openError(place.Dir, err)
 	}
 	undo = append(undo, p.claim.Close)
 	cfg.Directory, cfg.Registered = p.claim.Directory, p.claim.Registered
@@ -127,7 +127,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	undo = append(undo, p.wire.Close)
 
 	// Gossip comes last, because it tells the others where the transport listens.
-	if err := p.openGossip(place, &cfg, wary); err != nil {
+	if err := p.openGossip(place, &cfg, checkFirstRelease); err != nil {
 		return nil, err
 	}
 	undo = append(undo, p.gossip.Close)
@@ -135,21 +135,21 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	if err := p.start(place, cfg); err != nil {
 		return nil, err
 	}
-	if wary {
-		if err := p.firstInLog(ctx); err != nil {
+	if checkFirstRelease {
+		if err := p.checkPeersForFirstRelease(ctx); err != nil {
 			return nil, errors.Join(&DataError{Dir: place.Dir, Err: err}, p.raft.Shutdown().Error())
 		}
 	}
 	p.started.Store(p.Node)
-	p.watch.Spare = p.spare
-	p.wire.Guard.Asks(electorate{p.Node})
+	p.watch.QuorumWithoutSelf = p.hasQuorumWithoutSelf
+	p.wire.Guard.SetMembership(membershipView{p.Node})
 	return p, nil
 }
 
-// vetPeer has the last word on a Raft connection.
-func (p *Process) vetPeer(ctx context.Context, id string) error {
+// checkPeer has the last word on a Raft connection.
+func (p *Process) checkPeer(ctx context.Context, id string) error {
 	if n := p.started.Load(); n != nil {
-		return n.vet(ctx, id)
+		return n.checkPeerRelease(ctx, id)
 	}
 	return errors.New("this node is starting")
 }
@@ -157,7 +157,7 @@ func (p *Process) vetPeer(ctx context.Context, id string) error {
 // start starts the node on what the stores hold.
 func (p *Process) start(place Place, cfg Config) (err error) {
 	if p.Node, err = New(cfg); errors.Is(err, errUnreadable) {
-		return unopened(place.Dir, err)
+		return openError(place.Dir, err)
 	}
 	return err
 }
@@ -167,23 +167,23 @@ func (p *Process) openStores(place Place, cfg *Config) (err error) {
 	p.watch = disk.NewWatch(place.Dir, cfg.Logger)
 	p.stores, err = disk.OpenStores(disk.Config{Dir: place.Dir, LogStore: place.LogStore, Watch: p.watch, Logger: cfg.Logger})
 	if err != nil {
-		return unopened(place.Dir, err)
+		return openError(place.Dir, err)
 	}
-	if err := p.known.ReadLog(func(fn func(*raft.Log) error) error { return disk.ReadLog(p.stores.Logs, fn) }); err != nil {
-		err = disk.WithCure(fmt.Errorf("the log cannot be read: %w", err))
+	if err := p.directories.ReadLog(func(fn func(*raft.Log) error) error { return disk.ReadLog(p.stores.Logs, fn) }); err != nil {
+		err = disk.WithRemedy(fmt.Errorf("the log cannot be read: %w", err))
 		return &DataError{Dir: place.Dir, Err: errors.Join(err, p.stores.Close())}
 	}
 	cfg.Storage = Storage{Logs: p.stores.Logs, Stable: p.stores.Stable, Snapshots: p.stores.Snapshots}
-	cfg.watch, cfg.known, cfg.roster = p.watch, &p.known, roster.Open(place.Dir, cfg.Deployment, cfg.Logger)
+	cfg.watch, cfg.directories, cfg.roster = p.watch, &p.directories, roster.Open(place.Dir, cfg.Deployment, cfg.Logger)
 	return nil
 }
 
 // listen starts Raft's transport.
 func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err error) {
-	place.Limits.Known = p.known.HasAddress
+	place.Limits.Known = p.directories.HasAddress
 	p.wire, err = wire.Listen(ctx, wire.Config{
-		Bind: place.Raft, Advertise: place.RaftAddr, Deployment: cfg.Deployment, Node: cfg.ID, Directory: cfg.Directory, Known: p.known.Check,
-		Vet: p.vetPeer, Proven: cfg.roster.RaftAddress, Peers: place.Certificates, Dialer: place.Names, Limits: place.Limits, Logger: cfg.Logger,
+		Bind: place.Raft, Advertise: place.RaftAddr, Deployment: cfg.Deployment, Node: cfg.ID, Directory: cfg.Directory, CheckDirectory: p.directories.Check,
+		CheckPeer: p.checkPeer, VerifiedAddress: cfg.roster.RaftAddress, Certificates: place.Certificates, Dialer: place.Names, Limits: place.Limits, Logger: cfg.Logger,
 	})
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err err
 }
 
 // openGossip starts gossip, and tells the others about this node.
-func (p *Process) openGossip(place Place, cfg *Config, wary bool) error {
+func (p *Process) openGossip(place Place, cfg *Config, checkFirstRelease bool) error {
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
 		return err
@@ -205,18 +205,18 @@ func (p *Process) openGossip(place Place, cfg *Config, wary bool) error {
 	}
 	p.gossip, err = gossip.New(gossip.Config{
 		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds, Resolver: place.Names,
-		Known: p.knownGossip, Member: p.hasRegistered, OfNode: p.HasAddress,
-		Keys: place.GossipKeys, Refused: place.GossipRefused, Wary: wary, ProbeEvery: cfg.Timing.Heartbeat / 2, Logger: cfg.Logger,
+		KnownAddresses: p.knownGossip, IsMember: p.hasRegistered, IsMemberAddress: p.HasAddress,
+		Keys: place.GossipKeys, Refused: place.GossipRefused, CheckFirstRelease: checkFirstRelease, ProbeEvery: cfg.Timing.Heartbeat / 2, Logger: cfg.Logger,
 	})
 	cfg.Discovery = p.gossip
 	return err
 }
 
 // hasRegistered reports whether a node is registered in the deployment.
-func (p *Process) hasRegistered(node string) bool { return p.known.Of(node).ID != "" }
+func (p *Process) hasRegistered(node string) bool { return p.directories.Registered(node).ID != "" }
 
 // HasAddress reports whether a node of the deployment has registered the address.
-func (p *Process) HasAddress(addr netip.Addr) bool { return p.known.HasAddress(addr) }
+func (p *Process) HasAddress(addr netip.Addr) bool { return p.directories.HasAddress(addr) }
 
 // SetGossipKeys changes the gossip keys without a restart. The first key encrypts, and
 // every key decrypts. To replace a key, first add the new key at the end on all nodes.
@@ -249,7 +249,7 @@ func (p *Process) Run(ctx context.Context) error {
 	defer stop()
 	go p.watch.Run(watching)
 	ended := make(chan error, 1)
-	go func() { ended <- p.takePart(ctx) }()
+	go func() { ended <- p.runAndClose(ctx) }()
 	select {
 	case err := <-ended:
 		return err
@@ -265,7 +265,7 @@ func (p *Process) Failed() <-chan struct{} { return p.watch.Failed() }
 // Failure returns the [*disk.Error] once Failed is closed.
 func (p *Process) Failure() error { return p.watch.Failure() }
 
-func (p *Process) takePart(ctx context.Context) error {
+func (p *Process) runAndClose(ctx context.Context) error {
 	probing, stopProbes := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopProbes()
 	var probes sync.WaitGroup

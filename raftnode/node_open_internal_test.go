@@ -199,7 +199,7 @@ func TestStartWithoutSpaceBlamesTheDisk(t *testing.T) {
 func TestDirectoryIsNotBlamedForItsDisk(t *testing.T) {
 	t.Parallel()
 	for errno, ofDisk := range map[syscall.Errno]bool{unix.ENOSPC: true, unix.EDQUOT: true, unix.EROFS: true, unix.EACCES: false, unix.ENOENT: false} {
-		err := unopened("/d", &os.PathError{Op: "open", Path: "/d/lock", Err: errno})
+		err := openError("/d", &os.PathError{Op: "open", Path: "/d/lock", Err: errno})
 		if _, ok := errors.AsType[*DiskError](err); ok != ofDisk {
 			t.Errorf("%v: got %T", errno, err)
 		}

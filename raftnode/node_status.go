@@ -37,21 +37,21 @@ type Status struct {
 // Status returns this node's current status.
 func (n *Node) Status() Status {
 	leader, _ := n.leaderID()
-	is := Status{
+	status := Status{
 		Node: n.cfg.ID, Deployment: n.cfg.Deployment, Leader: leader, Term: n.raft.CurrentTerm(),
 		AppliedIndex: n.replica.Index(), CommitIndex: n.raft.CommitIndex(), LastContact: n.LastContact(), Disk: n.cfg.watch.Status(),
 		Tolerance: n.tolerance(),
 	}
 	if n.raft.LastIndex() == 0 {
 		n.mu.Lock()
-		is.NotStarted = n.notStarted
-		is.AwaitedNodes = n.awaitedNodes
+		status.NotStarted = n.notStarted
+		status.AwaitedNodes = n.awaitedNodes
 		n.mu.Unlock()
 	}
 	if n.cfg.wire != nil {
-		is.Refused = n.cfg.wire.Guard.Peers()
+		status.Refused = n.cfg.wire.Guard.RefusedPeers()
 	}
-	return is
+	return status
 }
 
 // LastContact returns when this node last heard from the leader, or zero if it never did.
@@ -100,46 +100,46 @@ func (n *Node) Peers() ([]PeerStatus, error) {
 		if seen, ok := n.peers.Peer(p.ID); ok {
 			p.Gossip = seen.Addr
 		}
-		n.describe(&p)
+		n.fillPeerStatus(&p)
 		all = append(all, p)
 	}
 	slices.SortFunc(all, func(a, b PeerStatus) int { return strings.Compare(a.ID, b.ID) })
 	return all, nil
 }
 
-// describe fills in what the peer has said in answers that prove its identity.
-func (n *Node) describe(p *PeerStatus) {
-	said, _ := n.roster.Said(p.ID)
-	p.Alive, p.LastContact, p.Failure = n.roster.Reached(p.ID)
-	p.Incompatible = n.roster.FirstRelease(p.ID)
+// fillPeerStatus fills in what the peer has said in answers that prove its identity.
+func (n *Node) fillPeerStatus(p *PeerStatus) {
+	reported, _ := n.roster.LastIdentity(p.ID)
+	p.Alive, p.LastContact, p.Failure = n.roster.Reachability(p.ID)
+	p.Incompatible = n.roster.RunsFirstRelease(p.ID)
 	p.Dialled = p.Raft
 	if n.cfg.wire != nil {
 		var failure string
 		p.Dialled, failure = n.cfg.wire.Dialled(p.ID, p.Raft)
 		// Followers do not dial, and no node dials a peer that it refuses. So the last dial may be long ago.
-		if outdated := p.Alive && n.raft.State() == raft.Follower || n.roster.FirstRelease(p.ID); !outdated {
+		if outdated := p.Alive && n.raft.State() == raft.Follower || n.roster.RunsFirstRelease(p.ID); !outdated {
 			p.Failure = cmp.Or(failure, p.Failure)
 		}
 	}
 	if p.ID == n.cfg.ID {
-		said, p.Alive, p.Dialled = n.introduce(), true, n.cfg.Meta.Raft
+		reported, p.Alive, p.Dialled = n.ownIdentity(), true, n.cfg.Meta.Raft
 	}
-	if refuses := n.roster.Verdict(p.ID, time.Time{}).Refuses; refuses != "" {
+	if refuses := n.roster.ResponseSince(p.ID, time.Time{}).Rejection; refuses != "" {
 		p.Failure = cmp.Or(p.Failure, "it refuses this node: "+refuses)
 	}
-	if said.Short != "" {
-		p.Failure = cmp.Or(p.Failure, "its disk runs full: "+said.Short)
+	if reported.LowSpace != "" {
+		p.Failure = cmp.Or(p.Failure, "its disk runs full: "+reported.LowSpace)
 	}
 	if p.Alive {
-		p.SlowSync = max(said.SlowSync, 0)
+		p.SlowSync = max(reported.SlowSync, 0)
 	}
 	p.API, _ = n.addressOf(p.ID)
-	p.End, p.Release, p.Format = said.Log, said.Meta.Version, said.Meta.Format
-	p.Site, p.NoVote = n.standsAndWaits(*p, said.Follows)
+	p.End, p.Release, p.Format = reported.Log, reported.Meta.Version, reported.Meta.Format
+	p.Site, p.NoVote = n.siteAndNonvoterReason(*p, reported.Leader)
 }
 
-// standsAndWaits returns the site of a peer, and why it does not vote.
-func (n *Node) standsAndWaits(p PeerStatus, follows string) (site, noVote string) {
+// siteAndNonvoterReason returns the site of a peer, and why it does not vote.
+func (n *Node) siteAndNonvoterReason(p PeerStatus, follows string) (site, noVote string) {
 	node, _ := n.registration(p.ID)
 	switch {
 	case p.Voter:
@@ -165,7 +165,7 @@ func (n *Node) tolerance() int {
 	if err != nil {
 		return -1
 	}
-	voters, up := membership.Input{Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.present(), Registered: n.registeredDirectories()}.Voters()
+	voters, up := membership.Input{Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.reachableNodes(), Registered: n.registeredDirectories()}.CountVoters()
 	return max(up-(voters/2+1), -1)
 }
 

@@ -12,31 +12,31 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// pending counts the calls that Raft has not answered yet. The node waits for them before
+// pendingCalls counts the calls that Raft has not answered yet. The node waits for them before
 // it shuts Raft down.
-type pending struct {
-	mu     sync.Mutex
-	closed bool
-	asked  sync.WaitGroup
+type pendingCalls struct {
+	mu      sync.Mutex
+	closed  bool
+	running sync.WaitGroup
 }
 
-func (p *pending) begin() bool {
+func (p *pendingCalls) begin() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.closed {
-		p.asked.Add(1)
+		p.running.Add(1)
 	}
 	return !p.closed
 }
 
 // close rejects new calls, and reports whether the running ones have ended in time.
-func (p *pending) close(within time.Duration) bool {
+func (p *pendingCalls) close(within time.Duration) bool {
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()
 	answered := make(chan struct{})
 	go func() {
-		p.asked.Wait()
+		p.running.Wait()
 		close(answered)
 	}()
 	late := time.NewTimer(within)
@@ -63,31 +63,31 @@ func await[F raft.Future](ctx context.Context, n *Node, ask func(timeout time.Du
 // keeps running until it has its answer, and the node waits for it before it shuts Raft
 // down.
 func runDetached[A any](ctx context.Context, n *Node, ask func() (A, error)) (answer A, err error) {
-	if !n.asked.begin() {
+	if !n.raftCalls.begin() {
 		return answer, asNotLeader(raft.ErrRaftShutdown)
 	}
-	outcome := make(chan answered[A], 1)
+	outcome := make(chan result[A], 1)
 	go func() {
-		defer n.asked.asked.Done()
+		defer n.raftCalls.running.Done()
 		answer, err := ask()
-		outcome <- answered[A]{answer, err}
+		outcome <- result[A]{answer, err}
 	}()
 	select {
 	case o := <-outcome:
-		return o.is, o.err
+		return o.value, o.err
 	case <-ctx.Done():
 		return answer, fmt.Errorf("%w: raft has not answered: %w", fsm.ErrNoLeader, context.Cause(ctx))
 	}
 }
 
-// commitsIn commits a barrier, and with it all earlier log entries. It fails unless this
+// commitBarrier commits a barrier, and with it all earlier log entries. It fails unless this
 // node leads in term.
-func (n *Node) commitsIn(ctx context.Context, term uint64) error {
+func (n *Node) commitBarrier(ctx context.Context, term uint64) error {
 	_, err := await(ctx, n, n.raft.Barrier)
 	if err == nil && n.raft.CurrentTerm() != term {
 		err = fsm.ErrNotLeader
 	}
-	n.transport.Announce(n.raft.CommitIndex()) // a barrier changes no state, so announceQuiet misses it
+	n.transport.Announce(n.raft.CommitIndex()) // a barrier changes no state, so announceWhenIdle misses it
 	return err
 }
 

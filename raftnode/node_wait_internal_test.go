@@ -127,8 +127,8 @@ func TestAwaitGivesUpWithItsContext(t *testing.T) {
 			t.Errorf("await = %v", err)
 		}
 		closed := make(chan struct{})
-		n.asked.close(time.Second) // close gives up on the call that Raft does not answer
-		go func() { n.asked.close(time.Hour); close(closed) }()
+		n.raftCalls.close(time.Second) // close gives up on the call that Raft does not answer
+		go func() { n.raftCalls.close(time.Hour); close(closed) }()
 		synctest.Wait()
 		select {
 		case <-closed:
@@ -148,7 +148,7 @@ func TestUnderLeader(t *testing.T) {
 	t.Parallel()
 	story(t, "it outlasts a connection", 3, 3, func(t *testing.T, f *fleet) {
 		n := f.follower()
-		ctx, cancel := n.underLeader(t.Context())
+		ctx, cancel := n.untilLeaderChanges(t.Context())
 		defer cancel()
 		losesLeader(f, n)
 		<-time.After(time.Second)
@@ -158,7 +158,7 @@ func TestUnderLeader(t *testing.T) {
 	})
 	story(t, "it ends if the same leader is elected again", 3, 3, func(t *testing.T, f *fleet) {
 		n, leader := f.follower(), f.leader()
-		ctx, cancel := n.underLeader(t.Context())
+		ctx, cancel := n.untilLeaderChanges(t.Context())
 		defer cancel()
 		losesLeader(f, n, func() {
 			for _, next := range f.nodes {
@@ -177,7 +177,7 @@ func TestUnderLeader(t *testing.T) {
 	story(t, "it ends with the first leader if none was known", 3, 3, func(t *testing.T, f *fleet) {
 		n := f.follower()
 		losesLeader(f, n, func() {
-			ctx, cancel := n.underLeader(t.Context())
+			ctx, cancel := n.untilLeaderChanges(t.Context())
 			t.Cleanup(cancel)
 			if f.heal(n); ctx.Err() != nil {
 				t.Error("it ended without a leader")

@@ -19,9 +19,9 @@ const keyCommitted = "LockstepCommitted"
 // committedEvery is how often the index is saved while it grows.
 const committedEvery = time.Second
 
-// committed is what a node knew to be committed when it last ran.
-type committed struct {
-	before uint64 // constant
+// savedCommit is what a node knew to be committed when it last ran.
+type savedCommit struct {
+	atStart uint64 // constant
 
 	saved   uint64 // in this run
 	savedAt time.Time
@@ -33,8 +33,8 @@ type committed struct {
 // saveCommitted saves how much this node knows to be committed. The index may be lost or too
 // low, so a failure only costs readers the newest changes.
 func (n *Node) saveCommitted() {
-	c, commit := &n.committed, n.raft.CommitIndex()                                                                  //mutant:shown-before-committed
-	if commit <= max(c.saved, c.before) || time.Since(c.savedAt) < committedEvery+20*n.cfg.watch.Status().SlowSync { // a vote would wait for this write
+	c, commit := &n.committed, n.raft.CommitIndex()                                                                   //mutant:shown-before-committed
+	if commit <= max(c.saved, c.atStart) || time.Since(c.savedAt) < committedEvery+20*n.cfg.watch.Status().SlowSync { // a vote would wait for this write
 		return
 	}
 	c.saved, c.savedAt = commit, time.Now()
@@ -48,7 +48,7 @@ func (n *Node) saveCommitted() {
 // it, but must not modify it.
 func (n *Node) Known() *fsm.State {
 	applied, c := n.Applied(), &n.committed
-	if applied.Index() >= c.before || n.raft.AppliedIndex() >= c.before {
+	if applied.Index() >= c.atStart || n.raft.AppliedIndex() >= c.atStart {
 		if c.state.Load() != nil {
 			c.state.Store(nil)
 		}
@@ -57,7 +57,7 @@ func (n *Node) Known() *fsm.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.state.Load() == nil {
-		state, err := n.replica.Ahead(n.cfg.Storage.Logs, c.before)
+		state, err := n.replica.Ahead(n.cfg.Storage.Logs, c.atStart)
 		if err != nil {
 			n.logger.Warn("log unreadable, showing the last snapshot", "error", err)
 			return applied

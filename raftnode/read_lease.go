@@ -14,25 +14,25 @@ import (
 //
 // It serves reads alone. Whether a service gets a lease is proven each time.
 type readLease struct {
-	mu     sync.Mutex
-	term   uint64
-	until  time.Duration // on the node's clock
-	asked  time.Duration // when the voters were last asked for a promise
-	round  uint64        // grows when earlier promises stop to count
-	closed uint64        // the term in which this node began to hand leadership over
+	mu           sync.Mutex
+	term         uint64
+	until        time.Duration // on the node's clock
+	asked        time.Duration // when the voters were last asked for a promise
+	round        uint64        // grows when earlier promises stop to count
+	transferTerm uint64        // the term in which this node began to hand leadership over
 }
 
-// question returns the question to the voters, and the round to name in extend. It asks
+// newRequest returns the question to the voters, and the round to name in extend. It asks
 // for no promise in a term in which this node hands leadership over: the next leader needs
 // their votes.
-func (l *readLease) question(term uint64, now, withhold time.Duration) (q termQuestion, round uint64) {
+func (l *readLease) newRequest(term uint64, now, withhold time.Duration) (q termRequest, round uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed == term {
-		return termQuestion{Term: term}, l.round
+	if l.transferTerm == term {
+		return termRequest{Term: term}, l.round
 	}
 	l.asked = now
-	return termQuestion{Term: term, Withhold: withhold}, l.round
+	return termRequest{Term: term, Withhold: withhold}, l.round
 }
 
 // extend lets the lease of a term hold until a time, unless it has ended since the voters
@@ -66,7 +66,7 @@ func (l *readLease) close(term uint64) (asked time.Duration) {
 	l.end()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.closed = term
+	l.transferTerm = term
 	return l.asked
 }
 
@@ -74,9 +74,9 @@ func (l *readLease) close(term uint64) (asked time.Duration) {
 // promises in this term. Raft calls it before it hands leadership over. Otherwise they
 // would refuse that leader, and the deployment would wait until it asks again.
 func (n *Node) endReadLease() {
-	asked := n.reads.close(n.raft.CurrentTerm())
+	asked := n.readLease.close(n.raft.CurrentTerm())
 	span := n.cfg.Timing.ReadLease
-	<-time.After(n.cfg.left(asked + n.lengthened(span) + span/4)) // the question took some time to arrive
+	<-time.After(n.cfg.timeUntil(asked + n.lengthened(span) + span/4)) // the question took some time to arrive
 }
 
 // lengthened returns the time after which a span has passed on every clock.
@@ -86,21 +86,21 @@ func (n *Node) lengthened(span time.Duration) time.Duration {
 
 // ownTerm returns a leader's answer to its own question. The term is 0 if its disk hangs: it
 // may be unable to save a later one.
-func (n *Node) ownTerm(q termQuestion) termAnswer {
-	if n.cfg.watch.Dead() {
-		return termAnswer{}
+func (n *Node) ownTerm(q termRequest) termResponse {
+	if n.cfg.watch.Unusable() {
+		return termResponse{}
 	}
-	a := n.confirm(q)
+	a := n.recordTermConfirmation(q)
 	a.Withheld = true // its own vote needs no promise: with it, its term would change
 	return a
 }
 
-// term answers a leader that wants to know whether it still leads. The promise comes
+// handleTerm answers a leader that wants to know whether it still leads. The promise comes
 // before the term is read. A vote in between would otherwise be missed.
-func (n *Node) term(from string, q termQuestion) termAnswer {
+func (n *Node) handleTerm(from string, q termRequest) termResponse {
 	_, leader := n.raft.LeaderWithID()
 	withheld := q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold)) //mutant:promise-to-a-stranger
-	a := n.confirm(q)
+	a := n.recordTermConfirmation(q)
 	a.Directory, a.Withheld = n.cfg.Directory, withheld
 	return a
 }

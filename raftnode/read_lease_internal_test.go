@@ -49,7 +49,7 @@ func TestG8_ReadLease(t *testing.T) {
 	})
 	story(t, "it ends before the voters change", 3, 3, func(t *testing.T, f *fleet) {
 		leader := alone(t, f)
-		_ = leader.leadership.change(t.Context(), func() error {
+		_ = leader.leadership.withMembershipLock(t.Context(), func() error {
 			if readsFor(t, leader) {
 				t.Error("a read with the promises of earlier voters")
 			}
@@ -64,12 +64,12 @@ func TestG8_ReadLease(t *testing.T) {
 	})
 	story(t, "no voter promises anything to a node that it does not follow", 3, 3, func(t *testing.T, f *fleet) {
 		leader, other := f.leader(), f.follower()
-		question := termQuestion{Term: leader.raft.CurrentTerm(), Withhold: time.Millisecond}
-		if !other.term(leader.id, question).Withheld || other.term("z", question).Withheld {
+		question := termRequest{Term: leader.raft.CurrentTerm(), Withhold: time.Millisecond}
+		if !other.handleTerm(leader.id, question).Withheld || other.handleTerm("z", question).Withheld {
 			t.Error("the voter promised it to another node, or not to its leader")
 		}
 		question.Term--
-		if other.term(leader.id, question).Withheld {
+		if other.handleTerm(leader.id, question).Withheld {
 			t.Error("the voter promised it for a term that is over")
 		}
 	})
@@ -86,7 +86,7 @@ func TestG8_ReadLease(t *testing.T) {
 			t.Fatal("no read with most voters")
 		}
 		began := time.Now()
-		if err := leader.handOver(t.Context(), &raft.Server{ID: raft.ServerID(next.id), Address: next.trans.LocalAddr()}); !errors.Is(err, fsm.ErrNotLeader) {
+		if err := leader.transferLeadership(t.Context(), &raft.Server{ID: raft.ServerID(next.id), Address: next.trans.LocalAddr()}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("handOver = %v", err)
 		}
 		f.until("the other node leads", func() bool { return f.leader() == next })

@@ -38,7 +38,7 @@ func (n *Node) Linearize(ctx context.Context) error {
 		index, leased := n.leasedIndex()
 		if !leased {
 			var err error
-			if index, err = n.readers.get(ctx, struct{}{}); err != nil {
+			if index, err = n.readIndexes.get(ctx, struct{}{}); err != nil {
 				return err
 			}
 		}
@@ -55,9 +55,9 @@ func (*Node) Presume(ctx context.Context) (_ context.Context, ok bool) { return 
 // askReadIndex asks the leader, which may be this node, for the index that a linearizable
 // read must wait for.
 func (n *Node) askReadIndex(ctx context.Context, _ struct{}) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*n.cfg.Timing.answerWithin())
+	ctx, cancel := context.WithTimeout(ctx, 2*n.cfg.Timing.rpcTimeout())
 	defer cancel()
-	read, err := askLeader[indexAnswer](ctx, n, methodRead, n.asReader())
+	read, err := askLeader[indexResponse](ctx, n, methodRead, n.readerTerm())
 	return read.Index, err
 }
 
@@ -69,19 +69,19 @@ func (n *Node) leasedIndex() (index uint64, ok bool) {
 		return 0, false
 	}
 	index, err = n.lastCommand(n.raft.CommitIndex())
-	return index, err == nil && n.reads.holds(lead.term(), n.cfg.Clock()) // must come after the index
+	return index, err == nil && n.readLease.holds(lead.term(), n.cfg.Clock()) // must come after the index
 }
 
 // readIndex returns, on the leader, the index that a linearizable read must wait for.
-func (n *Node) readIndex(ctx context.Context, by reader) (indexAnswer, error) {
+func (n *Node) readIndex(ctx context.Context, by readRequester) (indexResponse, error) {
 	lead, err := n.leading()
 	if err != nil {
-		return indexAnswer{}, err
+		return indexResponse{}, err
 	}
 	index, ok := n.leasedIndex()
 	switch {
 	case ok:
-	case n.provesWith(by, lead.term()):
+	case n.isQuorumWith(by, lead.term()):
 		index, err = n.lastCommand(n.raft.CommitIndex())
 	default:
 		index, err = n.provenIndex(ctx, lead)
@@ -89,7 +89,7 @@ func (n *Node) readIndex(ctx context.Context, by reader) (indexAnswer, error) {
 	if err == nil && by.id != n.cfg.ID {
 		n.transport.Announce(index)
 	}
-	return indexAnswer{index}, err
+	return indexResponse{index}, err
 }
 
 // provenIndex returns the index of the last committed command, and proves that no newer
@@ -100,7 +100,7 @@ func (n *Node) provenIndex(ctx context.Context, lead *leadership) (uint64, error
 	if err != nil {
 		return 0, err
 	}
-	_, err = n.prover.get(ctx, lead.term()) // each time //mutant:no-proof-by-voters,service-leases-under-a-read-lease
+	_, err = n.termChecks.get(ctx, lead.term()) // each time //mutant:no-proof-by-voters,service-leases-under-a-read-lease
 	return index, err
 }
 

@@ -64,7 +64,7 @@ func TestRounds(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				r := &asked{err: test.err}
-				p := newRounds(r.confirm)
+				p := newBatcher(r.confirm)
 				ctx, cancel := context.WithCancel(t.Context())
 				var run, calls sync.WaitGroup
 				for when, terms := range test.asked {
@@ -93,7 +93,7 @@ func TestRounds(t *testing.T) {
 	t.Run("callers are not left waiting at the end", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			p := newRounds((&asked{}).confirm)
+			p := newBatcher((&asked{}).confirm)
 			over, cancel := context.WithCancel(t.Context())
 			early := make(chan error, 1)
 			get := func() error { _, err := p.get(t.Context(), 1); return err }
@@ -173,7 +173,7 @@ func TestProofCountsKnownDirectoriesOnly(t *testing.T) {
 				term := leader.raft.CurrentTerm()
 				f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 					if method == methodTerm {
-						return answerOf(termAnswer{Term: term, Directory: test.is})
+						return answerOf(termResponse{Term: term, Directory: test.is})
 					}
 					return answer, nil
 				})
@@ -254,9 +254,9 @@ func TestG8_AReaderConfirmsTheTerm(t *testing.T) {
 			if _, err := follower.askReadIndex(t.Context(), struct{}{}); (err == nil) != enough {
 				t.Errorf("a read without the other voters: %v", err)
 			}
-			ahead := follower.asReader()
+			ahead := follower.readerTerm()
 			ahead.Term++
-			if _, err := leader.readIndex(t.Context(), reader{follower.id, ahead}); err == nil {
+			if _, err := leader.readIndex(t.Context(), readRequester{follower.id, ahead}); err == nil {
 				t.Error("proven by a reader in a newer term")
 			}
 		})

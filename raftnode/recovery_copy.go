@@ -31,11 +31,11 @@ type Copy struct {
 	Voters []string   // as the node last knew them, sorted
 	State  *fsm.State // contains every entry of the log, even those that were not committed yet
 
-	cfg     Config
-	address raft.ServerAddress // of this node's Raft
-	servers []raft.Server
-	close   func() error
-	heard   func(node string) time.Time
+	cfg         Config
+	address     raft.ServerAddress // of this node's Raft
+	servers     []raft.Server
+	close       func() error
+	lastContact func(node string) time.Time
 }
 
 // OpenCopy reads the data directory of a stopped node. Of cfg it uses ID, Deployment,
@@ -43,22 +43,22 @@ type Copy struct {
 func OpenCopy(place Place, cfg Config) (_ *Copy, err error) {
 	claim, err := disk.OpenClaim(place.Dir, cfg.Deployment, cfg.ID)
 	if err != nil {
-		return nil, unopened(place.Dir, err)
+		return nil, openError(place.Dir, err)
 	}
 	stores, err := disk.OpenStores(disk.Config{
 		Dir: place.Dir, LogStore: place.LogStore, Watch: disk.NewWatch(place.Dir, cfg.Logger), Logger: cfg.Logger,
 	})
 	if err != nil {
-		return nil, errors.Join(unopened(place.Dir, err), claim.Close())
+		return nil, errors.Join(openError(place.Dir, err), claim.Close())
 	}
 	cfg.Storage = Storage{Logs: stores.Logs, Stable: stores.Stable, Snapshots: stores.Snapshots}
 	cfg.Directory, cfg.Meta.Raft = claim.Directory, cmp.Or(place.RaftAddr, place.Raft)
 	c, err := ReadCopy(cfg)
 	if err != nil {
-		return nil, errors.Join(unopened(place.Dir, unreadable(err)), stores.Close(), claim.Close())
+		return nil, errors.Join(openError(place.Dir, unreadableError(err)), stores.Close(), claim.Close())
 	}
 	c.close = func() error { return errors.Join(stores.Close(), claim.Close()) }
-	c.heard = roster.Open(place.Dir, cfg.Deployment, cfg.Logger).Heard
+	c.lastContact = roster.Open(place.Dir, cfg.Deployment, cfg.Logger).LastContact
 	return c, nil
 }
 
@@ -68,7 +68,7 @@ func (c *Copy) Close() error { return c.close() }
 // ReadCopy reads the copy in cfg.Storage. Of cfg it also uses ID, Deployment, Directory,
 // Asker and Logger, and the Raft address in Meta for a node that was no member yet.
 func ReadCopy(cfg Config) (*Copy, error) {
-	c := &Copy{cfg: cfg, address: raft.ServerAddress(cfg.Meta.Raft), close: func() error { return nil }, heard: func(string) time.Time { return time.Time{} }}
+	c := &Copy{cfg: cfg, address: raft.ServerAddress(cfg.Meta.Raft), close: func() error { return nil }, lastContact: func(string) time.Time { return time.Time{} }}
 	state := replica.New(cfg.Logger)
 	snapshots, err := cfg.Storage.Snapshots.List()
 	if err != nil {
@@ -138,8 +138,8 @@ func (c *Copy) Survivors(ctx context.Context) []Survivor {
 	var all []Survivor
 	for _, server := range c.servers {
 		if id := string(server.ID); id != c.cfg.ID {
-			heard := c.heard(id)
-			all = append(all, Survivor{Node: id, Voter: server.Suffrage == raft.Voter, Heard: heard, HeardBefore: roster.HeardBefore(heard)})
+			heard := c.lastContact(id)
+			all = append(all, Survivor{Node: id, Voter: server.Suffrage == raft.Voter, Heard: heard, HeardBefore: roster.LatestPossibleContact(heard)})
 		}
 	}
 	return c.askAll(ctx, c.State, all)
@@ -168,10 +168,10 @@ func (c *Copy) askAll(ctx context.Context, state *fsm.State, all []Survivor) []S
 			known, _ := state.Node(s.Node)
 			answer, err := c.ask(ctx, known)
 			if err != nil {
-				s.Failure = identity.ShortText(innermost(err))
+				s.Failure = identity.ShortText(rootCause(err))
 				return
 			}
-			s.Leads, s.End = answer.Leads, answer.Log
+			s.Leads, s.End = answer.IsLeader, answer.Log
 		})
 	}
 	wg.Wait()
@@ -179,25 +179,25 @@ func (c *Copy) askAll(ctx context.Context, state *fsm.State, all []Survivor) []S
 	return all
 }
 
-// innermost returns the text of a system error without what was tried, which the caller
+// rootCause returns the text of a system error without what was tried, which the caller
 // knows.
-func innermost(err error) string {
+func rootCause(err error) string {
 	if cause, ok := errors.AsType[syscall.Errno](err); ok {
 		return cause.Error()
 	}
 	return err.Error()
 }
 
-func (c *Copy) ask(ctx context.Context, node fsm.Node) (roster.Answer, error) {
-	question, err := cbor.Marshal(whoQuestion{Directory: c.cfg.Directory.ID, Start: c.cfg.Directory.Start, Nonce: c.cfg.Directory.Nonce})
+func (c *Copy) ask(ctx context.Context, node fsm.Node) (roster.Response, error) {
+	request, err := cbor.Marshal(identityRequest{Directory: c.cfg.Directory.ID, Start: c.cfg.Directory.Start, Nonce: c.cfg.Directory.Nonce})
 	if err != nil {
-		return roster.Answer{}, err
+		return roster.Response{}, err
 	}
-	raw, err := c.cfg.Asker.Ask(ctx, node.ID, identity.APIAddress(node.API), methodWho, question)
+	raw, err := c.cfg.Asker.Ask(ctx, node.ID, identity.APIAddress(node.API), methodWho, request)
 	if err != nil {
-		return roster.Answer{}, err
+		return roster.Response{}, err
 	}
-	return roster.Read(raw, node.ID, c.cfg.Deployment)
+	return roster.DecodeResponse(raw, node.ID, c.cfg.Deployment)
 }
 
 // Restore makes the state of a backup the deployment, like [Copy.Recover]. The data

@@ -128,7 +128,7 @@ func leavesBehind(t *testing.T, s *site, dirs map[string]string) {
 		s.mu.Unlock()
 		back[id], ended[id] = p, make(chan error, 1)
 	}
-	running, stopAll := context.WithTimeout(t.Context(), onTrial/2)
+	running, stopAll := context.WithTimeout(t.Context(), probationPeriod/2)
 	defer stopAll()
 	for id, p := range back {
 		go func() { ended[id] <- p.Run(running) }()
@@ -161,7 +161,7 @@ func hasQuota(p *Process, id string) (has bool) {
 func TestFalseLeaderEndsNobody(t *testing.T) {
 	t.Parallel()
 	story(t, "it claims to lead a later incarnation", 3, 3, func(t *testing.T, f *fleet) {
-		<-time.After(onTrial)
+		<-time.After(probationPeriod)
 		liar := f.follower()
 		f.tamper(func(_, to, method string, answer []byte) ([]byte, error) {
 			if method == methodWho && to == liar.id {
@@ -181,7 +181,7 @@ func TestFalseLeaderEndsNobody(t *testing.T) {
 		f.propose(other, newcomer("x"))
 	})
 	story(t, "it has no vote, and no node leads", 4, 3, func(t *testing.T, f *fleet) {
-		<-time.After(onTrial)
+		<-time.After(probationPeriod)
 		votes := suffrage(t, f)
 		liar := f.nodes[slices.IndexFunc(f.nodes, func(n *fleetNode) bool { return !votes[n.id] })]
 		f.tamper(func(_, to, method string, answer []byte) ([]byte, error) {
@@ -204,10 +204,10 @@ func TestFalseLeaderEndsNobody(t *testing.T) {
 
 // lie changes the answer to the question who a node is.
 func lie(answer []byte) ([]byte, error) {
-	var a roster.Answer
+	var a roster.Response
 	if err := cbor.Unmarshal(answer, &a); err != nil {
 		return nil, err
 	}
-	a.Refuses, a.Leads, a.Meta.Incarnation = "you are not a member", true, 9
+	a.Rejection, a.IsLeader, a.Meta.Incarnation = "you are not a member", true, 9
 	return cbor.Marshal(a)
 }

@@ -14,35 +14,35 @@ import (
 // file keeps those nodes from acting as the deployment when they return.
 
 const (
-	// hearFor is how long a node that starts waits for peers that neither answer nor refuse
+	// startupProbeTimeout is how long a node that starts waits for peers that neither answer nor refuse
 	// the connection. One of them may know that the deployment was recovered.
-	hearFor = 3 * time.Second
-	// onTrial is how long a node that has started listens to a single peer that says that the
+	startupProbeTimeout = 3 * time.Second
+	// probationPeriod is how long a node that has started listens to a single peer that says that the
 	// deployment was recovered without it.
-	onTrial = time.Minute
+	probationPeriod = time.Minute
 )
 
-// settled reports whether this node knows of every peer if it is there.
-func (n *Node) settled(servers []raft.Server) bool {
+// allProbesConclusive reports whether this node knows of every peer if it is there.
+func (n *Node) allProbesConclusive(servers []raft.Server) bool {
 	return !slices.ContainsFunc(servers, func(s raft.Server) bool {
-		return string(s.ID) != n.cfg.ID && !n.roster.Settled(string(s.ID))
+		return string(s.ID) != n.cfg.ID && !n.roster.ProbeConclusive(string(s.ID))
 	})
 }
 
-// leftBehind returns a peer that belongs to a later incarnation of the deployment, if there
+// peerOfLaterIncarnation returns a peer that belongs to a later incarnation of the deployment, if there
 // is one. The deployment was then recovered without this node, and what this node holds is
 // no longer the truth.
 //
 // But one faulty peer must not end a working deployment. So a node that has worked for a
 // while does not listen, nor does one that starts beside a leader that has.
-func (n *Node) leftBehind(servers []raft.Server) (later string) {
-	if n.running() >= onTrial || n.metLeader {
+func (n *Node) peerOfLaterIncarnation(servers []raft.Server) (later string) {
+	if n.uptime() >= probationPeriod || n.sawEstablishedLeader {
 		return ""
 	}
 	own := n.incarnation()
 	for _, s := range servers {
-		if verdict := n.roster.Verdict(string(s.ID), time.Time{}); verdict.Leads && verdict.Proven && verdict.Meta.Incarnation == own {
-			n.metLeader = true // it still counts during the next election
+		if verdict := n.roster.ResponseSince(string(s.ID), time.Time{}); verdict.IsLeader && verdict.Established && verdict.Meta.Incarnation == own {
+			n.sawEstablishedLeader = true // it still counts during the next election
 			return ""
 		}
 	}
@@ -54,10 +54,10 @@ func (n *Node) leftBehind(servers []raft.Server) (later string) {
 	return later
 }
 
-// takesPart reports whether this node votes and replicates.
-func (n *Node) takesPart() bool {
+// isRaftAllowed reports whether this node votes and replicates.
+func (n *Node) isRaftAllowed() bool {
 	select {
-	case <-n.cleared:
+	case <-n.raftAllowed:
 		return true
 	default:
 		return false
@@ -71,8 +71,8 @@ func (n *Node) incarnation() (number uint64) {
 	return number
 }
 
-// blame records why this node stops, if the reason is a peer of a later incarnation.
-func (n *Node) blame(later string) {
+// recordLeftBehind records why this node stops, if the reason is a peer of a later incarnation.
+func (n *Node) recordLeftBehind(later string) {
 	n.expelled.mu.Lock()
 	defer n.expelled.mu.Unlock()
 	if n.expelled.why == nil {

@@ -11,7 +11,7 @@ import (
 // authorizeProposal rejects a command from a node that is not a member, and one that this
 // node may not propose. See [fsm.State.MayPropose].
 func (n *Node) authorizeProposal(ctx context.Context, from string, cmd fsm.Command) error {
-	if err := n.isMember(from); err != nil { //mutant:strangers-propose
+	if err := n.requireMember(from); err != nil { //mutant:strangers-propose
 		return err
 	}
 	var err error
@@ -24,7 +24,7 @@ func (n *Node) authorizeProposal(ctx context.Context, from string, cmd fsm.Comma
 			return behind
 		}
 		// So may one that has been replaced and does not know it yet.
-		if _, unproven := n.readIndex(ctx, reader{}); unproven != nil { //mutant:replaced-leader-refuses
+		if _, unproven := n.readIndex(ctx, readRequester{}); unproven != nil { //mutant:replaced-leader-refuses
 			return unproven
 		}
 	}
@@ -66,13 +66,13 @@ func (n *Node) MayAsk(from string) error {
 	if leader, ok := n.leaderID(); ok && leader == from {
 		return nil
 	}
-	return n.isMember(from)
+	return n.requireMember(from)
 }
 
-// isMember rejects a node that is not in the latest Raft configuration. Its error allows
+// requireMember rejects a node that is not in the latest Raft configuration. Its error allows
 // a retry, because the leader removes a node that has lost its data directory and then
 // adds it again.
-func (n *Node) isMember(id string) error {
+func (n *Node) requireMember(id string) error {
 	servers, err := n.servers()
 	if err != nil {
 		return err

@@ -12,31 +12,31 @@ import (
 const (
 	// maxStragglers is how many proofs may have such questions open.
 	maxStragglers = 8
-	// stragglersGet is how long those of further proofs may still take.
-	stragglersGet = 5 * time.Millisecond
+	// stragglerTimeout is how long those of further proofs may still take.
+	stragglerTimeout = 5 * time.Millisecond
 )
 
-// openQuestions are those of one proof.
-type openQuestions struct {
-	asking sync.WaitGroup
-	cancel context.CancelFunc
+// pendingRequests are those of one proof.
+type pendingRequests struct {
+	running sync.WaitGroup
+	cancel  context.CancelFunc
 }
 
 // stragglers owns questions whose answers no proof needs.
-type stragglers chan *openQuestions
+type stragglers chan *pendingRequests
 
-// leave takes over the questions, or else waits briefly for their end.
-func (s stragglers) leave(open *openQuestions) {
+// adopt takes over the questions, or else waits briefly for their end.
+func (s stragglers) adopt(open *pendingRequests) {
 	select {
 	case s <- open:
 	default:
-		defer time.AfterFunc(stragglersGet, open.cancel).Stop()
+		defer time.AfterFunc(stragglerTimeout, open.cancel).Stop()
 		open.wait()
 	}
 }
 
-func (q *openQuestions) wait() {
-	q.asking.Wait()
+func (q *pendingRequests) wait() {
+	q.running.Wait()
 	q.cancel()
 }
 

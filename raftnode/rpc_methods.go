@@ -38,15 +38,15 @@ const (
 	methodAutopilot     = "autopilot"      // which rules for votes and members does this node's configuration have?
 )
 
-type applyAnswer struct {
+type applyResponse struct {
 	Index   uint64       `cbor:"1,keyasint"`
 	Refusal *fsm.Refusal `cbor:"2,keyasint,omitempty"`
 }
 
-// leaseQuestion requests a lease with the timing in the member's own configuration. The
+// leaseRequest requests a lease with the timing in the member's own configuration. The
 // leader must know how long the member will really serve, which its own configuration
 // does not tell.
-type leaseQuestion struct {
+type leaseRequest struct {
 	Host       string        `cbor:"1,keyasint"`
 	Node       string        `cbor:"2,keyasint"`
 	Duration   time.Duration `cbor:"3,keyasint"`
@@ -64,12 +64,12 @@ type leaseReturn struct {
 	Term   uint64 `cbor:"3,keyasint"`
 }
 
-func (q leaseQuestion) span() time.Duration {
+func (q leaseRequest) span() time.Duration {
 	return LeaseTiming{Duration: q.Duration, Kill: q.Kill, ClockError: q.ClockError}.Span()
 }
 
 // check rejects durations that make no lease.
-func (q leaseQuestion) check() error {
+func (q leaseRequest) check() error {
 	if q.Duration > 0 && q.Kill >= 0 && q.ClockError >= 0 && q.ClockError <= lease.MaxClockError {
 		return nil
 	}
@@ -79,34 +79,34 @@ func (q leaseQuestion) check() error {
 	}
 }
 
-type indexAnswer struct {
+type indexResponse struct {
 	Index uint64 `cbor:"1,keyasint"`
 }
 
-// appliedAnswer says how far a node has applied the log, and which leader it follows. In
+// appliedResponse says how far a node has applied the log, and which leader it follows. In
 // an idle deployment, the index alone does not show that a node gets no entries.
-type appliedAnswer struct {
+type appliedResponse struct {
 	Index  uint64 `cbor:"1,keyasint"`
 	Leader string `cbor:"2,keyasint,omitempty"`
 }
 
-// termQuestion asks for a node's term. The leader of that term may also ask it to withhold
+// termRequest asks for a node's term. The leader of that term may also ask it to withhold
 // its vote for a time.
-type termQuestion struct {
+type termRequest struct {
 	Term     uint64        `cbor:"1,keyasint,omitempty"`
 	Withhold time.Duration `cbor:"2,keyasint,omitempty"`
-	For      lease.Purpose `cbor:"3,keyasint,omitzero"`
+	Scope    lease.Scope   `cbor:"3,keyasint,omitzero"`
 	Inherits bool          `cbor:"4,keyasint,omitempty"` // a new leader wants to know about earlier leases
 }
 
-// termAnswer contains a node's Raft term, and its data directory. The directory shows
+// termResponse contains a node's Raft term, and its data directory. The directory shows
 // whether the node may have forgotten votes.
-type termAnswer struct {
-	Term      uint64        `cbor:"1,keyasint"`
-	Directory fsm.Directory `cbor:"2,keyasint"`
-	Withheld  bool          `cbor:"3,keyasint,omitempty"` // it withholds its vote for that time
-	Quiet     time.Duration `cbor:"4,keyasint,omitempty"` // it has confirmed no earlier term for at least this long
-	Leases    *lease.Quiet  `cbor:"5,keyasint,omitempty"` // the same by service, if the leader inherits; nil from earlier releases
+type termResponse struct {
+	Term           uint64                  `cbor:"1,keyasint"`
+	Directory      fsm.Directory           `cbor:"2,keyasint"`
+	Withheld       bool                    `cbor:"3,keyasint,omitempty"` // it withholds its vote for that time
+	EarlierTermAge time.Duration           `cbor:"4,keyasint,omitempty"` // it has confirmed no earlier term for at least this long
+	Leases         *lease.ConfirmationAges `cbor:"5,keyasint,omitempty"` // the same by service, if the leader inherits; nil from earlier releases
 }
 
 // Answer answers a question from another node. The name of that node, from, comes from
@@ -114,7 +114,7 @@ type termAnswer struct {
 // on its own behalf. Answer must handle any body safely. It returns [fsm.ErrNotLeader] if
 // only the leader can answer.
 func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
-	if n.cfg.watch.Dead() {
+	if n.cfg.watch.Unusable() {
 		// The node may be unable to save what its answer would promise.
 		return nil, fmt.Errorf("the disk of node %s does not answer: %w", n.cfg.ID, fsm.ErrNotLeader)
 	}
@@ -125,40 +125,42 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 	}
 	switch method {
 	case methodApply:
-		return answer(n.apply(ctx, from, body))
+		return encodeResponse(n.apply(ctx, from, body))
 	case methodApplyAll:
-		return answerTo(body, func(entries [][]byte) ([]applyOutcome, error) { return n.applyAll(ctx, from, entries) })
+		return handleRequest(body, func(entries [][]byte) ([]applyOutcome, error) { return n.handleApplyBatch(ctx, from, entries) })
 	case methodLease:
-		return answerTo(body, func(q leaseQuestion) (indexAnswer, error) { return n.grantTo(ctx, from, q) })
+		return handleRequest(body, func(q leaseRequest) (indexResponse, error) { return n.handleLease(ctx, from, q) })
 	case methodLeaseAll:
-		return answerTo(body, func(all []leaseQuestion) ([]leaseOutcome, error) { return n.grantAll(ctx, from, all) })
+		return handleRequest(body, func(all []leaseRequest) ([]leaseOutcome, error) { return n.handleLeaseBatch(ctx, from, all) })
 	case methodGiveBack:
-		return answerTo(body, func(r leaseReturn) (struct{}, error) { return struct{}{}, n.takeBack(from, r) })
+		return handleRequest(body, func(r leaseReturn) (struct{}, error) { return struct{}{}, n.handleLeaseReturn(from, r) })
 	case methodTerm:
-		return answerTo(body, func(q termQuestion) (termAnswer, error) { return n.term(from, q), nil })
+		return handleRequest(body, func(q termRequest) (termResponse, error) { return n.handleTerm(from, q), nil })
 	case methodRead:
-		return answerTo(body, func(is termAnswer) (indexAnswer, error) { return n.readIndex(ctx, reader{from, is}) })
+		return handleRequest(body, func(term termResponse) (indexResponse, error) { return n.readIndex(ctx, readRequester{from, term}) })
 	case methodPresence:
-		return answerTo(body, func(is termAnswer) (presenceAnswer, error) { return n.presence(ctx, reader{from, is}) })
+		return handleRequest(body, func(term termResponse) (presenceResponse, error) {
+			return n.handlePresence(ctx, readRequester{from, term})
+		})
 	case methodSpace:
-		return answer(n.space(), nil)
+		return encodeResponse(n.diskSpace(), nil)
 	case methodAutopilot:
-		return answer(n.cfg.autopilot(), nil)
+		return encodeResponse(n.cfg.autopilot(), nil)
 	case methodApplied:
 		leader, _ := n.leaderID()
-		return answer(appliedAnswer{n.raft.AppliedIndex(), leader}, nil)
+		return encodeResponse(appliedResponse{n.raft.AppliedIndex(), leader}, nil)
 	case methodWho:
-		return answerTo(body, func(q whoQuestion) (roster.Answer, error) { return n.answerWho(from, q), nil })
+		return handleRequest(body, func(q identityRequest) (roster.Response, error) { return n.handleIdentity(from, q), nil })
 	case methodVoter:
-		return answerTo(body, func(id string) (testimony, error) { return n.isVoter(id) })
+		return handleRequest(body, func(id string) (membershipAnswer, error) { return n.handleVoter(id) })
 	case methodDirectory:
-		return answerTo(body, func(q directoryQuestion) (testimony, error) { return n.hasDirectory(q), nil })
+		return handleRequest(body, func(q directoryRequest) (membershipAnswer, error) { return n.handleDirectory(q), nil })
 	case methodPeer:
-		return answerTo(body, func(q peerQuestion) (struct{}, error) {
+		return handleRequest(body, func(q membershipRequest) (struct{}, error) {
 			if err := requireSelf(from, q.Node); err != nil {
 				return struct{}{}, err
 			}
-			return struct{}{}, n.committedPeer(ctx, q)
+			return struct{}{}, n.checkMembershipCommitted(ctx, q)
 		})
 	case methodRemoveService, methodVote, methodLead, methodFinalize, methodRemove, methodAdd:
 		return n.answerOperator(ctx, from, method, body)
@@ -178,45 +180,45 @@ func (n *Node) answerOperator(ctx context.Context, from, method string, body []b
 	}
 	switch method {
 	case methodRemoveService:
-		return answerTo(body, func(q removalQuestion) (struct{}, error) { return struct{}{}, n.removeService(ctx, q) })
+		return handleRequest(body, func(q serviceRemoval) (struct{}, error) { return struct{}{}, n.removeService(ctx, q) })
 	case methodVote:
-		return answerTo(body, func(q voteWish) (struct{}, error) { return struct{}{}, n.setVote(ctx, q) })
+		return handleRequest(body, func(q voteChange) (struct{}, error) { return struct{}{}, n.setVote(ctx, q) })
 	case methodLead:
-		return answerTo(body, func(id string) (struct{}, error) { return struct{}{}, n.yield(ctx, id) })
+		return handleRequest(body, func(id string) (struct{}, error) { return struct{}{}, n.handleTransfer(ctx, id) })
 	case methodAdd:
-		return answerTo(body, func(address string) (string, error) { return n.addPeer(ctx, address) })
+		return handleRequest(body, func(address string) (string, error) { return n.addPeer(ctx, address) })
 	case methodFinalize:
-		return answerTo(body, func(format uint8) (indexAnswer, error) { return n.finalize(ctx, format) })
+		return handleRequest(body, func(format uint8) (indexResponse, error) { return n.finalize(ctx, format) })
 	default: // methodRemove
-		return answerTo(body, func(q nodeRemoval) (struct{}, error) { return struct{}{}, n.removePeer(ctx, q) })
+		return handleRequest(body, func(q nodeRemoval) (struct{}, error) { return struct{}{}, n.removePeer(ctx, q) })
 	}
 }
 
-func answer[A any](a A, err error) ([]byte, error) {
+func encodeResponse[A any](a A, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
 	return cbor.Marshal(a)
 }
 
-func answerTo[Q, A any](body []byte, fn func(Q) (A, error)) ([]byte, error) {
+func handleRequest[Q, A any](body []byte, fn func(Q) (A, error)) ([]byte, error) {
 	var q Q
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, fmt.Errorf("question: %w: %w", fsm.ErrInvalid, err)
 	}
-	return answer(fn(q))
+	return encodeResponse(fn(q))
 }
 
 // askLeader asks the leader, which may be this node. It gives up when this node learns of
 // a new leader, because the old one may never answer.
-func askLeader[A any](ctx context.Context, n *Node, method string, question any) (answer A, err error) {
-	ctx, cancel := n.underLeader(ctx)
+func askLeader[A any](ctx context.Context, n *Node, method string, request any) (answer A, err error) {
+	ctx, cancel := n.untilLeaderChanges(ctx)
 	defer cancel()
 	id, ok := n.leaderID()
 	if !ok {
 		return answer, fsm.ErrNotLeader
 	}
-	return ask[A](ctx, n, id, method, question)
+	return ask[A](ctx, n, id, method, request)
 }
 
 // tellLeader sends a request whose answer is empty. It retries through elections.
@@ -229,13 +231,13 @@ func (n *Node) tellLeader(ctx context.Context, method string, request any) error
 
 // ask sends a question to a node and decodes the answer. It sends a []byte, which is an
 // encoded log entry, without encoding it again.
-func ask[A any](ctx context.Context, n *Node, id, method string, question any) (A, error) {
+func ask[A any](ctx context.Context, n *Node, id, method string, request any) (A, error) {
 	var a A
 	var raw []byte
-	body, encoded := question.([]byte)
+	body, encoded := request.([]byte)
 	var err error
 	if !encoded {
-		if body, err = cbor.Marshal(question); err != nil {
+		if body, err = cbor.Marshal(request); err != nil {
 			return a, fmt.Errorf("encode %s: %w", method, err)
 		}
 	}
@@ -260,7 +262,7 @@ func ask[A any](ctx context.Context, n *Node, id, method string, question any) (
 // addressOf returns the host:port of a node's API. It prefers the address that the node
 // has proved, then the registered one, and uses gossip only as a last resort.
 func (n *Node) addressOf(id string) (address string, ok bool) {
-	if proof, ok := n.roster.Proven(id); ok {
+	if proof, ok := n.roster.Verified(id); ok {
 		return proof.Meta.API, true
 	}
 	if address = n.registeredAPI(id); address != "" {
@@ -274,7 +276,7 @@ func (n *Node) addressOf(id string) (address string, ok bool) {
 // hangs, because Raft may still report it as the leader.
 func (n *Node) leaderID() (string, bool) {
 	_, id := n.raft.LeaderWithID()
-	if string(id) == n.cfg.ID && n.cfg.watch.Dead() {
+	if string(id) == n.cfg.ID && n.cfg.watch.Unusable() {
 		return "", false
 	}
 	return string(id), id != ""

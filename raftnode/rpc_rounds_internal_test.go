@@ -22,13 +22,13 @@ func TestOnlyRoundsBetweenFarNodesOverlap(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				var asking atomic.Int32
-				r := newRounds(func(_ context.Context, takes time.Duration) (int32, error) {
+				r := newBatcher(func(_ context.Context, takes time.Duration) (int32, error) {
 					defer asking.Add(-1)
 					n := asking.Add(1)
 					time.Sleep(takes)
 					return n, nil
 				})
-				r.beside = true
+				r.mayOverlap = true
 				ctx, stop := context.WithCancel(t.Context())
 				var wg sync.WaitGroup
 				defer wg.Wait()

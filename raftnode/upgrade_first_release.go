@@ -31,26 +31,26 @@ func (e *firstReleaseError) Error() string {
 // Is makes the node stop as if the others had refused it.
 func (*firstReleaseError) Is(target error) bool { return target == errExpelled }
 
-// askWho asks a node for its identity. The error is [identity.ErrFirstRelease] if the node does
+// requestIdentity asks a node for its identity. The error is [identity.ErrFirstRelease] if the node does
 // not know the question.
-func askWho(ctx context.Context, asker Asker, node, address string, question []byte) ([]byte, error) {
-	answer, err := asker.Ask(ctx, node, address, methodWho, question)
+func requestIdentity(ctx context.Context, asker Asker, node, address string, request []byte) ([]byte, error) {
+	answer, err := asker.Ask(ctx, node, address, methodWho, request)
 	if errors.Is(err, fsm.ErrInvalid) && strings.Contains(err.Error(), `method "who" is not known to this release`) {
 		return nil, identity.ErrFirstRelease
 	}
 	return answer, err
 }
 
-// firstAtSeeds returns an error if the seeds lead to a running node of the first release. It
+// checkSeedsForFirstRelease returns an error if the seeds lead to a running node of the first release. It
 // needs no data directory, and leaves no trace at the other nodes.
-func firstAtSeeds(ctx context.Context, place Place, cfg Config) error {
+func checkSeedsForFirstRelease(ctx context.Context, place Place, cfg Config) error {
 	var mu sync.Mutex
 	var first []string
 	var wg sync.WaitGroup
 	ask := func(p identity.Peer) {
-		ctx, cancel := context.WithTimeout(ctx, 2*cfg.Timing.answerWithin())
+		ctx, cancel := context.WithTimeout(ctx, 2*cfg.Timing.rpcTimeout())
 		defer cancel()
-		if _, err := askWho(ctx, cfg.Asker, p.ID, p.Meta.API, nil); errors.Is(err, identity.ErrFirstRelease) {
+		if _, err := requestIdentity(ctx, cfg.Asker, p.ID, p.Meta.API, nil); errors.Is(err, identity.ErrFirstRelease) {
 			mu.Lock()
 			defer mu.Unlock()
 			first = append(first, p.ID)
@@ -74,42 +74,42 @@ func firstAtSeeds(ctx context.Context, place Place, cfg Config) error {
 	return &firstReleaseError{slices.Compact(first)}
 }
 
-// mayRunFirst reports whether the first release has registered a peer, and no later one has
+// mayRunFirstRelease reports whether the first release has registered a peer, and no later one has
 // answered in its name since.
-func (n *Node) mayRunFirst(id string) bool {
-	_, proven := n.roster.Proven(id)
-	return !proven && n.cfg.known.Registration(id).Format == 1
+func (n *Node) mayRunFirstRelease(id string) bool {
+	_, proven := n.roster.Verified(id)
+	return !proven && n.cfg.directories.Registration(id).Format == 1
 }
 
-// firstInLog returns an error if a peer runs the first release. It finds peers that no seed
+// checkPeersForFirstRelease returns an error if a peer runs the first release. It finds peers that no seed
 // leads to.
-func (n *Node) firstInLog(ctx context.Context) error {
+func (n *Node) checkPeersForFirstRelease(ctx context.Context) error {
 	servers, err := n.servers()
 	if err != nil {
 		return err
 	}
-	n.meetAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return !n.mayRunFirst(string(s.ID)) }))
-	if first := n.firstAmong(servers); len(first) > 0 {
+	n.probeAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return !n.mayRunFirstRelease(string(s.ID)) }))
+	if first := n.firstReleasePeers(servers); len(first) > 0 {
 		return &firstReleaseError{first}
 	}
 	return nil
 }
 
-// firstAmong returns the peers that run the first release, and were never upgraded.
-func (n *Node) firstAmong(servers []raft.Server) (first []string) {
+// firstReleasePeers returns the peers that run the first release, and were never upgraded.
+func (n *Node) firstReleasePeers(servers []raft.Server) (first []string) {
 	for _, s := range servers {
-		if id := string(s.ID); n.roster.FirstRelease(id) && n.mayRunFirst(id) {
+		if id := string(s.ID); n.roster.RunsFirstRelease(id) && n.mayRunFirstRelease(id) {
 			first = append(first, id)
 		}
 	}
 	return first
 }
 
-// outnumbered reports whether this node must stop, because most of the other voters have
+// outnumberedByFirstRelease reports whether this node must stop, because most of the other voters have
 // started with the first release after it. One that an operator has forgotten stops no other.
-func (n *Node) outnumbered(servers []raft.Server) (stop bool) {
+func (n *Node) outnumberedByFirstRelease(servers []raft.Server) (stop bool) {
 	others := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter || string(s.ID) == n.cfg.ID })
-	first := n.firstAmong(others)
+	first := n.firstReleasePeers(others)
 	if 2*len(first) <= len(others) {
 		return false
 	}
@@ -119,14 +119,14 @@ func (n *Node) outnumbered(servers []raft.Server) (stop bool) {
 	return true
 }
 
-// vet rejects a Raft connection with a peer that may run the first release, unless the peer
+// checkPeerRelease rejects a Raft connection with a peer that may run the first release, unless the peer
 // shows now that it does not.
-func (n *Node) vet(ctx context.Context, id string) error {
-	if !n.mayRunFirst(id) && !n.roster.FirstRelease(id) {
+func (n *Node) checkPeerRelease(ctx context.Context, id string) error {
+	if !n.mayRunFirstRelease(id) && !n.roster.RunsFirstRelease(id) {
 		return nil
 	}
-	n.meetNow(ctx, id)
-	if alive, _, failure := n.roster.Reached(id); !alive {
+	n.probeNow(ctx, id)
+	if alive, _, failure := n.roster.Reachability(id); !alive {
 		return fmt.Errorf("node %q: %s", id, failure)
 	}
 	return nil

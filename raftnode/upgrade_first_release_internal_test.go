@@ -115,14 +115,14 @@ func TestPeersOfTheFirstReleaseThatStartLaterAreRefused(t *testing.T) {
 	defer cancel()
 	s.first.Store("b:80", nil)
 	for id, why := range map[string]string{"b": "all nodes must stop", "c": errUnreachable.Error()} {
-		if err := p.vetPeer(ctx, id); err == nil || !strings.Contains(err.Error(), why) {
+		if err := p.checkPeer(ctx, id); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("connection with %s: got %v, want %q", id, err, why)
 		}
 	}
-	if servers, err := p.servers(); err != nil || p.outnumbered(servers) {
+	if servers, err := p.servers(); err != nil || p.outnumberedByFirstRelease(servers) {
 		t.Errorf("one of two peers ends the node: %v", err)
 	}
-	if err := p.prevents("b", fsm.Format); err == nil || !strings.Contains(err.Error(), "install the new release") {
+	if err := p.checkCanFinalize("b", fsm.Format); err == nil || !strings.Contains(err.Error(), "install the new release") {
 		t.Errorf("got %v, want the advice to upgrade b", err)
 	}
 	s.first.Store("c:80", nil)

@@ -37,11 +37,11 @@ func (n *Node) Upgrade() (Upgrade, error) {
 	if err != nil {
 		return Upgrade{}, err
 	}
-	u := Upgrade{Finalized: n.finalized()}
+	u := Upgrade{Finalized: n.finalizedFormat()}
 	u.Next = u.Finalized
 	for _, s := range servers {
 		id := string(s.ID)
-		alive, _, _ := n.roster.Reached(id)
+		alive, _, _ := n.roster.Reachability(id)
 		meta := n.metaOf(id)
 		format := uint8(max(0, min(meta.Format, 255))) //nolint:gosec // it fits
 		u.Nodes = append(u.Nodes, NodeFormat{ID: id, Release: meta.Version, Format: format, Alive: alive || id == n.cfg.ID})
@@ -55,32 +55,32 @@ func (n *Node) Upgrade() (Upgrade, error) {
 		return u, nil
 	}
 	for i := range u.Nodes {
-		if err := n.prevents(u.Nodes[i].ID, u.Next); err != nil {
+		if err := n.checkCanFinalize(u.Nodes[i].ID, u.Next); err != nil {
 			u.Nodes[i].Problem = err.Error()
 		}
 	}
 	if leader, ok := n.leaderID(); ok {
-		said, _ := n.roster.Said(leader)
+		reported, _ := n.roster.LastIdentity(leader)
 		if leader == n.cfg.ID {
-			said = n.introduce()
+			reported = n.ownIdentity()
 		}
-		u.Due = said.Finalizes
+		u.Due = reported.FinalizesIn
 	}
 	return u, nil
 }
 
-// inFormat returns an entry that is no newer than the finalized format, or than its
+// inFinalizedFormat returns an entry that is no newer than the finalized format, or than its
 // command requires. A member could send a newer one, which other nodes may be unable to
 // read.
-func (n *Node) inFormat(entry []byte, meta fsm.Meta, cmd fsm.Command) ([]byte, error) {
-	if entry[0] <= n.finalized() { //mutant:newer-format-by-a-member
+func (n *Node) inFinalizedFormat(entry []byte, meta fsm.Meta, cmd fsm.Command) ([]byte, error) {
+	if entry[0] <= n.finalizedFormat() { //mutant:newer-format-by-a-member
 		return entry, nil
 	}
 	return fsm.Encode(meta, cmd)
 }
 
-// finalized returns the log format that the deployment uses, as far as this node knows.
-func (n *Node) finalized() (format uint8) {
+// finalizedFormat returns the log format that the deployment uses, as far as this node knows.
+func (n *Node) finalizedFormat() (format uint8) {
 	n.View(func(s *fsm.State) { format = s.Format() })
 	return format
 }
@@ -91,33 +91,33 @@ func (n *Node) metaOf(id string) identity.Meta {
 	if id == n.cfg.ID {
 		return n.cfg.Meta
 	}
-	said, _ := n.roster.Said(id)
-	return said.Meta
+	reported, _ := n.roster.LastIdentity(id)
+	return reported.Meta
 }
 
-// prevents returns why a format cannot be finalized because of a member, or nil.
-func (n *Node) prevents(id string, format uint8) error {
-	if n.roster.FirstRelease(id) {
+// checkCanFinalize returns why a format cannot be finalized because of a member, or nil.
+func (n *Node) checkCanFinalize(id string, format uint8) error {
+	if n.roster.RunsFirstRelease(id) {
 		return refuseNode(id, "node %q runs release 0.1.0: stop it, install the new release, and start it again", id)
 	}
-	if alive, _, _ := n.roster.Reached(id); !alive && id != n.cfg.ID {
+	if alive, _, _ := n.roster.Reachability(id); !alive && id != n.cfg.ID {
 		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: start it, or remove it with 'lockstep node remove %s'", id, format, id)
 	}
-	return n.lacks(id, format)
+	return n.checkReadsFormat(id, format)
 }
 
-// lacks returns an error if a member has said that it does not read a format.
-func (n *Node) lacks(id string, format uint8) error {
-	if is := n.metaOf(id); is.Format > 0 && is.Format < int(format) {
-		return refuseNode(id, "node %q runs release %s, which reads log formats up to %d, not %d: install the new release on it", id, is.Version, is.Format, format)
+// checkReadsFormat returns an error if a member has said that it does not read a format.
+func (n *Node) checkReadsFormat(id string, format uint8) error {
+	if meta := n.metaOf(id); meta.Format > 0 && meta.Format < int(format) {
+		return refuseNode(id, "node %q runs release %s, which reads log formats up to %d, not %d: install the new release on it", id, meta.Version, meta.Format, format)
 	}
 	return nil
 }
 
-// supports returns an error if cmd needs a newer log format than the deployment uses. The
+// checkFormatSupports returns an error if cmd needs a newer log format than the deployment uses. The
 // leader checks that, too. But a leader of an earlier release ignores a field that it does
 // not know, and would commit something other than what was asked for.
-func (n *Node) supports(ctx context.Context, cmd fsm.Command) (err error) {
+func (n *Node) checkFormatSupports(ctx context.Context, cmd fsm.Command) (err error) {
 	n.View(func(s *fsm.State) { err = s.Supports(cmd) })
 	if err == nil || n.Linearize(ctx) != nil {
 		return err
@@ -130,15 +130,15 @@ func (n *Node) supports(ctx context.Context, cmd fsm.Command) (err error) {
 // read the format can take part. It returns an error if a member does not read the format
 // or does not answer, and nil if the format is finalized already.
 func (n *Node) FinalizeFormat(ctx context.Context, format uint8) error {
-	var done indexAnswer
+	var done indexResponse
 	err := n.retry(ctx, func() (err error) {
 		if leader, ok := n.leaderID(); ok && leader != n.cfg.ID {
-			n.meetNow(ctx, leader)
-			if err := n.lacks(leader, format); err != nil {
+			n.probeNow(ctx, leader)
+			if err := n.checkReadsFormat(leader, format); err != nil {
 				return err // its release does not know the question either
 			}
 		}
-		done, err = askLeader[indexAnswer](ctx, n, methodFinalize, format)
+		done, err = askLeader[indexResponse](ctx, n, methodFinalize, format)
 		return err
 	})
 	if err != nil {
@@ -155,25 +155,25 @@ const finalizeTimeout = 10 * time.Second
 
 // finalize asks all members whether they read a format, and then finalizes it. It holds
 // the lock for changes of the membership, so that no node joins in between.
-func (n *Node) finalize(ctx context.Context, format uint8) (indexAnswer, error) {
+func (n *Node) finalize(ctx context.Context, format uint8) (indexResponse, error) {
 	lead, err := n.leading()
 	if err != nil {
-		return indexAnswer{}, err
+		return indexResponse{}, err
 	}
-	err = lead.change(ctx, func() error {
-		if n.finalized() >= format {
+	err = lead.withMembershipLock(ctx, func() error {
+		if n.finalizedFormat() >= format {
 			return nil
 		}
 		servers, err := n.servers()
 		if err != nil {
 			return err
 		}
-		n.meetAll(ctx, servers)
+		n.probeAll(ctx, servers)
 		if ctx.Err() != nil { // some answers may be old
 			return fmt.Errorf("%w: %w", fsm.ErrNoLeader, context.Cause(ctx))
 		}
 		for _, s := range servers {
-			if err := n.prevents(string(s.ID), format); err != nil { //mutant:finalized-without-a-member
+			if err := n.checkCanFinalize(string(s.ID), format); err != nil { //mutant:finalized-without-a-member
 				return err
 			}
 		}
@@ -186,7 +186,7 @@ func (n *Node) finalize(ctx context.Context, format uint8) (indexAnswer, error) 
 		n.logger.Info("log format finalized", "format", format)
 		return nil
 	})
-	return indexAnswer{n.replica.Index()}, err
+	return indexResponse{n.replica.Index()}, err
 }
 
 // commonFormat returns the newest format that all servers read, according to their last
@@ -199,10 +199,10 @@ func (n *Node) commonFormat(servers []raft.Server) uint8 {
 	return uint8(max(common, 0)) //nolint:gosec // at most fsm.Format
 }
 
-// found makes a new deployment use the newest log format that all its founders read. If
+// chooseInitialFormat makes a new deployment use the newest log format that all its founders read. If
 // one of them does not answer now, the deployment starts with the first format, which
 // every release reads.
-func (lead *leadership) found(ctx context.Context) error {
+func (lead *leadership) chooseInitialFormat(ctx context.Context) error {
 	n := lead.node
 	if n.replica.Index() > 0 {
 		return nil
@@ -211,17 +211,17 @@ func (lead *leadership) found(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.meetAll(ctx, servers)
+	n.probeAll(ctx, servers)
 	format := n.commonFormat(servers)
-	if format <= n.finalized() {
+	if format <= n.finalizedFormat() {
 		return nil
 	}
 	return n.propose(ctx, fsm.FirstCommand(format))
 }
 
-// founded rejects commands until the leader has chosen the log format of a new deployment.
+// checkFormatChosen rejects commands until the leader has chosen the log format of a new deployment.
 // That choice is its first command, so a next leader can tell whether it was made.
-func (n *Node) founded(cmd fsm.Command) error {
+func (n *Node) checkFormatChosen(cmd fsm.Command) error {
 	if _, chooses := cmd.(fsm.FinalizeFormat); chooses || n.replica.Index() > 0 {
 		return nil
 	}
@@ -244,27 +244,27 @@ func (lead *leadership) finalizeWhenDue(ctx context.Context) {
 		return
 	}
 	next := pendingFormat{n.commonFormat(servers), n.cfg.Clock()}
-	if next.format <= n.finalized() {
+	if next.format <= n.finalizedFormat() {
 		next = pendingFormat{}
 	}
 	lead.mu.Lock()
 	if next.format == lead.pending.format {
 		next.since = lead.pending.since
 	}
-	news := next != lead.pending
+	changed := next != lead.pending
 	lead.pending = next
 	lead.mu.Unlock()
 	switch {
 	case next.format == 0:
 		return
-	case news:
+	case changed:
 		n.logger.Info("all nodes read a new log format", "format", next.format, "finalized_in", n.cfg.FinalizeAfter)
 	}
-	if n.cfg.left(next.since+n.cfg.FinalizeAfter) > 0 {
+	if n.cfg.timeUntil(next.since+n.cfg.FinalizeAfter) > 0 {
 		return
 	}
 	for _, s := range servers {
-		if n.prevents(string(s.ID), next.format) != nil {
+		if n.checkCanFinalize(string(s.ID), next.format) != nil {
 			return // it does not answer at the moment
 		}
 	}
@@ -281,34 +281,34 @@ func (lead *leadership) finalizesIn() time.Duration {
 	if lead.pending.format == 0 {
 		return 0
 	}
-	return max(lead.node.cfg.left(lead.pending.since+lead.node.cfg.FinalizeAfter), time.Second)
+	return max(lead.node.cfg.timeUntil(lead.pending.since+lead.node.cfg.FinalizeAfter), time.Second)
 }
 
-// outdatedFor returns an error if the deployment uses a log format that this release does
+// checkOwnRelease returns an error if the deployment uses a log format that this release does
 // not read. The leader must say so, or a majority of the other voters. For a node without
 // a log, it is a majority of the nodes that have one.
-func (n *Node) outdatedFor(servers []raft.Server, then time.Time) error {
-	asked := n.believed(servers)
+func (n *Node) checkOwnRelease(servers []raft.Server, since time.Time) error {
+	asked := n.trustedPeers(servers)
 	leader, _ := n.leaderID()
-	var say []string
+	var reporters []string
 	var format uint8
-	var led bool
+	var leaderAgrees bool
 	for _, id := range asked {
-		if verdict := n.roster.Verdict(id, then); verdict.Finalized > fsm.Format {
-			say, format = append(say, id), max(format, verdict.Finalized)
-			led = led || verdict.Leads && id == leader // an outdated node still hears its leader
+		if response := n.roster.ResponseSince(id, since); response.FinalizedFormat > fsm.Format {
+			reporters, format = append(reporters, id), max(format, response.FinalizedFormat)
+			leaderAgrees = leaderAgrees || response.IsLeader && id == leader // an outdated node still hears its leader
 		}
 	}
-	if !led && 2*len(say) <= len(asked) {
+	if !leaderAgrees && 2*len(reporters) <= len(asked) {
 		return nil
 	}
-	slices.Sort(say)
-	return fmt.Errorf("%w: the deployment uses a newer log format (says %s): %w", errExpelled, strings.Join(say, ", "), &fsm.FormatError{Found: format, Reads: fsm.Format})
+	slices.Sort(reporters)
+	return fmt.Errorf("%w: the deployment uses a newer log format (says %s): %w", errExpelled, strings.Join(reporters, ", "), &fsm.FormatError{Found: format, Reads: fsm.Format})
 }
 
-// believed returns the nodes whose word counts for this one: the other voters, or without
+// trustedPeers returns the nodes whose word counts for this one: the other voters, or without
 // a log the nodes that have one.
-func (n *Node) believed(servers []raft.Server) (ids []string) {
+func (n *Node) trustedPeers(servers []raft.Server) (ids []string) {
 	for _, s := range servers {
 		if id := string(s.ID); id != n.cfg.ID && s.Suffrage == raft.Voter {
 			ids = append(ids, id)
@@ -317,7 +317,7 @@ func (n *Node) believed(servers []raft.Server) (ids []string) {
 	if len(servers) > 0 {
 		return ids
 	}
-	for _, p := range n.roster.Answering() {
+	for _, p := range n.roster.ReachablePeers() {
 		if p.Meta.HasState {
 			ids = append(ids, p.ID)
 		}

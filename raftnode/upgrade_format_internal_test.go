@@ -44,7 +44,7 @@ func (f *fleet) restart(n *fleetNode) {
 func (f *fleet) use(format uint8) {
 	f.tb.Helper()
 	f.until("the log format", func() bool {
-		return !slices.ContainsFunc(f.nodes, func(n *fleetNode) bool { return n.finalized() != format })
+		return !slices.ContainsFunc(f.nodes, func(n *fleetNode) bool { return n.finalizedFormat() != format })
 	})
 }
 
@@ -123,7 +123,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		silent := f.follower()
 		f.kill(silent)
 		<-time.After(3 * time.Minute)
-		if got := f.leader().finalized(); got != 1 {
+		if got := f.leader().finalizedFormat(); got != 1 {
 			t.Errorf("format %d was finalized although %s does not answer", got, silent.id)
 		}
 		f.start(silent)
@@ -138,11 +138,11 @@ func (f *fleet) hears(victim string) {
 		if method != methodWho || from != victim || to == victim {
 			return answer, nil
 		}
-		var who roster.Answer
+		var who roster.Response
 		if err := cbor.Unmarshal(answer, &who); err != nil {
 			return nil, err
 		}
-		who.Finalized = fsm.Format + 1
+		who.FinalizedFormat = fsm.Format + 1
 		return answerOf(who)
 	})
 }
@@ -223,7 +223,7 @@ func TestFormatIsNotFinalizedByARequestThatHasEnded(t *testing.T) {
 			t.Error("the request succeeded")
 		}
 		<-time.After(time.Minute)
-		if got := leader.finalized(); got != 1 {
+		if got := leader.finalizedFormat(); got != 1 {
 			t.Errorf("format %d is in use", got)
 		}
 	})

@@ -54,14 +54,14 @@ type Listener struct {
 	net.Listener
 	cfg Config
 
-	mu       sync.Mutex
-	total    int
-	by       map[netip.Prefix]*source
-	nodes    map[string][]*Conn // the oldest first
-	expected *list.List         // like unproven, for loopback and known addresses
-	unproven *list.List         // of *Conn, the oldest first
-	spoken   *list.List         // of unproven *Conn that wait for another request
-	idle     *list.List         // of proven *Conn that wait for a request, the longest first
+	mu              sync.Mutex
+	total           int
+	sources         map[netip.Prefix]*source
+	nodes           map[string][]*Conn // the oldest first
+	unprovenTrusted *list.List         // like unproven, for loopback and known addresses
+	unproven        *list.List         // of *Conn, the oldest first
+	unprovenIdle    *list.List         // of unproven *Conn that wait for another request
+	idle            *list.List         // of proven *Conn that wait for a request, the longest first
 }
 
 // source holds the connections of one address.
@@ -82,8 +82,8 @@ func New(l net.Listener, cfg Config) *Listener {
 		cfg.Refused = func(Reason) {}
 	}
 	return &Listener{
-		Listener: l, cfg: cfg, by: map[netip.Prefix]*source{}, nodes: map[string][]*Conn{},
-		expected: list.New(), unproven: list.New(), spoken: list.New(), idle: list.New(),
+		Listener: l, cfg: cfg, sources: map[netip.Prefix]*source{}, nodes: map[string][]*Conn{},
+		unprovenTrusted: list.New(), unproven: list.New(), unprovenIdle: list.New(), idle: list.New(),
 	}
 }
 
@@ -141,7 +141,7 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	key := PrefixOf(addr)
-	from := l.by[key]
+	from := l.sources[key]
 	if from == nil {
 		from = &source{unproven: list.New()}
 	}
@@ -151,11 +151,11 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	}
 	switch {
 	case !trusted && from.count >= l.cfg.PerAddress: //mutant:address-without-bound
-		if displaced = first(from.unproven); displaced == nil {
+		if displaced = oldestOf(from.unproven); displaced == nil {
 			return nil, nil, PerAddress
 		}
-	case l.total >= l.cfg.Total, l.unproven.Len()+l.expected.Len()+l.spoken.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
-		displaced = first(l.unproven, l.spoken, l.idle, l.expected) //mutant:no-room-for-the-proven,strangers-displace-nodes
+	case l.total >= l.cfg.Total, l.unproven.Len()+l.unprovenTrusted.Len()+l.unprovenIdle.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
+		displaced = oldestOf(l.unproven, l.unprovenIdle, l.idle, l.unprovenTrusted) //mutant:no-room-for-the-proven,strangers-displace-nodes
 		if trusted {
 			displaced = l.victim()
 		}
@@ -166,11 +166,11 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	if displaced != nil {
 		l.drop(displaced)
 	}
-	conn = &Conn{Conn: raw, listener: l, key: key, waitsIn: l.unproven}
+	conn = &Conn{Conn: raw, listener: l, key: key, unprovenList: l.unproven}
 	if trusted {
-		conn.waitsIn = l.expected
+		conn.unprovenList = l.unprovenTrusted
 	}
-	l.by[key] = from
+	l.sources[key] = from
 	l.total++
 	from.count++
 	conn.listUnproven(from)
@@ -178,10 +178,12 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 }
 
 // victim returns the connection that makes room for loopback, a known address or a descriptor.
-func (l *Listener) victim() *Conn { return first(l.unproven, l.expected, l.spoken, l.idle) }
+func (l *Listener) victim() *Conn {
+	return oldestOf(l.unproven, l.unprovenTrusted, l.unprovenIdle, l.idle)
+}
 
-// first returns the oldest connection of the first list that has one.
-func first(lists ...*list.List) *Conn {
+// oldestOf returns the oldest connection of the first list that has one.
+func oldestOf(lists ...*list.List) *Conn {
 	for _, conns := range lists {
 		if e := conns.Front(); e != nil {
 			c, _ := e.Value.(*Conn)
@@ -197,10 +199,10 @@ func (l *Listener) drop(c *Conn) {
 		return
 	}
 	c.dropped = true
-	from := l.by[c.key]
+	from := l.sources[c.key]
 	l.total--
 	if from.count--; from.count == 0 {
-		delete(l.by, c.key)
+		delete(l.sources, c.key)
 	}
 	c.unlist(from)
 	if l.nodes[c.name] = slices.DeleteFunc(l.nodes[c.name], func(o *Conn) bool { return o == c }); len(l.nodes[c.name]) == 0 {
@@ -211,40 +213,40 @@ func (l *Listener) drop(c *Conn) {
 // Conn is a connection that counts toward the limits until it is closed.
 type Conn struct {
 	net.Conn
-	listener *Listener
-	key      netip.Prefix
-	waitsIn  *list.List // Listener.unproven or Listener.expected
-	name     string     // of the node, once ProveNode has counted it
+	listener     *Listener
+	key          netip.Prefix
+	unprovenList *list.List // Listener.unproven or Listener.expected
+	name         string     // of the node, once ProveNode has counted it
 
-	proven   bool
-	node     bool
-	dropped  bool
-	inAll    *list.Element // element of waitsIn
-	inSource *list.Element // element of source.unproven
-	inIdle   *list.Element
-	inSpoken *list.Element
+	proven         bool
+	node           bool
+	dropped        bool
+	inUnproven     *list.Element // element of unprovenList
+	inSource       *list.Element // element of source.unproven
+	inIdle         *list.Element
+	inUnprovenIdle *list.Element
 }
 
 // unlist removes the connection from all lists of replaceable connections.
 func (c *Conn) unlist(from *source) {
-	if c.inAll != nil {
-		c.waitsIn.Remove(c.inAll)
+	if c.inUnproven != nil {
+		c.unprovenList.Remove(c.inUnproven)
 		from.unproven.Remove(c.inSource)
-		c.inAll, c.inSource = nil, nil
+		c.inUnproven, c.inSource = nil, nil
 	}
 	if c.inIdle != nil {
 		c.listener.idle.Remove(c.inIdle)
 		c.inIdle = nil
 	}
-	if c.inSpoken != nil {
-		c.listener.spoken.Remove(c.inSpoken)
-		c.inSpoken = nil
+	if c.inUnprovenIdle != nil {
+		c.listener.unprovenIdle.Remove(c.inUnprovenIdle)
+		c.inUnprovenIdle = nil
 	}
 }
 
 // listUnproven adds the connection to the end of the lists of unproven ones.
 func (c *Conn) listUnproven(from *source) {
-	c.inAll, c.inSource = c.waitsIn.PushBack(c), from.unproven.PushBack(c)
+	c.inUnproven, c.inSource = c.unprovenList.PushBack(c), from.unproven.PushBack(c)
 }
 
 // Close implements [net.Conn].
@@ -274,7 +276,7 @@ func (c *Conn) Prove(who Prover) {
 	if c.dropped || c.proven && (c.node || who == User) {
 		return
 	}
-	c.unlist(c.listener.by[c.key])
+	c.unlist(c.listener.sources[c.key])
 	c.proven, c.node = true, who == Node
 }
 
@@ -285,14 +287,14 @@ func (c *Conn) ProveNode(name string) {
 		return
 	}
 	c.Prove(Node)
-	if oldest := c.listener.count(c, name); oldest != nil {
+	if oldest := c.listener.addNodeConn(c, name); oldest != nil {
 		_ = oldest.Close() // its owner gets an error
 		c.listener.cfg.Refused(Displaced)
 	}
 }
 
-// count adds a connection to those of a node, and returns the one that is too many.
-func (l *Listener) count(c *Conn, name string) (oldest *Conn) {
+// addNodeConn adds a connection to those of a node, and returns the one that is too many.
+func (l *Listener) addNodeConn(c *Conn, name string) (oldest *Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c.dropped || c.name != "" || name == "" || l.cfg.PerNode == 0 {
@@ -314,15 +316,15 @@ func (c *Conn) Idle(waits bool) {
 	}
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
-	from := c.listener.by[c.key]
+	from := c.listener.sources[c.key]
 	switch {
-	case c.dropped || c.node || !waits && c.inAll != nil: //mutant:node-displaced
+	case c.dropped || c.node || !waits && c.inUnproven != nil: //mutant:node-displaced
 	case waits && c.proven:
 		c.unlist(from)
 		c.inIdle = c.listener.idle.PushBack(c)
 	case waits:
 		c.unlist(from)
-		c.inSpoken = c.listener.spoken.PushBack(c)
+		c.inUnprovenIdle = c.listener.unprovenIdle.PushBack(c)
 	default:
 		c.unlist(from)
 		if !c.proven {

@@ -180,8 +180,8 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 	err = WriteDurably(path, content)
 	if errors.Is(err, unix.ENOSPC) { //mutant:full-disk-keeps-nodes-stopped
 		// A full disk must not keep a node from starting, since a failover may need it.
-		err = errors.Join((heldSpace{filepath.Join(dir, spareSnapshot)}).lend(startSpace),
-			(heldFiles{filepath.Join(dir, spareFiles)}).release(), WriteDurably(path, content)) //mutant:start-without-held-inodes
+		err = errors.Join((spaceReservation{filepath.Join(dir, spareSnapshot)}).shrinkBy(startSpace),
+			(inodeReservation{filepath.Join(dir, spareFiles)}).release(), WriteDurably(path, content)) //mutant:start-without-held-inodes
 	}
 	return want, err
 }

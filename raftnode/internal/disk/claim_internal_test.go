@@ -55,8 +55,8 @@ func TestIdentityOfADataDirectory(t *testing.T) {
 func TestStartOnAFullDiskUsesHeldSpace(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	spare := heldSpace{filepath.Join(dir, spareSnapshot)}
-	files := heldFiles{filepath.Join(dir, spareFiles)}
+	spare := spaceReservation{filepath.Join(dir, spareSnapshot)}
+	files := inodeReservation{filepath.Join(dir, spareFiles)}
 	if err := errors.Join(spare.hold(3*startSpace, 0), files.hold(), os.Symlink("/dev/full", filepath.Join(dir, "identity.json.tmp"))); err != nil {
 		t.Fatal(err)
 	}

@@ -27,11 +27,11 @@ func (g *guardedLog) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*raf
 // StoreLogs implements [raft.LogStore].
 func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	for _, entry := range entries {
-		entry.Extensions = sumOf(entry)
+		entry.Extensions = entryChecksum(entry)
 	}
 	err := g.report("write", g.LogStore.StoreLogs(entries))
 	if err == nil && len(entries) > 0 {
-		g.mark.reached(entries[len(entries)-1].Index)
+		g.mark.advance(entries[len(entries)-1].Index)
 	}
 	return err
 }
@@ -41,7 +41,7 @@ func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	if err := g.LogStore.GetLog(index, entry); err != nil {
 		return err
 	}
-	if err := checkSum(entry); err != nil {
+	if err := verifyChecksum(entry); err != nil {
 		return fmt.Errorf("entry %d of %s: %w", index, g.path, err)
 	}
 	return nil

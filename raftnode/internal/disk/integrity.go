@@ -19,9 +19,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// sumOf returns the checksum that is stored with an entry. Neither log store verifies one
+// entryChecksum returns the checksum that is stored with an entry. Neither log store verifies one
 // of its own when it reads.
-func sumOf(entry *raft.Log) []byte {
+func entryChecksum(entry *raft.Log) []byte {
 	var head [17]byte
 	binary.BigEndian.PutUint64(head[:], entry.Index)
 	binary.BigEndian.PutUint64(head[8:], entry.Term)
@@ -30,9 +30,9 @@ func sumOf(entry *raft.Log) []byte {
 	return binary.BigEndian.AppendUint32(nil, crc32.Update(crc32.Checksum(head[:], table), table, entry.Data))
 }
 
-// checkSum rejects an entry that differs from what was written.
-func checkSum(entry *raft.Log) error {
-	if string(entry.Extensions) != string(sumOf(entry)) {
+// verifyChecksum rejects an entry that differs from what was written.
+func verifyChecksum(entry *raft.Log) error {
+	if string(entry.Extensions) != string(entryChecksum(entry)) {
 		return errors.New("it is damaged: its check sum is wrong")
 	}
 	return nil
@@ -49,8 +49,8 @@ type tailMark struct {
 	last uint64 // index of the last entry on disk
 }
 
-// reached records that the log is on disk up to index.
-func (m *tailMark) reached(index uint64) {
+// advance records that the log is on disk up to index.
+func (m *tailMark) advance(index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.last = index

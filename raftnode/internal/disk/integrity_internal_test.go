@@ -219,7 +219,7 @@ func TestSnapshotOfANewerFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = OpenStores(storeConfig(dir, LogStoreWAL))
-	if _, newer := errors.AsType[*fsm.FormatError](err); !newer || strings.Contains(err.Error(), cure) {
+	if _, newer := errors.AsType[*fsm.FormatError](err); !newer || strings.Contains(err.Error(), remedy) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -369,13 +369,13 @@ func TestDirectoryEmptiedUnderARunningNodeEndsIt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if cfg.Watch.answered(s.probe()); cfg.Watch.Dead() {
+		if cfg.Watch.endProbe(s.probe()); cfg.Watch.Unusable() {
 			t.Fatal(cfg.Watch.Failure())
 		}
 		if err := harm(cfg.Dir); err != nil {
 			t.Fatal(err)
 		}
-		if cfg.Watch.answered(s.probe()); !errors.Is(cfg.Watch.Failure(), errEmptied) {
+		if cfg.Watch.endProbe(s.probe()); !errors.Is(cfg.Watch.Failure(), errEmptied) {
 			t.Errorf("%s: %v, want %v", name, cfg.Watch.Failure(), errEmptied)
 		}
 		_ = s.Close() // its files are gone

@@ -21,39 +21,39 @@ const (
 	startSpace = 1 << 20
 )
 
-// reserve returns how many bytes must stay free to finish work that has begun. They are
+// requiredFreeSpace returns how many bytes must stay free to finish work that has begun. They are
 // for the next log segment and the next snapshot, unless their space is already held, and
 // for a margin.
-func (s *Stores) reserve() uint64 {
+func (s *Stores) requiredFreeSpace() uint64 {
 	next, snapshot := uint64(segmentSize), s.nextSnapshot()
 	if s.segments != nil {
 		next -= min(next, s.segments.held())
 	}
-	return spaceMargin + next + snapshot - min(snapshot, s.room.space.size())
+	return spaceMargin + next + snapshot - min(snapshot, s.snapshotReserve.space.size())
 }
 
-// hold allocates the space of the next log segment and the next snapshot, if the margin
+// preallocate allocates the space of the next log segment and the next snapshot, if the margin
 // stays free.
-func (s *Stores) hold() error {
+func (s *Stores) preallocate() error {
 	if s.segments != nil {
 		if err := s.segments.hold(spaceMargin); err != nil {
 			return err
 		}
 	}
-	return s.room.hold(s.nextSnapshot(), spaceMargin)
+	return s.snapshotReserve.hold(s.nextSnapshot(), spaceMargin)
 }
 
-// holdFreed holds the space that a deleted segment or snapshot has freed. On a full disk,
+// preallocateFreed holds the space that a deleted segment or snapshot has freed. On a full disk,
 // another program would take it at once. The next segment comes first, because it needs
 // all of its space. The next snapshot gets the rest, and usually needs less than that.
-func (s *Stores) holdFreed() {
-	_ = s.room.space.release() // if a step fails, the next probe of the disk tries again
+func (s *Stores) preallocateFreed() {
+	_ = s.snapshotReserve.space.release() // if a step fails, the next probe of the disk tries again
 	if s.segments != nil {
 		_ = s.segments.hold(0)
 	}
-	if free, err := freeSpace(filepath.Dir(s.room.space.path)); err == nil {
+	if free, err := freeSpace(filepath.Dir(s.snapshotReserve.space.path)); err == nil {
 		const forItself = 64 << 10 // what the file system adds to a file
-		_ = s.room.hold(min(s.nextSnapshot(), free-min(free, forItself)), 0)
+		_ = s.snapshotReserve.hold(min(s.nextSnapshot(), free-min(free, forItself)), 0)
 	}
 }
 
@@ -62,7 +62,7 @@ func (s *Stores) holdFreed() {
 // allocated again for each.
 func (s *Stores) nextSnapshot() uint64 {
 	const step = 8 << 20
-	size := 2 * s.logged() // a change can be shorter in the log than in the state
+	size := 2 * s.logBytes() // a change can be shorter in the log than in the state
 	if snapshots, err := s.Snapshots.List(); err == nil && len(snapshots) > 0 {
 		size += uint64(snapshots[0].Size) //nolint:gosec // a size is not negative
 	}
@@ -72,32 +72,32 @@ func (s *Stores) nextSnapshot() uint64 {
 // probe writes the mark of the log's end to disk. It returns the free space there, and
 // how much of it must stay free.
 func (s *Stores) probe() (free, keep uint64, err error) {
-	if err := s.inPlace(); err != nil { //mutant:emptied-directory-acknowledges
+	if err := s.checkFilesInPlace(); err != nil { //mutant:emptied-directory-acknowledges
 		return 0, 0, err
 	}
 	if err = s.mark.write(); err == nil {
-		_ = s.hold() // if this fails, the reserve still includes the space
+		_ = s.preallocate() // if this fails, the reserve still includes the space
 		free, err = freeSpace(filepath.Dir(s.mark.path))
 	}
-	return free, s.reserve(), err
+	return free, s.requiredFreeSpace(), err
 }
 
-// snapshotRoom is the space and the inodes that are held for the next snapshot. It holds
+// snapshotReservation is the space and the inodes that are held for the next snapshot. It holds
 // nothing while a snapshot is written, or it would take them from that snapshot.
-type snapshotRoom struct {
-	space heldSpace
-	files heldFiles
+type snapshotReservation struct {
+	space spaceReservation
+	files inodeReservation
 
 	mu      sync.Mutex
 	writers int
 }
 
-func newSnapshotRoom(dir string) *snapshotRoom {
-	return &snapshotRoom{space: heldSpace{filepath.Join(dir, spareSnapshot)}, files: heldFiles{filepath.Join(dir, spareFiles)}}
+func newSnapshotReservation(dir string) *snapshotReservation {
+	return &snapshotReservation{space: spaceReservation{filepath.Join(dir, spareSnapshot)}, files: inodeReservation{filepath.Join(dir, spareFiles)}}
 }
 
 // hold takes the inodes, and size bytes if at least keep bytes stay free.
-func (r *snapshotRoom) hold(size, keep uint64) error {
+func (r *snapshotReservation) hold(size, keep uint64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.writers > 0 {
@@ -107,7 +107,7 @@ func (r *snapshotRoom) hold(size, keep uint64) error {
 }
 
 // enter frees the room for a snapshot. Unless it fails, the caller must leave once.
-func (r *snapshotRoom) enter() error {
+func (r *snapshotReservation) enter() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := errors.Join(r.space.release(), r.files.release()); err != nil { //mutant:snapshot-without-held-inodes
@@ -117,18 +117,18 @@ func (r *snapshotRoom) enter() error {
 	return nil
 }
 
-func (r *snapshotRoom) leave() {
+func (r *snapshotReservation) leave() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.writers--
 }
 
-// heldSpace is a file without content that holds disk space for a later file. Removing it
+// spaceReservation is a file without content that holds disk space for a later file. Removing it
 // makes room for that file, even on a disk that others have filled.
-type heldSpace struct{ path string }
+type spaceReservation struct{ path string }
 
 // size returns how many bytes are held.
-func (h heldSpace) size() uint64 {
+func (h spaceReservation) size() uint64 {
 	info, err := os.Stat(h.path)
 	if err != nil {
 		return 0
@@ -138,7 +138,7 @@ func (h heldSpace) size() uint64 {
 
 // hold extends the file to size bytes, if at least keep bytes stay free on the disk. It
 // never shrinks the file. A disk with too little space is not an error.
-func (h heldSpace) hold(size, keep uint64) (err error) {
+func (h spaceReservation) hold(size, keep uint64) (err error) {
 	held := h.size()
 	if held >= size {
 		return nil
@@ -149,31 +149,31 @@ func (h heldSpace) hold(size, keep uint64) (err error) {
 	}
 	file, err := os.OpenFile(h.path, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return ignoring(err, unix.ENOSPC)
+		return ignoreErrors(err, unix.ENOSPC)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	if err := unix.Fallocate(int(file.Fd()), 0, 0, int64(size)); err != nil { //nolint:gosec // far below the limit
 		// A part may have been allocated, and the file's size must not promise the rest.
-		return errors.Join(file.Truncate(int64(held)), ignoring(err, unix.ENOSPC, unix.EOPNOTSUPP)) //nolint:gosec // a file's size
+		return errors.Join(file.Truncate(int64(held)), ignoreErrors(err, unix.ENOSPC, unix.EOPNOTSUPP)) //nolint:gosec // a file's size
 	}
 	return nil
 }
 
-// lend frees only the given number of bytes, because other programs may take them at once.
-func (h heldSpace) lend(size uint64) error {
+// shrinkBy frees only the given number of bytes, because other programs may take them at once.
+func (h spaceReservation) shrinkBy(size uint64) error {
 	held := h.size()
-	return ignoring(os.Truncate(h.path, int64(held-min(held, size))), os.ErrNotExist) //nolint:gosec // a file's size
+	return ignoreErrors(os.Truncate(h.path, int64(held-min(held, size))), os.ErrNotExist) //nolint:gosec // a file's size
 }
 
 // release frees the space.
-func (h heldSpace) release() error { return ignoring(os.Remove(h.path), os.ErrNotExist) }
+func (h spaceReservation) release() error { return ignoreErrors(os.Remove(h.path), os.ErrNotExist) }
 
-// heldFiles is a directory of empty files that hold inodes. A disk can run out of inodes
+// inodeReservation is a directory of empty files that hold inodes. A disk can run out of inodes
 // while it has space.
-type heldFiles struct{ dir string }
+type inodeReservation struct{ dir string }
 
 // hold creates the files that are missing. A disk with too few inodes is not an error.
-func (h heldFiles) hold() error {
+func (h inodeReservation) hold() error {
 	const files = 16 // a start takes two and a snapshot four, and the first two snapshots free none
 	err := os.MkdirAll(h.dir, 0o700)
 	for i := 0; i < files && err == nil; i++ {
@@ -182,14 +182,14 @@ func (h heldFiles) hold() error {
 			err = file.Close()
 		}
 	}
-	return ignoring(err, unix.ENOSPC)
+	return ignoreErrors(err, unix.ENOSPC)
 }
 
 // release frees the inodes.
-func (h heldFiles) release() error { return os.RemoveAll(h.dir) }
+func (h inodeReservation) release() error { return os.RemoveAll(h.dir) }
 
-// ignoring returns err unless it matches one of the others.
-func ignoring(err error, which ...error) error {
+// ignoreErrors returns err unless it matches one of the others.
+func ignoreErrors(err error, which ...error) error {
 	for _, w := range which {
 		if errors.Is(err, w) {
 			return nil

@@ -20,7 +20,7 @@ import (
 type snapshotDir struct {
 	raft.SnapshotStore
 	path  string // where the store keeps its snapshots
-	room  *snapshotRoom
+	room  *snapshotReservation
 	freed func() // called after a snapshot has ended
 }
 

@@ -33,7 +33,7 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 		}
 	}
 	left := filepath.Join(dir, "2-9-7.tmp")
-	store := snapshotDir{&littering{path: left}, dir, newSnapshotRoom(dir), func() {}}
+	store := snapshotDir{&littering{path: left}, dir, newSnapshotReservation(dir), func() {}}
 	if _, err := store.Create(1, 9, 2, raft.Configuration{}, 1, nil); !errors.Is(err, errFull) {
 		t.Errorf("got %v", err)
 	}
@@ -54,7 +54,7 @@ func TestReserveStaysFreeWhileASnapshotIsWritten(t *testing.T) {
 	defer closeStores(t, s)
 	expect := func(when string, want bool) {
 		t.Helper()
-		s.holdFreed()
+		s.preallocateFreed()
 		if _, _, err := s.probe(); err != nil {
 			t.Fatal(err)
 		}

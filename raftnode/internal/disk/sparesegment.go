@@ -23,14 +23,14 @@ func segmentSpace(size uint64) uint64 { return size + size/8 }
 // on a full disk.
 type segmentFS struct {
 	types.VFS
-	spare heldSpace
+	spare spaceReservation
 	freed func() // called after a segment was deleted
 
 	mu sync.Mutex
 }
 
 func newSegmentFS(below types.VFS, dir string) *segmentFS {
-	return &segmentFS{VFS: below, spare: heldSpace{filepath.Join(dir, spareSegment)}, freed: func() {}}
+	return &segmentFS{VFS: below, spare: spaceReservation{filepath.Join(dir, spareSegment)}, freed: func() {}}
 }
 
 // Create implements [types.VFS]. It renames the spare file to the new segment. Without a

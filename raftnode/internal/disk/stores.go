@@ -64,13 +64,13 @@ type Stores struct {
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
 
-	mark     *tailMark
-	inPlace  func() error // see watchFiles
-	segments *segmentFS   // nil with LogStoreBoltDB
-	room     *snapshotRoom
-	logged   func() uint64  // bytes of log since the last snapshot
-	logFound bool           // whether the log existed before this start
-	closers  []func() error // in the order of opening
+	mark              *tailMark
+	checkFilesInPlace func() error // see watchFiles
+	segments          *segmentFS   // nil with LogStoreBoltDB
+	snapshotReserve   *snapshotReservation
+	logBytes          func() uint64  // bytes of log since the last snapshot
+	logFound          bool           // whether the log existed before this start
+	closers           []func() error // in the order of opening
 }
 
 // OpenStores opens or creates the stores in cfg.Dir. It rejects a directory that was
@@ -81,7 +81,7 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Stores{logFound: exists(logPath), mark: &tailMark{path: filepath.Join(cfg.Dir, probeFile)}, logged: cfg.Watch.Logged.Load}
+	s := &Stores{logFound: exists(logPath), mark: &tailMark{path: filepath.Join(cfg.Dir, probeFile)}, logBytes: cfg.Watch.LogBytes.Load}
 	s.closers = append(s.closers, s.mark.close)
 	defer func() {
 		if err != nil {
@@ -101,18 +101,18 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshots in %s: %w", cfg.Dir, err)
 	}
-	s.room = newSnapshotRoom(cfg.Dir)
-	s.Snapshots = snapshotDir{snapshots, filepath.Join(cfg.Dir, "snapshots"), s.room, s.holdFreed}
+	s.snapshotReserve = newSnapshotReservation(cfg.Dir)
+	s.Snapshots = snapshotDir{snapshots, filepath.Join(cfg.Dir, "snapshots"), s.snapshotReserve, s.preallocateFreed}
 	if err := s.openLog(cfg, logPath); err != nil {
 		return nil, err
 	}
-	if err := s.check(stablePath, logPath); err != nil {
+	if err := s.checkTerms(stablePath, logPath); err != nil {
 		return nil, err
 	}
-	if err := s.verify(cfg); err != nil {
-		return nil, WithCure(err)
+	if err := s.checkIntegrity(cfg); err != nil {
+		return nil, WithRemedy(err)
 	}
-	if s.inPlace, err = watchFiles(stablePath, logPath); err != nil {
+	if s.checkFilesInPlace, err = watchFiles(stablePath, logPath); err != nil {
 		return nil, err
 	}
 	cfg.Watch.Probe = s.probe
@@ -162,7 +162,7 @@ func (s *Stores) openLog(cfg Config, path string) error {
 	var err error
 	if cfg.LogStore == LogStoreWAL {
 		s.segments = newSegmentFS(fs.New(), path)
-		s.segments.freed = s.holdFreed
+		s.segments.freed = s.preallocateFreed
 		log, err = openWAL(path, s.segments, segmentSize, cfg.Logger.Named("wal"))
 	} else {
 		log, err = openBolt(path)
@@ -271,40 +271,40 @@ func guardOpen(path string, err *error) func() {
 	}
 }
 
-// WithCure adds to an error what the operator should do with a damaged data directory. A
+// WithRemedy adds to an error what the operator should do with a damaged data directory. A
 // directory in a newer format is not damaged, and the error names the remedy.
-func WithCure(err error) error {
+func WithRemedy(err error) error {
 	if _, newer := errors.AsType[*fsm.FormatError](err); newer {
 		return err
 	}
-	return fmt.Errorf("%w: %s", err, cure)
+	return fmt.Errorf("%w: %s", err, remedy)
 }
 
-const cure = "restore the node's whole data directory, or empty that and let it join again"
+const remedy = "restore the node's whole data directory, or empty that and let it join again"
 
-// check compares the stores with each other. Each can be intact and still be wrong: a
+// checkTerms compares the stores with each other. Each can be intact and still be wrong: a
 // lost file comes back empty, and a restored one is old.
-func (s *Stores) check(stablePath, logPath string) error {
+func (s *Stores) checkTerms(stablePath, logPath string) error {
 	term, err := s.Stable.GetUint64([]byte("CurrentTerm"))
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return fmt.Errorf("read term from %s: %w", stablePath, err)
 	}
 	if term > 0 && !s.logFound {
-		return fmt.Errorf("%s is missing but %s has taken part in term %d: %s", logPath, stablePath, term, cure)
+		return fmt.Errorf("%s is missing but %s has taken part in term %d: %s", logPath, stablePath, term, remedy)
 	}
 	newest, err := s.newestTerm()
 	if err != nil {
-		return fmt.Errorf("read %s: %w: %s", logPath, err, cure)
+		return fmt.Errorf("read %s: %w: %s", logPath, err, remedy)
 	}
 	if newest > term {
 		return fmt.Errorf("%s knows term %d only but the log or a snapshot is of term %d: it was lost or is old: %s",
-			stablePath, term, newest, cure)
+			stablePath, term, newest, remedy)
 	}
 	return nil
 }
 
-// verify detects damage that Raft and its stores would silently ignore.
-func (s *Stores) verify(cfg Config) error {
+// checkIntegrity detects damage that Raft and its stores would silently ignore.
+func (s *Stores) checkIntegrity(cfg Config) error {
 	first, err := s.Logs.FirstIndex()
 	if err != nil {
 		return err
@@ -327,7 +327,7 @@ func (s *Stores) verify(cfg Config) error {
 	if err := s.mark.check(reaches, cfg.Logger); err != nil {
 		return err
 	}
-	s.mark.reached(last)
+	s.mark.advance(last)
 	if last > 0 && last < reaches { //mutant:gap-after-a-stop
 		// The node stopped after it had saved a leader's snapshot, but before it had
 		// emptied the log. The next entry would leave a gap.

@@ -129,7 +129,7 @@ func readTail(file *os.File) (walTail, error) {
 		return walTail{}, err
 	}
 	empty := walTail{end: walHeader, walked: walHeader}
-	w := walk{size: info.Size(), at: empty, good: empty, before: empty}
+	w := segmentScan{size: info.Size(), at: empty, good: empty, before: empty}
 	var frame [walFrame]byte
 	for more := true; more; {
 		_, err := file.ReadAt(frame[:], w.at.walked)
@@ -155,8 +155,8 @@ func readTail(file *os.File) (walTail, error) {
 	return committed, nil
 }
 
-// walk is the state of a walk through a segment.
-type walk struct {
+// segmentScan is the state of a walk through a segment.
+type segmentScan struct {
 	size   int64
 	at     walTail
 	good   walTail // up to the last commit
@@ -166,7 +166,7 @@ type walk struct {
 }
 
 // step processes one frame, and reports whether another may follow.
-func (w *walk) step(frame [walFrame]byte) (more bool) {
+func (w *segmentScan) step(frame [walFrame]byte) (more bool) {
 	value := binary.LittleEndian.Uint32(frame[4:])
 	length := walFrame + (int64(value)+walPadding)&^walPadding
 	switch frame[0] {

@@ -22,12 +22,12 @@ const (
 	slowSync    = 100 * time.Millisecond
 	slowProbes  = 3
 	overdueSync = 2 * time.Second
-	// silentAfter is how long a probe may take before the node mutes itself. A busy disk
+	// muteAfter is how long a probe may take before the node mutes itself. A busy disk
 	// needs seconds. The others must still have time to elect a leader before the leases end.
-	silentAfter = 10 * time.Second
-	// stuckAfter is how long a disk may hang before the process ends. That leaves the kernel
+	muteAfter = 10 * time.Second
+	// exitAfter is how long a disk may hang before the process ends. That leaves the kernel
 	// time to recover the device, or to find another path to it.
-	stuckAfter = 2 * time.Minute
+	exitAfter = 2 * time.Minute
 	// watchEvery is how often the watchdog checks the current probe.
 	watchEvery = 100 * time.Millisecond
 
@@ -79,27 +79,27 @@ type Watch struct {
 	Probe func() (free, keep uint64, err error)
 	// Mute cuts the connections to the other nodes until unmute is called.
 	Mute, Unmute func()
-	// Spare reports whether the other voters are a majority without this node.
-	Spare func() bool
-	// Logged is how many bytes of log there are since the last snapshot.
-	Logged atomic.Uint64
+	// QuorumWithoutSelf reports whether the other voters are a majority without this node.
+	QuorumWithoutSelf func() bool
+	// LogBytes is how many bytes of log there are since the last snapshot.
+	LogBytes atomic.Uint64
 
 	dir    string
 	logger hclog.Logger
 	failed chan struct{} // closed by fail
 	tick   *time.Ticker  // runs only during a probe
 
-	mu      sync.Mutex
-	began   time.Time     // start of the current probe; zero between probes
-	looked  time.Time     // last look at the current probe
-	waited  time.Duration // how long the current probe has taken, without times when this process was stopped
-	since   time.Time     // start of the overdue probe; zero without one
-	muted   bool
-	closing bool                      // the probes have ended, and the process closes its files
-	took    [slowProbes]time.Duration // by the last probes
-	free    uint64
-	keep    uint64 // bytes of it to keep free
-	err     error  // why the process must end
+	mu           sync.Mutex
+	began        time.Time     // start of the current probe; zero between probes
+	checkedAt    time.Time     // last look at the current probe
+	waited       time.Duration // how long the current probe has taken, without times when this process was stopped
+	stalledSince time.Time     // start of the overdue probe; zero without one
+	muted        bool
+	closing      bool                      // the probes have ended, and the process closes its files
+	took         [slowProbes]time.Duration // by the last probes
+	free         uint64
+	keep         uint64 // bytes of it to keep free
+	err          error  // why the process must end
 }
 
 // NewWatch returns a watch of the disk with dir. The disk counts as healthy until Run and
@@ -107,8 +107,8 @@ type Watch struct {
 func NewWatch(dir string, logger hclog.Logger) *Watch {
 	return &Watch{
 		Probe: func() (free, keep uint64, err error) { return 0, 0, nil }, Mute: func() {}, Unmute: func() {},
-		Spare: func() bool { return true },
-		dir:   dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}), tick: time.NewTicker(watchEvery),
+		QuorumWithoutSelf: func() bool { return true },
+		dir:               dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}), tick: time.NewTicker(watchEvery),
 	}
 }
 
@@ -117,7 +117,7 @@ func (w *Watch) Run(ctx context.Context) {
 	for {
 		select {
 		case <-w.tick.C:
-			w.look(time.Now())
+			w.checkProbe(time.Now())
 		case <-ctx.Done():
 			return
 		}
@@ -131,54 +131,54 @@ func (w *Watch) RunProbes(ctx context.Context) {
 	tick := time.NewTicker(probeEvery)
 	defer tick.Stop()
 	for {
-		w.begin(false)
-		w.answered(w.Probe())
+		w.beginProbe(false)
+		w.endProbe(w.Probe())
 		select {
 		case <-tick.C:
 		case <-w.failed:
 			return // a probe also takes space, which the next process may need
 		case <-ctx.Done():
-			w.begin(true)
+			w.beginProbe(true)
 			return
 		}
 	}
 }
 
-// begin records the start of a disk operation.
-func (w *Watch) begin(closing bool) {
+// beginProbe records the start of a disk operation.
+func (w *Watch) beginProbe(closing bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.began, w.looked, w.waited, w.closing = time.Now(), time.Now(), 0, closing
+	w.began, w.checkedAt, w.waited, w.closing = time.Now(), time.Now(), 0, closing
 	w.tick.Reset(watchEvery)
 }
 
-// look adds the time since the last look to the current probe, and reacts if the probe
+// checkProbe adds the time since the last look to the current probe, and reacts if the probe
 // takes too long.
-func (w *Watch) look(now time.Time) {
-	spare := w.Spare()
+func (w *Watch) checkProbe(now time.Time) {
+	spare := w.QuorumWithoutSelf()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.began.IsZero() {
 		return
 	}
 	// While this process was stopped, it did not wait for the disk.
-	w.waited += min(now.Sub(w.looked), 2*watchEvery) //mutant:stopped-process-blames-its-disk
-	w.looked = now
-	if w.waited < silentAfter {
+	w.waited += min(now.Sub(w.checkedAt), 2*watchEvery) //mutant:stopped-process-blames-its-disk
+	w.checkedAt = now
+	if w.waited < muteAfter {
 		return
 	}
-	if w.since.IsZero() {
-		w.since = w.began
+	if w.stalledSince.IsZero() {
+		w.stalledSince = w.began
 		w.logger.Error("disk not responding", "for", now.Sub(w.began).Round(time.Millisecond))
 	}
-	w.mute(spare) //mutant:slow-node-leaves-the-last-majority
-	if w.waited >= stuckAfter && (spare || w.closing) {
+	w.setMuted(spare) //mutant:slow-node-leaves-the-last-majority
+	if w.waited >= exitAfter && (spare || w.closing) {
 		w.failLocked(fmt.Errorf("the disk has not answered for %v", now.Sub(w.began).Round(time.Second)))
 	}
 }
 
-// mute takes the node out of the deployment, or lets it take part again. The caller holds w.mu.
-func (w *Watch) mute(muted bool) { //nolint:revive // the flag is the state to reach
+// setMuted takes the node out of the deployment, or lets it take part again. The caller holds w.mu.
+func (w *Watch) setMuted(muted bool) { //nolint:revive // the flag is the state to reach
 	if w.muted == muted || w.err != nil {
 		return
 	}
@@ -190,8 +190,8 @@ func (w *Watch) mute(muted bool) { //nolint:revive // the flag is the state to r
 	}
 }
 
-// answered records the result of a probe.
-func (w *Watch) answered(free, keep uint64, err error) {
+// endProbe records the result of a probe.
+func (w *Watch) endProbe(free, keep uint64, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	took := time.Since(w.began)
@@ -207,10 +207,10 @@ func (w *Watch) answered(free, keep uint64, err error) {
 	w.free, w.keep = free, keep
 	copy(w.took[1:], w.took[:])
 	w.took[0] = took
-	if !w.since.IsZero() {
-		w.since = time.Time{}
+	if !w.stalledSince.IsZero() {
+		w.stalledSince = time.Time{}
 		w.logger.Warn("disk responding again", "after", took.Round(time.Millisecond))
-		w.mute(false)
+		w.setMuted(false)
 	}
 }
 
@@ -230,9 +230,9 @@ func (w *Watch) failLocked(err error) {
 	close(w.failed)
 }
 
-// Dead reports whether this node must not make promises, because its disk has failed, or hangs
+// Unusable reports whether this node must not make promises, because its disk has failed, or hangs
 // while the others can do without it.
-func (w *Watch) Dead() bool {
+func (w *Watch) Unusable() bool {
 	if w == nil {
 		return false // a node without files
 	}
@@ -258,7 +258,7 @@ func (w *Watch) Status() Status {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	is := Status{Dir: w.dir, StalledSince: w.since, Free: w.free, Reserve: w.keep}
+	is := Status{Dir: w.dir, StalledSince: w.stalledSince, Free: w.free, Reserve: w.keep}
 	if usual := slices.Min(w.took[:]); usual >= slowSync {
 		is.SlowSync = usual
 	}

@@ -65,21 +65,21 @@ func TestStalledDiskSilencesTheNode(t *testing.T) {
 		defer cancel()
 		go w.run(ctx)
 		pause(10 * time.Second)
-		if w.Dead() || len(w.said()) != 0 {
+		if w.Unusable() || len(w.said()) != 0 {
 			t.Fatal("a disk that answers is held for stalled")
 		}
 		open := w.gate.Close()
-		pause(silentAfter - probeEvery)
-		if w.Dead() {
+		pause(muteAfter - probeEvery)
+		if w.Unusable() {
 			t.Error("a disk that is slow is held for stalled")
 		}
 		pause(3 * probeEvery)
-		if s := w.Status(); !w.Dead() || s.StalledSince.IsZero() || time.Since(s.StalledSince) < silentAfter {
-			t.Errorf("after %v the node is not silent: %+v", silentAfter+2*probeEvery, s)
+		if s := w.Status(); !w.Unusable() || s.StalledSince.IsZero() || time.Since(s.StalledSince) < muteAfter {
+			t.Errorf("after %v the node is not silent: %+v", muteAfter+2*probeEvery, s)
 		}
 		open()
 		pause(2 * probeEvery)
-		if s := w.Status(); w.Dead() || !s.StalledSince.IsZero() || s.Free != 1<<30 {
+		if s := w.Status(); w.Unusable() || !s.StalledSince.IsZero() || s.Free != 1<<30 {
 			t.Errorf("the disk answers again, the node does not: %+v", s)
 		}
 		if said := w.said(); len(said) != 2 || !said[0] || said[1] {
@@ -93,21 +93,21 @@ func TestNodeThatTheLastMajorityNeedsStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatched()
 		var spare atomic.Bool
-		w.Spare = spare.Load
+		w.QuorumWithoutSelf = spare.Load
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go w.run(ctx)
 		defer w.gate.Close()()
-		pause(silentAfter + time.Second)
-		if w.Dead() || w.Status().StalledSince.IsZero() {
-			t.Errorf("silent: %v, %+v", w.Dead(), w.Status())
+		pause(muteAfter + time.Second)
+		if w.Unusable() || w.Status().StalledSince.IsZero() {
+			t.Errorf("silent: %v, %+v", w.Unusable(), w.Status())
 		}
 		spare.Store(true)
-		if pause(time.Second); !w.Dead() {
+		if pause(time.Second); !w.Unusable() {
 			t.Error("it stays although the others can do without it")
 		}
 		spare.Store(false)
-		if pause(2 * stuckAfter); w.Dead() || !slices.Equal(w.said(), []bool{true, false}) {
+		if pause(2 * exitAfter); w.Unusable() || !slices.Equal(w.said(), []bool{true, false}) {
 			t.Errorf("it has not returned to the last majority: %v, %v", w.said(), w.Failure())
 		}
 	})
@@ -119,9 +119,9 @@ func TestOnlySeveralSlowSyncsMakeASlowDisk(t *testing.T) {
 		w := newWatched()
 		const ms = time.Millisecond
 		for i, probe := range []struct{ took, slow time.Duration }{{ms, 0}, {900 * ms, 0}, {200 * ms, 0}, {300 * ms, 200 * ms}, {ms, 0}} {
-			w.begin(false)
+			w.beginProbe(false)
 			pause(probe.took)
-			if w.answered(1<<30, 0, nil); w.Status().SlowSync != probe.slow {
+			if w.endProbe(1<<30, 0, nil); w.Status().SlowSync != probe.slow {
 				t.Errorf("after probe %d: got %v, want %v", i, w.Status().SlowSync, probe.slow)
 			}
 		}
@@ -137,7 +137,7 @@ func TestStuckDiskEndsTheProcess(t *testing.T) {
 		go w.run(ctx)
 		synctest.Wait()
 		defer w.gate.Close()()
-		pause(stuckAfter - time.Second)
+		pause(exitAfter - time.Second)
 		if w.Failure() != nil {
 			t.Fatal(w.Failure())
 		}
@@ -171,9 +171,9 @@ func TestAnswersOfTheDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWatched()
-			w.answered(1<<30, 0, test.err)
-			if w.Dead() != test.dead || !test.dead && w.Status().Free != test.free {
-				t.Errorf("dead %v, %+v", w.Dead(), w.Status())
+			w.endProbe(1<<30, 0, test.err)
+			if w.Unusable() != test.dead || !test.dead && w.Status().Free != test.free {
+				t.Errorf("dead %v, %+v", w.Unusable(), w.Status())
 			}
 		})
 	}
@@ -185,19 +185,19 @@ func TestStoppedProcessDoesNotBlameTheDisk(t *testing.T) {
 	t.Parallel()
 	w := newWatched()
 	w.began = time.Now()
-	w.look(time.Now().Add(time.Minute))
-	if w.Dead() {
+	w.checkProbe(time.Now().Add(time.Minute))
+	if w.Unusable() {
 		t.Error("the disk is held for stalled")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatched()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w.Mute = sync.OnceFunc(func() { pause(2 * stuckAfter) }) // suspends the watchdog, as if the process were stopped
+		w.Mute = sync.OnceFunc(func() { pause(2 * exitAfter) }) // suspends the watchdog, as if the process were stopped
 		go w.run(ctx)
 		synctest.Wait()
 		open := w.gate.Close()
-		pause(2*stuckAfter + stuckAfter/2)
+		pause(2*exitAfter + exitAfter/2)
 		if err := w.Failure(); err != nil {
 			t.Errorf("after the process was stopped: %v", err)
 		}

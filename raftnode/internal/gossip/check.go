@@ -25,18 +25,18 @@ const (
 	msgSuspect
 	msgAlive
 	msgDead
-	msgState
+	msgPushPull
 	msgCompound
 	_ // user message
 	msgCompressed
-	msgSealed
+	msgEncrypt
 	msgNack
-	msgSum
+	msgHasCRC
 	msgError
 )
 
-// sealVersion is the version of memberlist's encryption that nodes use.
-const sealVersion = 1
+// encryptionVersion is the version of memberlist's encryption that nodes use.
+const encryptionVersion = 1
 
 // maxStreamBytes limits the size of a message in a stream. The list of all nodes fits,
 // even with MaxNames nodes and the longest metadata.
@@ -81,7 +81,7 @@ func checkPacket(packet []byte, keys *memberlist.Keyring) error {
 			return err
 		}
 	}
-	if len(packet) >= 5 && packet[0] == msgSum {
+	if len(packet) >= 5 && packet[0] == msgHasCRC {
 		packet = packet[5:]
 	}
 	parts := [][]byte{packet}
@@ -137,7 +137,7 @@ func readMessage(stream io.Reader, keys *memberlist.Keyring) (io.Reader, error) 
 	plain := io.TeeReader(bufio.NewReader(limited), &message)
 	var err error
 	if keys != nil {
-		plain, err = openFrame(plain, keys)
+		plain, err = decryptStream(plain, keys)
 	}
 	if err == nil {
 		err = checkStream(plain)
@@ -154,11 +154,11 @@ func checkStream(r io.Reader) error {
 	if _, err := io.ReadFull(r, kind[:]); err != nil {
 		return err
 	}
-	if err := checkType(kind[:], msgPing, msgAck, msgState, msgError); err != nil {
+	if err := checkType(kind[:], msgPing, msgAck, msgPushPull, msgError); err != nil {
 		return err
 	}
 	decoder := codec.NewDecoder(msgpack.NewReader(r, maxStreamBytes), &codec.MsgpackHandle{})
-	if kind[0] != msgState {
+	if kind[0] != msgPushPull {
 		return decoder.Decode(&struct{}{})
 	}
 	var head stateHead
@@ -180,14 +180,14 @@ func checkStream(r io.Reader) error {
 	return nil
 }
 
-// openFrame decrypts the message of a stream, which consists of a type, a length and the
+// decryptStream decrypts the message of a stream, which consists of a type, a length and the
 // ciphertext.
-func openFrame(r io.Reader, keys *memberlist.Keyring) (io.Reader, error) {
+func decryptStream(r io.Reader, keys *memberlist.Keyring) (io.Reader, error) {
 	var head [5]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
 	}
-	if err := checkType(head[:], msgSealed); err != nil {
+	if err := checkType(head[:], msgEncrypt); err != nil {
 		return nil, err
 	}
 	length := int64(binary.BigEndian.Uint32(head[1:]))
@@ -216,7 +216,7 @@ func decrypt(sealed, extra []byte, keys *memberlist.Keyring) ([]byte, error) {
 			return nil, err
 		}
 		nonce := 1 + aead.NonceSize()
-		if len(sealed) < nonce || sealed[0] != sealVersion {
+		if len(sealed) < nonce || sealed[0] != encryptionVersion {
 			return nil, errMalformed
 		}
 		if plain, err := aead.Open(nil, sealed[1:nonce], sealed[nonce:], extra); err == nil {

@@ -70,7 +70,7 @@ func seal(t *testing.T, key, message, extra []byte) []byte {
 func sealStream(t *testing.T, key, message []byte) []byte {
 	t.Helper()
 	const overhead = 1 + 12 + 16
-	head := binary.BigEndian.AppendUint32([]byte{msgSealed}, uint32(len(message)+overhead)) //nolint:gosec // messages are short
+	head := binary.BigEndian.AppendUint32([]byte{msgEncrypt}, uint32(len(message)+overhead)) //nolint:gosec // messages are short
 	return append(head, seal(t, key, message, head)...)
 }
 
@@ -91,13 +91,13 @@ func hostile(t *testing.T) map[string][]byte {
 		"compressed":                    compressed(t, 1<<20),
 		"compressed, empty":             compressed(t, 0),
 		"compressed within a compound":  compound(encode(t, msgPing, map[string]any{"SeqNo": 1}), compressed(t, 1<<20)),
-		"compressed after a check sum":  append([]byte{msgSum, 0, 0, 0, 0}, compressed(t, 1<<20)...),
+		"compressed after a check sum":  append([]byte{msgHasCRC, 0, 0, 0, 0}, compressed(t, 1<<20)...),
 		"compressed below a label":      append([]byte{244, 1, 'x'}, compressed(t, 1<<20)...),
 		"user message without its text": encode(t, 8, map[string]any{"UserMsgLen": 1 << 62}),
-		"state of users":                encode(t, msgState, &stateHead{UserStateLen: 20 << 20}),
-		"state without its nodes":       encode(t, msgState, &stateHead{Nodes: 1 << 20}),
-		"node without versions":         encode(t, msgState, &stateHead{Nodes: 1, Join: true}, node(0)),
-		"node with few versions":        encode(t, msgState, &stateHead{Nodes: 2}, node(nodeVersions), node(2)),
+		"state of users":                encode(t, msgPushPull, &stateHead{UserStateLen: 20 << 20}),
+		"state without its nodes":       encode(t, msgPushPull, &stateHead{Nodes: 1 << 20}),
+		"node without versions":         encode(t, msgPushPull, &stateHead{Nodes: 1, Join: true}, node(0)),
+		"node with few versions":        encode(t, msgPushPull, &stateHead{Nodes: 2}, node(nodeVersions), node(2)),
 		"time of 4 GiB":                 {msgPing, 0x81, 0xa1, 'x', 0xc9, 0xff, 0xff, 0xff, 0xff, 0xff},
 		"nothing":                       {},
 	}
@@ -141,7 +141,7 @@ func TestGossipIsPassedUnchanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	ping := encode(t, msgPing, map[string]any{"SeqNo": 1, "Node": "n"})
-	state := encode(t, msgState, &stateHead{Nodes: 1}, stateNode{Name: "n", Vsn: make([]uint8, nodeVersions)})
+	state := encode(t, msgPushPull, &stateHead{Nodes: 1}, stateNode{Name: "n", Vsn: make([]uint8, nodeVersions)})
 	for _, message := range [][]byte{ping, state} {
 		for stream, keys := range map[string]*memberlist.Keyring{string(message): nil, string(sealStream(t, key, message)): ring} {
 			passed, err := readMessage(strings.NewReader(stream), keys)

@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 )
 
-// strangerText marks every error about a node of another deployment.
-const strangerText = "of another deployment"
+// foreignDeploymentText marks every error about a node of another deployment.
+const foreignDeploymentText = "of another deployment"
 
 // delegate receives memberlist's callbacks. It rejects nodes of other deployments and
 // keeps the latest news of each peer.
@@ -28,22 +28,22 @@ type delegate struct {
 	deployment string
 	logger     hclog.Logger
 
-	member    func(node string) bool
-	events    connlimit.LogLimit // limits log lines about nodes that come and go
-	mu        sync.RWMutex
-	meta      []byte // this node's own, encoded
-	peers     map[string]identity.Peer
-	left      map[string]time.Time // since when each dead peer has been dead
-	strangers map[string]bool      // other deployments that were logged
+	isMember           func(node string) bool
+	events             connlimit.LogLimit // limits log lines about nodes that come and go
+	mu                 sync.RWMutex
+	meta               []byte // this node's own, encoded
+	peers              map[string]identity.Peer
+	deadSince          map[string]time.Time // since when each dead peer has been dead
+	foreignDeployments map[string]bool      // other deployments that were logged
 }
 
 const (
 	// MaxNames limits the number of listed nodes, because anyone with the gossip key can
 	// invent names. Registered nodes are listed beyond the limit.
 	MaxNames = 256
-	// forgetName is how long a dead node stays listed if it is not registered. memberlist
+	// deadNodeRetention is how long a dead node stays listed if it is not registered. memberlist
 	// itself remembers it for half a minute.
-	forgetName = time.Minute
+	deadNodeRetention = time.Minute
 	// maxEvents limits the log lines about nodes that come and go within logEvery. A
 	// deployment has fewer nodes, but a single invented name can come and go endlessly.
 	maxEvents = 100
@@ -54,12 +54,12 @@ var errFull = fmt.Errorf("gossip lists %d nodes already, which is the most", Max
 
 func newDelegate(cfg Config, meta []byte, logger hclog.Logger) *delegate {
 	v := &delegate{
-		deployment: cfg.Meta.Deployment, logger: logger, member: cfg.Member, meta: meta,
+		deployment: cfg.Meta.Deployment, logger: logger, isMember: cfg.IsMember, meta: meta,
 		events: connlimit.LogLimit{Every: logEvery, Most: maxEvents},
-		peers:  make(map[string]identity.Peer), left: make(map[string]time.Time), strangers: make(map[string]bool),
+		peers:  make(map[string]identity.Peer), deadSince: make(map[string]time.Time), foreignDeployments: make(map[string]bool),
 	}
-	if v.member == nil {
-		v.member = func(string) bool { return false }
+	if v.isMember == nil {
+		v.isMember = func(string) bool { return false }
 	}
 	return v
 }
@@ -98,18 +98,18 @@ func (v *delegate) NotifyAlive(node *memberlist.Node) error {
 	return v.makeRoom(node.Name, time.Now())
 }
 
-// makeRoom forgets unregistered nodes that have been dead for forgetName. It then rejects
+// makeRoom forgets unregistered nodes that have been dead for deadNodeRetention. It then rejects
 // a new node if the list is still full.
 func (v *delegate) makeRoom(name string, now time.Time) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for id, at := range v.left {
-		if now.Sub(at) > forgetName && !v.member(id) { //mutant:dead-names-remembered
+	for id, at := range v.deadSince {
+		if now.Sub(at) > deadNodeRetention && !v.isMember(id) { //mutant:dead-names-remembered
 			delete(v.peers, id)
-			delete(v.left, id)
+			delete(v.deadSince, id)
 		}
 	}
-	if _, ok := v.peers[name]; ok || len(v.peers) < MaxNames || v.member(name) { //mutant:gossip-names-without-bound
+	if _, ok := v.peers[name]; ok || len(v.peers) < MaxNames || v.isMember(name) { //mutant:gossip-names-without-bound
 		return nil
 	}
 	return fmt.Errorf("node %q: %w", name, errFull)
@@ -139,11 +139,11 @@ func (v *delegate) admit(node *memberlist.Node) error {
 		return nil
 	}
 	err = fmt.Errorf("node %q at %s is %s, %q; this one is %q",
-		node.Name, node.Address(), strangerText, meta.Deployment, v.deployment)
+		node.Name, node.Address(), foreignDeploymentText, meta.Deployment, v.deployment)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !v.strangers[meta.Deployment] && len(v.strangers) < loggedStrangers {
-		v.strangers[meta.Deployment] = true
+	if !v.foreignDeployments[meta.Deployment] && len(v.foreignDeployments) < maxForeignDeployments {
+		v.foreignDeployments[meta.Deployment] = true
 		v.logger.Warn("node refused; check the seeds and the deployment of both", "error", err)
 	}
 	return err
@@ -151,7 +151,7 @@ func (v *delegate) admit(node *memberlist.Node) error {
 
 // NotifyJoin implements [memberlist.EventDelegate].
 func (v *delegate) NotifyJoin(node *memberlist.Node) {
-	v.note(node)
+	v.updatePeer(node)
 	v.log("node is up", node)
 }
 
@@ -167,7 +167,7 @@ func (v *delegate) log(event string, node *memberlist.Node) {
 }
 
 // NotifyUpdate implements [memberlist.EventDelegate].
-func (v *delegate) NotifyUpdate(node *memberlist.Node) { v.note(node) }
+func (v *delegate) NotifyUpdate(node *memberlist.Node) { v.updatePeer(node) }
 
 // NotifyLeave implements [memberlist.EventDelegate]. The peer stays listed, because it
 // will most likely return at the same address.
@@ -177,20 +177,20 @@ func (v *delegate) NotifyLeave(node *memberlist.Node) {
 	if ok {
 		peer.Alive = false
 		v.peers[node.Name] = peer
-		v.left[node.Name] = time.Now()
+		v.deadSince[node.Name] = time.Now()
 	}
 	v.mu.Unlock()
 	v.log("node is down", node)
 }
 
-func (v *delegate) note(node *memberlist.Node) {
+func (v *delegate) updatePeer(node *memberlist.Node) {
 	meta, err := identity.DecodeMeta(node.Meta)
 	if err != nil {
 		return // NotifyAlive has already rejected the node
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	delete(v.left, node.Name)
+	delete(v.deadSince, node.Name)
 	v.peers[node.Name] = identity.Peer{ID: node.Name, Addr: node.Address(), Meta: meta, Alive: true}
 }
 

@@ -35,7 +35,7 @@ func TestFindDoesNotScanPorts(t *testing.T) {
 		searches.Go(func() {
 			began := time.Now()
 			_, err := g.Find(t.Context(), address)
-			if err == nil || !strings.HasPrefix(err.Error(), "no node of this deployment answers at "+address+": check") || time.Since(began) < findFor {
+			if err == nil || !strings.HasPrefix(err.Error(), "no node of this deployment answers at "+address+": check") || time.Since(began) < findTimeout {
 				t.Errorf("%s: after %v: %v", address, time.Since(began), err)
 			}
 		})

@@ -37,7 +37,7 @@ func FirstRelease(ctx context.Context, address, deployment string, keys [][]byte
 }
 
 func firstRelease(ctx context.Context, address, deployment string, keys *memberlist.Keyring) ([]identity.Peer, error) {
-	question, err := emptyState(keys)
+	question, err := emptyPushPull(keys)
 	if err != nil {
 		return nil, err
 	}
@@ -58,9 +58,9 @@ func firstRelease(ctx context.Context, address, deployment string, keys *memberl
 	return compressedPeers(answer, deployment, keys), nil
 }
 
-// emptyState returns a message that lists no node. The receiver answers with its own list.
-func emptyState(keys *memberlist.Keyring) ([]byte, error) {
-	message := bytes.NewBuffer([]byte{msgState})
+// emptyPushPull returns a message that lists no node. The receiver answers with its own list.
+func emptyPushPull(keys *memberlist.Keyring) ([]byte, error) {
+	message := bytes.NewBuffer([]byte{msgPushPull})
 	if err := codec.NewEncoder(message, &codec.MsgpackHandle{}).Encode(stateHead{}); err != nil || keys == nil {
 		return message.Bytes(), err
 	}
@@ -72,8 +72,8 @@ func emptyState(keys *memberlist.Keyring) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	head := binary.BigEndian.AppendUint32([]byte{msgSealed}, uint32(1+message.Len()+aead.Overhead())) //nolint:gosec // a few bytes
-	return slices.Concat(head, []byte{sealVersion}, aead.Seal(nil, nil, message.Bytes(), head)), nil
+	head := binary.BigEndian.AppendUint32([]byte{msgEncrypt}, uint32(1+message.Len()+aead.Overhead())) //nolint:gosec // a few bytes
+	return slices.Concat(head, []byte{encryptionVersion}, aead.Seal(nil, nil, message.Bytes(), head)), nil
 }
 
 // compressedPeers returns the nodes of a deployment in a compressed list, as far as it can be
@@ -81,7 +81,7 @@ func emptyState(keys *memberlist.Keyring) ([]byte, error) {
 func compressedPeers(r io.Reader, deployment string, keys *memberlist.Keyring) (peers []identity.Peer) {
 	if keys != nil {
 		var err error
-		if r, err = openFrame(r, keys); err != nil {
+		if r, err = decryptStream(r, keys); err != nil {
 			return nil
 		}
 	}
@@ -92,7 +92,7 @@ func compressedPeers(r io.Reader, deployment string, keys *memberlist.Keyring) (
 	expanded := lzw.NewReader(bytes.NewReader(compressed.Buf), lzw.LSB, 8)
 	defer expanded.Close()
 	var head stateHead
-	decoder, ok := decoderOf(io.LimitReader(expanded, maxStreamBytes), msgState)
+	decoder, ok := decoderOf(io.LimitReader(expanded, maxStreamBytes), msgPushPull)
 	if !ok || decoder.Decode(&head) != nil {
 		return nil
 	}

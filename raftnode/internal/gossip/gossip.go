@@ -25,14 +25,14 @@ import (
 )
 
 const (
-	// joinEvery is the longest pause between two attempts to reach missing peers. The
-	// first pause is twice joinAlone, and each further one doubles. A node that sees no
-	// other node tries three times as often as joinEvery.
-	joinEvery = 3 * time.Second
-	joinAlone = 250 * time.Millisecond
-	// joinPatience is how many rounds in a row may fail before the node logs a warning.
+	// maxJoinInterval is the longest pause between two attempts to reach missing peers. The
+	// first pause is twice minJoinInterval, and each further one doubles. A node that sees no
+	// other node tries three times as often as maxJoinInterval.
+	maxJoinInterval = 3 * time.Second
+	minJoinInterval = 250 * time.Millisecond
+	// joinFailuresBeforeWarning is how many rounds in a row may fail before the node logs a warning.
 	// Nodes that start together find each other in the second or third round.
-	joinPatience = 4
+	joinFailuresBeforeWarning = 4
 	// joinsPerRound limits the addresses that the node tries per round, because each dead
 	// address costs dialTimeout.
 	joinsPerRound = 8
@@ -40,9 +40,9 @@ const (
 	// leaveTimeout is how long a stopping node waits for another node to receive its
 	// farewell. The other nodes detect the loss anyway.
 	leaveTimeout = 500 * time.Millisecond
-	// loggedStrangers limits how many other deployments the node remembers. It logs each
+	// maxForeignDeployments limits how many other deployments the node remembers. It logs each
 	// of them only once.
-	loggedStrangers = 64
+	maxForeignDeployments = 64
 	// logLines limits memberlist's log lines within logEvery, because anyone can cause a
 	// line with one packet.
 	logLines = 20
@@ -56,19 +56,19 @@ var _ [memberlist.MetaMaxSize - identity.MaxMeta]struct{}
 // Config holds the settings with which a node finds the others. Fields without a default
 // are required.
 type Config struct {
-	Bind      string                 // host:port for TCP and UDP; port 0 selects a free one
-	Advertise string                 // ip:port that the others use; default: the listening address
-	Node      string                 // the name of this node
-	Meta      identity.Meta          // what this node tells the others about itself
-	Seeds     []string               // host:port of some other nodes; the node's own address is ignored
-	Resolver  Resolver               // of the seeds' names; default: the system's
-	Known     func() []string        // returns further addresses, from the replicated state; optional
-	Member    func(node string) bool // reports whether a node is registered; default: no node is
-	Keys      [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
-	OfNode    func(netip.Addr) bool  // reports whether a member has registered the address; optional
-	Refused   func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
-	Wary      bool                   // make sure that a node does not run the release df4a9ef before joining it
-	Logger    hclog.Logger
+	Bind              string                 // host:port for TCP and UDP; port 0 selects a free one
+	Advertise         string                 // ip:port that the others use; default: the listening address
+	Node              string                 // the name of this node
+	Meta              identity.Meta          // what this node tells the others about itself
+	Seeds             []string               // host:port of some other nodes; the node's own address is ignored
+	Resolver          Resolver               // of the seeds' names; default: the system's
+	KnownAddresses    func() []string        // returns further addresses, from the replicated state; optional
+	IsMember          func(node string) bool // reports whether a node is registered; default: no node is
+	Keys              [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
+	IsMemberAddress   func(netip.Addr) bool  // reports whether a member has registered the address; optional
+	Refused           func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
+	CheckFirstRelease bool                   // make sure that a node does not run the release df4a9ef before joining it
+	Logger            hclog.Logger
 
 	// ProbeEvery is the time between two probes of other nodes, at least 300ms. A node has half
 	// of it to answer.
@@ -83,15 +83,15 @@ type Resolver interface {
 // List tells which nodes exist, where they are, and whether they seem to be alive. All of
 // this is a hint: no guarantee may depend on it.
 type List struct {
-	list     *memberlist.Memberlist
-	delegate *delegate
-	addr     string // ip:port that the others use
-	seeds    []string
-	resolver Resolver
-	known    func() []string
-	wary     bool
-	logger   hclog.Logger
-	keys     *memberlist.Keyring // nil: gossip is unencrypted
+	list              *memberlist.Memberlist
+	delegate          *delegate
+	addr              string // ip:port that the others use
+	seeds             []string
+	resolver          Resolver
+	knownAddresses    func() []string
+	checkFirstRelease bool
+	logger            hclog.Logger
+	keys              *memberlist.Keyring // nil: gossip is unencrypted
 
 	update  sync.Mutex             // serializes UpdateMeta
 	problem atomic.Pointer[string] // see [List.Problem]; never nil
@@ -108,15 +108,15 @@ func New(cfg Config) (*List, error) {
 		return nil, err
 	}
 	g := &List{
-		seeds:    slices.Clone(cfg.Seeds),
-		resolver: cmp.Or[Resolver](cfg.Resolver, net.DefaultResolver),
-		known:    cfg.Known,
-		wary:     cfg.Wary,
-		logger:   cfg.Logger.Named("gossip"),
+		seeds:             slices.Clone(cfg.Seeds),
+		resolver:          cmp.Or[Resolver](cfg.Resolver, net.DefaultResolver),
+		knownAddresses:    cfg.KnownAddresses,
+		checkFirstRelease: cfg.CheckFirstRelease,
+		logger:            cfg.Logger.Named("gossip"),
 	}
 	g.problem.Store(new(string))
-	if g.known == nil {
-		g.known = func() []string { return nil }
+	if g.knownAddresses == nil {
+		g.knownAddresses = func() []string { return nil }
 	}
 	g.delegate = newDelegate(cfg, meta, g.logger)
 	listConfig, err := memberlistConfig(cfg, g.delegate)
@@ -127,7 +127,7 @@ func New(cfg Config) (*List, error) {
 	if err := g.SetKeys(cfg.Keys); err != nil {
 		return nil, err
 	}
-	transport, err := newTransport(listConfig, cfg.OfNode, cfg.Refused)
+	transport, err := newTransport(listConfig, cfg.IsMemberAddress, cfg.Refused)
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %q: %w", cfg.Bind, err)
 	}
@@ -197,7 +197,7 @@ func splitIPPort(field, addr string) (host string, port int, err error) {
 func (g *List) Run(ctx context.Context) error {
 	failed := 0
 	var refusal sync.Once
-	wait := joinAlone
+	wait := minJoinInterval
 	for ctx.Err() == nil {
 		err := g.join(ctx)
 		failed++
@@ -207,17 +207,17 @@ func (g *List) Run(ctx context.Context) error {
 		switch {
 		case errors.Is(err, identity.ErrFirstRelease):
 			refusal.Do(func() { g.logger.Error("refused to join", "error", err) })
-		case failed == joinPatience:
+		case failed == joinFailuresBeforeWarning:
 			g.logger.Warn("some seeds unreachable, retrying", "error", err)
 		}
 		problem := ""
-		if failed >= joinPatience && g.alone() {
-			problem = explain(err)
+		if failed >= joinFailuresBeforeWarning && g.isAlone() {
+			problem = explainJoinError(err)
 		}
 		g.problem.Store(&problem)
-		wait = min(2*wait, joinEvery)
-		if g.alone() {
-			wait = min(wait, joinEvery/3)
+		wait = min(2*wait, maxJoinInterval)
+		if g.isAlone() {
+			wait = min(wait, maxJoinInterval/3)
 		}
 		select {
 		case <-time.After(jitter(wait)):
@@ -234,9 +234,9 @@ func (g *List) Run(ctx context.Context) error {
 // while this node sees another one, or has not tried for long enough.
 func (g *List) Problem() string { return *g.problem.Load() }
 
-// explain returns an error of [List.join] for users. A node closes a stream that none of
+// explainJoinError returns an error of [List.join] for users. A node closes a stream that none of
 // its keys decrypts, without an answer.
-func explain(err error) string {
+func explainJoinError(err error) string {
 	if errors.Is(err, identity.ErrFirstRelease) {
 		return "a node answers, but " + identity.ErrFirstRelease.Error()
 	}
@@ -263,7 +263,7 @@ func jitter(d time.Duration) time.Duration {
 
 // join contacts the known addresses at which it sees no live node.
 func (g *List) join(ctx context.Context) error {
-	missing := g.missing(ctx)
+	missing := g.missingAddresses(ctx)
 	rand.Shuffle(len(missing), func(i, j int) { missing[i], missing[j] = missing[j], missing[i] })
 	var errs []error
 	for _, addr := range missing[:min(len(missing), joinsPerRound)] {
@@ -278,7 +278,7 @@ func (g *List) join(ctx context.Context) error {
 // joinOne exchanges the lists with one node. A node of the release df4a9ef would understand this
 // one's list, and its leader would add this node, which never understands the answers.
 func (g *List) joinOne(ctx context.Context, addr string) error {
-	if g.wary {
+	if g.checkFirstRelease {
 		first, err := firstRelease(ctx, addr, g.delegate.deployment, g.keys)
 		if len(first) > 0 {
 			err = identity.ErrFirstRelease
@@ -291,10 +291,10 @@ func (g *List) joinOne(ctx context.Context, addr string) error {
 	return cmp.Or(errors.Unwrap(err), err) // without memberlist's wrapper around a single error
 }
 
-// missing returns the addresses of seeds, registered nodes and dead peers at which it
+// missingAddresses returns the addresses of seeds, registered nodes and dead peers at which it
 // sees no live peer. It includes dead peers because memberlist forgets them.
-func (g *List) missing(ctx context.Context) []string {
-	wanted := slices.Concat(g.seeds, g.known())
+func (g *List) missingAddresses(ctx context.Context) []string {
+	wanted := slices.Concat(g.seeds, g.knownAddresses())
 	alive := make(map[string]bool)
 	for _, peer := range g.Peers() {
 		if peer.Alive {
@@ -335,7 +335,7 @@ func (g *List) resolve(ctx context.Context, name string) []string {
 	return addrs
 }
 
-func (g *List) alone() bool {
+func (g *List) isAlone() bool {
 	alive := 0
 	for _, peer := range g.Peers() {
 		if peer.Alive {
@@ -387,7 +387,7 @@ func newMemberlistLog(to hclog.Logger) *memberlistLog {
 
 // Write implements [io.Writer]. Each call from memberlist contains one line.
 func (l *memberlistLog) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte(strangerText)) {
+	if bytes.Contains(line, []byte(foreignDeploymentText)) {
 		return len(line), nil
 	}
 	suppressed, ok := l.lines.Allow(time.Now())

@@ -64,7 +64,7 @@ func TestNodesFindEachOtherThroughAnyAddress(t *testing.T) {
 	b, _ := start(t, "b", func(c *Config) { c.Seeds = []string{a.Addr()} })
 	_, port, _ := strings.Cut(b.Addr(), ":")
 	c, stopC := start(t, "c", func(c *Config) {
-		c.Known = func() []string { return []string{"localhost:" + port} }
+		c.KnownAddresses = func() []string { return []string{"localhost:" + port} }
 		c.Meta.HasState = true
 	})
 	for _, g := range []*List{a, b, c} {
@@ -134,7 +134,7 @@ func TestDeploymentsNeverMixOverGossip(t *testing.T) {
 	if sees(a) != "a b" || sees(x) != "b x" {
 		t.Errorf("deployments have mixed: a sees %s, x sees %s", sees(a), sees(x))
 	}
-	if n := strings.Count(log.String(), strangerText); n != 1 {
+	if n := strings.Count(log.String(), foreignDeploymentText); n != 1 {
 		t.Errorf("logged %d times, want once:\n%s", n, log.String())
 	}
 	if peer, _ := a.Peer("b"); peer.Addr != b.Addr() {
@@ -247,11 +247,11 @@ func TestSeedsThatAreAliveAreNotJoinedAgain(t *testing.T) {
 	a, _ := start(t, "a", func(*Config) {})
 	b, _ := start(t, "b", func(c *Config) { c.Seeds = []string{a.Addr()} })
 	testkit.Eventually(t, func() bool { return sees(b) == "a b" })
-	if missing := b.missing(t.Context()); len(missing) > 0 {
+	if missing := b.missingAddresses(t.Context()); len(missing) > 0 {
 		t.Errorf("b looks for %v", missing)
 	}
 	b.seeds = append(slices.Clone(b.seeds), b.Addr(), "127.0.0.1:1", "no port")
-	if missing := b.missing(t.Context()); !slices.Equal(missing, []string{"127.0.0.1:1", "no port"}) {
+	if missing := b.missingAddresses(t.Context()); !slices.Equal(missing, []string{"127.0.0.1:1", "no port"}) {
 		t.Errorf("b looks for %v", missing)
 	}
 	if err := b.join(t.Context()); err == nil || errors.Is(err, context.Canceled) {
@@ -267,7 +267,7 @@ func TestMemberlistLogsAtItsLevel(t *testing.T) {
 		"2026/01/02 03:04:05 [ERR] memberlist: one\n",
 		"2026/01/02 03:04:05 [INFO] memberlist: two\n",
 		"2026/01/02 03:04:05 [DEBUG] memberlist: three\n",
-		"2026/01/02 03:04:05 [WARN] memberlist: four " + strangerText + "\n",
+		"2026/01/02 03:04:05 [WARN] memberlist: four " + foreignDeploymentText + "\n",
 		"five",
 	} {
 		if n, err := w.Write([]byte(line)); n != len(line) || err != nil {
@@ -349,7 +349,7 @@ func TestWhoIsAdmittedToGossip(t *testing.T) {
 		want string
 	}{
 		"a node of the deployment":       {"b", same, ""},
-		"a node of another deployment":   {"b", encoded(func(m *identity.Meta) { m.Deployment = "west" }), strangerText},
+		"a node of another deployment":   {"b", encoded(func(m *identity.Meta) { m.Deployment = "west" }), foreignDeploymentText},
 		"a node that says nothing":       {"b", nil, "decode gossip meta"},
 		"a node that says noise":         {"b", []byte("\xff\x00noise"), "decode gossip meta"},
 		"a node that says too much":      {"b", bytes.Repeat([]byte{0x41}, 513), "at most 512"},
@@ -359,7 +359,7 @@ func TestWhoIsAdmittedToGossip(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			view := &delegate{deployment: "east", logger: hclog.NewNullLogger(), strangers: map[string]bool{}, peers: map[string]identity.Peer{}}
+			view := &delegate{deployment: "east", logger: hclog.NewNullLogger(), foreignDeployments: map[string]bool{}, peers: map[string]identity.Peer{}}
 			node := &memberlist.Node{Name: test.node, Meta: test.meta, Addr: []byte{127, 0, 0, 1}, Port: 1}
 			testkit.WantError(t, view.NotifyAlive(node), test.want)
 			testkit.WantError(t, view.NotifyMerge([]*memberlist.Node{{Name: "a", Meta: same}, node}), test.want)

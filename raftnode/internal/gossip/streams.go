@@ -43,7 +43,7 @@ const portTries = 10
 // newTransport listens at the address in c, and sets the chosen port and the logger in c.
 // It calls refused for each stream that it rejects or closes to accept another. Streams from the
 // address of a node are the last of these.
-func newTransport(c *memberlist.Config, ofNode func(netip.Addr) bool, refused func(connlimit.Reason)) (*transport, error) {
+func newTransport(c *memberlist.Config, isMemberAddress func(netip.Addr) bool, refused func(connlimit.Reason)) (*transport, error) {
 	c.Logger = hclog.NewNullLogger().StandardLogger(nil) // memberlist requires a *log.Logger
 	c.Logger.SetOutput(c.LogOutput)
 	c.LogOutput = nil // memberlist accepts either Logger or LogOutput, not both
@@ -63,9 +63,9 @@ func newTransport(c *memberlist.Config, ofNode func(netip.Addr) bool, refused fu
 		NetTransport: inner, keys: c.Keyring, logf: c.Logger.Printf,
 		streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), closed: make(chan struct{}),
 	}
-	t.listener = connlimit.New(accepted{t}, connlimit.Config{
+	t.listener = connlimit.New(streamListener{t}, connlimit.Config{
 		Limits: connlimit.Limits{Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne}, //mutant:gossip-streams-unbounded
-		Known:  ofNode, Refused: refused,
+		Known:  isMemberAddress, Refused: refused,
 	})
 	t.shutdown = sync.OnceValue(t.end)
 	t.pump.Go(t.passStreams)
@@ -133,11 +133,11 @@ func (t *transport) passPackets() {
 	}
 }
 
-// accepted presents the streams that memberlist's transport accepts as a [net.Listener].
-type accepted struct{ t *transport }
+// streamListener presents the streams that memberlist's transport accepts as a [net.Listener].
+type streamListener struct{ t *transport }
 
 // Accept implements [net.Listener].
-func (a accepted) Accept() (net.Conn, error) {
+func (a streamListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-a.t.NetTransport.StreamCh():
 		return conn, nil
@@ -147,10 +147,10 @@ func (a accepted) Accept() (net.Conn, error) {
 }
 
 // Close implements [net.Listener].
-func (accepted) Close() error { return nil }
+func (streamListener) Close() error { return nil }
 
 // Addr implements [net.Listener].
-func (accepted) Addr() net.Addr { return &net.TCPAddr{} }
+func (streamListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 // stream is a stream with one message in each direction, which is all that memberlist
 // sends. The first Read reads the whole message and checks it.

@@ -137,7 +137,7 @@ func named(name string) *memberlist.Node {
 // listed anyway. A new node may replace a name that has been dead for long.
 func TestNamesInGossipAreBounded(t *testing.T) {
 	t.Parallel()
-	g, _ := start(t, "a", func(c *Config) { c.Member = func(node string) bool { return node == "voter" || node == "lost" } })
+	g, _ := start(t, "a", func(c *Config) { c.IsMember = func(node string) bool { return node == "voter" || node == "lost" } })
 	v := g.delegate
 	join := func(name string) error {
 		err := v.NotifyAlive(named(name))
@@ -168,7 +168,7 @@ func TestNamesInGossipAreBounded(t *testing.T) {
 	must(v.NotifyMerge([]*memberlist.Node{named("newcomer")})) // a full list must not reject the whole exchange
 
 	v.NotifyLeave(named("fake3"))
-	must(v.makeRoom("fake2", time.Now().Add(forgetName+time.Second))) // fake2 is already listed, but the call still forgets fake3
+	must(v.makeRoom("fake2", time.Now().Add(deadNodeRetention+time.Second))) // fake2 is already listed, but the call still forgets fake3
 	if _, ok := v.find("fake3"); ok {
 		t.Error("a node that has left and never registered is listed for ever")
 	}
@@ -176,7 +176,7 @@ func TestNamesInGossipAreBounded(t *testing.T) {
 	v.NotifyLeave(named("lost"))
 	v.NotifyLeave(named("fake9"))
 	refused("newcomer") // memberlist still remembers the node
-	if err := v.makeRoom("newcomer", time.Now().Add(forgetName+time.Second)); err != nil {
+	if err := v.makeRoom("newcomer", time.Now().Add(deadNodeRetention+time.Second)); err != nil {
 		t.Error(err)
 	}
 	if _, ok := v.find("fake9"); ok {

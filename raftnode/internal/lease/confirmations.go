@@ -20,23 +20,23 @@ const (
 type Confirmations struct {
 	timing Timing
 
-	mu      sync.Mutex
-	term    uint64
-	last    time.Duration
-	earlier time.Duration            // last, for all terms before term
-	anyone  time.Duration            // last, for questions that named no services
-	hosts   map[string]time.Duration // last, by service
+	mu       sync.Mutex
+	term     uint64
+	last     time.Duration
+	earlier  time.Duration            // last, for all terms before term
+	unscoped time.Duration            // last, for questions that named no services
+	hosts    map[string]time.Duration // last, by service
 }
 
 // NewConfirmations begins the record with the start of a node, because an earlier run may have
 // confirmed a term until then.
 func NewConfirmations(timing Timing, began time.Duration) *Confirmations {
-	return &Confirmations{timing: timing, last: began, earlier: began, anyone: began, hosts: map[string]time.Duration{}} //mutant:restart-forgets-confirmations
+	return &Confirmations{timing: timing, last: began, earlier: began, unscoped: began, hosts: map[string]time.Duration{}} //mutant:restart-forgets-confirmations
 }
 
-// Purpose says whose leases a leader may grant with a confirmation. The zero value, which earlier
+// Scope says whose leases a leader may grant with a confirmation. The zero value, which earlier
 // releases send, stands for those of any service.
-type Purpose struct {
+type Scope struct {
 	Named bool     `cbor:"1,keyasint,omitempty"` // only those of Hosts
 	Hosts []string `cbor:"2,keyasint,omitempty"`
 }
@@ -44,42 +44,42 @@ type Purpose struct {
 // Confirm records that this voter tells a leader its term. It calls look for the term and the
 // time, so that no confirmation of an earlier term is recorded later. It also returns for how long
 // it has confirmed no earlier term, for leaders that ask for nothing more.
-func (c *Confirmations) Confirm(p Purpose, look func() (term uint64, now time.Duration)) (term uint64, quiet time.Duration) {
+func (c *Confirmations) Confirm(p Scope, readTerm func() (term uint64, now time.Duration)) (term uint64, quiet time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	term, now := look()
+	term, now := readTerm()
 	if term != c.term {
 		c.term, c.earlier = term, c.last
 	}
 	c.last = now
 	if !p.Named || len(p.Hosts) > maxHosts || slices.ContainsFunc(p.Hosts, func(h string) bool { return len(h) > maxHostName }) {
-		c.anyone = now //mutant:earlier-leader-confirmed-for-no-service
+		c.unscoped = now //mutant:earlier-leader-confirmed-for-no-service
 		return term, c.timing.Shortened(now - c.earlier)
 	}
 	for _, host := range p.Hosts {
 		c.hosts[host] = now //mutant:confirmation-not-recorded
 	}
 	if len(c.hosts) > maxHosts {
-		c.anyone = now
+		c.unscoped = now
 		clear(c.hosts)
 	}
 	return term, c.timing.Shortened(now - c.earlier)
 }
 
-// Quiet returns for how long this voter has confirmed no term for the lease of each service.
-func (c *Confirmations) Quiet(now time.Duration) Quiet {
+// Ages returns for how long this voter has confirmed no term for the lease of each service.
+func (c *Confirmations) Ages(now time.Duration) ConfirmationAges {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	since := func(at time.Duration) time.Duration { return c.timing.Shortened(now - at) } //mutant:quiet-by-a-fast-clock
-	q := Quiet{All: since(c.anyone), Hosts: map[string]time.Duration{}}
+	q := ConfirmationAges{All: since(c.unscoped), Hosts: map[string]time.Duration{}}
 	for host, at := range c.hosts {
 		q.Hosts[host] = since(at)
 	}
 	return q
 }
 
-// Quiet says for how long at least a voter has confirmed no term for leases.
-type Quiet struct {
+// ConfirmationAges says for how long at least a voter has confirmed no term for leases.
+type ConfirmationAges struct {
 	All   time.Duration            `cbor:"1,keyasint,omitempty"`
 	Hosts map[string]time.Duration `cbor:"2,keyasint,omitempty"` // where that is shorter
 }
@@ -95,7 +95,7 @@ func InheritedAt(at time.Duration) Inherited { return Inherited{all: at} }
 
 // Inherit returns what the answers of a majority prove, which have arrived by now. Other voters may
 // have confirmed a term until reconfigured. No earlier leader has granted a lease since elected.
-func Inherit(majority []Quiet, now, reconfigured, elected time.Duration) Inherited {
+func Inherit(majority []ConfirmationAges, now, reconfigured, elected time.Duration) Inherited {
 	i := Inherited{all: min(reconfigured, elected), hosts: map[string]time.Duration{}}       //mutant:earlier-voters-forgotten
 	at := func(quiet time.Duration) time.Duration { return min(now-max(quiet, 0), elected) } //mutant:voters-not-asked-for-the-last-lease
 	for _, q := range majority {
@@ -133,12 +133,12 @@ func (r *Requests) Add(host string) (done func()) {
 	}
 }
 
-// Purpose returns that of a proof which begins now.
-func (r *Requests) Purpose() Purpose {
+// Scope returns that of a proof which begins now.
+func (r *Requests) Scope() Scope {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.waiting) > maxHosts {
-		return Purpose{}
+		return Scope{}
 	}
-	return Purpose{Named: true, Hosts: slices.Collect(maps.Keys(r.waiting))}
+	return Scope{Named: true, Hosts: slices.Collect(maps.Keys(r.waiting))}
 }

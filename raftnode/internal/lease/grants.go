@@ -53,12 +53,12 @@ func (t *Grants) Begin(now time.Duration, inherited Inherited) {
 	t.since, t.inherited = now, inherited
 }
 
-// Succeed takes over the waits of the same process as the leader of the previous term. No other
+// TakeOver takes over the waits of the same process as the leader of the previous term. No other
 // leader can have granted a lease in between, so the wait for unknown leases need not start again.
 //
 // It must come after the barrier. A grant that last notes later is never made, because a
 // majority has left its term.
-func (t *Grants) Succeed(last *Grants) {
+func (t *Grants) TakeOver(last *Grants) {
 	last.mu.Lock()
 	defer last.mu.Unlock()
 	t.mu.Lock()
@@ -77,9 +77,9 @@ func (t *Grants) Since() time.Duration {
 	return t.since
 }
 
-// Note records a possible grant to a holder before the leader makes it, and reports whether the
+// Reserve records a possible grant to a holder before the leader makes it, and reports whether the
 // leader may make it. It never shortens an earlier wait.
-func (t *Grants) Note(host string, holder uint64, span, now time.Duration) bool {
+func (t *Grants) Reserve(host string, holder uint64, span, now time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.blocked[host] > 0 || t.withheld[host] { //mutant:leases-of-the-unable-go-on
@@ -108,21 +108,21 @@ func (t *Grants) Grant(host string, lease Granted, index uint64) {
 	t.granted = wake(t.granted)
 }
 
-// Refuse extends the wait for a member that has asked in vain. It is in touch, so it can report
+// RecordRefusal extends the wait for a member that has asked in vain. It is in touch, so it can report
 // a driver that survives the end of its lease, and the leader gives it time for that.
-func (t *Grants) Refuse(host string) {
+func (t *Grants) RecordRefusal(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if g := t.grants[host]; g.Until != 0 {
-		g.expiry = max(g.expiry, g.Until+t.timing.ToReport()) //mutant:no-time-to-report-a-stuck-driver
+		g.expiry = max(g.expiry, g.Until+t.timing.StuckReportGrace()) //mutant:no-time-to-report-a-stuck-driver
 		t.grants[host] = g
 	}
 }
 
-// Return ends the wait for a holder that has stopped for good, with all calls of its service.
+// Release ends the wait for a holder that has stopped for good, with all calls of its service.
 // The holder must have known this leader's term: then no later holder has a lease of an earlier
 // leader. Return does nothing if another holder has asked since.
-func (t *Grants) Return(host string, holder uint64) {
+func (t *Grants) Release(host string, holder uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g, asked := t.grants[host]
@@ -133,9 +133,9 @@ func (t *Grants) Return(host string, holder uint64) {
 	t.grants[host] = g
 }
 
-// Stalled returns the log index that the last lease required, if the member has applied less,
+// UnappliedIndex returns the log index that the last lease required, if the member has applied less,
 // and otherwise zero. The member had the whole lease to do so.
-func (t *Grants) Stalled(host string, applied uint64) uint64 {
+func (t *Grants) UnappliedIndex(host string, applied uint64) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if g := t.grants[host]; applied < g.index {
@@ -181,7 +181,7 @@ func (t *Grants) goneAt(host string, span time.Duration) time.Duration {
 		return own
 	}
 	earlier := t.inherited.last(host) + t.timing.graceFor(span) //mutant:new-leader-does-not-wait,longer-leases-of-before
-	return max(earlier, own, t.since+t.timing.toAsk())          //mutant:no-time-to-ask-a-new-leader
+	return max(earlier, own, t.since+t.timing.newLeaderGrace()) //mutant:no-time-to-ask-a-new-leader
 }
 
 // Block stops granting leases to a service, and reports false if the service may still hold one.

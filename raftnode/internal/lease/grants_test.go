@@ -35,15 +35,15 @@ func TestG3_AGrantNeverShortensAWait(t *testing.T) {
 	t.Parallel()
 	grants := newLeader(lease.InheritedAt(began))
 	wantGone(t, grants, "h", grace)
-	grants.Note("h", 1, span, began+time.Second)
-	grants.Note("h", 1, span, began-time.Hour) // recorded late, after a faster request
+	grants.Reserve("h", 1, span, began+time.Second)
+	grants.Reserve("h", 1, span, began-time.Hour) // recorded late, after a faster request
 	wantGone(t, grants, "h", grace+time.Second)
 }
 
 func TestOnlyAGrantedLeaseIsLive(t *testing.T) {
 	t.Parallel()
 	grants := newLeader(lease.InheritedAt(began))
-	if grants.Note("h", 1, span, began); grants.Live("h", began) {
+	if grants.Reserve("h", 1, span, began); grants.Live("h", began) {
 		t.Error("live before the lease was granted")
 	}
 	grants.Grant("h", lease.Granted{Until: began + 2}, 0)
@@ -59,14 +59,14 @@ func TestBlockedServiceGetsNoLease(t *testing.T) {
 	if grants.Block("h", span, gone-1) {
 		t.Error("blocked though it may hold a lease")
 	}
-	if !grants.Block("h", span, gone) || grants.Note("h", 1, span, gone) {
+	if !grants.Block("h", span, gone) || grants.Reserve("h", 1, span, gone) {
 		t.Error("a service that is about to be deleted, or to owe nothing, is granted a lease")
 	}
 	grants.Block("h", span, gone)
-	if grants.Unblock("h"); grants.Note("h", 1, span, gone) {
+	if grants.Unblock("h"); grants.Reserve("h", 1, span, gone) {
 		t.Error("a service that is deleted twice is granted a lease before the second answer")
 	}
-	if grants.Unblock("h"); !grants.Note("h", 1, span, gone) {
+	if grants.Unblock("h"); !grants.Reserve("h", 1, span, gone) {
 		t.Error("a service that was not deleted is refused for ever")
 	}
 }
@@ -89,9 +89,9 @@ func TestG3_AReturnEndsOnlyTheWaitForItsHolder(t *testing.T) {
 			t.Parallel()
 			grants := newLeader(lease.InheritedAt(began))
 			for i, holder := range test.asked {
-				grants.Note("h", holder, span, began+time.Duration(i)*time.Second)
+				grants.Reserve("h", holder, span, began+time.Duration(i)*time.Second)
 			}
-			grants.Return("h", test.back)
+			grants.Release("h", test.back)
 			wantGone(t, grants, "h", test.gone)
 			wantGone(t, grants, "other", grace)
 		})
@@ -99,20 +99,20 @@ func TestG3_AReturnEndsOnlyTheWaitForItsHolder(t *testing.T) {
 }
 
 // voter returns the record of a voter that started long ago, and a function with which it confirms a term.
-func voter() (*lease.Confirmations, func(lease.Purpose, time.Duration)) {
+func voter() (*lease.Confirmations, func(lease.Scope, time.Duration)) {
 	c := lease.NewConfirmations(timing(), 0)
-	return c, func(p lease.Purpose, ago time.Duration) {
+	return c, func(p lease.Scope, ago time.Duration) {
 		c.Confirm(p, func() (uint64, time.Duration) { return 1, began - ago })
 	}
 }
 
 func TestG3_ANewLeaderWaitsForEachServiceFromItsLastLease(t *testing.T) {
 	t.Parallel()
-	named := func(hosts ...string) lease.Purpose { return lease.Purpose{Named: true, Hosts: hosts} }
+	named := func(hosts ...string) lease.Scope { return lease.Scope{Named: true, Hosts: hosts} }
 	a, confirmA := voter()
 	b, confirmB := voter()
 	inherit := func() *lease.Grants {
-		return newLeader(lease.Inherit([]lease.Quiet{a.Quiet(began), b.Quiet(began)}, began, 0, began))
+		return newLeader(lease.Inherit([]lease.ConfirmationAges{a.Ages(began), b.Ages(began)}, began, 0, began))
 	}
 	confirmA(named("dead", "alive"), time.Minute)
 	confirmA(named("alive"), time.Second)
@@ -120,14 +120,14 @@ func TestG3_ANewLeaderWaitsForEachServiceFromItsLastLease(t *testing.T) {
 	wantGone(t, inherit(), "alive", grace-time.Second)
 	wantGone(t, inherit(), "dead", 2*time.Second) // the time to ask
 
-	confirmB(lease.Purpose{}, 3*time.Second) // for a leader of an earlier release
+	confirmB(lease.Scope{}, 3*time.Second) // for a leader of an earlier release
 	wantGone(t, inherit(), "dead", grace-3*time.Second)
 
 	for i := range 5000 { // more than a voter keeps
 		confirmA(named(fmt.Sprint(i)), 0)
 	}
 	wantGone(t, inherit(), "0", grace)
-	if kept := len(a.Quiet(began).Hosts); kept >= 5000 {
+	if kept := len(a.Ages(began).Hosts); kept >= 5000 {
 		t.Errorf("the voter keeps %d names", kept)
 	}
 }
@@ -135,7 +135,7 @@ func TestG3_ANewLeaderWaitsForEachServiceFromItsLastLease(t *testing.T) {
 func TestRemovedServiceIsForgottenOnceItIsGone(t *testing.T) {
 	t.Parallel()
 	grants := newLeader(lease.InheritedAt(0))
-	grants.Note("h", 1, span, began)
+	grants.Reserve("h", 1, span, began)
 	grants.Forget(nil, began+grace-1)
 	wantGone(t, grants, "h", grace)
 	grants.Forget(nil, began+grace)

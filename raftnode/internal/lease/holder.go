@@ -43,8 +43,8 @@ type Holder struct {
 	ended    bool          // for good
 }
 
-// errLapsed is the cancellation cause of a lease's context.
-var errLapsed = errors.New("the lease has lapsed")
+// errExpired is the cancellation cause of a lease's context.
+var errExpired = errors.New("the lease has lapsed")
 
 // NewHolder returns a holder without a lease. It can hold one only while [Holder.Run] runs.
 func NewHolder(cfg Config) *Holder {
@@ -60,7 +60,7 @@ func (l *Holder) ID() uint64 { return l.id }
 func (l *Holder) Current() (held context.Context, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lapse(l.cfg.Clock())
+	l.expireIfDue(l.cfg.Clock())
 	return l.held, l.changed
 }
 
@@ -69,7 +69,7 @@ func (l *Holder) Current() (held context.Context, changed <-chan struct{}) {
 func (l *Holder) Deadline() (until time.Duration, renewed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lapse(l.cfg.Clock())
+	l.expireIfDue(l.cfg.Clock())
 	return l.deadline, l.renewed
 }
 
@@ -82,8 +82,8 @@ func (l *Holder) Refused() error {
 
 // Run keeps the lease renewed until ctx ends, and then releases it.
 func (l *Holder) Run(ctx context.Context) {
-	defer l.giveUp()
-	every := l.cfg.Timing.Renewal()
+	defer l.releaseIfHeld()
+	every := l.cfg.Timing.RenewInterval()
 	for ctx.Err() == nil {
 		leader, cancel := l.cfg.UnderLeader(ctx)
 		l.expire() // its own timer may be late: while the machine sleeps, timers stand still //mutant:lease-outlives-a-sleep
@@ -91,22 +91,22 @@ func (l *Holder) Run(ctx context.Context) {
 		next := asked + every - (asked-l.cfg.Began)%every
 		err := l.renew(ctx, asked)
 		if ctx.Err() == nil {
-			l.note(err)
+			l.recordOutcome(err)
 		}
 		if err != nil {
 			next = l.cfg.Clock() + every/4
 		}
 		select {
-		case <-time.After(l.left(next)):
+		case <-time.After(l.timeUntil(next)):
 		case <-leader.Done(): // a new leader does not know about this lease yet
 		}
 		cancel()
 	}
 }
 
-// note records why the service has no lease, if waiting does not help: the leader refuses
+// recordOutcome records why the service has no lease, if waiting does not help: the leader refuses
 // it, or this node's replication is stuck. Other errors are temporary.
-func (l *Holder) note(err error) {
+func (l *Holder) recordOutcome(err error) {
 	if code := fsm.CodeOf(err); code != fsm.ErrConflict && code != fsm.ErrBehind {
 		if err != nil {
 			l.cfg.Logger.Trace("not granted yet", "error", err)
@@ -132,23 +132,23 @@ func (l *Holder) renew(ctx context.Context, asked time.Duration) error {
 	return nil
 }
 
-// left returns how long a timer must run until the clock shows at. Timers stand still while the
+// timeUntil returns how long a timer must run until the clock shows at. Timers stand still while the
 // machine sleeps, so code that a timer wakes must read the clock again.
-func (l *Holder) left(at time.Duration) time.Duration { return max(at-l.cfg.Clock(), 0) }
+func (l *Holder) timeUntil(at time.Duration) time.Duration { return max(at-l.cfg.Clock(), 0) }
 
 // extend moves the deadline to until, unless that time has already passed.
 func (l *Holder) extend(until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.cfg.Clock()
-	l.lapse(now)                                        //mutant:lease-revived-after-a-sleep
+	l.expireIfDue(now)                                  //mutant:lease-revived-after-a-sleep
 	if until <= now || until <= l.deadline || l.ended { //mutant:lease-after-its-return
 		return
 	}
 	l.deadline = until
 	if l.held == nil {
 		l.held, l.end = context.WithCancelCause(context.Background()) //nolint:forbidigo // ends with the lease
-		l.timer = time.AfterFunc(l.left(until), l.expire)
+		l.timer = time.AfterFunc(l.timeUntil(until), l.expire)
 		l.changed = wake(l.changed)
 		l.cfg.Logger.Info("lease granted")
 	}
@@ -159,13 +159,13 @@ func (l *Holder) extend(until time.Duration) {
 func (l *Holder) expire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.lapse(l.cfg.Clock()); l.held != nil {
-		l.timer.Reset(l.left(l.deadline))
+	if l.expireIfDue(l.cfg.Clock()); l.held != nil {
+		l.timer.Reset(l.timeUntil(l.deadline))
 	}
 }
 
-// lapse ends the lease if its deadline has passed. The caller holds l.mu.
-func (l *Holder) lapse(now time.Duration) {
+// expireIfDue ends the lease if its deadline has passed. The caller holds l.mu.
+func (l *Holder) expireIfDue(now time.Duration) {
 	if l.held != nil && now >= l.deadline { //mutant:lease-does-not-lapse
 		l.cfg.Logger.Warn("lease expired, service stopped")
 		l.release()
@@ -174,7 +174,7 @@ func (l *Holder) lapse(now time.Duration) {
 
 // release ends the lease. The caller holds l.mu and has checked that the lease is held.
 func (l *Holder) release() {
-	l.end(errLapsed)
+	l.end(errExpired)
 	l.timer.Stop()
 	l.held, l.deadline = nil, 0
 	l.changed, l.renewed = wake(l.changed), wake(l.renewed)
@@ -185,10 +185,10 @@ func (l *Holder) End() {
 	l.mu.Lock()
 	l.ended = true
 	l.mu.Unlock()
-	l.giveUp()
+	l.releaseIfHeld()
 }
 
-func (l *Holder) giveUp() {
+func (l *Holder) releaseIfHeld() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.held != nil {

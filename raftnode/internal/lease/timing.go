@@ -37,15 +37,15 @@ func (t Timing) graceFor(span time.Duration) time.Duration {
 	return max(t.Grace, t.LeastGrace(span))
 }
 
-// toAsk returns how long a new leader lets members ask or report before it counts them as gone.
-func (t Timing) toAsk() time.Duration { return min(t.Grace/3, 2*time.Second) }
+// newLeaderGrace returns how long a new leader lets members ask or report before it counts them as gone.
+func (t Timing) newLeaderGrace() time.Duration { return min(t.Grace/3, 2*time.Second) }
 
-// ToReport returns how long after its lease a member that is in touch may report a stuck driver.
-func (t Timing) ToReport() time.Duration { return min(t.Grace, t.Kill+3*time.Second) }
+// StuckReportGrace returns how long after its lease a member that is in touch may report a stuck driver.
+func (t Timing) StuckReportGrace() time.Duration { return min(t.Grace, t.Kill+3*time.Second) }
 
-// Renewal returns the time between two requests of a holder. The rest of the lease has to outlast
+// RenewInterval returns the time between two requests of a holder. The rest of the lease has to outlast
 // a stall and an election.
-func (t Timing) Renewal() time.Duration { return min(t.Duration/5, time.Second) }
+func (t Timing) RenewInterval() time.Duration { return min(t.Duration/5, time.Second) }
 
 // Shortened returns how much of a span has passed for certain on every clock when it has
 // passed on this one.

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 )
 
-// Founding is everything on which a node bases the decision to start a deployment.
-type Founding struct {
+// BootstrapInput is everything on which a node bases the decision to start a deployment.
+type BootstrapInput struct {
 	ID       raft.ServerID
 	Address  raft.ServerAddress
 	Expect   int             // number of nodes to wait for; 0: join an existing deployment
@@ -30,11 +30,11 @@ type Decision struct {
 // itself starts at once. Of several nodes, the one with the lowest id starts, once
 // exactly the expected number is up and none has state. An error means that the nodes'
 // settings conflict, which only an operator can fix.
-func Bootstrap(in Founding) (Decision, error) {
+func Bootstrap(in BootstrapInput) (Decision, error) {
 	if in.HasState || in.Expect <= 0 {
 		return Decision{}, nil
 	}
-	others := slices.DeleteFunc(live(in.Peers), func(p identity.Peer) bool { return p.ID == string(in.ID) })
+	others := slices.DeleteFunc(livePeers(in.Peers), func(p identity.Peer) bool { return p.ID == string(in.ID) })
 	if i := slices.IndexFunc(others, func(p identity.Peer) bool { return p.Meta.HasState }); i >= 0 {
 		return Decision{Wait: fmt.Sprintf("node %s belongs to the deployment already: waiting to be added", others[i].ID)}, nil
 	}

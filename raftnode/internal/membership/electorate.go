@@ -23,10 +23,10 @@ const (
 	preferred rank = iota // an operator wants it to vote
 	leading
 	voting
-	missing // a voter that has been silent for less than ReplaceAfter
-	spare   // a non-voter that has kept up for long enough
-	dead    // a voter that has been silent for longer
-	unfit   // it may not vote now
+	missing    // a voter that has been silent for less than ReplaceAfter
+	spare      // a non-voter that has kept up for long enough
+	dead       // a voter that has been silent for longer
+	ineligible // it may not vote now
 )
 
 // candidate is a server that may vote.
@@ -42,14 +42,14 @@ func (m *members) rankOf(server raft.Server) rank {
 	voter := server.Suffrage == raft.Voter
 	switch {
 	case m.Votes[server.ID] == fsm.VoteNever:
-		return unfit
-	case voter && !m.up(server.ID):
-		if m.Silent[server.ID] >= m.ReplaceAfter {
+		return ineligible
+	case voter && !m.isUp(server.ID):
+		if m.Unreachable[server.ID] >= m.ReplaceAfter {
 			return dead
 		}
 		return missing
-	case !voter && !m.ready(server.ID):
-		return unfit
+	case !voter && !m.isPromotable(server.ID):
+		return ineligible
 	case m.Votes[server.ID] == fsm.VotePreferred:
 		return preferred
 	case server.ID == m.Leader:
@@ -60,7 +60,7 @@ func (m *members) rankOf(server raft.Server) rank {
 	return spare
 }
 
-// electorate returns the servers that should vote, the best first. It depends only on
+// desiredVoters returns the servers that should vote, the best first. It depends only on
 // the input, so every leader works towards the same voters.
 //
 // Their number is odd, because one more voter tolerates no more losses and slows down
@@ -69,11 +69,11 @@ func (m *members) rankOf(server raft.Server) rank {
 //
 // No site holds a majority of them if the live nodes permit that. Fewer voters at enough
 // sites are better than more voters that depend on one site.
-func (m *members) electorate() []candidate {
+func (m *members) desiredVoters() []candidate {
 	var all []candidate
 	voters := 0
 	for _, server := range m.Servers {
-		if c := (candidate{server, m.rankOf(server), m.Sites[server.ID]}); c.rank != unfit {
+		if c := (candidate{server, m.rankOf(server), m.Sites[server.ID]}); c.rank != ineligible {
 			all = append(all, c)
 			if server.Suffrage == raft.Voter {
 				voters++
@@ -88,21 +88,21 @@ func (m *members) electorate() []candidate {
 		most--
 	}
 	for count := most; count >= 3; count -= 2 {
-		if chosen, ok := choose(all, count, count/2); ok { //mutant:majority-at-one-site
+		if chosen, ok := chooseVoters(all, count, count/2); ok { //mutant:majority-at-one-site
 			return chosen
 		}
 	}
 	for share := most/2 + 1; share <= most; share++ {
-		if chosen, ok := choose(all, most, share); ok {
+		if chosen, ok := chooseVoters(all, most, share); ok {
 			return chosen
 		}
 	}
 	return nil
 }
 
-// choose takes the best candidates, but at most share of them from one site. It fails if
+// chooseVoters takes the best candidates, but at most share of them from one site. It fails if
 // there are fewer than count, or if a dead voter would keep out a live node.
-func choose(all []candidate, count, share int) (chosen []candidate, ok bool) {
+func chooseVoters(all []candidate, count, share int) (chosen []candidate, ok bool) {
 	at, passed := map[string]int{}, false
 	for _, c := range all {
 		switch {
@@ -123,10 +123,10 @@ func choose(all []candidate, count, share int) (chosen []candidate, ok bool) {
 // promotable returns the non-voters that should vote. It returns none if the voters that
 // are up would be no majority with one more voter.
 func (m *members) promotable() (servers []raft.Server) {
-	if voters, up := m.Voters(); 2*(up+1) <= voters+1 {
+	if voters, up := m.CountVoters(); 2*(up+1) <= voters+1 {
 		return nil
 	}
-	for _, c := range m.electorate() {
+	for _, c := range m.desiredVoters() {
 		if c.Suffrage != raft.Voter {
 			c.Suffrage = raft.Voter
 			servers = append(servers, c.Server)
@@ -135,22 +135,22 @@ func (m *members) promotable() (servers []raft.Server) {
 	return servers
 }
 
-// replaceable returns the dead voters that should not vote, because a live node can, or
+// deadVotersToDemote returns the dead voters that should not vote, because a live node can, or
 // because their number is then odd.
-func (m *members) replaceable() []raft.Server {
+func (m *members) deadVotersToDemote() []raft.Server {
 	return m.demotable(func(r rank, _ int) bool { return r == dead })
 }
 
-// surplus returns the live voters that should not vote. Only the wish of an operator
+// liveVotersToDemote returns the live voters that should not vote. Only the wish of an operator
 // takes the vote of a live node while another voter is down.
-func (m *members) surplus() []raft.Server {
-	return m.demotable(func(r rank, down int) bool { return r == unfit || down == 0 }) //mutant:vote-moved-while-a-voter-is-down
+func (m *members) liveVotersToDemote() []raft.Server {
+	return m.demotable(func(r rank, down int) bool { return r == ineligible || down == 0 }) //mutant:vote-moved-while-a-voter-is-down
 }
 
 // demotable returns the voters outside the electorate for which may returns true. It
 // gets the number of the other voters that are down. A majority of the others is up.
 func (m *members) demotable(may func(r rank, down int) bool) (servers []raft.Server) {
-	votes := m.electorate()
+	votes := m.desiredVoters()
 	if len(votes) == 0 {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (m *members) demotable(may func(r rank, down int) bool) (servers []raft.Ser
 		if server.Suffrage != raft.Voter || slices.ContainsFunc(votes, func(c candidate) bool { return c.ID == server.ID }) {
 			continue
 		}
-		if down, others := m.DownBut(server.ID); 2*len(down) < others && may(m.rankOf(server), len(down)) { //mutant:demoted-without-a-majority
+		if down, others := m.OtherVotersDown(server.ID); 2*len(down) < others && may(m.rankOf(server), len(down)) { //mutant:demoted-without-a-majority
 			server.Suffrage = raft.Nonvoter
 			servers = append(servers, server)
 		}
@@ -166,19 +166,19 @@ func (m *members) demotable(may func(r rank, down int) bool) (servers []raft.Ser
 	return servers
 }
 
-// up reports whether a server answers and has its registered data directory.
-func (m *members) up(id raft.ServerID) bool {
-	peer := find(m.alive, id)
-	return id == m.Leader || peer != nil && m.known(*peer)
+// isUp reports whether a server answers and has its registered data directory.
+func (m *members) isUp(id raft.ServerID) bool {
+	peer := findPeer(m.alive, id)
+	return id == m.Leader || peer != nil && m.hasRegisteredDirectory(*peer)
 }
 
-// ready reports whether a non-voter is up, is registered and has kept up long enough.
-func (m *members) ready(id raft.ServerID) bool {
-	peer := find(m.alive, id)
+// isPromotable reports whether a non-voter is up, is registered and has kept up long enough.
+func (m *members) isPromotable(id raft.ServerID) bool {
+	peer := findPeer(m.alive, id)
 	if peer == nil {
 		return false
 	}
-	kept, keeping := m.KeptUp[id]
+	kept, keeping := m.CaughtUpFor[id]
 	registered := peer.Meta.Directory == "" || m.Registered[id] == peer.Meta.Directory
 	return registered && keeping && kept >= promotionStable
 }

@@ -46,16 +46,16 @@ func newHistory(seed uint64) *history {
 
 // look sets what the leader sees after some time without an event.
 func (h *history) look(passed time.Duration) Input {
-	h.in.Peers, h.in.KeptUp, h.in.Silent = nil, map[raft.ServerID]time.Duration{}, map[raft.ServerID]time.Duration{}
+	h.in.Peers, h.in.CaughtUpFor, h.in.Unreachable = nil, map[raft.ServerID]time.Duration{}, map[raft.ServerID]time.Duration{}
 	for _, s := range h.in.Servers {
 		if _, down := h.down[s.ID]; down {
 			h.down[s.ID] += passed
-			h.in.Silent[s.ID] = h.down[s.ID]
+			h.in.Unreachable[s.ID] = h.down[s.ID]
 			continue
 		}
 		h.in.Peers = append(h.in.Peers, identity.Peer{ID: string(s.ID), Alive: true, Meta: identity.Meta{HasState: true, Format: 1}})
 		if s.Suffrage != raft.Voter && (passed >= promotionStable || h.rng.IntN(2) == 0) {
-			h.in.KeptUp[s.ID] = promotionStable
+			h.in.CaughtUpFor[s.ID] = promotionStable
 		}
 	}
 	return h.in
@@ -63,7 +63,7 @@ func (h *history) look(passed time.Duration) Input {
 
 // spare returns how many more voters may die before the majority is lost.
 func (h *history) spare() int {
-	voters, up := h.in.Voters()
+	voters, up := h.in.CountVoters()
 	return up - (voters/2 + 1)
 }
 

@@ -25,9 +25,9 @@ const (
 	// MaxNonvoters is the maximum number of non-voters in a deployment. The limit bounds
 	// the leader's work: it replicates to each one and polls its progress.
 	MaxNonvoters = 64
-	// unheardFor is how long a non-voter that has never registered itself may be
+	// unregisteredTimeout is how long a non-voter that has never registered itself may be
 	// unreachable before the leader removes it.
-	unheardFor = 10 * time.Minute
+	unregisteredTimeout = 10 * time.Minute
 )
 
 // Input is everything on which the leader bases a change of the Raft configuration.
@@ -38,18 +38,18 @@ type Input struct {
 	Format     int             // the log format that is finalized
 	VoterLimit int             // 0: DefaultVoterLimit
 
-	// KeptUp is how long each non-voter has kept up without a break. Non-voters that do
+	// CaughtUpFor is how long each non-voter has kept up without a break. Non-voters that do
 	// not keep up are absent.
-	KeptUp     map[raft.ServerID]time.Duration
-	Registered map[raft.ServerID]string // the registered data directory id of each node
+	CaughtUpFor map[raft.ServerID]time.Duration
+	Registered  map[raft.ServerID]string // the registered data directory id of each node
 
-	// Unheard is how long each server that has never registered itself has been
+	// UnreachableUnregistered is how long each server that has never registered itself has been
 	// unreachable without a break. A peer registers itself as soon as it has the log.
-	Unheard map[raft.ServerID]time.Duration
+	UnreachableUnregistered map[raft.ServerID]time.Duration
 
-	// Silent is how long each server has not answered without a break. After ReplaceAfter,
+	// Unreachable is how long each server has not answered without a break. After ReplaceAfter,
 	// another node takes the vote of a voter.
-	Silent       map[raft.ServerID]time.Duration
+	Unreachable  map[raft.ServerID]time.Duration
 	ReplaceAfter time.Duration // 0: DefaultReplaceAfter
 
 	// RemoveAfter is the silence after which a node without a vote is removed. 0: never.
@@ -68,14 +68,14 @@ type Change int
 
 // Changes of the Raft configuration, with the calls that make them.
 const (
-	Keep    Change = iota
-	Add            // AddNonvoter: a new peer
-	Promote        // AddVoter: a non-voter that keeps up
-	Demote         // DemoteVoter: a voter that is dead or not needed
-	Remove         // RemoveServer: a peer that has lost its data directory
-	Renew          // registers the new data directory of a node that is not a peer
-	Forget         // RemoveServer: a non-voter that never registered itself; deletes its registration, too
-	Retire         // what 'lockstep node remove' does: a node without a vote that has been silent for RemoveAfter
+	Keep              Change = iota
+	Add                      // AddNonvoter: a new peer
+	Promote                  // AddVoter: a non-voter that keeps up
+	Demote                   // DemoteVoter: a voter that is dead or not needed
+	Remove                   // RemoveServer: a peer that has lost its data directory
+	RegisterDirectory        // registers the new data directory of a node that is not a peer
+	Forget                   // RemoveServer: a non-voter that never registered itself; deletes its registration, too
+	Retire                   // what 'lockstep node remove' does: a node without a vote that has been silent for RemoveAfter
 )
 
 // String returns the change as a verb for the log.
@@ -91,7 +91,7 @@ func (c Change) String() string {
 		return "demote"
 	case Remove:
 		return "remove"
-	case Renew:
+	case RegisterDirectory:
 		return "renew"
 	case Forget:
 		return "forget"
@@ -101,9 +101,9 @@ func (c Change) String() string {
 	return fmt.Sprintf("change %d", int(c))
 }
 
-// NeedsProof reports whether the change relies on a node's own answer. The leader must
+// NeedsProbe reports whether the change relies on a node's own answer. The leader must
 // then ask that node again right before the change.
-func (c Change) NeedsProof() bool { return c != Keep && c != Promote }
+func (c Change) NeedsProbe() bool { return c != Keep && c != Promote }
 
 // Action is the next change that the leader should make. The leader makes one change at a
 // time and then looks again, so no change relies on stale input.
@@ -131,13 +131,13 @@ func Step(in Input) Action {
 		change  Change
 		servers []raft.Server
 	}{
-		{Remove, m.emptied()},
-		{Renew, m.renewed()},
-		{Forget, m.unheard()},
-		{Add, m.joining()},
-		{Demote, m.replaceable()}, // before a promotion, so that no more nodes must stay up than now
+		{Remove, m.emptiedServers()},
+		{RegisterDirectory, m.unregisteredDirectories()},
+		{Forget, m.neverRegistered()},
+		{Add, m.joinable()},
+		{Demote, m.deadVotersToDemote()}, // before a promotion, so that no more nodes must stay up than now
 		{Promote, m.promotable()},
-		{Demote, m.surplus()},
+		{Demote, m.liveVotersToDemote()},
 		{Retire, m.abandoned()}, // last, because it may not be possible for a long time
 	} {
 		if action.Change == Keep && len(candidates.servers) > 0 {
@@ -169,38 +169,38 @@ func newMembers(in Input) *members {
 		m.servers[server.ID] = server
 		m.holder[server.Address] = server.ID
 	}
-	m.alive = live(in.Peers)
+	m.alive = livePeers(in.Peers)
 	return m
 }
 
-// live returns the live peers, sorted by id.
-func live(peers []identity.Peer) []identity.Peer {
+// livePeers returns the live peers, sorted by id.
+func livePeers(peers []identity.Peer) []identity.Peer {
 	alive := slices.Clone(peers)
 	alive = slices.DeleteFunc(alive, func(p identity.Peer) bool { return !p.Alive })
 	slices.SortFunc(alive, func(a, b identity.Peer) int { return strings.Compare(a.ID, b.ID) })
 	return alive
 }
 
-// replaced reports whether a node has returned with an empty data directory in place of
+// hasEmptiedDirectory reports whether a node has returned with an empty data directory in place of
 // the registered one.
-func (m *members) replaced(peer identity.Peer) bool {
-	return !m.known(peer) && !peer.Meta.HasState
+func (m *members) hasEmptiedDirectory(peer identity.Peer) bool {
+	return !m.hasRegisteredDirectory(peer) && !peer.Meta.HasState
 }
 
-// known reports whether a node still has the data directory that it registered.
-func (in Input) known(peer identity.Peer) bool {
+// hasRegisteredDirectory reports whether a node still has the data directory that it registered.
+func (in Input) hasRegisteredDirectory(peer identity.Peer) bool {
 	return !identity.OtherDirectory(in.Registered[raft.ServerID(peer.ID)], peer.Meta.Directory)
 }
 
-// emptied returns the servers that have lost their data directory. It leaves out a server
+// emptiedServers returns the servers that have lost their data directory. It leaves out a server
 // if the other voters have no live majority without it.
-func (m *members) emptied() (emptied []raft.Server) {
+func (m *members) emptiedServers() (emptied []raft.Server) {
 	for _, peer := range m.alive {
 		lost, ok := m.servers[raft.ServerID(peer.ID)]
-		if !ok || !m.replaced(peer) || lost.ID == m.Leader {
+		if !ok || !m.hasEmptiedDirectory(peer) || lost.ID == m.Leader {
 			continue
 		}
-		if down, others := m.DownBut(lost.ID); 2*len(down) >= others {
+		if down, others := m.OtherVotersDown(lost.ID); 2*len(down) >= others {
 			m.blocked[lost.ID] = fmt.Sprintf("its data directory was emptied, and only %d of the %d other voters are up: start %s first",
 				others-len(down), others, strings.Join(down, ", "))
 			continue
@@ -210,45 +210,45 @@ func (m *members) emptied() (emptied []raft.Server) {
 	return emptied
 }
 
-// DownBut returns the voters that are down or have another data directory than they
+// OtherVotersDown returns the voters that are down or have another data directory than they
 // registered. It also returns the number of all voters. Both leave out id.
-func (in Input) DownBut(id raft.ServerID) (down []string, others int) {
-	alive := live(in.Peers)
+func (in Input) OtherVotersDown(id raft.ServerID) (down []string, others int) {
+	alive := livePeers(in.Peers)
 	for _, server := range in.Servers {
 		if server.ID == id || server.Suffrage != raft.Voter {
 			continue
 		}
 		others++
-		if p := find(alive, server.ID); server.ID != in.Leader && (p == nil || !in.known(*p)) {
+		if p := findPeer(alive, server.ID); server.ID != in.Leader && (p == nil || !in.hasRegisteredDirectory(*p)) {
 			down = append(down, string(server.ID))
 		}
 	}
 	return down, others
 }
 
-// Voters returns the number of voters, and how many of them are up.
-func (in Input) Voters() (all, up int) {
-	down, all := in.DownBut("")
+// CountVoters returns the number of voters, and how many of them are up.
+func (in Input) CountVoters() (all, up int) {
+	down, all := in.OtherVotersDown("")
 	return all, all - len(down)
 }
 
-// renewed returns the nodes that are not peers and have a new data directory.
-func (m *members) renewed() (renewed []raft.Server) {
+// unregisteredDirectories returns the nodes that are not peers and have a new data directory.
+func (m *members) unregisteredDirectories() (renewed []raft.Server) {
 	for _, peer := range m.alive {
 		id := raft.ServerID(peer.ID)
-		if _, ok := m.servers[id]; !ok && m.replaced(peer) {
+		if _, ok := m.servers[id]; !ok && m.hasEmptiedDirectory(peer) {
 			renewed = append(renewed, raft.Server{ID: id, Address: raft.ServerAddress(peer.Meta.Raft), Suffrage: raft.Nonvoter})
 		}
 	}
 	return renewed
 }
 
-// unheard returns the non-voters to remove because they never registered themselves and
-// have been unreachable for unheardFor.
-func (m *members) unheard() (unheard []raft.Server) {
+// neverRegistered returns the non-voters to remove because they never registered themselves and
+// have been unreachable for unregisteredTimeout.
+func (m *members) neverRegistered() (unheard []raft.Server) {
 	for _, server := range m.Servers {
-		silent, ok := m.Unheard[server.ID]
-		if ok && server.Suffrage == raft.Nonvoter && silent >= unheardFor && !m.lives(server.ID) { //mutant:answering-node-forgotten
+		silent, ok := m.UnreachableUnregistered[server.ID]
+		if ok && server.Suffrage == raft.Nonvoter && silent >= unregisteredTimeout && !m.isReachable(server.ID) { //mutant:answering-node-forgotten
 			unheard = append(unheard, server)
 		}
 	}
@@ -261,8 +261,8 @@ func (m *members) unheard() (unheard []raft.Server) {
 // somebody works on it.
 func (m *members) abandoned() (abandoned []raft.Server) {
 	for _, server := range m.Servers {
-		if m.RemoveAfter > 0 && server.Suffrage != raft.Voter && m.Silent[server.ID] >= m.RemoveAfter && //mutant:clean-up-shrinks-the-quorum
-			!m.lives(server.ID) && !m.Stuck[server.ID] && m.Votes[server.ID] != fsm.VoteNever {
+		if m.RemoveAfter > 0 && server.Suffrage != raft.Voter && m.Unreachable[server.ID] >= m.RemoveAfter && //mutant:clean-up-shrinks-the-quorum
+			!m.isReachable(server.ID) && !m.Stuck[server.ID] && m.Votes[server.ID] != fsm.VoteNever {
 			abandoned = append(abandoned, server)
 		}
 	}
@@ -279,12 +279,12 @@ func (m *members) nonvoters() (count int) {
 	return count
 }
 
-// joining returns the live nodes that the leader can add.
-func (m *members) joining() (joining []raft.Server) {
+// joinable returns the live nodes that the leader can add.
+func (m *members) joinable() (joining []raft.Server) {
 	full := m.nonvoters() >= MaxNonvoters //mutant:nonvoters-without-bound
 	for _, peer := range m.alive {
 		id := raft.ServerID(peer.ID)
-		if _, ok := m.servers[id]; ok || m.replaced(peer) || m.taken(peer) { //mutant:address-corrected-while-replicating
+		if _, ok := m.servers[id]; ok || m.hasEmptiedDirectory(peer) || m.addressTaken(peer) { //mutant:address-corrected-while-replicating
 			continue
 		}
 		switch {
@@ -306,8 +306,8 @@ func (m *members) joining() (joining []raft.Server) {
 	return joining
 }
 
-// taken reports whether the peer's address is configured for another server.
-func (m *members) taken(peer identity.Peer) bool {
+// addressTaken reports whether the peer's address is configured for another server.
+func (m *members) addressTaken(peer identity.Peer) bool {
 	holder, ok := m.holder[raft.ServerAddress(peer.Meta.Raft)]
 	if !ok || holder == raft.ServerID(peer.ID) {
 		return false
@@ -317,10 +317,10 @@ func (m *members) taken(peer identity.Peer) bool {
 	return true
 }
 
-func (m *members) lives(id raft.ServerID) bool { return find(m.alive, id) != nil }
+func (m *members) isReachable(id raft.ServerID) bool { return findPeer(m.alive, id) != nil }
 
-// find returns the peer with the given id, or nil.
-func find(peers []identity.Peer, id raft.ServerID) *identity.Peer {
+// findPeer returns the peer with the given id, or nil.
+func findPeer(peers []identity.Peer, id raft.ServerID) *identity.Peer {
 	i := slices.IndexFunc(peers, func(p identity.Peer) bool { return p.ID == string(id) })
 	if i < 0 {
 		return nil
@@ -332,19 +332,19 @@ func find(peers []identity.Peer, id raft.ServerID) *identity.Peer {
 // index before it asks the peer for its applied index.
 //
 // A peer without any entry never does, however young the deployment is. It takes its first
-// ones only after the leader has committed something, see raftnode.Node.isPeer. If the
+// ones only after the leader has committed something, see raftnode.Node.confirmOwnMembership. If the
 // leader needed its vote for that, neither could continue.
 func CaughtUp(applied, commit uint64) bool { return applied > 0 && applied+promotionLag >= commit } //mutant:vote-for-an-empty-log
 
-// Progress tracks how long each server has been in a certain condition. The zero value is
+// Stopwatch tracks how long each server has been in a certain condition. The zero value is
 // ready to use. Each term starts with a new one.
-type Progress struct {
+type Stopwatch struct {
 	since map[raft.ServerID]time.Time
 }
 
 // Observe records the servers that meet the condition now, and returns how long each has
 // met it without a break. Servers that are not in current start over.
-func (p *Progress) Observe(now time.Time, current []raft.ServerID) map[raft.ServerID]time.Duration {
+func (p *Stopwatch) Observe(now time.Time, current []raft.ServerID) map[raft.ServerID]time.Duration {
 	since := make(map[raft.ServerID]time.Time, len(current))
 	kept := make(map[raft.ServerID]time.Duration, len(current))
 	for _, id := range current {

@@ -154,8 +154,8 @@ func decisions(t *testing.T, path string, decide func(nodes []node, options map[
 func inputOf(nodes []node, options map[string]int) Input {
 	in := Input{
 		Leader: "a", Format: options["format"], VoterLimit: options["voter limit"], RemoveAfter: time.Duration(options["remove after hours"]) * time.Hour,
-		KeptUp: map[raft.ServerID]time.Duration{}, Unheard: map[raft.ServerID]time.Duration{}, Registered: map[raft.ServerID]string{},
-		Stuck: map[raft.ServerID]bool{}, Silent: map[raft.ServerID]time.Duration{}, Sites: map[raft.ServerID]string{}, Votes: map[raft.ServerID]fsm.Vote{},
+		CaughtUpFor: map[raft.ServerID]time.Duration{}, UnreachableUnregistered: map[raft.ServerID]time.Duration{}, Registered: map[raft.ServerID]string{},
+		Stuck: map[raft.ServerID]bool{}, Unreachable: map[raft.ServerID]time.Duration{}, Sites: map[raft.ServerID]string{}, Votes: map[raft.ServerID]fsm.Vote{},
 	}
 	for _, n := range nodes {
 		id := raft.ServerID(n.peer.ID)
@@ -169,12 +169,12 @@ func inputOf(nodes []node, options map[string]int) Input {
 		if !n.unseen {
 			in.Peers = append(in.Peers, n.peer)
 		}
-		in.Registered[id], in.Silent[id], in.Sites[id], in.Votes[id], in.Stuck[id] = n.known, n.silent, n.site, n.vote, n.stuck
+		in.Registered[id], in.Unreachable[id], in.Sites[id], in.Votes[id], in.Stuck[id] = n.known, n.silent, n.site, n.vote, n.stuck
 		if n.kept > 0 {
-			in.KeptUp[id] = n.kept
+			in.CaughtUpFor[id] = n.kept
 		}
 		if n.unheard > 0 {
-			in.Unheard[id] = n.unheard
+			in.UnreachableUnregistered[id] = n.unheard
 		}
 	}
 	return in
@@ -205,7 +205,7 @@ func TestBootstrap(t *testing.T) {
 			}
 		}
 		self := nodes[0].peer // the first node decides
-		decision, err := Bootstrap(Founding{
+		decision, err := Bootstrap(BootstrapInput{
 			ID: raft.ServerID(self.ID), Address: raft.ServerAddress(self.Meta.Raft), Expect: self.Meta.Expect, HasState: self.Meta.HasState, Peers: peers,
 		})
 		switch {
@@ -233,7 +233,7 @@ func TestOneNodeStartsTheDeployment(t *testing.T) {
 	}
 	var starters []string
 	for _, p := range all {
-		decision, err := Bootstrap(Founding{ID: raft.ServerID(p.ID), Address: raft.ServerAddress(p.Meta.Raft), Expect: 5, Peers: all})
+		decision, err := Bootstrap(BootstrapInput{ID: raft.ServerID(p.ID), Address: raft.ServerAddress(p.Meta.Raft), Expect: 5, Peers: all})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -276,7 +276,7 @@ func TestStepsComeToRest(t *testing.T) {
 
 func TestProgressStartsAgainAfterABreak(t *testing.T) {
 	t.Parallel()
-	var p Progress
+	var p Stopwatch
 	now := time.Unix(0, 0)
 	for i, step := range []struct {
 		current []raft.ServerID

@@ -14,21 +14,21 @@ type announcer struct {
 	sending   sync.WaitGroup
 
 	mu        sync.Mutex
-	raft      progress // nil unless the transport serves
-	wanted    uint64   // the followers should know that this entry is committed
+	raft      raftStatus // nil unless the transport serves
+	wanted    uint64     // the followers should know that this entry is committed
 	term      uint64
-	followers map[raft.ServerID]*listener // that have accepted entries in term
+	followers map[raft.ServerID]*followerProgress // that have accepted entries in term
 }
 
-// progress is what the announcer asks of Raft.
-type progress interface {
+// raftStatus is what the announcer asks of Raft.
+type raftStatus interface {
 	CommitIndex() uint64
 	State() raft.RaftState
 	CurrentTerm() uint64
 }
 
-// listener is what the leader knows of one follower. It has at most one announcement on its way.
-type listener struct {
+// followerProgress is what the leader knows of one follower. It has at most one announcement on its way.
+type followerProgress struct {
 	send    func(*raft.AppendEntriesRequest) // Raft's own messages find every fault
 	last    raft.AppendEntriesRequest        // names the last entry that it has, and the commit index that it was told
 	sending bool
@@ -42,19 +42,19 @@ func (p *Transport) Announce(index uint64) {
 	defer a.mu.Unlock()
 	a.wanted = max(a.wanted, index)
 	for _, f := range a.followers {
-		a.tell(f)
+		a.announceIfDue(f)
 	}
 }
 
-// accepted notes that a follower has accepted a message of Raft.
-func (a *announcer) accepted(id raft.ServerID, address raft.ServerAddress, m *raft.AppendEntriesRequest) {
-	a.has(id, m, func(m *raft.AppendEntriesRequest) {
+// recordAccepted notes that a follower has accepted a message of Raft.
+func (a *announcer) recordAccepted(id raft.ServerID, address raft.ServerAddress, m *raft.AppendEntriesRequest) {
+	a.recordSent(id, m, func(m *raft.AppendEntriesRequest) {
 		_ = a.transport.AppendEntries(id, address, m, new(raft.AppendEntriesResponse))
 	})
 }
 
-// has notes that a follower has a message of Raft, or gets it before all that is given to send.
-func (a *announcer) has(id raft.ServerID, m *raft.AppendEntriesRequest, send func(*raft.AppendEntriesRequest)) {
+// recordSent notes that a follower has a message of Raft, or gets it before all that is given to send.
+func (a *announcer) recordSent(id raft.ServerID, m *raft.AppendEntriesRequest, send func(*raft.AppendEntriesRequest)) {
 	last := *m
 	if n := len(m.Entries); n > 0 {
 		last.Entries, last.PrevLogEntry, last.PrevLogTerm = nil, m.Entries[n-1].Index, m.Entries[n-1].Term
@@ -66,20 +66,20 @@ func (a *announcer) has(id raft.ServerID, m *raft.AppendEntriesRequest, send fun
 		return
 	}
 	if m.Term > a.term {
-		a.term, a.followers = m.Term, map[raft.ServerID]*listener{}
+		a.term, a.followers = m.Term, map[raft.ServerID]*followerProgress{}
 	}
 	f := a.followers[id]
 	if f == nil {
-		f = new(listener)
+		f = new(followerProgress)
 		a.followers[id] = f
 	}
 	last.LeaderCommitIndex = max(last.LeaderCommitIndex, min(f.last.LeaderCommitIndex, last.PrevLogEntry))
 	f.send, f.last = send, last
-	a.tell(f)
+	a.announceIfDue(f)
 }
 
-// tell sends an announcement if one is due. The caller holds a.mu.
-func (a *announcer) tell(f *listener) {
+// announceIfDue sends an announcement if one is due. The caller holds a.mu.
+func (a *announcer) announceIfDue(f *followerProgress) {
 	if a.raft == nil || f.sending || f.last.PrevLogEntry < a.wanted || f.last.LeaderCommitIndex >= a.wanted {
 		return
 	}
@@ -96,12 +96,12 @@ func (a *announcer) tell(f *listener) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		f.sending = false
-		a.tell(f)
+		a.announceIfDue(f)
 	})
 }
 
 // serve allows announcements until the caller stops them.
-func (a *announcer) serve(r progress) (stop func()) {
+func (a *announcer) serve(r raftStatus) (stop func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.raft = r

@@ -33,7 +33,7 @@ func TestG13_AnnouncementsSayWhatRaftWould(t *testing.T) {
 	t.Parallel()
 	// accept makes a follower accept the entry at index in term 2.
 	accept := func(p *Transport, index, commit uint64) {
-		p.announcer.accepted("there", "there", &raft.AppendEntriesRequest{
+		p.announcer.recordAccepted("there", "there", &raft.AppendEntriesRequest{
 			Term: 2, PrevLogEntry: index - 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: index, Term: 2}}, LeaderCommitIndex: commit,
 		})
 	}

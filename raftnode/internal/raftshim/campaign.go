@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// LongestElection is the longest time that a node gives an election.
-const LongestElection = 2 * time.Minute
+// MaxElectionTimeout is the longest time that a node gives an election.
+const MaxElectionTimeout = 2 * time.Minute
 
 // campaign lets a candidate outlast slow disks.
 //
@@ -19,20 +19,20 @@ const LongestElection = 2 * time.Minute
 // refused request would cost as long. So a candidate repeats its request until the voter grants
 // it or the round is over. And a node that has just supported another candidate gives it time.
 type campaign struct {
-	mu     sync.Mutex
-	latest map[raft.ServerID]*request // of Raft to each voter
-	aside  time.Time                  // until then this node begins no election
+	mu          sync.Mutex
+	latest      map[raft.ServerID]*voteRequest // of Raft to each voter
+	pausedUntil time.Time                      // until then this node begins no election
 }
 
-// request is one call of Raft for a vote or a pre-vote.
-type request struct {
-	term uint64 // the candidate's current one
-	pre  bool
+// voteRequest is one call of Raft for a vote or a pre-vote.
+type voteRequest struct {
+	term    uint64 // the candidate's current one
+	preVote bool
 }
 
-// before reports whether a request belongs to an earlier round. A pre-vote follows the vote of its term.
-func (r request) before(other request) bool {
-	return r.term < other.term || r.term == other.term && !r.pre && other.pre
+// isEarlierThan reports whether a request belongs to an earlier round. A pre-vote follows the vote of its term.
+func (r voteRequest) isEarlierThan(other voteRequest) bool {
+	return r.term < other.term || r.term == other.term && !r.preVote && other.preVote
 }
 
 // errRoundOver ends a request whose candidate has given up while it wrote its own vote.
@@ -41,14 +41,14 @@ var errRoundOver = errors.New("the election has timed out")
 // errNotServing is the answer to a candidate whose node does not take part yet.
 var errNotServing = errors.New("this node does not take part yet")
 
-// errStoodAside ends a pre-vote of a node that waits for another candidate.
-var errStoodAside = errors.New("this node supports another candidate")
+// errSupportsOther ends a pre-vote of a node that waits for another candidate.
+var errSupportsOther = errors.New("this node supports another candidate")
 
 // RequestVote implements [raft.Transport]. A node asks for no vote before it serves, nor
 // while it withholds its own, which every candidate counts.
 func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return p.canvass(id, &request{term: args.Term}, func() (decided bool, err error) {
-		p.votes.wait()
+	return p.repeatVoteRequest(id, &voteRequest{term: args.Term}, func() (decided bool, err error) {
+		p.votes.waitUntilFree()
 		*resp = raft.RequestVoteResponse{}
 		err = p.Transport.RequestVote(id, target, args, resp)
 		return err == nil && (resp.Granted || resp.Term > args.Term), err
@@ -57,29 +57,29 @@ func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // RequestPreVote implements [raft.WithPreVote]. Its request names the term after the current one.
 func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return p.canvass(id, &request{term: args.Term - 1, pre: true}, func() (decided bool, err error) {
-		if p.campaign.standsAside() {
-			return false, errStoodAside
+	return p.repeatVoteRequest(id, &voteRequest{term: args.Term - 1, preVote: true}, func() (decided bool, err error) {
+		if p.campaign.isPaused() {
+			return false, errSupportsOther
 		}
 		*resp = raft.RequestPreVoteResponse{}
 		if err := p.WithPreVote.RequestPreVote(id, target, args, resp); err != nil {
 			return false, err
 		}
-		if resp.Granted && p.campaign.standsAside() { // two requests have crossed, and both candidates would vote for themselves
-			return false, errStoodAside
+		if resp.Granted && p.campaign.isPaused() { // two requests have crossed, and both candidates would vote for themselves
+			return false, errSupportsOther
 		}
 		return resp.Granted || resp.Term > args.Term, nil
 	})
 }
 
-// canvass asks a voter until it has decided, or until this node's round as a candidate
+// repeatVoteRequest asks a voter until it has decided, or until this node's round as a candidate
 // is over. It returns the error of the last attempt.
-func (p *Transport) canvass(id raft.ServerID, asked *request, ask func() (decided bool, err error)) error {
+func (p *Transport) repeatVoteRequest(id raft.ServerID, asked *voteRequest, ask func() (decided bool, err error)) error {
 	r := p.serving.Load()
 	if r == nil {
 		return errNotServing
 	}
-	if !p.campaign.begin(id, asked) {
+	if !p.campaign.beginRequest(id, asked) {
 		return errRoundOver
 	}
 	for {
@@ -98,29 +98,29 @@ func (p *Transport) canvass(id raft.ServerID, asked *request, ask func() (decide
 	}
 }
 
-// begin notes a request of Raft, unless one of a later round has overtaken it. Each has its own goroutine.
-func (c *campaign) begin(id raft.ServerID, asked *request) bool {
+// beginRequest notes a request of Raft, unless one of a later round has overtaken it. Each has its own goroutine.
+func (c *campaign) beginRequest(id raft.ServerID, asked *voteRequest) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.latest == nil {
-		c.latest = map[raft.ServerID]*request{}
+		c.latest = map[raft.ServerID]*voteRequest{}
 	}
-	if last := c.latest[id]; last != nil && asked.before(*last) {
+	if last := c.latest[id]; last != nil && asked.isEarlierThan(*last) {
 		return false
 	}
 	c.latest[id] = asked
 	return true
 }
 
-func (c *campaign) isLatest(id raft.ServerID, asked *request) bool {
+func (c *campaign) isLatest(id raft.ServerID, asked *voteRequest) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.latest[id] == asked
 }
 
-// denyRival takes back a pre-vote for the term in which this node collects votes itself. Raft grants
+// revokeRivalPreVote takes back a pre-vote for the term in which this node collects votes itself. Raft grants
 // it, and the rival would then split the vote.
-func (c *campaign) denyRival(command, answer any, r *raft.Raft) {
+func (c *campaign) revokeRivalPreVote(command, answer any, r *raft.Raft) {
 	asked, _ := command.(*raft.RequestPreVoteRequest)
 	granted, _ := answer.(*raft.RequestPreVoteResponse)
 	if asked == nil || granted == nil || r.State() != raft.Candidate || asked.Term != r.CurrentTerm() {
@@ -128,33 +128,33 @@ func (c *campaign) denyRival(command, answer any, r *raft.Raft) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last := c.latest[raft.ServerID(asked.ID)]; last == nil || *last != (request{term: asked.Term, pre: true}) { // or it has given up
+	if last := c.latest[raft.ServerID(asked.ID)]; last == nil || *last != (voteRequest{term: asked.Term, preVote: true}) { // or it has given up
 		granted.Granted = false
 	}
 }
 
-func (c *campaign) standsAside() bool {
+func (c *campaign) isPaused() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return time.Now().Before(c.aside)
+	return time.Now().Before(c.pausedUntil)
 }
 
-// answered notes this node's answer to a message. The election timeout is that of this node.
-func (c *campaign) answered(answer any, heartbeat, election time.Duration) {
+// recordResponse notes this node's answer to a message. The election timeout is that of this node.
+func (c *campaign) recordResponse(answer any, heartbeat, election time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch a := answer.(type) {
 	case *raft.RequestPreVoteResponse:
-		if until := time.Now().Add(heartbeat / 2); a.Granted && until.After(c.aside) {
-			c.aside = until
+		if until := time.Now().Add(heartbeat / 2); a.Granted && until.After(c.pausedUntil) {
+			c.pausedUntil = until
 		}
 	case *raft.RequestVoteResponse:
 		if a.Granted { // the candidate may still be writing its own vote
-			c.aside = time.Now().Add(min(election, LongestElection))
+			c.pausedUntil = time.Now().Add(min(election, MaxElectionTimeout))
 		}
 	case *raft.AppendEntriesResponse:
 		if a.Success {
-			c.aside = time.Time{}
+			c.pausedUntil = time.Time{}
 		}
 	}
 }

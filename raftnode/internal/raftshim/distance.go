@@ -14,22 +14,22 @@ const (
 	nearFor  = 10 * time.Second
 )
 
-// Nearness tells from round trips whether other nodes are near. The zero value has seen no quick one.
-type Nearness struct{ quick time.Time }
+// Proximity tells from round trips whether other nodes are near. The zero value has seen no quick one.
+type Proximity struct{ lastQuick time.Time }
 
-// Answered notes a round trip, and reports whether it was quick.
-func (n *Nearness) Answered(after time.Duration) (quick bool) {
+// RecordRoundTrip notes a round trip, and reports whether it was quick.
+func (n *Proximity) RecordRoundTrip(after time.Duration) (quick bool) {
 	if quick = after < FarAfter; quick {
-		n.quick = time.Now()
+		n.lastQuick = time.Now()
 	}
 	return quick
 }
 
 // Near reports whether a recent round trip was quick.
-func (n *Nearness) Near() bool { return time.Since(n.quick) < nearFor }
+func (n *Proximity) Near() bool { return time.Since(n.lastQuick) < nearFor }
 
-// slowInRow is how many slow heartbeats it takes before a follower counts as far.
-const slowInRow = 4
+// slowHeartbeatsUntilFar is how many slow heartbeats it takes before a follower counts as far.
+const slowHeartbeatsUntilFar = 4
 
 // distances tells far followers from near ones by their heartbeats, which wait for no disk.
 type distances struct {
@@ -38,12 +38,12 @@ type distances struct {
 }
 
 type distance struct {
-	Nearness
+	Proximity
 
 	slow int // answers since the last quick one
 }
 
-func (d *distances) answered(id raft.ServerID, after time.Duration) {
+func (d *distances) recordRoundTrip(id raft.ServerID, after time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.to == nil {
@@ -51,17 +51,17 @@ func (d *distances) answered(id raft.ServerID, after time.Duration) {
 	}
 	to := d.to[id]
 	to.slow++
-	if to.Answered(after) {
+	if to.RecordRoundTrip(after) {
 		to.slow = 0
 	}
 	d.to[id] = to
 }
 
-func (d *distances) far(id raft.ServerID) bool {
+func (d *distances) isFar(id raft.ServerID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	to := d.to[id]
-	return to.slow >= slowInRow && !to.Near()
+	return to.slow >= slowHeartbeatsUntilFar && !to.Near()
 }
 
 func isHeartbeat(m *raft.AppendEntriesRequest) bool {

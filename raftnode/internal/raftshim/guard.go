@@ -25,9 +25,9 @@ const (
 	// maxSnapshot is the maximum size of a snapshot in bytes. The whole state must fit
 	// into memory.
 	maxSnapshot = 64 << 30
-	// yieldAfter is how long a leader ignores higher terms of non-voters. So they cause at
+	// stepDownAfter is how long a leader ignores higher terms of non-voters. So they cause at
 	// most one election in that time.
-	yieldAfter = time.Minute
+	stepDownAfter = time.Minute
 	// maxRefusedPeers limits how many rejected peers the node remembers.
 	maxRefusedPeers = 64
 )
@@ -40,40 +40,40 @@ type RefusedPeer struct {
 	At     time.Time // of the last rejection
 }
 
-// Standing is the role of a node, as far as this node can tell.
-type Standing int
+// Role is the role of a node, as far as this node can tell.
+type Role int
 
 // The values of [Standing].
 const (
-	Stranger Standing = iota // not a member
+	NonMember Role = iota // not a member
 	Nonvoter
-	VouchedVoter // a voter that this node's older configuration lacks, but that a known voter confirms
+	ConfirmedVoter // a voter that this node's older configuration lacks, but that a known voter confirms
 	Voter
-	Unknown // this node has no configuration yet, or an old one; see [Electorate.MayLead]
+	UnknownRole // this node has no configuration yet, or an old one; see [Electorate.MayLead]
 )
 
-// Electorate tells the guard about the nodes' membership, the leader and the current
+// Membership tells the guard about the nodes' membership, the leader and the current
 // term.
-type Electorate interface {
-	Standing(ctx context.Context, node string) Standing
+type Membership interface {
+	Role(ctx context.Context, node string) Role
 	CurrentTerm() uint64
-	Leads(node string) bool // according to what this node knows
+	IsLeader(node string) bool // according to what this node knows
 	// MayLead reports whether a node without a configuration takes another one for a voter.
 	MayLead(ctx context.Context, node string) bool
-	// TakenBack reports whether the known voters say that a node has a new data directory.
-	TakenBack(ctx context.Context, node string, with fsm.Directory) bool
+	// HasRejoined reports whether the known voters say that a node has a new data directory.
+	HasRejoined(ctx context.Context, node string, with fsm.Directory) bool
 }
 
 // Guard rejects Raft messages from nodes that may not send them. Raft itself trusts every
 // message. Without the guard, any node with a connection could vote, lead or install a
 // snapshot in another node's name.
 type Guard struct {
-	logger hclog.Logger
-	nodes  atomic.Pointer[Electorate]
+	logger     hclog.Logger
+	membership atomic.Pointer[Membership]
 
-	mu      sync.Mutex
-	refused map[string]*RefusedPeer
-	outrun  struct {
+	mu         sync.Mutex
+	refused    map[string]*RefusedPeer
+	higherTerm struct {
 		term  uint64    // in which a non-voter answered with a higher one
 		since time.Time // its first such answer
 	}
@@ -84,63 +84,63 @@ func NewGuard(logger hclog.Logger) *Guard {
 	return &Guard{logger: logger, refused: map[string]*RefusedPeer{}}
 }
 
-// Asks sets the Electorate. Until then the guard rejects every message.
-func (g *Guard) Asks(e Electorate) { g.nodes.Store(&e) }
+// SetMembership sets the Electorate. Until then the guard rejects every message.
+func (g *Guard) SetMembership(e Membership) { g.membership.Store(&e) }
 
-// Welcome rejects a connection from a node that is not a member of the deployment. The
+// AdmitConnection rejects a connection from a node that is not a member of the deployment. The
 // certificate alone is not enough, because it stays valid after the node's removal.
-func (g *Guard) Welcome(ctx context.Context, node string) error {
-	if e := g.nodes.Load(); e != nil && (*e).Standing(ctx, node) == Stranger { //mutant:strangers-get-a-connection
+func (g *Guard) AdmitConnection(ctx context.Context, node string) error {
+	if e := g.membership.Load(); e != nil && (*e).Role(ctx, node) == NonMember { //mutant:strangers-get-a-connection
 		return fmt.Errorf("node %q is not a member of the deployment", node)
 	}
 	return nil
 }
 
-// TakenBack reports whether a node may connect although this one knows another data
+// HasRejoined reports whether a node may connect although this one knows another data
 // directory of it.
-func (g *Guard) TakenBack(ctx context.Context, node string, with fsm.Directory) bool {
-	e := g.nodes.Load()
-	return e != nil && (*e).TakenBack(ctx, node, with)
+func (g *Guard) HasRejoined(ctx context.Context, node string, directory fsm.Directory) bool {
+	e := g.membership.Load()
+	return e != nil && (*e).HasRejoined(ctx, node, directory)
 }
 
-// Admit returns an error unless the message is from a voter, in its own name, with a
+// AdmitRequest returns an error unless the message is from a voter, in its own name, with a
 // plausible term and readable content.
-func (g *Guard) Admit(ctx context.Context, node string, command any) error {
-	e := g.nodes.Load()
+func (g *Guard) AdmitRequest(ctx context.Context, node string, command any) error {
+	e := g.membership.Load()
 	if e == nil {
 		return fmt.Errorf("this node is starting")
 	}
-	err := g.sender(ctx, *e, node, command)
-	if term := termOf(command); err == nil && jumps(term, (*e).CurrentTerm()) { //mutant:any-term-is-taken
+	err := g.checkSender(ctx, *e, node, command)
+	if term := termOf(command); err == nil && isTermJump(term, (*e).CurrentTerm()) { //mutant:any-term-is-taken
 		err = fmt.Errorf("term %d is over %d ahead of term %d", term, maxTermJump, (*e).CurrentTerm())
 	}
 	if err == nil {
-		err = readable(command)
+		err = checkDecodable(command)
 	}
 	if snapshot, ok := command.(*raft.InstallSnapshotRequest); err == nil && ok {
-		err = receivable(snapshot, (*e).CurrentTerm())
+		err = checkSnapshotRequest(snapshot, (*e).CurrentTerm())
 	}
 	if err != nil {
-		g.refuse(node, err)
+		g.recordRejection(node, err)
 	}
 	return err
 }
 
-// MayVote reports whether a node may be a voter. Others have little to say.
-func (g *Guard) MayVote(ctx context.Context, node string) bool {
-	if e := g.nodes.Load(); e != nil {
-		switch (*e).Standing(ctx, node) {
-		case Voter, VouchedVoter, Unknown:
+// MayBeVoter reports whether a node may be a voter. Others have little to say.
+func (g *Guard) MayBeVoter(ctx context.Context, node string) bool {
+	if e := g.membership.Load(); e != nil {
+		switch (*e).Role(ctx, node) {
+		case Voter, ConfirmedVoter, UnknownRole:
 			return true
-		case Stranger, Nonvoter:
+		case NonMember, Nonvoter:
 		}
 	}
 	return false
 }
 
-// receivable rejects a snapshot that Raft would read completely and then discard. Raft
+// checkSnapshotRequest rejects a snapshot that Raft would read completely and then discard. Raft
 // does nothing else while it reads one.
-func receivable(m *raft.InstallSnapshotRequest, current uint64) error {
+func checkSnapshotRequest(m *raft.InstallSnapshotRequest, current uint64) error {
 	switch {
 	case m.Term < current: //mutant:snapshot-read-for-nothing
 		return fmt.Errorf("snapshot of term %d, which is over: the term is %d", m.Term, current)
@@ -150,10 +150,10 @@ func receivable(m *raft.InstallSnapshotRequest, current uint64) error {
 	return nil
 }
 
-// readable rejects an entry or configuration that would make Raft panic, and a command that this
+// checkDecodable rejects an entry or configuration that would make Raft panic, and a command that this
 // release cannot read. If the log contained such a command, the node would have to stop
 // when it is committed, and could not start again.
-func readable(command any) (err error) {
+func checkDecodable(command any) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("message %T has a configuration that cannot be read: %v", command, p)
@@ -182,10 +182,10 @@ func readable(command any) (err error) {
 	return nil
 }
 
-// sender rejects a message that names another node as its sender, or that comes from a
+// checkSender rejects a message that names another node as its sender, or that comes from a
 // node that is not a voter. A leader that was added while this node was away may send
 // entries and snapshots, if the known voters confirm it.
-func (*Guard) sender(ctx context.Context, e Electorate, node string, command any) error {
+func (*Guard) checkSender(ctx context.Context, e Membership, node string, command any) error {
 	message, ok := command.(raft.WithRPCHeader)
 	if !ok {
 		return fmt.Errorf("message %T names no sender", command)
@@ -193,62 +193,62 @@ func (*Guard) sender(ctx context.Context, e Electorate, node string, command any
 	if id := string(message.GetRPCHeader().ID); id != node { //mutant:sender-not-compared
 		return fmt.Errorf("message %T names node %q as its sender and comes from node %q", command, id, node)
 	}
-	switch e.Standing(ctx, node) {
-	case Unknown:
+	switch e.Role(ctx, node) {
+	case UnknownRole:
 		if !e.MayLead(ctx, node) { // a single high term would keep this node out for good //mutant:new-node-hears-strangers
 			return fmt.Errorf("message %T comes from node %q, which is not known as a voter", command, node)
 		}
 		fallthrough
 	case Voter:
-		if _, hands := command.(*raft.TimeoutNowRequest); hands && !e.Leads(node) { //mutant:leadership-handed-over-by-a-follower
+		if _, isTransfer := command.(*raft.TimeoutNowRequest); isTransfer && !e.IsLeader(node) { //mutant:leadership-handed-over-by-a-follower
 			return fmt.Errorf("node %q hands over a leadership that it has not", node)
 		}
 		return nil
-	case VouchedVoter:
+	case ConfirmedVoter:
 		switch command.(type) {
 		case *raft.AppendEntriesRequest, *raft.InstallSnapshotRequest:
 			return nil
 		}
-	case Stranger, Nonvoter: //mutant:non-voters-send-raft
+	case NonMember, Nonvoter: //mutant:non-voters-send-raft
 	}
 	return fmt.Errorf("message %T comes from node %q, which is not a voter", command, node)
 }
 
-// Answered checks the term in a node's answer. Raft steps down at any higher term, even
+// CheckResponseTerm checks the term in a node's answer. Raft steps down at any higher term, even
 // in the answer of a non-voter. That is necessary once in a while: a node can have begun an
 // election, stopped and lost its vote. With its higher term, it takes no entries until
 // another election.
-func (g *Guard) Answered(ctx context.Context, node string, asked, term uint64) error {
+func (g *Guard) CheckResponseTerm(ctx context.Context, node string, asked, term uint64) error {
 	if term <= asked {
 		return nil
 	}
-	e := g.nodes.Load()
+	e := g.membership.Load()
 	var err error
 	switch {
-	case jumps(term, asked): //mutant:any-term-in-an-answer
+	case isTermJump(term, asked): //mutant:any-term-in-an-answer
 		err = fmt.Errorf("the answer has term %d, over %d ahead of term %d", term, maxTermJump, asked)
-	case e != nil && (*e).Standing(ctx, node) == Nonvoter && !g.yields(asked, time.Now()): //mutant:non-voters-depose
+	case e != nil && (*e).Role(ctx, node) == Nonvoter && !g.shouldStepDown(asked, time.Now()): //mutant:non-voters-depose
 		err = fmt.Errorf("the answer has term %d after term %d, and the node is not a voter", term, asked)
 	default:
 		return nil
 	}
-	g.refuse(node, err)
+	g.recordRejection(node, err)
 	return err
 }
 
-// yields reports whether the leader of a term steps down for a non-voter. That takes
-// yieldAfter from the first such answer in each term.
-func (g *Guard) yields(term uint64, now time.Time) bool {
+// shouldStepDown reports whether the leader of a term steps down for a non-voter. That takes
+// stepDownAfter from the first such answer in each term.
+func (g *Guard) shouldStepDown(term uint64, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.outrun.term != term {
-		g.outrun.term, g.outrun.since = term, now
+	if g.higherTerm.term != term {
+		g.higherTerm.term, g.higherTerm.since = term, now
 	}
-	return now.Sub(g.outrun.since) >= yieldAfter //mutant:non-voter-ends-every-term
+	return now.Sub(g.higherTerm.since) >= stepDownAfter //mutant:non-voter-ends-every-term
 }
 
-// jumps reports whether a term is further ahead than elections can explain.
-func jumps(term, current uint64) bool { return term > current && term-current > maxTermJump }
+// isTermJump reports whether a term is further ahead than elections can explain.
+func isTermJump(term, current uint64) bool { return term > current && term-current > maxTermJump }
 
 func termOf(command any) uint64 {
 	switch m := command.(type) {
@@ -264,13 +264,13 @@ func termOf(command any) uint64 {
 	return 0
 }
 
-// refuse records a rejection. It logs only the first one of each node, because a node
+// recordRejection records a rejection. It logs only the first one of each node, because a node
 // that can cause one can cause any number.
-func (g *Guard) refuse(node string, err error) {
+func (g *Guard) recordRejection(node string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	r, said := g.refused[node]
-	if !said {
+	r, seen := g.refused[node]
+	if !seen {
 		if len(g.refused) == maxRefusedPeers {
 			return
 		}
@@ -282,8 +282,8 @@ func (g *Guard) refuse(node string, err error) {
 	r.Count++
 }
 
-// Peers returns the rejected nodes, sorted by name.
-func (g *Guard) Peers() []RefusedPeer {
+// RefusedPeers returns the rejected nodes, sorted by name.
+func (g *Guard) RefusedPeers() []RefusedPeer {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	all := make([]RefusedPeer, 0, len(g.refused))

@@ -17,30 +17,30 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
-// fixedElectorate gives all nodes the same standing, with some exceptions.
-type fixedElectorate struct {
-	all  Standing
-	some map[string]Standing
+// fixedMembership gives all nodes the same standing, with some exceptions.
+type fixedMembership struct {
+	all  Role
+	some map[string]Role
 	term uint64
 
 	follows string // a node that does not lead
 	denied  string // a node that the others do not know as a voter
 }
 
-func (e fixedElectorate) Standing(_ context.Context, node string) Standing {
+func (e fixedMembership) Role(_ context.Context, node string) Role {
 	if is, ok := e.some[node]; ok {
 		return is
 	}
 	return e.all
 }
 
-func (e fixedElectorate) CurrentTerm() uint64 { return e.term }
+func (e fixedMembership) CurrentTerm() uint64 { return e.term }
 
-func (e fixedElectorate) MayLead(_ context.Context, node string) bool { return node != e.denied }
+func (e fixedMembership) MayLead(_ context.Context, node string) bool { return node != e.denied }
 
-func (fixedElectorate) TakenBack(context.Context, string, fsm.Directory) bool { return false }
+func (fixedMembership) HasRejoined(context.Context, string, fsm.Directory) bool { return false }
 
-func (e fixedElectorate) Leads(node string) bool { return node != e.follows }
+func (e fixedMembership) IsLeader(node string) bool { return node != e.follows }
 
 // messages returns one message of each kind, from a sender in a term.
 func messages(sender string, term uint64) map[string]any {
@@ -87,15 +87,15 @@ func TestWhichMessagesOfRaftCount(t *testing.T) {
 	} {
 		guard := NewGuard(hclog.NewNullLogger())
 		for kind, message := range messages(test.sender, test.term) {
-			if guard.Admit(t.Context(), test.from, message) == nil {
+			if guard.AdmitRequest(t.Context(), test.from, message) == nil {
 				t.Errorf("%s: %s is admitted before the node knows its members", test.name, kind)
 			}
 		}
-		guard.Asks(fixedElectorate{term: term, follows: "f", denied: "d", some: map[string]Standing{
-			"v": Voter, "w": Voter, "f": Voter, "n": Nonvoter, "l": VouchedVoter, "u": Unknown, "d": Unknown,
+		guard.SetMembership(fixedMembership{term: term, follows: "f", denied: "d", some: map[string]Role{
+			"v": Voter, "w": Voter, "f": Voter, "n": Nonvoter, "l": ConfirmedVoter, "u": UnknownRole, "d": UnknownRole,
 		}})
 		for kind, message := range messages(test.sender, test.term) {
-			if err := guard.Admit(t.Context(), test.from, message); (err == nil) != test.admitted(kind) {
+			if err := guard.AdmitRequest(t.Context(), test.from, message); (err == nil) != test.admitted(kind) {
 				t.Errorf("%s: %s: %v", test.name, kind, err)
 			}
 		}
@@ -105,12 +105,12 @@ func TestWhichMessagesOfRaftCount(t *testing.T) {
 func TestConfigurationsThatRaftWouldPanicAt(t *testing.T) {
 	t.Parallel()
 	guard := NewGuard(hclog.NewNullLogger())
-	guard.Asks(fixedElectorate{all: Voter})
+	guard.SetMembership(fixedMembership{all: Voter})
 	for _, message := range []any{
 		&raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ID: []byte("v")}, SnapshotVersion: 1, Configuration: []byte("garbage")},
 		&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Type: raft.LogConfiguration, Data: []byte("garbage")}}},
 	} {
-		if err := guard.Admit(t.Context(), "v", message); err == nil {
+		if err := guard.AdmitRequest(t.Context(), "v", message); err == nil {
 			t.Errorf("%T is admitted", message)
 		}
 	}
@@ -121,9 +121,9 @@ func TestConfigurationsThatRaftWouldPanicAt(t *testing.T) {
 func TestEntriesOfANewerFormatStayOutOfTheLog(t *testing.T) {
 	t.Parallel()
 	guard := NewGuard(hclog.NewNullLogger())
-	guard.Asks(fixedElectorate{all: Voter})
+	guard.SetMembership(fixedMembership{all: Voter})
 	for format, admitted := range map[byte]bool{1: true, fsm.Format: true, fsm.Format + 1: false} {
-		err := guard.Admit(t.Context(), "v", &raft.AppendEntriesRequest{
+		err := guard.AdmitRequest(t.Context(), "v", &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Index: 9, Type: raft.LogCommand, Data: []byte{format, 1, 0xa0, 0xa0}}},
 		})
 		if _, newer := errors.AsType[*fsm.FormatError](err); newer == admitted || (err == nil) != admitted {
@@ -136,9 +136,9 @@ func TestEntriesOfANewerFormatStayOutOfTheLog(t *testing.T) {
 func TestUnreadableCommandsStayOutOfTheLog(t *testing.T) {
 	t.Parallel()
 	guard := NewGuard(hclog.NewNullLogger())
-	guard.Asks(fixedElectorate{all: Voter})
+	guard.SetMembership(fixedMembership{all: Voter})
 	for _, entry := range [][]byte{nil, {1}, {1, 255, 0xa0, 0xa0}, {1, 1, 0xa0, 0xff}} {
-		if guard.Admit(t.Context(), "v", &raft.AppendEntriesRequest{
+		if guard.AdmitRequest(t.Context(), "v", &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Index: 9, Type: raft.LogCommand, Data: entry}},
 		}) == nil {
 			t.Errorf("the entry %x is admitted", entry)
@@ -151,11 +151,11 @@ func TestUnreadableCommandsStayOutOfTheLog(t *testing.T) {
 func TestEntriesOfOtherTypesStayOutOfTheLog(t *testing.T) {
 	t.Parallel()
 	guard := NewGuard(hclog.NewNullLogger())
-	guard.Asks(fixedElectorate{all: Voter})
+	guard.SetMembership(fixedMembership{all: Voter})
 	for kind, admitted := range map[raft.LogType]bool{
 		raft.LogNoop: true, raft.LogBarrier: true, raft.LogAddPeerDeprecated: false, raft.LogRemovePeerDeprecated: false, 99: false,
 	} {
-		err := guard.Admit(t.Context(), "v", &raft.AppendEntriesRequest{
+		err := guard.AdmitRequest(t.Context(), "v", &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Index: 9, Type: kind}},
 		})
 		if (err == nil) != admitted {
@@ -170,14 +170,14 @@ func TestANonVoterCausesAnElectionOnceAMinute(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard := NewGuard(hclog.NewNullLogger())
-		guard.Asks(fixedElectorate{all: Nonvoter})
+		guard.SetMembership(fixedMembership{all: Nonvoter})
 		for _, answer := range []struct {
 			term  uint64
 			after time.Duration
 			heard bool
-		}{{7, 0, false}, {7, yieldAfter - 1, false}, {7, 1, true}, {8, 0, false}, {8, yieldAfter, true}} {
+		}{{7, 0, false}, {7, stepDownAfter - 1, false}, {7, 1, true}, {8, 0, false}, {8, stepDownAfter, true}} {
 			<-time.After(answer.after)
-			if err := guard.Answered(t.Context(), "n", answer.term, 9); (err == nil) != answer.heard {
+			if err := guard.CheckResponseTerm(t.Context(), "n", answer.term, 9); (err == nil) != answer.heard {
 				t.Errorf("at %v: %v", time.Now(), err)
 			}
 		}
@@ -190,11 +190,11 @@ func TestRefusedPeersAreShown(t *testing.T) {
 	t.Parallel()
 	var log testkit.Buffer
 	guard := NewGuard(hclog.New(&hclog.LoggerOptions{Output: &log}))
-	guard.Asks(fixedElectorate{all: Voter})
+	guard.SetMembership(fixedMembership{all: Voter})
 	for range 5 {
-		_ = guard.Admit(t.Context(), "node2", &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("node2")}, Term: math.MaxUint64})
+		_ = guard.AdmitRequest(t.Context(), "node2", &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("node2")}, Term: math.MaxUint64})
 	}
-	shown := guard.Peers()
+	shown := guard.RefusedPeers()
 	if len(shown) != 1 || shown[0].Node != "node2" || shown[0].Count != 5 || !strings.Contains(shown[0].Reason, "term 18446744073709551615") || shown[0].At.IsZero() {
 		t.Errorf("shown: %+v", shown)
 	}
@@ -202,9 +202,9 @@ func TestRefusedPeersAreShown(t *testing.T) {
 		t.Errorf("%d lines: %s", n, log.String())
 	}
 	for i := range 2 * maxRefusedPeers {
-		_ = guard.Admit(t.Context(), fmt.Sprint("x", i), &raft.TimeoutNowRequest{})
+		_ = guard.AdmitRequest(t.Context(), fmt.Sprint("x", i), &raft.TimeoutNowRequest{})
 	}
-	if n := len(guard.Peers()); n != maxRefusedPeers {
+	if n := len(guard.RefusedPeers()); n != maxRefusedPeers {
 		t.Errorf("%d peers are kept", n)
 	}
 }
@@ -223,7 +223,7 @@ func TestSnapshotsThatRaftWouldReadForNothing(t *testing.T) {
 		"too large":      {raft.InstallSnapshotRequest{Term: 7, Size: maxSnapshot + 1}, "bytes"},
 		"of no size":     {raft.InstallSnapshotRequest{Term: 7, Size: -1}, "bytes"},
 	} {
-		if err := receivable(&tc.m, 7); (err == nil) != (tc.says == "") || err != nil && !strings.Contains(err.Error(), tc.says) {
+		if err := checkSnapshotRequest(&tc.m, 7); (err == nil) != (tc.says == "") || err != nil && !strings.Contains(err.Error(), tc.says) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

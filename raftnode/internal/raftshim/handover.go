@@ -7,23 +7,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// settledRounds is how often a leader must have replicated to a voter since a transfer began,
+// roundsBetweenTransfers is how often a leader must have replicated to a voter since a transfer began,
 // before another transfer may choose that voter.
-const settledRounds = 4
+const roundsBetweenTransfers = 4
 
-// handovers prevents a transfer of leadership that could end a node's ability to lead.
+// transfers prevents a transfer of leadership that could end a node's ability to lead.
 //
 // A transfer leaves a request for the goroutine that replicates to the successor, in a channel
 // with room for one. While that goroutine waits for a silent voter, the request stays there,
 // and a second transfer blocks. Raft then accepts no entries. If the term ends meanwhile, it
 // accepts none in any later term of this process (hashicorp/raft 1.7.3, leadershipTransfer).
-type handovers struct {
+type transfers struct {
 	mu     sync.Mutex
 	term   uint64                // in which the last transfer began
 	rounds map[raft.ServerID]int // of replication since then
 }
 
-func (h *handovers) replicated(id raft.ServerID, m *raft.AppendEntriesRequest) {
+func (h *transfers) recordReplication(id raft.ServerID, m *raft.AppendEntriesRequest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if m.Term == h.term && m.PrevLogEntry > 0 { // heartbeats have a goroutine of their own
@@ -31,14 +31,14 @@ func (h *handovers) replicated(id raft.ServerID, m *raft.AppendEntriesRequest) {
 	}
 }
 
-var errUnsettled = errors.New("no successor has followed the log since the last attempt; try again")
+var errNoSuccessor = errors.New("no successor has followed the log since the last attempt; try again")
 
-// HandOver starts a transfer of leadership to a voter, or with nil to any that keeps up.
-func (p *Transport) HandOver(r *raft.Raft, to *raft.Server) raft.Future {
-	to, err := p.handovers.begin(r, to)
+// TransferLeadership starts a transfer of leadership to a voter, or with nil to any that keeps up.
+func (p *Transport) TransferLeadership(r *raft.Raft, to *raft.Server) raft.Future {
+	to, err := p.transfers.begin(r, to)
 	switch {
 	case err != nil:
-		return failed{err}
+		return failedFuture{err}
 	case to == nil:
 		return r.LeadershipTransfer()
 	}
@@ -46,22 +46,22 @@ func (p *Transport) HandOver(r *raft.Raft, to *raft.Server) raft.Future {
 }
 
 // begin records a transfer, and returns the successor. With nil, Raft may choose one.
-func (h *handovers) begin(r *raft.Raft, to *raft.Server) (*raft.Server, error) {
+func (h *transfers) begin(r *raft.Raft, to *raft.Server) (*raft.Server, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r.CurrentTerm() == h.term { //mutant:second-transfer-to-a-silent-voter
-		if to = h.settled(r.GetConfiguration().Configuration(), to); to == nil {
-			return nil, errUnsettled
+		if to = h.bestSuccessor(r.GetConfiguration().Configuration(), to); to == nil {
+			return nil, errNoSuccessor
 		}
 	}
 	h.term, h.rounds = r.CurrentTerm(), map[raft.ServerID]int{}
 	return to, nil
 }
 
-// settled returns the voter with the most rounds, if it has enough. If wanted is set, no other
+// bestSuccessor returns the voter with the most rounds, if it has enough. If wanted is set, no other
 // voter counts.
-func (h *handovers) settled(cfg raft.Configuration, wanted *raft.Server) (best *raft.Server) {
-	most := settledRounds - 1
+func (h *transfers) bestSuccessor(cfg raft.Configuration, wanted *raft.Server) (best *raft.Server) {
+	most := roundsBetweenTransfers - 1
 	for _, s := range cfg.Servers {
 		if s.Suffrage == raft.Voter && (wanted == nil || s.ID == wanted.ID) && h.rounds[s.ID] > most {
 			best, most = &s, h.rounds[s.ID]
@@ -70,7 +70,7 @@ func (h *handovers) settled(cfg raft.Configuration, wanted *raft.Server) (best *
 	return best
 }
 
-// failed is a future that has failed already.
-type failed struct{ err error }
+// failedFuture is a future that has failed already.
+type failedFuture struct{ err error }
 
-func (f failed) Error() error { return f.err }
+func (f failedFuture) Error() error { return f.err }

@@ -57,9 +57,9 @@ func (h *heartbeats) put(id raft.ServerID, c *contact) {
 	}
 }
 
-// patientHeartbeat sends a heartbeat, unless one is still on its way. It excuses the follower
+// heartbeatWithGrace sends a heartbeat, unless one is still on its way. It excuses the follower
 // until that has been silent for Excuse.
-func (p *Transport) patientHeartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (p *Transport) heartbeatWithGrace(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	c := p.heartbeats.take(id, args.Term)
 	defer p.heartbeats.put(id, c)
 	if c.pending == nil {
@@ -71,7 +71,7 @@ func (p *Transport) patientHeartbeat(id raft.ServerID, target raft.ServerAddress
 			pending <- a
 		})
 	}
-	excused := time.Since(c.answered) < p.Excuse //mutant:silent-follower-excused-for-ever
+	excused := time.Since(c.answered) < p.HeartbeatGrace //mutant:silent-follower-excused-for-ever
 	var late <-chan time.Time
 	if excused {
 		late = time.After(p.Heartbeat / 4)

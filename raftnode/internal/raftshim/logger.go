@@ -38,7 +38,7 @@ func NewLogger(logger hclog.Logger) *Logger {
 
 // Warn implements [hclog.Logger].
 func (l *Logger) Warn(msg string, args ...any) {
-	if args, says := l.says(msg, args); says {
+	if args, says := l.shouldLog(msg, args); says {
 		l.Logger.Warn(msg, args...)
 	}
 }
@@ -49,13 +49,13 @@ func (l *Logger) Error(msg string, args ...any) {
 		l.Debug(msg, args...)
 		return
 	}
-	if args, says := l.says(msg, args); says {
+	if args, says := l.shouldLog(msg, args); says {
 		l.Logger.Error(msg, args...)
 	}
 }
 
-// says reports whether to log a line, and returns the arguments to log.
-func (l *Logger) says(msg string, args []any) ([]any, bool) {
+// shouldLog reports whether to log a line, and returns the arguments to log.
+func (l *Logger) shouldLog(msg string, args []any) ([]any, bool) {
 	peer := peerOf(args)
 	if peer == "" {
 		return args, true
@@ -66,7 +66,7 @@ func (l *Logger) says(msg string, args []any) ([]any, bool) {
 	r, known := l.lastLogged[key]
 	switch {
 	case !known:
-		l.forget(now)
+		l.evictOldLines(now)
 		l.lastLogged[key] = &repeats{at: now}
 		return args, true
 	case now.Sub(r.at) < repeatEvery:
@@ -80,8 +80,8 @@ func (l *Logger) says(msg string, args []any) ([]any, bool) {
 	return args, true
 }
 
-// forget makes room to remember another line.
-func (l *Logger) forget(now time.Time) {
+// evictOldLines makes room to remember another line.
+func (l *Logger) evictOldLines(now time.Time) {
 	if len(l.lastLogged) < maxRepeats {
 		return
 	}

@@ -13,8 +13,8 @@ func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if p.resigned.Load() {
 		return raft.ErrTransportShutdown
 	}
-	if isHeartbeat(args) && p.Excuse > 0 {
-		return p.patientHeartbeat(id, target, args, resp)
+	if isHeartbeat(args) && p.HeartbeatGrace > 0 {
+		return p.heartbeatWithGrace(id, target, args, resp)
 	}
 	return p.send(id, target, args, resp)
 }
@@ -26,21 +26,21 @@ func (p *Transport) send(id raft.ServerID, target raft.ServerAddress, args *raft
 	switch {
 	case err != nil || !resp.Success:
 	case isHeartbeat(args):
-		p.distances.answered(id, time.Since(began))
+		p.distances.recordRoundTrip(id, time.Since(began))
 	default:
-		p.handovers.replicated(id, args)
-		p.announcer.accepted(id, target, args)
+		p.transfers.recordReplication(id, args)
+		p.announcer.recordAccepted(id, target, args)
 	}
 	return err
 }
 
-// Far reports whether this node replicates to a far follower.
-func (p *Transport) Far() bool { return p.pipelines.Load() > 0 }
+// HasFarFollower reports whether this node replicates to a far follower.
+func (p *Transport) HasFarFollower() bool { return p.pipelines.Load() > 0 }
 
 // AppendEntriesPipeline implements [raft.Transport]. Only a far follower gets a pipeline. A near
 // one is quicker without: entries that wait for its answer share its next write.
 func (p *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	if !p.distances.far(id) { //mutant:far-follower-without-a-pipeline
+	if !p.distances.isFar(id) { //mutant:far-follower-without-a-pipeline
 		return nil, raft.ErrPipelineReplicationNotSupported
 	}
 	inner, err := p.Transport.AppendEntriesPipeline(id, target)
@@ -48,11 +48,11 @@ func (p *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, err
 	}
 	pipe := &pipeline{
-		inner: inner, via: p, to: id,
-		turn: make(chan struct{}, 1), accepted: make(chan raft.AppendFuture), closed: make(chan struct{}),
+		inner: inner, transport: p, follower: id,
+		sendLock: make(chan struct{}, 1), accepted: make(chan raft.AppendFuture), closed: make(chan struct{}),
 	}
 	p.pipelines.Add(1)
-	pipe.reading.Go(pipe.read)
+	pipe.reading.Go(pipe.readResponses)
 	return pipe, nil
 }
 
@@ -62,41 +62,41 @@ func (p *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 // block for ever (https://github.com/hashicorp/raft/issues/612). So Raft gets only successes. Any
 // other answer closes the pipeline, and Raft meets the cause again in a single message.
 type pipeline struct {
-	inner    raft.AppendPipeline
-	via      *Transport
-	to       raft.ServerID
-	turn     chan struct{} // capacity one: a lock for sending, because announcements share the pipeline
-	accepted chan raft.AppendFuture
-	closed   chan struct{}
-	reading  sync.WaitGroup
+	inner     raft.AppendPipeline
+	transport *Transport
+	follower  raft.ServerID
+	sendLock  chan struct{} // capacity one: a lock for sending, because announcements share the pipeline
+	accepted  chan raft.AppendFuture
+	closed    chan struct{}
+	reading   sync.WaitGroup
 }
 
 var errNear = errors.New("the follower has turned out to be near, and needs no pipeline")
 
 // AppendEntries implements [raft.AppendPipeline].
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if !p.via.distances.far(p.to) {
+	if !p.transport.distances.isFar(p.follower) {
 		return nil, errNear
 	}
 	sent, err := p.send(args, resp)
 	if err == nil {
 		// An announcement cannot overtake these entries, so it need not wait for their answer.
-		p.via.announcer.has(p.to, args, func(m *raft.AppendEntriesRequest) { _, _ = p.send(m, new(raft.AppendEntriesResponse)) })
+		p.transport.announcer.recordSent(p.follower, args, func(m *raft.AppendEntriesRequest) { _, _ = p.send(m, new(raft.AppendEntriesResponse)) })
 	}
 	return sent, err
 }
 
 func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if p.via.resigned.Load() {
+	if p.transport.resigned.Load() {
 		return nil, raft.ErrTransportShutdown
 	}
-	p.turn <- struct{}{}
-	defer func() { <-p.turn }()
+	p.sendLock <- struct{}{}
+	defer func() { <-p.sendLock }()
 	return p.inner.AppendEntries(args, resp)
 }
 
-// read passes successes on to Raft, until there is another answer or Raft closes the pipeline.
-func (p *pipeline) read() {
+// readResponses passes successes on to Raft, until there is another answer or Raft closes the pipeline.
+func (p *pipeline) readResponses() {
 	defer func() { _ = p.inner.Close() }() //mutant:pipeline-outlives-a-refusal
 	for {
 		var answer raft.AppendFuture
@@ -108,7 +108,7 @@ func (p *pipeline) read() {
 		if answer.Error() != nil || !answer.Response().Success || answer.Response().Term > answer.Request().Term {
 			return
 		}
-		p.via.handovers.replicated(p.to, answer.Request())
+		p.transport.transfers.recordReplication(p.follower, answer.Request())
 		select {
 		case p.accepted <- answer:
 		case <-p.closed:
@@ -124,6 +124,6 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.accepted }
 func (p *pipeline) Close() error {
 	close(p.closed)
 	p.reading.Wait()
-	p.via.pipelines.Add(-1)
+	p.transport.pipelines.Add(-1)
 	return nil
 }

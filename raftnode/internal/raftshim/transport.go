@@ -17,10 +17,10 @@ import (
 //     the end of its log, and then panic when it looks for that end. So Transport
 //     answers that the snapshot is installed if this node has applied all of it
 //     (Ongaro and Ousterhout, section 7).
-//   - A snapshot that reaches a candidate, see heartbeatOf.
+//   - A snapshot that reaches a candidate, see heartbeatBefore.
 //   - Entries that follow an index inside a snapshot, see dropBefore.
 //   - The first entries of a new node: Transport rejects them until the node's
-//     membership is committed, see isPeer.
+//     membership is committed, see confirmOwnMembership.
 //   - A second transfer of leadership to a silent voter, see handovers.
 type Transport struct {
 	raft.Transport
@@ -28,36 +28,36 @@ type Transport struct {
 	Logs      raft.LogStore      // the log store that Raft must use
 	Snapshots raft.SnapshotStore // the snapshot store that Raft must use
 
-	// BeforeHandOver is called before this node makes another one the leader.
-	BeforeHandOver func()
+	// BeforeTransfer is called before this node makes another one the leader.
+	BeforeTransfer func()
 
-	Heartbeat time.Duration // Raft's heartbeat timeout; default 1s
-	Excuse    time.Duration // for how long a silent follower still counts as in contact, see heartbeats
+	Heartbeat      time.Duration // Raft's heartbeat timeout; default 1s
+	HeartbeatGrace time.Duration // for how long a silent follower still counts as in contact, see heartbeats
 
-	tail     *tailLog // the same as logs
-	consumer chan raft.RPC
-	isPeer   func(ctx context.Context, leader string) error
-	votes    *Votes
-	serving  atomic.Pointer[raft.Raft] // nil until Serve runs
-	stopped  chan struct{}             // closed when Serve ends
-	resigned atomic.Bool
+	tail              *tailLog // the same as logs
+	consumer          chan raft.RPC
+	confirmMembership func(ctx context.Context, leader string) error
+	votes             *Votes
+	serving           atomic.Pointer[raft.Raft] // nil until Serve runs
+	stopped           chan struct{}             // closed when Serve ends
+	resigned          atomic.Bool
 
 	campaign   campaign
 	heartbeats heartbeats
-	handovers  handovers
+	transfers  transfers
 	announcer  announcer
 	distances  distances
 	pipelines  atomic.Int32 // that are open
 }
 
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no
-// message on until Serve runs. If isPeer returns an error, the node rejects its first
+// message on until Serve runs. If confirmOwnMembership returns an error, the node rejects its first
 // entries with that error.
-func NewTransport(t raft.Transport, logs raft.LogStore, snapshots raft.SnapshotStore, votes *Votes, isPeer func(ctx context.Context, leader string) error) *Transport {
+func NewTransport(t raft.Transport, logs raft.LogStore, snapshots raft.SnapshotStore, votes *Votes, confirmMembership func(ctx context.Context, leader string) error) *Transport {
 	tail := &tailLog{LogStore: logs}
 	p := &Transport{
 		Transport: t, Logs: tail, Snapshots: &verifiedSnapshots{snapshots, &tail.installing},
-		tail: tail, consumer: make(chan raft.RPC), isPeer: isPeer, votes: votes, BeforeHandOver: func() {},
+		tail: tail, consumer: make(chan raft.RPC), confirmMembership: confirmMembership, votes: votes, BeforeTransfer: func() {},
 		announcer: announcer{transport: t}, stopped: make(chan struct{}), Heartbeat: time.Second,
 	}
 	p.WithPreVote, _ = t.(raft.WithPreVote)
@@ -77,7 +77,7 @@ func (p *Transport) Close() error {
 
 // TimeoutNow implements [raft.Transport]. Raft sends it to hand leadership over.
 func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	p.BeforeHandOver()
+	p.BeforeTransfer()
 	return p.Transport.TimeoutNow(id, target, args, resp)
 }
 
@@ -90,10 +90,10 @@ func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	for {
 		select {
 		case rpc := <-p.Transport.Consumer():
-			denied := denial(rpc.Command, r.CurrentTerm())
+			denied := voteRejection(rpc.Command, r.CurrentTerm())
 			if denied == nil {
-				p.pass(ctx, rpc, r)
-			} else if p.votes.decide(func() { p.pass(ctx, rpc, r) }) {
+				p.handleRPC(ctx, rpc, r)
+			} else if p.votes.voteUnlessWithheld(func() { p.handleRPC(ctx, rpc, r) }) {
 				rpc.Respond(denied, nil)
 			}
 		case <-ctx.Done():
@@ -102,9 +102,9 @@ func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	}
 }
 
-func (p *Transport) pass(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
-	if leader, brings := bringsLog(rpc.Command); brings && r.LastIndex() == 0 {
-		if err := p.isPeer(ctx, leader); err != nil {
+func (p *Transport) handleRPC(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
+	if leader, brings := carriesLog(rpc.Command); brings && r.LastIndex() == 0 {
+		if err := p.confirmMembership(ctx, leader); err != nil {
 			if rpc.Reader != nil {
 				_, _ = io.Copy(io.Discard, rpc.Reader) // drains the content, so that the next message can follow
 			}
@@ -121,23 +121,23 @@ func (p *Transport) pass(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
 		return
 	}
 	if ok {
-		p.hand(ctx, raft.RPC{Command: heartbeatOf(install)}) //mutant:candidate-keeps-a-silent-leader
+		p.callRaft(ctx, raft.RPC{Command: heartbeatBefore(install)}) //mutant:candidate-keeps-a-silent-leader
 		p.tail.installing.Store(install.LastLogIndex)
 		defer p.tail.installing.Store(0) //mutant:installing-for-ever
 	}
 	passed := rpc
 	if entries, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-		passed.Command = p.append(entries, r)
+		passed.Command = p.correctAppendEntries(entries, r)
 	}
-	if answer, answered := p.hand(ctx, passed); answered {
-		p.campaign.denyRival(rpc.Command, answer.Response, r)
-		p.campaign.answered(answer.Response, p.Heartbeat, r.ReloadableConfig().ElectionTimeout)
+	if answer, answered := p.callRaft(ctx, passed); answered {
+		p.campaign.revokeRivalPreVote(rpc.Command, answer.Response, r)
+		p.campaign.recordResponse(answer.Response, p.Heartbeat, r.ReloadableConfig().ElectionTimeout)
 		rpc.RespChan <- answer
 	}
 }
 
-// hand gives Raft a message and waits for the answer until ctx ends.
-func (p *Transport) hand(ctx context.Context, rpc raft.RPC) (answer raft.RPCResponse, answered bool) {
+// callRaft gives Raft a message and waits for the answer until ctx ends.
+func (p *Transport) callRaft(ctx context.Context, rpc raft.RPC) (answer raft.RPCResponse, answered bool) {
 	answers := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answers
 	select {
@@ -153,16 +153,16 @@ func (p *Transport) hand(ctx context.Context, rpc raft.RPC) (answer raft.RPCResp
 	}
 }
 
-// heartbeatOf returns the heartbeat that Raft must receive before the snapshot m. A
+// heartbeatBefore returns the heartbeat that Raft must receive before the snapshot m. A
 // snapshot alone tells a candidate who the leader is, but leaves it a candidate. Only a
 // follower forgets a lost leader. So after losing that leader, the candidate would refuse
 // its vote to all others forever.
-func heartbeatOf(m *raft.InstallSnapshotRequest) *raft.AppendEntriesRequest {
+func heartbeatBefore(m *raft.InstallSnapshotRequest) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{RPCHeader: m.RPCHeader, Term: m.Term}
 }
 
-// bringsLog reports whether a message would start an empty log, and returns its sender.
-func bringsLog(command any) (leader string, brings bool) {
+// carriesLog reports whether a message would start an empty log, and returns its sender.
+func carriesLog(command any) (leader string, brings bool) {
 	switch m := command.(type) {
 	case *raft.AppendEntriesRequest:
 		return string(m.ID), len(m.Entries) > 0
@@ -172,13 +172,13 @@ func bringsLog(command any) (leader string, brings bool) {
 	return "", false
 }
 
-// append corrects two faults of hashicorp/raft in what it does with a leader's entries.
+// correctAppendEntries corrects two faults of hashicorp/raft in what it does with a leader's entries.
 //
 // Invariant: every leader of this term or a later one has all entries that this node has
 // applied (leader completeness). It may lack the entries after those. So this node must
 // compare the latter with the leader's log before it commits them, and never needs to
 // compare the former.
-func (p *Transport) append(m *raft.AppendEntriesRequest, r *raft.Raft) *raft.AppendEntriesRequest {
+func (p *Transport) correctAppendEntries(m *raft.AppendEntriesRequest, r *raft.Raft) *raft.AppendEntriesRequest {
 	if m.Term < r.CurrentTerm() {
 		return m // from a deposed leader; Raft rejects it
 	}

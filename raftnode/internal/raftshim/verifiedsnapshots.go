@@ -30,7 +30,7 @@ func (v *verifiedSnapshots) Create(version raft.SnapshotVersion, index, term uin
 	content, to := io.Pipe()
 	read := make(chan error, 1)
 	go func() { read <- verify(content, index) }()
-	return &verifiedSink{SnapshotSink: sink, to: to, verdict: sync.OnceValue(func() error { return <-read })}, nil
+	return &verifiedSink{SnapshotSink: sink, to: to, result: sync.OnceValue(func() error { return <-read })}, nil
 }
 
 // verify decodes a whole snapshot, whose last entry must not be after index.
@@ -51,8 +51,8 @@ func verify(content *io.PipeReader, index uint64) error {
 // and [clone.Persist] closes that one first.
 type verifiedSink struct {
 	raft.SnapshotSink
-	to      *io.PipeWriter
-	verdict func() error // waits for the result of verify
+	to     *io.PipeWriter
+	result func() error // waits for the result of verify
 }
 
 // Write implements [io.Writer].
@@ -65,8 +65,8 @@ func (s *verifiedSink) Write(b []byte) (int, error) {
 
 // Close implements [io.Closer]. It discards an unreadable snapshot.
 func (s *verifiedSink) Close() error {
-	_ = s.to.Close()                    // never fails
-	if err := s.verdict(); err != nil { //mutant:snapshot-kept-unread
+	_ = s.to.Close()                   // never fails
+	if err := s.result(); err != nil { //mutant:snapshot-kept-unread
 		return errors.Join(fmt.Errorf("the snapshot cannot be read: %w", err), s.SnapshotSink.Cancel())
 	}
 	return s.SnapshotSink.Close()
@@ -75,6 +75,6 @@ func (s *verifiedSink) Close() error {
 // Cancel implements [raft.SnapshotSink].
 func (s *verifiedSink) Cancel() error {
 	s.to.CloseWithError(io.ErrUnexpectedEOF)
-	_ = s.verdict() // waits for verify to end; the result does not matter
+	_ = s.result() // waits for verify to end; the result does not matter
 	return s.SnapshotSink.Cancel()
 }

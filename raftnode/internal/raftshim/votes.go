@@ -7,11 +7,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// LongestWithheld is how long a leader may ask a node at most to withhold its vote.
-const LongestWithheld = 100 * time.Millisecond
+// MaxWithhold is how long a leader may ask a node at most to withhold its vote.
+const MaxWithhold = 100 * time.Millisecond
 
-// longestPromise leaves room for the error of the clocks.
-const longestPromise = 2 * LongestWithheld
+// maxPromise leaves room for the error of the clocks.
+const maxPromise = 2 * MaxWithhold
 
 // Votes lets a node promise its leader that it withholds its vote for a moment. While a
 // majority has promised that, no other node can become the leader.
@@ -26,13 +26,13 @@ type Votes struct {
 // NewVotes returns the votes of a node that has just started. It withholds its vote at
 // first, because an earlier process may have promised that.
 func NewVotes(clock func() time.Duration) *Votes {
-	return &Votes{clock: clock, deciding: make(chan struct{}, 1), until: clock() + longestPromise}
+	return &Votes{clock: clock, deciding: make(chan struct{}, 1), until: clock() + maxPromise}
 }
 
 // Withhold makes the node vote for no candidate for a time. It returns false, and promises
 // nothing, if the time is longer than allowed or if the node is about to vote.
 func (v *Votes) Withhold(span time.Duration) bool {
-	if span <= 0 || span > longestPromise {
+	if span <= 0 || span > maxPromise {
 		return false
 	}
 	select {
@@ -47,35 +47,35 @@ func (v *Votes) Withhold(span time.Duration) bool {
 	return true
 }
 
-// left returns how long the vote is withheld.
-func (v *Votes) left() time.Duration {
+// withheldFor returns how long the vote is withheld.
+func (v *Votes) withheldFor() time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.until - v.clock()
 }
 
-// decide calls vote, unless the vote is withheld now. Until vote returns, the node
+// voteUnlessWithheld calls vote, unless the vote is withheld now. Until vote returns, the node
 // promises nothing.
-func (v *Votes) decide(vote func()) (withheld bool) {
+func (v *Votes) voteUnlessWithheld(vote func()) (withheld bool) {
 	v.deciding <- struct{}{} // only a promise may hold it, for a moment
 	defer func() { <-v.deciding }()
-	if v.left() > 0 { //mutant:votes-in-spite-of-a-promise
+	if v.withheldFor() > 0 { //mutant:votes-in-spite-of-a-promise
 		return true
 	}
 	vote()
 	return false
 }
 
-// wait returns once the node may vote.
-func (v *Votes) wait() {
-	for left := v.left(); left > 0; left = v.left() {
+// waitUntilFree returns once the node may vote.
+func (v *Votes) waitUntilFree() {
+	for left := v.withheldFor(); left > 0; left = v.withheldFor() {
 		<-time.After(max(left, time.Millisecond)) // the clock may be slower than the timer
 	}
 }
 
-// denial returns the answer that denies a candidate the vote, or nil if the message asks
+// voteRejection returns the answer that denies a candidate the vote, or nil if the message asks
 // for none.
-func denial(command any, term uint64) any {
+func voteRejection(command any, term uint64) any {
 	switch m := command.(type) {
 	case *raft.RequestVoteRequest:
 		return &raft.RequestVoteResponse{RPCHeader: m.RPCHeader, Term: term}

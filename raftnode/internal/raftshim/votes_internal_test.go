@@ -11,7 +11,7 @@ func TestVotesAreWithheldAsPromised(t *testing.T) {
 	v := NewVotes(func() time.Duration { return now })
 	votes := func() bool {
 		voted := false
-		return !v.decide(func() { voted = true }) && voted
+		return !v.voteUnlessWithheld(func() { voted = true }) && voted
 	}
 	for _, step := range []struct {
 		what     string
@@ -20,12 +20,12 @@ func TestVotesAreWithheldAsPromised(t *testing.T) {
 		passed   time.Duration
 		votes    bool
 	}{
-		{what: "after the start: an earlier process may have promised", passed: longestPromise - 1},
+		{what: "after the start: an earlier process may have promised", passed: maxPromise - 1},
 		{what: "later", passed: 1, votes: true},
 		{what: "promised", withhold: 20 * time.Millisecond, promised: true, passed: 20*time.Millisecond - 1},
 		{what: "a shorter promise ends no longer one", withhold: 1, promised: true},
 		{what: "the promise has ended", passed: 1, votes: true},
-		{what: "longer than allowed", withhold: longestPromise + 1, votes: true},
+		{what: "longer than allowed", withhold: maxPromise + 1, votes: true},
 		{what: "no time", withhold: 0, votes: true},
 	} {
 		if got := v.Withhold(step.withhold); got != step.promised {
@@ -36,7 +36,7 @@ func TestVotesAreWithheldAsPromised(t *testing.T) {
 			t.Errorf("%s: votes %v, want %v", step.what, got, step.votes)
 		}
 	}
-	if v.decide(func() {
+	if v.voteUnlessWithheld(func() {
 		if v.Withhold(1) {
 			t.Error("promised to withhold the vote that it gives")
 		}

@@ -23,12 +23,12 @@ type Replica struct {
 	// WallClock tells whether a request comes late. Set it before Raft starts.
 	WallClock func() time.Time
 
-	mu      sync.RWMutex
-	state   *fsm.State
-	shared  atomic.Pointer[fsm.State] // the copy that readers share; nil until one needs it after a change
-	changed chan struct{}             // closed and replaced at every change
-	since   Amount                    // log since the last snapshot
-	logger  hclog.Logger
+	mu            sync.RWMutex
+	state         *fsm.State
+	shared        atomic.Pointer[fsm.State] // the copy that readers share; nil until one needs it after a change
+	changed       chan struct{}             // closed and replaced at every change
+	sinceSnapshot Amount                    // log since the last snapshot
+	logger        hclog.Logger
 
 	late atomic.Pointer[map[string]bool] // see Late
 
@@ -57,7 +57,7 @@ func (r *Replica) ApplyBatch(entries []*raft.Log) []any {
 	defer r.mu.Unlock()
 	defer r.wake()
 	r.shared.Store(nil) // first, so that a goroutine that wakes reads the change //mutant:readers-keep-an-old-copy
-	r.since.add(entries)
+	r.sinceSnapshot.add(entries)
 	answers := make([]any, len(entries))
 	for i, entry := range entries {
 		if entry.Type == raft.LogCommand {
@@ -102,21 +102,21 @@ func completeMeta(meta fsm.Meta, entry *raft.Log) fsm.Meta {
 func (r *Replica) Snapshot() (raft.FSMSnapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return clone{state: r.state.Clone(), since: r.since, of: r}, nil
+	return snapshot{state: r.state.Clone(), since: r.sinceSnapshot, of: r}, nil
 }
 
 // Unsaved returns how much log there is since the last snapshot.
 func (r *Replica) Unsaved() Amount {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return r.since
+	return r.sinceSnapshot
 }
 
 // saved subtracts the log that a finished snapshot holds.
 func (r *Replica) saved(held Amount) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.since.sub(held)
+	r.sinceSnapshot.sub(held)
 }
 
 // Restore implements [raft.FSM]. It rejects a snapshot that is older than the state. Raft
@@ -133,7 +133,7 @@ func (r *Replica) Restore(rc io.ReadCloser) error {
 	if now := r.state.Index(); state.Index() < now {
 		return fmt.Errorf("a snapshot of index %d came too late: %d is applied", state.Index(), now)
 	}
-	r.state, r.since = state, Amount{}
+	r.state, r.sinceSnapshot = state, Amount{}
 	r.Reconfigured() //mutant:snapshot-hides-a-change-of-voters
 	r.shared.Store(nil)
 	r.wake()
@@ -214,16 +214,16 @@ func (r *Replica) Index() (applied uint64) {
 	return applied
 }
 
-// clone is a private copy of the state for a snapshot. It also holds the amount of log
+// snapshot is a private copy of the state for a snapshot. It also holds the amount of log
 // since the previous snapshot.
-type clone struct {
+type snapshot struct {
 	state *fsm.State
 	since Amount
 	of    *Replica
 }
 
 // Persist implements [raft.FSMSnapshot].
-func (c clone) Persist(sink raft.SnapshotSink) error {
+func (c snapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := c.state.WriteTo(sink); err != nil {
 		_ = sink.Cancel()
 		return err
@@ -236,7 +236,7 @@ func (c clone) Persist(sink raft.SnapshotSink) error {
 }
 
 // Release implements [raft.FSMSnapshot].
-func (clone) Release() {}
+func (snapshot) Release() {}
 
 // Amount is a number of log entries and their total size.
 type Amount struct {

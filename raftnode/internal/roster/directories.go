@@ -17,22 +17,22 @@ import (
 // might still accept a voter that has lost its directory. The two could then elect a
 // leader that lacks acknowledged entries.
 type Directories struct {
-	logged map[string][]loggedDirectory    // by node, in log order; read when the log is opened, then constant
+	logged map[string][]registrationEntry  // by node, in log order; read when the log is opened, then constant
 	state  atomic.Pointer[replica.Replica] // nil until the node has one
 }
 
-// loggedDirectory is a log entry that registers a node's directory or removes the node.
-type loggedDirectory struct {
+// registrationEntry is a log entry that registers a node's directory or removes the node.
+type registrationEntry struct {
 	index uint64
 	cmd   fsm.Command
 }
 
-// Reads makes the directories include those in a node's state.
-func (d *Directories) Reads(state *replica.Replica) { d.state.Store(state) }
+// SetReplica makes the directories include those in a node's state.
+func (d *Directories) SetReplica(state *replica.Replica) { d.state.Store(state) }
 
-// after returns the node's registration after this entry, given the one before it. An entry
+// applyTo returns the node's registration after this entry, given the one before it. An entry
 // never replaces a later start of the same directory with an earlier one.
-func (l loggedDirectory) after(known fsm.Node) fsm.Node {
+func (l registrationEntry) applyTo(known fsm.Node) fsm.Node {
 	switch c := l.cmd.(type) {
 	case fsm.RegisterNode:
 		if c.Admitted(known.Directory) {
@@ -46,9 +46,9 @@ func (l loggedDirectory) after(known fsm.Node) fsm.Node {
 	return known
 }
 
-// known returns the directory that a node has. It starts from the state, which may come
+// lookup returns the directory that a node has. It starts from the state, which may come
 // from a snapshot, and adds only log entries that the state does not contain yet.
-func (d *Directories) known(state *replica.Replica, id string) fsm.Directory {
+func (d *Directories) lookup(state *replica.Replica, id string) fsm.Directory {
 	var known fsm.Node
 	var applied uint64
 	state.View(func(s *fsm.State) {
@@ -57,17 +57,17 @@ func (d *Directories) known(state *replica.Replica, id string) fsm.Directory {
 	})
 	for _, entry := range d.logged[id] {
 		if entry.index > applied { //mutant:log-hides-the-state,snapshot-hides-the-log
-			known = entry.after(known)
+			known = entry.applyTo(known)
 		}
 	}
 	return known.Directory
 }
 
-// Of returns the directory that a node has, or zero if the node has registered none.
+// Registered returns the directory that a node has, or zero if the node has registered none.
 // Every directory is accepted in that case.
-func (d *Directories) Of(id string) fsm.Directory {
+func (d *Directories) Registered(id string) fsm.Directory {
 	if state := d.state.Load(); state != nil {
-		return d.known(state, id)
+		return d.lookup(state, id)
 	}
 	return fsm.Directory{}
 }
@@ -91,35 +91,35 @@ func (d *Directories) Registration(id string) (node fsm.Node) {
 }
 
 // Check rejects a node whose directory does not follow from the known one.
-func (d *Directories) Check(id string, is fsm.Directory) error {
+func (d *Directories) Check(id string, presented fsm.Directory) error {
 	state := d.state.Load()
 	if state == nil {
 		return fmt.Errorf("this node is starting, and does not know yet which data directory node %q has", id)
 	}
-	known := d.known(state, id)
-	if is.Follows(known) { //mutant:emptied-disk-votes,older-copy-votes
+	known := d.lookup(state, id)
+	if presented.Follows(known) { //mutant:emptied-disk-votes,older-copy-votes
 		return nil
 	}
-	return refusedDirectory(id, is, known)
+	return directoryError(id, presented, known)
 }
 
-// refusedDirectory returns the error for a node with an unexpected data directory.
-func refusedDirectory(id string, is, known fsm.Directory) error {
-	if known.Left() && is.ID == known.ID {
+// directoryError returns the error for a node with an unexpected data directory.
+func directoryError(id string, presented, known fsm.Directory) error {
+	if known.Left() && presented.ID == known.ID {
 		return fmt.Errorf("the deployment was recovered without node %q, whose data directory is from before", id)
 	}
-	if is.ID == known.ID {
+	if presented.ID == known.ID {
 		return fmt.Errorf("the data directory of node %q is an older copy (start %d, start %d is known): it has forgotten votes and "+
-			"acknowledged changes; empty it and start the node again: it is taken back as a new one", id, is.Start, known.Start)
+			"acknowledged changes; empty it and start the node again: it is taken back as a new one", id, presented.Start, known.Start)
 	}
 	return fmt.Errorf("the data directory of node %q is not the one that is known (%s, not %s): it was emptied or replaced, and its votes are lost; "+
-		"the leader takes the node back as a new one while a majority of the others is up", id, is.ID, known.ID)
+		"the leader takes the node back as a new one while a majority of the others is up", id, presented.ID, known.ID)
 }
 
 // ReadLog reads the directories in the log. The function each calls its argument with
 // every entry.
 func (d *Directories) ReadLog(each func(func(*raft.Log) error) error) error {
-	d.logged = map[string][]loggedDirectory{}
+	d.logged = map[string][]registrationEntry{}
 	return each(func(entry *raft.Log) error {
 		if entry.Type != raft.LogCommand {
 			return nil
@@ -130,9 +130,9 @@ func (d *Directories) ReadLog(each func(func(*raft.Log) error) error) error {
 		}
 		switch c := cmd.(type) {
 		case fsm.RegisterNode:
-			d.logged[c.Node.ID] = append(d.logged[c.Node.ID], loggedDirectory{entry.Index, c})
+			d.logged[c.Node.ID] = append(d.logged[c.Node.ID], registrationEntry{entry.Index, c})
 		case fsm.RemoveNode:
-			d.logged[c.ID] = append(d.logged[c.ID], loggedDirectory{entry.Index, c})
+			d.logged[c.ID] = append(d.logged[c.ID], registrationEntry{entry.Index, c})
 		}
 		return nil
 	})

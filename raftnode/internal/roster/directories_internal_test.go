@@ -53,14 +53,14 @@ func TestWhichDirectoryIsKnown(t *testing.T) {
 				}
 				state.ApplyBatch([]*raft.Log{{Index: uint64(i) + 1, Term: 1, Data: entry}})
 			}
-			d := &Directories{logged: map[string][]loggedDirectory{}}
+			d := &Directories{logged: map[string][]registrationEntry{}}
 			for i, cmd := range test.logged {
-				d.logged["b"] = append(d.logged["b"], loggedDirectory{uint64(i) + 1, cmd})
+				d.logged["b"] = append(d.logged["b"], registrationEntry{uint64(i) + 1, cmd})
 			}
 			if err := d.Check("b", test.is); err == nil {
 				t.Error("a node that has not read its snapshot yet hears anybody")
 			}
-			d.Reads(state)
+			d.SetReplica(state)
 			if err := d.Check("b", test.is); (err == nil) != test.heard {
 				t.Errorf("%+v: %v", test.is, err)
 			}

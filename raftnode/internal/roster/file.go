@@ -23,12 +23,12 @@ const (
 	// After a restart, the node can dial them there without asking first.
 	fileName   = "peers.json"
 	fileFormat = 1
-	// maxFile is the maximum size of the file in bytes, enough for about 60 peers.
-	maxFile = 64 << 10
+	// maxFileSize is the maximum size of the file in bytes, enough for about 60 peers.
+	maxFileSize = 64 << 10
 )
 
-// record is the content of the file peers.json in the data directory.
-type record struct {
+// fileContent is the content of the file peers.json in the data directory.
+type fileContent struct {
 	Format int                   `json:"format"`
 	Nodes  map[string]peerRecord `json:"nodes"`
 }
@@ -41,13 +41,13 @@ type peerRecord struct {
 	Start     uint64 `json:"start,omitempty"`
 	Nonce     string `json:"nonce,omitempty"`
 
-	// Heard is when the peer last answered. It is exact once the peer is silent, and up to
-	// heardEvery too early before. People read it if this node is all that is left.
-	Heard fsm.Time `json:"heard,omitempty"`
+	// LastContact is when the peer last answered. It is exact once the peer is silent, and up to
+	// lastContactResolution too early before. People read it if this node is all that is left.
+	LastContact fsm.Time `json:"heard,omitempty"`
 }
 
-// heardEvery is how often the file is written although nothing but the time has changed.
-const heardEvery = time.Minute
+// lastContactResolution is how often the file is written although nothing but the time has changed.
+const lastContactResolution = time.Minute
 
 // file is where a roster is saved. If the file cannot be read or written, the node only
 // logs that, because it can ask its peers again.
@@ -57,9 +57,9 @@ type file struct {
 	logger hclog.Logger
 }
 
-// Saved reports whether a data directory has a roster. It has one once its node has met a
+// FileExists reports whether a data directory has a roster. It has one once its node has met a
 // peer, unless either of them ran the release df4a9ef.
-func Saved(dir string) bool {
+func FileExists(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, fileName))
 	return err == nil
 }
@@ -73,14 +73,14 @@ func Open(dir, deployment string, logger hclog.Logger) *Roster {
 		logger.Warn("saved peer addresses unreadable, asking the peers", "error", err)
 	}
 	for id, p := range kept {
-		proof := Introduction{Node: id, Start: p.Start, Nonce: p.Nonce, Meta: identity.Meta{
+		proof := Identity{Node: id, Start: p.Start, Nonce: p.Nonce, Meta: identity.Meta{
 			Deployment: deployment, Raft: p.Raft, API: p.API, Directory: p.Directory, Format: int(fsm.Format),
 		}}
-		if err := errors.Join(identity.ValidateName("node", id), proof.check(id, deployment)); err != nil {
+		if err := errors.Join(identity.ValidateName("node", id), proof.validate(id, deployment)); err != nil {
 			logger.Warn("saved peer address ignored", "peer", id, "error", err)
 			continue
 		}
-		r.nodes[id] = &acquaintance{proof: proof, heard: p.Heard}
+		r.nodes[id] = &peerState{verified: proof, savedContact: p.LastContact}
 	}
 	f.saved = r.records()
 	r.file = f
@@ -95,13 +95,13 @@ func (f *file) read() (map[string]peerRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	content, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
 	if err := errors.Join(err, file.Close()); err != nil {
 		return nil, fmt.Errorf("read %s: %w", f.path, err)
 	}
-	var saved record
-	if err := json.Unmarshal(content, &saved); err != nil || len(content) > maxFile {
-		return nil, fmt.Errorf("%s is damaged or has more than %d bytes: %w", f.path, maxFile, err)
+	var saved fileContent
+	if err := json.Unmarshal(content, &saved); err != nil || len(content) > maxFileSize {
+		return nil, fmt.Errorf("%s is damaged or has more than %d bytes: %w", f.path, maxFileSize, err)
 	}
 	if saved.Format != fileFormat {
 		return nil, fmt.Errorf("%s has format %d, this release reads %d", f.path, saved.Format, fileFormat)
@@ -120,9 +120,9 @@ func (r *Roster) Save() {
 	if maps.Equal(now, f.saved) {
 		return
 	}
-	content, err := json.Marshal(record{Format: fileFormat, Nodes: now})
-	if err == nil && len(content) >= maxFile {
-		err = fmt.Errorf("%d bytes for %d peers, at most %d are kept", len(content), len(now), maxFile)
+	content, err := json.Marshal(fileContent{Format: fileFormat, Nodes: now})
+	if err == nil && len(content) >= maxFileSize {
+		err = fmt.Errorf("%d bytes for %d peers, at most %d are kept", len(content), len(now), maxFileSize)
 	}
 	if err == nil {
 		err = disk.WriteDurably(f.path, append(content, '\n'))
@@ -139,8 +139,8 @@ func (r *Roster) records() map[string]peerRecord {
 	defer r.mu.Unlock()
 	all := make(map[string]peerRecord)
 	for id, a := range r.nodes {
-		if p := a.proof; p.Node != "" && !a.stranger {
-			all[id] = peerRecord{Raft: p.Meta.Raft, API: p.Meta.API, Directory: p.Meta.Directory, Start: p.Start, Nonce: p.Nonce, Heard: a.lastHeard()}
+		if p := a.verified; p.Node != "" && !a.nonMember {
+			all[id] = peerRecord{Raft: p.Meta.Raft, API: p.Meta.API, Directory: p.Meta.Directory, Start: p.Start, Nonce: p.Nonce, LastContact: a.lastContact()}
 		}
 	}
 	return all

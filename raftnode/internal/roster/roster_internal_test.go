@@ -20,15 +20,15 @@ import (
 func TestRosterIsKept(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	known := func(id, at string) Meeting {
-		return Meeting{proof: Introduction{Node: id, Start: 3, Nonce: "n", Meta: identity.Meta{
+	known := func(id, at string) ProbeResult {
+		return ProbeResult{verified: Identity{Node: id, Start: 3, Nonce: "n", Meta: identity.Meta{
 			Deployment: "east", Raft: at, API: "x:80", Format: int(fsm.Format), Directory: "d",
 		}}}
 	}
 	r := Open(dir, "east", hclog.NewNullLogger())
-	r.Note(identity.Peer{ID: "b"}, known("b", "b:7"), time.Now())
-	r.Note(identity.Peer{ID: "z"}, known("z", "z:7"), time.Now())
-	r.Keep([]identity.Peer{{ID: "b"}}, []identity.Peer{{ID: "z"}})
+	r.Record(identity.Peer{ID: "b"}, known("b", "b:7"), time.Now())
+	r.Record(identity.Peer{ID: "z"}, known("z", "z:7"), time.Now())
+	r.Retain([]identity.Peer{{ID: "b"}}, []identity.Peer{{ID: "z"}})
 	r.Save()
 	info, err := os.Stat(filepath.Join(dir, fileName))
 	if err != nil || info.Mode() != 0o600 {
@@ -38,20 +38,20 @@ func TestRosterIsKept(t *testing.T) {
 	if address, ok := r.RaftAddress("b"); !ok || address != "b:7" {
 		t.Errorf("b is at %q", address)
 	}
-	if proof, _ := r.Proven("b"); proof.Directory() != (fsm.Directory{ID: "d", Start: 3, Nonce: "n"}) {
+	if proof, _ := r.Verified("b"); proof.Directory() != (fsm.Directory{ID: "d", Start: 3, Nonce: "n"}) {
 		t.Errorf("b has %+v", proof.Directory())
 	}
-	if _, ok := r.Proven("z"); ok {
+	if _, ok := r.Verified("z"); ok {
 		t.Error("a node that is no peer is kept")
 	}
-	if len(r.Answering()) != 0 {
+	if len(r.ReachablePeers()) != 0 {
 		t.Error("what was kept counts as an answer")
 	}
 	for name, content := range map[string]string{
 		"damaged":           `{"format":1,"nodes":{"b":`,
 		"of a newer format": `{"format":2,"nodes":{"b":{"raft":"b:7","api":"x:80"}}}`,
 		"no address":        `{"format":1,"nodes":{"b":{"raft":"","api":"x:80"}}}`,
-		"too long":          `{"format":1,"nodes":{"b":{"raft":"b:7","api":"x:80"}}}` + strings.Repeat(" ", maxFile),
+		"too long":          `{"format":1,"nodes":{"b":{"raft":"b:7","api":"x:80"}}}` + strings.Repeat(" ", maxFileSize),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, fileName), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -66,26 +66,26 @@ func TestRosterIsKept(t *testing.T) {
 func TestRosterKeepsWhenPeersWereHeard(t *testing.T) {
 	t.Parallel()
 	dir, at := t.TempDir(), time.Date(2026, 11, 22, 3, 0, 42, 0, time.UTC)
-	answer := Meeting{proof: Introduction{Node: "b", Meta: identity.Meta{Deployment: "east", Raft: "b:7", API: "x:80", Format: int(fsm.Format), Directory: "d"}}}
+	answer := ProbeResult{verified: Identity{Node: "b", Meta: identity.Meta{Deployment: "east", Raft: "b:7", API: "x:80", Format: int(fsm.Format), Directory: "d"}}}
 	for _, step := range []struct {
-		says         Meeting
+		says         ProbeResult
 		want, before string
-	}{{answer, "03:00:00", "03:01:00"}, {Meeting{failure: "timeout"}, "03:00:42", "03:00:42"}} {
+	}{{answer, "03:00:00", "03:01:00"}, {ProbeResult{failure: "timeout"}, "03:00:42", "03:00:42"}} {
 		r := Open(dir, "east", hclog.NewNullLogger())
 		if step.says.failure != "" { // it answers again, and then no more
-			r.Note(identity.Peer{ID: "b"}, answer, at)
+			r.Record(identity.Peer{ID: "b"}, answer, at)
 		}
-		r.Note(identity.Peer{ID: "b"}, step.says, at)
-		r.Keep([]identity.Peer{{ID: "b"}}, nil)
+		r.Record(identity.Peer{ID: "b"}, step.says, at)
+		r.Retain([]identity.Peer{{ID: "b"}}, nil)
 		r.Save()
 		for range 2 { // a restart that hears nothing keeps the time
 			r = Open(dir, "east", hclog.NewNullLogger())
-			r.Note(identity.Peer{ID: "b"}, Meeting{failure: "timeout"}, at.Add(time.Hour))
+			r.Record(identity.Peer{ID: "b"}, ProbeResult{failure: "timeout"}, at.Add(time.Hour))
 			r.Save()
-			if got := r.Heard("b").Format(time.TimeOnly); got != step.want {
+			if got := r.LastContact("b").Format(time.TimeOnly); got != step.want {
 				t.Errorf("heard at %s, want %s", got, step.want)
 			}
-			if got := HeardBefore(r.Heard("b")).Format(time.TimeOnly); got != step.before {
+			if got := LatestPossibleContact(r.LastContact("b")).Format(time.TimeOnly); got != step.before {
 				t.Errorf("heard before %s, want %s", got, step.before)
 			}
 		}
@@ -97,7 +97,7 @@ func TestRosterFileIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	r := Open(dir, "east", hclog.NewNullLogger())
 	for i := range 2000 {
-		r.nodes[fmt.Sprint(i)] = &acquaintance{proof: Introduction{Node: "b", Meta: identity.Meta{Raft: "b:7", API: "x:80"}}}
+		r.nodes[fmt.Sprint(i)] = &peerState{verified: Identity{Node: "b", Meta: identity.Meta{Raft: "b:7", API: "x:80"}}}
 	}
 	r.Save()
 	if _, err := os.Stat(filepath.Join(dir, fileName)); !errors.Is(err, os.ErrNotExist) {
@@ -109,23 +109,23 @@ func TestRosterFileIsBounded(t *testing.T) {
 // same key as the struct around it.
 func TestAnswersKeepEveryField(t *testing.T) {
 	t.Parallel()
-	sent := Answer{
-		Introduction: Introduction{
-			Node: "node2", Meta: identity.Meta{Deployment: "east"}, Start: 3, Nonce: "n", Short: "1 MiB free", Log: LogEnd{Term: 2, Index: 9}, Follows: "m", Proven: true,
-			TakesMany: true, SlowSync: time.Second, Finalized: 2, Finalizes: time.Hour,
+	sent := Response{
+		Identity: Identity{
+			Node: "node2", Meta: identity.Meta{Deployment: "east"}, Start: 3, Nonce: "n", LowSpace: "1 MiB free", Log: LogEnd{Term: 2, Index: 9}, Leader: "m", Established: true,
+			AcceptsBatches: true, SlowSync: time.Second, FinalizedFormat: 2, FinalizesIn: time.Hour,
 		},
-		Refuses: "it was removed", Leads: true,
+		Rejection: "it was removed", IsLeader: true,
 	}
 	raw, err := cbor.Marshal(sent)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got Answer
+	var got Response
 	if err := cbor.Unmarshal(raw, &got); err != nil || !reflect.DeepEqual(got, sent) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	for f := range reflect.TypeFor[Introduction]().Fields() {
-		if reflect.ValueOf(sent.Introduction).FieldByIndex(f.Index).IsZero() {
+	for f := range reflect.TypeFor[Identity]().Fields() {
+		if reflect.ValueOf(sent.Identity).FieldByIndex(f.Index).IsZero() {
 			t.Errorf("%s is not tested", f.Name)
 		}
 	}

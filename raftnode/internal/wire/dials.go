@@ -17,7 +17,7 @@ const dialFailureShown = 30 * time.Second
 // newer if this node was away. A wrong address is harmless, because only the peer itself
 // passes the handshake.
 type dials struct {
-	proven func(node string) (address string, ok bool)
+	verified func(node string) (address string, ok bool)
 
 	mu   sync.Mutex
 	last map[string]attempt // by node; Raft dials only members
@@ -25,37 +25,37 @@ type dials struct {
 
 // attempt is the last attempt to dial a peer.
 type attempt struct {
-	address string
-	proven  string // the proved address at that time
-	failure string // empty if the peer answered
-	at      time.Time
+	address  string
+	verified string // the proved address at that time
+	failure  string // empty if the peer answered
+	at       time.Time
 }
 
-func newDials(proven func(node string) (address string, ok bool)) *dials {
-	return &dials{proven: proven, last: make(map[string]attempt)}
+func newDials(verified func(node string) (address string, ok bool)) *dials {
+	return &dials{verified: verified, last: make(map[string]attempt)}
 }
 
 // address returns the address at which to dial a peer next. The configured address is the
 // one in the Raft configuration.
 func (d *dials) address(node, configured string) string {
-	proven, ok := d.proven(node)
-	if !ok || proven == configured {
+	verified, ok := d.verified(node)
+	if !ok || verified == configured {
 		return configured
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	last := d.last[node]
 	isConfigured := last.address == configured
-	if last.proven == proven && (isConfigured && last.failure == "" || last.address == proven && last.failure != "") {
+	if last.verified == verified && (isConfigured && last.failure == "" || last.address == verified && last.failure != "") {
 		return configured
 	}
-	return proven
+	return verified
 }
 
-// note records the result of an attempt.
-func (d *dials) note(node, address string, err error, now time.Time) {
-	proven, _ := d.proven(node)
-	a := attempt{address: address, proven: proven, at: now}
+// record records the result of an attempt.
+func (d *dials) record(node, address string, err error, now time.Time) {
+	verified, _ := d.verified(node)
+	a := attempt{address: address, verified: verified, at: now}
 	if err != nil {
 		a.failure = identity.ShortText(err.Error())
 	}

@@ -33,12 +33,12 @@ func TestDialsTakeTurns(t *testing.T) {
 		if got != step.want {
 			t.Errorf("step %d: dialled at %s, want %s", i, got, step.want)
 		}
-		d.note("b", got, step.err, now)
+		d.record("b", got, step.err, now)
 		if shown := d.failure("b", now); (shown != "") != (step.err != nil) {
 			t.Errorf("step %d: failure %q after %v", i, shown, step.err)
 		}
 	}
-	d.note("b", "old", errors.New(strings.Repeat("x", 10000)), now)
+	d.record("b", "old", errors.New(strings.Repeat("x", 10000)), now)
 	if shown := d.failure("b", now); len(shown) > 300 {
 		t.Errorf("an error of %d bytes is kept", len(shown))
 	}
@@ -56,7 +56,7 @@ func TestRaftDialsTheProvenAddress(t *testing.T) {
 	grantVotes(t, other)
 	proven := string(b.LocalAddr())
 	a := startTransport(t, func(c *Config) {
-		c.Node, c.Proven = "a", func(string) (string, bool) { return proven, true }
+		c.Node, c.VerifiedAddress = "a", func(string) (string, bool) { return proven, true }
 	})
 	if err := askForVote(a, "b", other.LocalAddr()); err != nil {
 		t.Error(err)

@@ -15,13 +15,13 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 )
 
-// welcome runs the handshake for an incoming connection. It sends nothing until the peer
+// serverHandshake runs the handshake for an incoming connection. It sends nothing until the peer
 // has identified itself. It then sends its own name even to a peer that it rejects, so
 // that the peer can log a useful reason.
-func (l *streamLayer) welcome(raw net.Conn) (net.Conn, hello, error) {
+func (l *streamLayer) serverHandshake(raw net.Conn) (net.Conn, handshakeHello, error) {
 	conn := raw
-	if l.peers != nil {
-		conn = tls.Server(raw, l.peers.Listen())
+	if l.certificates != nil {
+		conn = tls.Server(raw, l.certificates.Listen())
 	}
 	peer, err := readHello(conn)
 	if err != nil {
@@ -30,18 +30,18 @@ func (l *streamLayer) welcome(raw net.Conn) (net.Conn, hello, error) {
 	if err := l.own.write(conn); err != nil {
 		return nil, peer, err
 	}
-	admitted, err := l.admit(conn, peer, l.guard.TakenBack)
+	admitted, err := l.admitPeer(conn, peer, l.guard.HasRejoined)
 	if err != nil {
 		return nil, peer, err
 	}
-	return admitted, peer, l.guard.Welcome(l.ctx, peer.node)
+	return admitted, peer, l.guard.AdmitConnection(l.ctx, peer.node)
 }
 
-// introduce runs the handshake for a connection that this node has dialled to reach node.
-func (l *streamLayer) introduce(raw net.Conn, node string) (net.Conn, error) {
+// clientHandshake runs the handshake for a connection that this node has dialled to reach node.
+func (l *streamLayer) clientHandshake(raw net.Conn, node string) (net.Conn, error) {
 	conn := raw
-	if l.peers != nil {
-		conn = tls.Client(raw, l.peers.Dial(node))
+	if l.certificates != nil {
+		conn = tls.Client(raw, l.certificates.Dial(node))
 	}
 	if err := l.own.write(conn); err != nil {
 		return nil, err
@@ -54,12 +54,12 @@ func (l *streamLayer) introduce(raw net.Conn, node string) (net.Conn, error) {
 		return nil, fmt.Errorf("the peer is named %q", peer.node)
 	}
 	// The votes of a node with another directory must not count.
-	return l.admit(conn, peer, func(context.Context, string, fsm.Directory) bool { return false })
+	return l.admitPeer(conn, peer, func(context.Context, string, fsm.Directory) bool { return false })
 }
 
-// shake runs a handshake on raw, with a time limit of handshakeTimeout. It also ends the
+// runHandshake runs a handshake on raw, with a time limit of handshakeTimeout. It also ends the
 // handshake when the layer closes. If it returns an error, it has closed raw.
-func (l *streamLayer) shake(raw net.Conn, handshake func(net.Conn) (net.Conn, error)) (net.Conn, error) {
+func (l *streamLayer) runHandshake(raw net.Conn, handshake func(net.Conn) (net.Conn, error)) (net.Conn, error) {
 	stop := context.AfterFunc(l.ctx, func() { _ = raw.Close() }) // unblocks the handshake, which then returns an error
 	defer stop()
 	err := raw.SetDeadline(time.Now().Add(handshakeTimeout))
@@ -77,15 +77,15 @@ func (l *streamLayer) shake(raw net.Conn, handshake func(net.Conn) (net.Conn, er
 	return conn, nil
 }
 
-// hello is what each side sends about itself after handshakeMagic. A length of one byte
+// handshakeHello is what each side sends about itself after handshakeMagic. A length of one byte
 // precedes each field.
-type hello struct {
+type handshakeHello struct {
 	deployment, node, directory string
 }
 
-// accepts returns an error if the peer belongs to another deployment or uses this node's
+// checkPeer returns an error if the peer belongs to another deployment or uses this node's
 // name.
-func (h hello) accepts(peer hello) error {
+func (h handshakeHello) checkPeer(peer handshakeHello) error {
 	if peer.deployment != h.deployment {
 		return fmt.Errorf("node %q belongs to deployment %q, this node to %q", peer.node, peer.deployment, h.deployment)
 	}
@@ -96,7 +96,7 @@ func (h hello) accepts(peer hello) error {
 }
 
 // write sends h. Its fields must be valid names.
-func (h hello) write(w io.Writer) error {
+func (h handshakeHello) write(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString(handshakeMagic)
 	for _, name := range []string{h.deployment, h.node, h.directory} {
@@ -109,13 +109,13 @@ func (h hello) write(w io.Writer) error {
 
 // readHello reads the other side's hello, and not a byte more, because Raft reads the
 // rest.
-func readHello(r io.Reader) (hello, error) {
+func readHello(r io.Reader) (handshakeHello, error) {
 	magic := make([]byte, len(handshakeMagic))
 	if _, err := io.ReadFull(r, magic); err != nil {
-		return hello{}, fmt.Errorf("handshake: %w", err)
+		return handshakeHello{}, fmt.Errorf("handshake: %w", err)
 	}
 	if string(magic) != handshakeMagic {
-		return hello{}, fmt.Errorf("handshake: got %q, want %q", magic, handshakeMagic)
+		return handshakeHello{}, fmt.Errorf("handshake: got %q, want %q", magic, handshakeMagic)
 	}
 	var names [3]string
 	for i, field := range []string{"deployment", "node", "directory"} {
@@ -124,11 +124,11 @@ func readHello(r io.Reader) (hello, error) {
 			err = identity.ValidateName(field, name)
 		}
 		if err != nil {
-			return hello{}, fmt.Errorf("handshake: %w", err)
+			return handshakeHello{}, fmt.Errorf("handshake: %w", err)
 		}
 		names[i] = name
 	}
-	return hello{deployment: names[0], node: names[1], directory: names[2]}, nil
+	return handshakeHello{deployment: names[0], node: names[1], directory: names[2]}, nil
 }
 
 func readName(r io.Reader) (string, error) {
@@ -144,30 +144,30 @@ func readName(r io.Reader) (string, error) {
 // nodeSeparator separates a node's name from its address. It cannot occur in a name.
 const nodeSeparator = "@"
 
-// admit checks the name, deployment and data directory of a peer, and returns the
+// admitPeer checks the name, deployment and data directory of a peer, and returns the
 // connection if they are accepted. If this node knows another directory of the peer,
-// takenBack decides. Over TLS, the certificate must contain the same name.
-func (l *streamLayer) admit(conn net.Conn, peer hello, takenBack func(context.Context, string, fsm.Directory) bool) (net.Conn, error) {
-	if err := l.own.accepts(peer); err != nil {
+// hasRejoined decides. Over TLS, the certificate must contain the same name.
+func (l *streamLayer) admitPeer(conn net.Conn, peer handshakeHello, hasRejoined func(context.Context, string, fsm.Directory) bool) (net.Conn, error) {
+	if err := l.own.checkPeer(peer); err != nil {
 		return nil, err
 	}
-	if l.known != nil {
-		is, err := identity.ParseDirectory(peer.directory)
+	if l.checkDirectory != nil {
+		directory, err := identity.ParseDirectory(peer.directory)
 		if err != nil {
 			return nil, err
 		}
-		if err := l.known(peer.node, is); err != nil && !takenBack(l.ctx, peer.node, is) { //mutant:leader-with-a-new-directory-refused
+		if err := l.checkDirectory(peer.node, directory); err != nil && !hasRejoined(l.ctx, peer.node, directory) { //mutant:leader-with-a-new-directory-refused
 			return nil, err
 		}
 	}
 	secured, ok := conn.(*tls.Conn)
 	if !ok {
-		return conn, l.vet(l.ctx, peer.node)
+		return conn, l.checkPeer(l.ctx, peer.node)
 	}
-	if err := l.shows(secured, peer.node); err != nil {
+	if err := l.checkCertificateName(secured, peer.node); err != nil {
 		return nil, err
 	}
-	if err := l.vet(l.ctx, peer.node); err != nil {
+	if err := l.checkPeer(l.ctx, peer.node); err != nil {
 		return nil, err
 	}
 	c := &peerConn{Conn: secured}
@@ -182,10 +182,10 @@ func (l *streamLayer) admit(conn net.Conn, peer hello, takenBack func(context.Co
 	return c, nil
 }
 
-// shows returns an error unless the peer's certificate contains the given name.
-func (l *streamLayer) shows(conn *tls.Conn, name string) error {
+// checkCertificateName returns an error unless the peer's certificate contains the given name.
+func (l *streamLayer) checkCertificateName(conn *tls.Conn, name string) error {
 	state := conn.ConnectionState()
-	node, err := l.peers.Node(&state)
+	node, err := l.certificates.Node(&state)
 	if err == nil && node != name {
 		err = fmt.Errorf("the peer says that it is %q and shows the certificate of %q", name, node)
 	}

@@ -9,18 +9,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// dialing is a stream layer that only dials. [Transport.receive] handles the accepted
+// dialOnlyLayer is a stream layer that only dials. [Transport.receive] handles the accepted
 // connections instead of Raft's transport.
-type dialing struct{ *streamLayer }
+type dialOnlyLayer struct{ *streamLayer }
 
 // Accept implements [net.Listener].
-func (d dialing) Accept() (net.Conn, error) {
+func (d dialOnlyLayer) Accept() (net.Conn, error) {
 	<-d.ctx.Done()
 	return nil, net.ErrClosed
 }
 
-// accepting is a stream layer that accepts a single given connection and never dials.
-type accepting struct {
+// singleConnLayer is a stream layer that accepts a single given connection and never dials.
+type singleConnLayer struct {
 	conn  *namedConn
 	taken chan struct{} // holds one token until the connection is accepted
 	ended chan struct{}
@@ -28,7 +28,7 @@ type accepting struct {
 }
 
 // Accept implements [net.Listener].
-func (a *accepting) Accept() (net.Conn, error) {
+func (a *singleConnLayer) Accept() (net.Conn, error) {
 	select {
 	case <-a.taken:
 		return a.conn, nil
@@ -38,16 +38,16 @@ func (a *accepting) Accept() (net.Conn, error) {
 }
 
 // Close implements [net.Listener].
-func (a *accepting) Close() error {
+func (a *singleConnLayer) Close() error {
 	close(a.ended)
 	return a.conn.Close()
 }
 
 // Addr implements [net.Listener].
-func (a *accepting) Addr() net.Addr { return a.addr }
+func (a *singleConnLayer) Addr() net.Addr { return a.addr }
 
 // Dial implements [raft.StreamLayer].
-func (*accepting) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+func (*singleConnLayer) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	return nil, errors.New("this stream layer only accepts")
 }
 
@@ -59,19 +59,19 @@ func (t *Transport) receive() {
 	for {
 		select {
 		case conn := <-t.layer.accepted:
-			t.layer.tasks.Go(func() { t.decode(conn) })
+			t.layer.tasks.Go(func() { t.serveConn(conn) })
 		case <-t.layer.ctx.Done():
 			return
 		}
 	}
 }
 
-// decode reads the messages of a connection and passes on those that the guard admits.
-func (t *Transport) decode(conn *namedConn) {
-	if t.Guard.MayVote(t.layer.ctx, conn.node) {
-		conn.trust()
+// serveConn reads the messages of a connection and passes on those that the guard admits.
+func (t *Transport) serveConn(conn *namedConn) {
+	if t.Guard.MayBeVoter(t.layer.ctx, conn.node) {
+		conn.allowLargeMessage()
 	}
-	from := &accepting{conn: conn, taken: make(chan struct{}, 1), ended: make(chan struct{}), addr: t.layer.advertise}
+	from := &singleConnLayer{conn: conn, taken: make(chan struct{}, 1), ended: make(chan struct{}), addr: t.layer.advertise}
 	from.taken <- struct{}{}
 	decoder := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: from, Timeout: messageTimeout,
@@ -79,21 +79,21 @@ func (t *Transport) decode(conn *namedConn) {
 	})
 	defer func() { _ = decoder.Close() }() // the connection has already ended
 	decoder.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if err := t.Guard.Admit(t.layer.ctx, conn.node, rpc.Command); err != nil {
+		if err := t.Guard.AdmitRequest(t.layer.ctx, conn.node, rpc.Command); err != nil {
 			rpc.Respond(nil, err)
 			return
 		}
-		conn.trust()
+		conn.allowLargeMessage()
 		if handle := t.heartbeat.Load(); handle != nil {
 			(*handle)(rpc)
 		} else {
-			t.pass(conn, rpc)
+			t.deliver(conn, rpc)
 		}
 	})
 	for {
 		select {
 		case rpc := <-decoder.Consumer():
-			if !t.take(conn, rpc) {
+			if !t.admitAndDeliver(conn, rpc) {
 				return
 			}
 		case <-conn.closed:
@@ -104,23 +104,23 @@ func (t *Transport) decode(conn *namedConn) {
 	}
 }
 
-// take passes a message on if the guard admits it, and reports whether the connection can
+// admitAndDeliver passes a message on if the guard admits it, and reports whether the connection can
 // carry another.
-func (t *Transport) take(conn *namedConn, rpc raft.RPC) (more bool) {
-	if err := t.Guard.Admit(t.layer.ctx, conn.node, rpc.Command); err != nil {
+func (t *Transport) admitAndDeliver(conn *namedConn, rpc raft.RPC) (more bool) {
+	if err := t.Guard.AdmitRequest(t.layer.ctx, conn.node, rpc.Command); err != nil {
 		rpc.Respond(nil, err)
 		return rpc.Reader == nil // a rejected snapshot's content still fills the connection
 	}
-	conn.trust()
+	conn.allowLargeMessage()
 	if snapshot, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
-		rpc.Reader = conn.content(rpc.Reader, snapshot.Size)
+		rpc.Reader = conn.snapshotContent(rpc.Reader, snapshot.Size)
 	}
-	t.pass(conn, rpc)
+	t.deliver(conn, rpc)
 	return true
 }
 
-// pass hands a message to Raft.
-func (t *Transport) pass(conn *namedConn, rpc raft.RPC) {
+// deliver hands a message to Raft.
+func (t *Transport) deliver(conn *namedConn, rpc raft.RPC) {
 	select {
 	case t.consumer <- rpc:
 	case <-conn.closed:

@@ -38,27 +38,27 @@ type Dialer interface {
 // streamLayer provides TCP or TLS connections on which both sides first identify their
 // node and deployment. Raft itself does not check identities.
 type streamLayer struct {
-	dialer    Dialer
-	own       hello
-	known     func(node string, is fsm.Directory) error
-	vet       func(ctx context.Context, node string) error
-	peers     Certificates
-	dials     *dials
-	listener  *connlimit.Listener
-	advertise net.Addr
-	logger    hclog.Logger
-	refusals  connlimit.LogLimit
-	guard     *raftshim.Guard
+	dialer         Dialer
+	own            handshakeHello
+	checkDirectory func(node string, is fsm.Directory) error
+	checkPeer      func(ctx context.Context, node string) error
+	certificates   Certificates
+	dials          *dials
+	listener       *connlimit.Listener
+	advertise      net.Addr
+	logger         hclog.Logger
+	refusals       connlimit.LogLimit
+	guard          *raftshim.Guard
 
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	accepted chan *namedConn // connections after a successful handshake
 	tasks    sync.WaitGroup
 
-	mu     sync.Mutex
-	open   map[*peerConn]struct{} // TLS connections after a successful handshake
-	silent bool
-	conns  map[*trackedConn]bool // all connections, incoming and outgoing
+	mu    sync.Mutex
+	open  map[*peerConn]struct{} // TLS connections after a successful handshake
+	muted bool
+	conns map[*trackedConn]bool // all connections, incoming and outgoing
 }
 
 func newStreamLayer(ctx context.Context, cfg Config) (*streamLayer, error) {
@@ -66,31 +66,31 @@ func newStreamLayer(ctx context.Context, cfg Config) (*streamLayer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("raft address %q: %w", cfg.Bind, err)
 	}
-	advertise, err := advertised(cfg.Advertise, listener.Addr())
+	advertise, err := advertiseAddress(cfg.Advertise, listener.Addr())
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	if cfg.Vet == nil {
-		cfg.Vet = func(context.Context, string) error { return nil }
+	if cfg.CheckPeer == nil {
+		cfg.CheckPeer = func(context.Context, string) error { return nil }
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &streamLayer{
-		own:       hello{deployment: cfg.Deployment, node: cfg.Node, directory: identity.DirectoryText(cfg.Directory)},
-		known:     cfg.Known,
-		dialer:    cmp.Or[Dialer](cfg.Dialer, new(net.Dialer)),
-		vet:       cfg.Vet,
-		peers:     cfg.Peers,
-		dials:     newDials(cfg.Proven),
-		listener:  connlimit.New(listener, cfg.Limits),
-		advertise: advertise,
-		logger:    cfg.Logger.Named("transport"),
-		refusals:  connlimit.LogLimit{Every: refusalLogInterval, Most: 1},
-		guard:     raftshim.NewGuard(cfg.Logger.Named("transport")),
-		ctx:       ctx,
-		cancel:    cancel,
-		accepted:  make(chan *namedConn),
-		open:      make(map[*peerConn]struct{}),
-		conns:     make(map[*trackedConn]bool),
+		own:            handshakeHello{deployment: cfg.Deployment, node: cfg.Node, directory: identity.DirectoryText(cfg.Directory)},
+		checkDirectory: cfg.CheckDirectory,
+		dialer:         cmp.Or[Dialer](cfg.Dialer, new(net.Dialer)),
+		checkPeer:      cfg.CheckPeer,
+		certificates:   cfg.Certificates,
+		dials:          newDials(cfg.VerifiedAddress),
+		listener:       connlimit.New(listener, cfg.Limits),
+		advertise:      advertise,
+		logger:         cfg.Logger.Named("transport"),
+		refusals:       connlimit.LogLimit{Every: refusalLogInterval, Most: 1},
+		guard:          raftshim.NewGuard(cfg.Logger.Named("transport")),
+		ctx:            ctx,
+		cancel:         cancel,
+		accepted:       make(chan *namedConn),
+		open:           make(map[*peerConn]struct{}),
+		conns:          make(map[*trackedConn]bool),
 	}
 	l.tasks.Go(l.listen)
 	return l, nil
@@ -103,8 +103,8 @@ type hostPort string
 func (hostPort) Network() string  { return "tcp" }
 func (a hostPort) String() string { return string(a) }
 
-// advertised returns the address that other nodes should dial.
-func advertised(configured string, listening net.Addr) (net.Addr, error) {
+// advertiseAddress returns the address that other nodes should dial.
+func advertiseAddress(configured string, listening net.Addr) (net.Addr, error) {
 	if configured != "" {
 		if err := identity.ValidateHostPort("raft advertise address", configured); err != nil {
 			return nil, err
@@ -126,7 +126,7 @@ func (l *streamLayer) listen() {
 			if l.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
 			}
-			l.refused("accept", err)
+			l.logRejection("accept", err)
 			// The process has probably run out of file descriptors. Some will become
 			// free.
 			select {
@@ -146,14 +146,14 @@ func (l *streamLayer) receive(raw net.Conn) {
 	if err != nil {
 		return // the peer will dial again
 	}
-	var peer hello
-	conn, err := l.shake(raw, func(raw net.Conn) (conn net.Conn, err error) {
-		conn, peer, err = l.welcome(raw)
+	var peer handshakeHello
+	conn, err := l.runHandshake(raw, func(raw net.Conn) (conn net.Conn, err error) {
+		conn, peer, err = l.serverHandshake(raw)
 		return conn, err
 	})
 	if err != nil {
 		if l.ctx.Err() == nil {
-			l.refused(raw.RemoteAddr().String(), err)
+			l.logRejection(raw.RemoteAddr().String(), err)
 		}
 		return
 	}
@@ -166,9 +166,9 @@ func (l *streamLayer) receive(raw net.Conn) {
 	}
 }
 
-// refused logs a rejected connection, within a limit, because any machine that reaches
+// logRejection logs a rejected connection, within a limit, because any machine that reaches
 // the port can cause one.
-func (l *streamLayer) refused(peer string, err error) {
+func (l *streamLayer) logRejection(peer string, err error) {
 	if suppressed, ok := l.refusals.Allow(time.Now()); ok {
 		l.logger.Warn("connection refused", "peer", peer, "error", err, "suppressed", suppressed)
 	}
@@ -181,7 +181,7 @@ func (l *streamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (ne
 		return nil, fmt.Errorf("raft peer at %s: no node is known at this address", target)
 	}
 	conn, err := l.dial(node, address, timeout)
-	l.dials.note(node, address, err, time.Now())
+	l.dials.record(node, address, err, time.Now())
 	return conn, err
 }
 
@@ -198,11 +198,11 @@ func (l *streamLayer) dial(node, address string, timeout time.Duration) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	conn, err := l.shake(raw, func(raw net.Conn) (net.Conn, error) { return l.introduce(raw, node) })
+	conn, err := l.runHandshake(raw, func(raw net.Conn) (net.Conn, error) { return l.clientHandshake(raw, node) })
 	if err != nil {
 		return nil, fmt.Errorf("raft peer %s at %s: %w", node, address, err)
 	}
-	return newAnsweringConn(conn), nil //mutant:raft-answer-with-a-false-length
+	return newDialledConn(conn), nil //mutant:raft-answer-with-a-false-length
 }
 
 // Addr implements [net.Listener]. It returns the address that other nodes should dial.
@@ -216,14 +216,14 @@ func (l *streamLayer) Close() error {
 	return err
 }
 
-// errSilent is the error for connections while this node's disk hangs.
-var errSilent = errors.New("the disk of this node does not answer")
+// errMuted is the error for connections while this node's disk hangs.
+var errMuted = errors.New("the disk of this node does not answer")
 
 // mute closes all connections, and blocks new ones until unmute.
 func (l *streamLayer) mute() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.silent = true
+	l.muted = true
 	for conn := range l.conns {
 		_ = conn.Conn.Close() // the user of the connection gets an error
 	}
@@ -233,7 +233,7 @@ func (l *streamLayer) mute() {
 func (l *streamLayer) unmute() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.silent = false
+	l.muted = false
 }
 
 // track registers conn so that mute can close it. It closes conn at once while the layer
@@ -241,9 +241,9 @@ func (l *streamLayer) unmute() {
 func (l *streamLayer) track(conn net.Conn) (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.silent {
+	if l.muted {
 		_ = conn.Close() // unused so far
-		return nil, errSilent
+		return nil, errMuted
 	}
 	tracked := &trackedConn{Conn: conn, layer: l}
 	l.conns[tracked] = true

@@ -23,8 +23,8 @@ const (
 	// leaves room for Raft's read buffer and a vote.
 	maxFirstMessage = 512 << 10
 	// messageSlack is the allowance for everything in a message except its entries.
-	messageSlack = 1 << 20
-	longest      = maxMessage + messageSlack
+	messageSlack        = 1 << 20
+	maxMessageWithSlack = maxMessage + messageSlack
 
 	// A stalled snapshot blocks all of Raft on this node. So for each snapshotStep bytes,
 	// the node waits at most snapshotPause.
@@ -37,10 +37,10 @@ const (
 type namedConn struct {
 	net.Conn
 
-	node   string
-	once   sync.Once
-	closed chan struct{}
-	left   atomic.Int64 // bytes that may arrive before the next message is decoded
+	node      string
+	once      sync.Once
+	closed    chan struct{}
+	bytesLeft atomic.Int64 // bytes that may arrive before the next message is decoded
 
 	raw    *bufio.Reader
 	values *msgpack.Reader // of raw, until the node is known as a voter
@@ -50,14 +50,14 @@ type namedConn struct {
 func newNamedConn(conn net.Conn, node string) *namedConn {
 	raw := bufio.NewReader(conn)
 	c := &namedConn{Conn: conn, node: node, closed: make(chan struct{}), raw: raw, values: msgpack.NewReader(raw, maxFirstMessage)}
-	c.left.Store(maxFirstMessage)
+	c.bytesLeft.Store(maxFirstMessage)
 	return c
 }
 
 // Read implements [net.Conn]. It fails once a message is too long, because Raft decodes a
 // whole message before any check can reject it.
 func (c *namedConn) Read(p []byte) (int, error) {
-	if c.left.Load() <= 0 { //mutant:message-without-end
+	if c.bytesLeft.Load() <= 0 { //mutant:message-without-end
 		return 0, fmt.Errorf("a message of node %q is longer than %d bytes", c.node, maxMessage)
 	}
 	var from io.Reader = c.values //mutant:raft-message-with-a-false-length
@@ -65,7 +65,7 @@ func (c *namedConn) Read(p []byte) (int, error) {
 		from = c.raw
 	}
 	n, err := from.Read(p)
-	c.left.Add(-int64(n))
+	c.bytesLeft.Add(-int64(n))
 	return n, err
 }
 
@@ -75,44 +75,44 @@ func (c *namedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// trust allows the next message to be as long as that of a leader. Call it between two messages.
-func (c *namedConn) trust() {
-	c.left.Store(longest)
+// allowLargeMessage allows the next message to be as long as that of a leader. Call it between two messages.
+func (c *namedConn) allowLargeMessage() {
+	c.bytesLeft.Store(maxMessageWithSlack)
 	c.voter.Store(true)
 }
 
-// answeringConn is a dialled connection. The node that answers on it may have no vote.
-type answeringConn struct {
+// dialledConn is a dialled connection. The node that answers on it may have no vote.
+type dialledConn struct {
 	net.Conn
 
 	values *msgpack.Reader
 }
 
-func newAnsweringConn(conn net.Conn) net.Conn {
-	return answeringConn{conn, msgpack.NewReader(bufio.NewReader(conn), maxFirstMessage)}
+func newDialledConn(conn net.Conn) net.Conn {
+	return dialledConn{conn, msgpack.NewReader(bufio.NewReader(conn), maxFirstMessage)}
 }
 
 // Read implements [net.Conn].
-func (c answeringConn) Read(p []byte) (int, error) { return c.values.Read(p) }
+func (c dialledConn) Read(p []byte) (int, error) { return c.values.Read(p) }
 
-// steady reads the content of a snapshot from a connection, and fails if the sender
+// snapshotReader reads the content of a snapshot from a connection, and fails if the sender
 // stalls.
-type steady struct {
+type snapshotReader struct {
 	conn   *namedConn
 	from   io.Reader
 	step   int           // bytes received in this step
 	waited time.Duration // waiting time in this step
 }
 
-// content returns the content of a snapshot with the given size.
-func (c *namedConn) content(from io.Reader, size int64) io.Reader {
-	c.left.Add(size)
-	return &steady{conn: c, from: from}
+// snapshotContent returns the content of a snapshot with the given size.
+func (c *namedConn) snapshotContent(from io.Reader, size int64) io.Reader {
+	c.bytesLeft.Add(size)
+	return &snapshotReader{conn: c, from: from}
 }
 
 // Read implements [io.Reader]. It counts only the time that it waits for the sender, and
 // not the time that a slow local disk needs between two calls.
-func (s *steady) Read(p []byte) (int, error) {
+func (s *snapshotReader) Read(p []byte) (int, error) {
 	began := time.Now()
 	if err := s.conn.SetReadDeadline(began.Add(snapshotPause - s.waited)); err != nil { //mutant:snapshot-stands-still
 		return 0, err
@@ -129,8 +129,8 @@ func (s *steady) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// fitting returns the first entries that fit into one message, and at least one.
-func fitting(entries []*raft.Log) []*raft.Log {
+// entriesThatFit returns the first entries that fit into one message, and at least one.
+func entriesThatFit(entries []*raft.Log) []*raft.Log {
 	size := 0
 	for i, e := range entries {
 		if size += len(e.Data) + len(e.Extensions); size > maxMessage && i > 0 { //mutant:message-not-divided

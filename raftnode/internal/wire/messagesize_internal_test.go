@@ -28,16 +28,16 @@ import (
 func TestMessagesWithoutAnEnd(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		is          raftshim.Standing
+		is          raftshim.Role
 		least, most int
 	}{
-		"of a voter":             {raftshim.Voter, maxMessage, longest + 1<<20},
+		"of a voter":             {raftshim.Voter, maxMessage, maxMessageWithSlack + 1<<20},
 		"of a node without vote": {raftshim.Nonvoter, 1 << 10, maxFirstMessage + 1<<20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := startTransport(t, func(*Config) {})
-			a.Guard.Asks(roll{all: tc.is})
+			a.Guard.SetMembership(fixedMembership{all: tc.is})
 			b := startTransport(t, func(c *Config) { c.Node = "node2" })
 			conn, err := b.layer.Dial(raft.ServerAddress(a.name())+nodeSeparator+a.LocalAddr(), time.Minute)
 			if err != nil {
@@ -108,7 +108,7 @@ func TestEntriesOfOneMessage(t *testing.T) {
 		"too many":           {[]*raft.Log{whole, whole, entry(1), entry(1)}, 2},
 		"one that is larger": {[]*raft.Log{entry(maxMessage + 1), entry(1)}, 1},
 	} {
-		if got := len(fitting(tc.entries)); got != tc.want {
+		if got := len(entriesThatFit(tc.entries)); got != tc.want {
 			t.Errorf("%s: %d entries, want %d", name, got, tc.want)
 		}
 	}
@@ -144,8 +144,8 @@ func TestSnapshotThatStandsStill(t *testing.T) {
 					}
 				})
 				conn := newNamedConn(mine, "node2")
-				conn.trust()
-				from := conn.content(io.LimitReader(conn, size), size)
+				conn.allowLargeMessage()
+				from := conn.snapshotContent(io.LimitReader(conn, size), size)
 				began := time.Now()
 				n, err := io.Copy(sleepy{&bytes.Buffer{}, tc.disk}, from)
 				if (err == nil && n == size) != tc.comes || time.Since(began) > tc.within {
@@ -177,7 +177,7 @@ func TestMessagesAreOfTheNodeThatSentThem(t *testing.T) {
 	b := startTransport(t, func(c *Config) { c.Node = "node2" })
 	rogue := startTransport(t, func(c *Config) { c.Node = "node9" })
 	former := startTransport(t, func(c *Config) { c.Node = "node8" })
-	a.Guard.Asks(roll{all: raftshim.Voter, some: map[string]raftshim.Standing{"node9": raftshim.Nonvoter, "node8": raftshim.Stranger}})
+	a.Guard.SetMembership(fixedMembership{all: raftshim.Voter, some: map[string]raftshim.Role{"node9": raftshim.Nonvoter, "node8": raftshim.NonMember}})
 	grantVotes(t, a)
 	var beaten atomic.Int32
 	a.SetHeartbeatHandler(func(rpc raft.RPC) { beaten.Add(1); rpc.Respond(&raft.AppendEntriesResponse{}, nil) })
@@ -239,11 +239,11 @@ func TestTermsInAnswers(t *testing.T) {
 			a.AppendEntries("node2", b.LocalAddr(), &raft.AppendEntriesRequest{RPCHeader: by, Term: 5, PrevLogEntry: 1}, new(raft.AppendEntriesResponse)),
 		}
 	}
-	for is, want := range map[raftshim.Standing]map[uint64]bool{
+	for is, want := range map[raftshim.Role]map[uint64]bool{
 		raftshim.Voter:    {5: true, 6: true, 5 + 1<<20: true, 6 + 1<<20: false, math.MaxUint64: false},
 		raftshim.Nonvoter: {5: true, 6: false, math.MaxUint64: false},
 	} {
-		a.Guard.Asks(roll{all: is})
+		a.Guard.SetMembership(fixedMembership{all: is})
 		for answered, believed := range want {
 			term.Store(answered)
 			for _, err := range ask() {

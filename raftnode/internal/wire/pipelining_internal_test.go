@@ -108,7 +108,7 @@ func TestAFollowerThatRefusedEntriesUnderLoadGetsThem(t *testing.T) {
 		})
 	}
 	for range 20 {
-		testkit.Eventually(t, shim.Far)
+		testkit.Eventually(t, shim.HasFarFollower)
 		follows.left.Store(1)
 		testkit.Eventually(t, func() bool { return follows.left.Load() == 0 })
 		refused := leader.LastIndex()

@@ -42,7 +42,7 @@ const expiryInterval = 2 * time.Second
 // watchCertificates regularly closes connections whose certificate is no longer valid,
 // until ctx ends.
 func (l *streamLayer) watchCertificates(ctx context.Context) {
-	if l.peers == nil {
+	if l.certificates == nil {
 		return
 	}
 	tick := time.NewTicker(expiryInterval)
@@ -69,8 +69,8 @@ func (l *streamLayer) dropExpired() {
 	l.mu.Unlock()
 	for _, c := range open {
 		state := c.ConnectionState()
-		if _, err := l.peers.Node(&state); err != nil {
-			l.refused(c.RemoteAddr().String(), errors.Join(err, c.Close()))
+		if _, err := l.certificates.Node(&state); err != nil {
+			l.logRejection(c.RemoteAddr().String(), errors.Join(err, c.Close()))
 		}
 	}
 }

@@ -117,7 +117,7 @@ func TestRaftIsForNodesWithTheirOwnCertificate(t *testing.T) {
 	ours, theirs := newAuthority(t), newAuthority(t)
 	hour := time.Now().Add(time.Hour)
 	start := func(name, deployment string, peers Certificates) *Transport {
-		return startTransport(t, func(c *Config) { c.Node, c.Deployment, c.Peers = name, deployment, peers })
+		return startTransport(t, func(c *Config) { c.Node, c.Deployment, c.Certificates = name, deployment, peers })
 	}
 	a := start("node1", "east", ours.of("node1", hour))
 	b := start("node2", "east", ours.of("node2", hour))
@@ -152,16 +152,16 @@ func TestRaftIsForNodesWithTheirOwnCertificate(t *testing.T) {
 func TestAStrangerGetsNoWordWithoutACertificate(t *testing.T) {
 	t.Parallel()
 	ours := newAuthority(t)
-	a := startTransport(t, func(c *Config) { c.Peers = ours.of("node1", time.Now().Add(time.Hour)) })
+	a := startTransport(t, func(c *Config) { c.Certificates = ours.of("node1", time.Now().Add(time.Hour)) })
 	conn := dial(t, a.LocalAddr())
-	if err := (hello{deployment: "east", node: "node2"}).write(conn); err != nil {
+	if err := (handshakeHello{deployment: "east", node: "node2"}).write(conn); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := io.ReadAll(conn); len(got) > 7 { // longer than a TLS alert
 		t.Errorf("plain TCP was answered %q", got)
 	}
 	bare := tls.Client(dial(t, a.LocalAddr()), &tls.Config{InsecureSkipVerify: true})
-	_ = hello{deployment: "east", node: "node2"}.write(bare)
+	_ = handshakeHello{deployment: "east", node: "node2"}.write(bare)
 	if got, err := io.ReadAll(bare); len(got) > 0 || err == nil {
 		t.Errorf("TLS without a certificate was answered %q, %v", got, err)
 	}
@@ -175,7 +175,7 @@ func TestAConnectionDoesNotOutliveItsCertificate(t *testing.T) {
 	hour := time.Now().Add(time.Hour)
 	papers := map[string]*passports{"node1": ours.of("node1", hour), "node2": ours.of("node2", hour)}
 	start := func(name string) *Transport {
-		return startTransport(t, func(c *Config) { c.Node, c.Peers = name, papers[name] })
+		return startTransport(t, func(c *Config) { c.Node, c.Certificates = name, papers[name] })
 	}
 	a, b := start("node1"), start("node2")
 	grantVotes(t, a)

@@ -28,18 +28,18 @@ const (
 // Config holds the settings of a node's Raft transport. Fields without a default are
 // required.
 type Config struct {
-	Bind       string                                    // host:port to listen on; port 0 selects a free one
-	Advertise  string                                    // host:port that the others dial; default: the listening address
-	Deployment string                                    // both sides check it on every connection
-	Directory  fsm.Directory                             // of this node
-	Known      func(node string, is fsm.Directory) error // checks a peer's data directory; nil: no check
-	Vet        func(context.Context, string) error       // has the last word on a node that has identified itself; nil: no check
-	Proven     func(node string) (string, bool)          // returns the address that a peer has proved; nil: none
-	Node       string                                    // the name of this node
-	Peers      Certificates                              // TLS certificates of the nodes; nil: plain TCP
-	Limits     connlimit.Config                          // limits on incoming connections; default: those for 4096 descriptors
-	Dialer     Dialer                                    // default: a [net.Dialer]
-	Logger     hclog.Logger
+	Bind            string                                    // host:port to listen on; port 0 selects a free one
+	Advertise       string                                    // host:port that the others dial; default: the listening address
+	Deployment      string                                    // both sides check it on every connection
+	Directory       fsm.Directory                             // of this node
+	CheckDirectory  func(node string, is fsm.Directory) error // checks a peer's data directory; nil: no check
+	CheckPeer       func(context.Context, string) error       // has the last word on a node that has identified itself; nil: no check
+	VerifiedAddress func(node string) (string, bool)          // returns the address that a peer has proved; nil: none
+	Node            string                                    // the name of this node
+	Certificates    Certificates                              // TLS certificates of the nodes; nil: plain TCP
+	Limits          connlimit.Config                          // limits on incoming connections; default: those for 4096 descriptors
+	Dialer          Dialer                                    // default: a [net.Dialer]
+	Logger          hclog.Logger
 }
 
 // Listen starts to listen and returns Raft's transport. The transport keeps running after
@@ -50,8 +50,8 @@ func Listen(ctx context.Context, cfg Config) (*Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Proven == nil {
-		cfg.Proven = func(string) (string, bool) { return "", false }
+	if cfg.VerifiedAddress == nil {
+		cfg.VerifiedAddress = func(string) (string, bool) { return "", false }
 	}
 	if cfg.Limits.Total == 0 {
 		_, cfg.Limits.Limits = connlimit.Share(connlimit.Enough)
@@ -62,7 +62,7 @@ func Listen(ctx context.Context, cfg Config) (*Transport, error) {
 	}
 	t := &Transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:          dialing{layer},
+			Stream:          dialOnlyLayer{layer},
 			MaxPool:         idlePerPeer,
 			MaxRPCsInFlight: RPCsInFlight,
 			Timeout:         messageTimeout,
@@ -127,18 +127,18 @@ type pipeline struct{ raft.AppendPipeline }
 
 // AppendEntries implements [raft.AppendPipeline].
 func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	args.Entries = fitting(args.Entries)
+	args.Entries = entriesThatFit(args.Entries)
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // AppendEntries implements [raft.Transport]. It sends only the entries that fit into one
 // message. Raft continues after the last entry that remains in args.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	args.Entries = fitting(args.Entries)
+	args.Entries = entriesThatFit(args.Entries)
 	if err := t.NetworkTransport.AppendEntries(id, t.addressOf(id, target), args, resp); err != nil {
 		return err
 	}
-	return t.Guard.Answered(t.layer.ctx, string(id), args.Term, resp.Term)
+	return t.Guard.CheckResponseTerm(t.layer.ctx, string(id), args.Term, resp.Term)
 }
 
 // RequestVote implements [raft.Transport].
@@ -146,7 +146,7 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	if err := t.NetworkTransport.RequestVote(id, t.addressOf(id, target), args, resp); err != nil {
 		return err
 	}
-	return t.Guard.Answered(t.layer.ctx, string(id), args.Term, resp.Term)
+	return t.Guard.CheckResponseTerm(t.layer.ctx, string(id), args.Term, resp.Term)
 }
 
 // RequestPreVote implements [raft.WithPreVote].
@@ -154,7 +154,7 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	if err := t.NetworkTransport.RequestPreVote(id, t.addressOf(id, target), args, resp); err != nil {
 		return err
 	}
-	return t.Guard.Answered(t.layer.ctx, string(id), args.Term, resp.Term)
+	return t.Guard.CheckResponseTerm(t.layer.ctx, string(id), args.Term, resp.Term)
 }
 
 // InstallSnapshot implements [raft.Transport].
@@ -162,7 +162,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if err := t.NetworkTransport.InstallSnapshot(id, t.addressOf(id, target), args, resp, data); err != nil {
 		return err
 	}
-	return t.Guard.Answered(t.layer.ctx, string(id), args.Term, resp.Term)
+	return t.Guard.CheckResponseTerm(t.layer.ctx, string(id), args.Term, resp.Term)
 }
 
 // TimeoutNow implements [raft.Transport].

@@ -20,25 +20,25 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
-// roll gives all nodes the same standing, with some exceptions.
-type roll struct {
-	all  raftshim.Standing
-	some map[string]raftshim.Standing
+// fixedMembership gives all nodes the same standing, with some exceptions.
+type fixedMembership struct {
+	all  raftshim.Role
+	some map[string]raftshim.Role
 }
 
-func (r roll) Standing(_ context.Context, node string) raftshim.Standing {
+func (r fixedMembership) Role(_ context.Context, node string) raftshim.Role {
 	if is, ok := r.some[node]; ok {
 		return is
 	}
 	return r.all
 }
 
-func (roll) CurrentTerm() uint64 { return 0 }
-func (roll) Leads(string) bool   { return true }
+func (fixedMembership) CurrentTerm() uint64  { return 0 }
+func (fixedMembership) IsLeader(string) bool { return true }
 
-func (roll) MayLead(context.Context, string) bool { return true }
+func (fixedMembership) MayLead(context.Context, string) bool { return true }
 
-func (roll) TakenBack(context.Context, string, fsm.Directory) bool { return false }
+func (fixedMembership) HasRejoined(context.Context, string, fsm.Directory) bool { return false }
 
 // startTransport runs a transport until the test ends.
 func startTransport(t *testing.T, change func(*Config)) *Transport {
@@ -49,7 +49,7 @@ func startTransport(t *testing.T, change func(*Config)) *Transport {
 	if err != nil {
 		t.Fatal(err)
 	}
-	transport.Guard.Asks(roll{all: raftshim.Voter})
+	transport.Guard.SetMembership(fixedMembership{all: raftshim.Voter})
 	t.Cleanup(func() { _ = transport.Close() })
 	return transport
 }
@@ -309,7 +309,7 @@ func TestMutedNodeTalksToNobody(t *testing.T) {
 func TestVetEndsConnectionsInBothDirections(t *testing.T) {
 	t.Parallel()
 	a := startTransport(t, func(c *Config) {
-		c.Vet = func(_ context.Context, node string) error { return fmt.Errorf("%s is too old", node) }
+		c.CheckPeer = func(_ context.Context, node string) error { return fmt.Errorf("%s is too old", node) }
 	})
 	b := startTransport(t, func(c *Config) { c.Node = "node2" })
 	grantVotes(t, a)

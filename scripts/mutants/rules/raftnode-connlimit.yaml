@@ -1,7 +1,7 @@
 - name: no-room-for-the-proven
   guarantee: limits
   rule: idle connections without credentials are closed to make room for new ones
-  new: 'displaced = first(l.spoken, l.idle, l.expected)'
+  new: 'displaced = oldestOf(l.unprovenIdle, l.idle, l.unprovenTrusted)'
   tests: [./raftnode/connlimit TestStrangersKeepNobodyOut, ./raftnode/connlimit]
 
 - name: address-without-bound
@@ -13,7 +13,7 @@
 - name: node-displaced
   guarantee: limits
   rule: a node's connection is never closed to make room for another one
-  new: 'case c.dropped || !waits && c.inAll != nil:'
+  new: 'case c.dropped || !waits && c.inUnproven != nil:'
   tests: [./raftnode/connlimit TestIdleConnectionsMakeRoom, ./raftnode/connlimit]
 
 - name: api-unproven-without-bound
@@ -25,13 +25,13 @@
 - name: unproven-after-a-request
   guarantee: limits
   rule: a connection without credentials still counts as one after its first request
-  new: 'case l.total >= l.cfg.Total, l.unproven.Len()+l.expected.Len() >= l.cfg.Unproven:'
+  new: 'case l.total >= l.cfg.Total, l.unproven.Len()+l.unprovenTrusted.Len() >= l.cfg.Unproven:'
   tests: [./raftnode/connlimit TestUnprovenConnectionsAreBoundedAfterARequest, ./raftnode/connlimit]
 
 - name: strangers-displace-nodes
   guarantee: trust
   rule: strangers displace each other before the handshake of a node
-  new: 'displaced = first(l.expected, l.unproven, l.spoken, l.idle)'
+  new: 'displaced = oldestOf(l.unprovenTrusted, l.unproven, l.unprovenIdle, l.idle)'
   tests: [./raftnode/connlimit]
 
 - name: one-node-holds-every-connection

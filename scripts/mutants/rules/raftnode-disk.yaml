@@ -55,7 +55,7 @@
 - name: stopped-process-blames-its-disk
   guarantee: G5
   rule: the time in which a process was stopped does not count as waiting for its disk
-  new: 'w.waited += now.Sub(w.looked)'
+  new: 'w.waited += now.Sub(w.checkedAt)'
   tests: [./raftnode/internal/disk StoppedProcess]
 
 - name: directory-locked-by-a-process-that-starts
@@ -97,7 +97,7 @@
 - name: emptied-directory-acknowledges
   guarantee: G13
   rule: a node ends when its data directory is emptied under it
-  new: 'if err := s.inPlace(); err != nil && s.mark == nil {'
+  new: 'if err := s.checkFilesInPlace(); err != nil && s.mark == nil {'
   tests: [./raftnode/internal/disk Emptied]
 
 - name: damaged-entry-panics
@@ -109,5 +109,5 @@
 - name: slow-node-leaves-the-last-majority
   guarantee: G5
   rule: a node that the last majority needs does not mute itself
-  new: 'w.mute(true)'
+  new: 'w.setMuted(true)'
   tests: [./raftnode/internal/disk LastMajority]

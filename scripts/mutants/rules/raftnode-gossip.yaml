@@ -25,13 +25,13 @@
 - name: gossip-names-without-bound
   guarantee: limits
   rule: the names that gossip lists are bounded
-  new: 'if _, ok := v.peers[name]; ok || len(v.peers) < 100*MaxNames || v.member(name) {'
+  new: 'if _, ok := v.peers[name]; ok || len(v.peers) < 100*MaxNames || v.isMember(name) {'
   tests: [./raftnode/internal/gossip NamesInGossip]
 
 - name: dead-names-remembered
   guarantee: limits
   rule: gossip forgets a dead node that is not registered
-  new: 'if now.Sub(at) > 100*forgetName && !v.member(id) {'
+  new: 'if now.Sub(at) > 100*deadNodeRetention && !v.isMember(id) {'
   tests: [./raftnode/internal/gossip NamesInGossip]
 
 - name: search-scans-ports

@@ -37,7 +37,7 @@
 - name: restart-forgets-confirmations
   guarantee: G3, G16
   rule: a voter that has restarted may have confirmed a term until then
-  new: 'return &Confirmations{timing: timing, last: began, anyone: began - time.Hour, hosts: map[string]time.Duration{}}'
+  new: 'return &Confirmations{timing: timing, last: began, unscoped: began - time.Hour, hosts: map[string]time.Duration{}}'
   tests: [./raftnode NewLeader]
 
 - name: quiet-by-a-fast-clock

@@ -1,7 +1,7 @@
 - name: address-corrected-while-replicating
   guarantee: limits
   rule: the leader does not correct the address of a server in the configuration
-  new: 'if s, ok := m.servers[id]; ok && string(s.Address) == peer.Meta.Raft || m.replaced(peer) || m.taken(peer) {'
+  new: 'if s, ok := m.servers[id]; ok && string(s.Address) == peer.Meta.Raft || m.hasEmptiedDirectory(peer) || m.addressTaken(peer) {'
   tests: [./raftnode/internal/membership TestStep]
 
 - name: nonvoters-without-bound
@@ -13,13 +13,13 @@
 - name: answering-node-forgotten
   guarantee: trust
   rule: the leader removes no node that answers when asked
-  new: 'if ok && server.Suffrage == raft.Nonvoter && silent >= unheardFor {'
+  new: 'if ok && server.Suffrage == raft.Nonvoter && silent >= unregisteredTimeout {'
   tests: [./raftnode/internal/membership TestStep]
 
 - name: demoted-without-a-majority
   guarantee: G13, G15
   rule: a voter without which no majority is up keeps its vote
-  new: 'if down, others := m.DownBut(server.ID); len(down) < others && may(m.rankOf(server), len(down)) {'
+  new: 'if down, others := m.OtherVotersDown(server.ID); len(down) < others && may(m.rankOf(server), len(down)) {'
   tests: [./raftnode/internal/membership TestStep]
 
 - name: vote-moved-while-a-voter-is-down
@@ -31,7 +31,7 @@
 - name: majority-at-one-site
   guarantee: G15
   rule: no site holds a majority of the voters if the live nodes permit that
-  new: 'if chosen, ok := choose(all, count, count/2+1); ok {'
+  new: 'if chosen, ok := chooseVoters(all, count, count/2+1); ok {'
   tests: [./raftnode/internal/membership TestStep, ./raftnode/internal/membership]
 
 - name: vote-for-an-empty-log
@@ -43,5 +43,5 @@
 - name: clean-up-shrinks-the-quorum
   guarantee: G5
   rule: the clean-up of dead nodes removes no voter
-  new: 'if m.RemoveAfter > 0 && m.Silent[server.ID] >= m.RemoveAfter &&'
+  new: 'if m.RemoveAfter > 0 && m.Unreachable[server.ID] >= m.RemoveAfter &&'
   tests: ['./raftnode/internal/membership TestStep$']

@@ -39,37 +39,37 @@
   new: |
     case Nonvoter:
       return nil
-    case Stranger:
+    case NonMember:
   tests: [./raftnode/internal/raftshim WhichMessages]
 
 - name: any-term-is-taken
   guarantee: trust
   rule: a message with a term that no election can have reached is refused
-  new: 'if term := termOf(command); err == nil && jumps(term, term) {'
+  new: 'if term := termOf(command); err == nil && isTermJump(term, term) {'
   tests: [./raftnode/internal/raftshim WhichMessages]
 
 - name: any-term-in-an-answer
   guarantee: trust
   rule: a leader believes no term in an answer that no election can have reached
-  new: 'case jumps(term, term):'
+  new: 'case isTermJump(term, term):'
   tests: [./raftnode/internal/wire TermsInAnswers]
 
 - name: non-voters-depose
   guarantee: trust
   rule: a non-voter cannot depose a leader with the term in its answer
-  new: 'case e != nil && (*e).Standing(ctx, node) == -1 && !g.yields(asked, time.Now()):'
+  new: 'case e != nil && (*e).Role(ctx, node) == -1 && !g.shouldStepDown(asked, time.Now()):'
   tests: [./raftnode/internal/wire TermsInAnswers]
 
 - name: strangers-get-a-connection
   guarantee: trust
   rule: a node that is not a member gets no connection, whatever its certificate
-  new: 'if e := g.nodes.Load(); e != nil && (*e).Standing(ctx, node) == -1 {'
+  new: 'if e := g.membership.Load(); e != nil && (*e).Role(ctx, node) == -1 {'
   tests: [./raftnode/internal/wire MessagesAre]
 
 - name: snapshot-kept-unread
   guarantee: trust, G13
   rule: a snapshot that a leader sends is kept only if it can be read
-  new: 'if err := s.verdict(); err != nil && s.to == nil {'
+  new: 'if err := s.result(); err != nil && s.to == nil {'
   tests: [./raftnode/internal/raftshim ReadBefore]
 
 - name: snapshot-read-for-nothing
@@ -81,7 +81,7 @@
 - name: leadership-handed-over-by-a-follower
   guarantee: trust
   rule: only the leader can hand its leadership over
-  new: 'if _, hands := command.(*raft.TimeoutNowRequest); hands && node == "" {'
+  new: 'if _, isTransfer := command.(*raft.TimeoutNowRequest); isTransfer && node == "" {'
   tests: [./raftnode/internal/raftshim WhichMessages]
 
 - name: candidate-keeps-a-silent-leader
@@ -104,7 +104,7 @@
 - name: votes-in-spite-of-a-promise
   guarantee: G8
   rule: a voter that has promised its leader to withhold its vote does not vote
-  new: 'if v.left() > time.Hour {'
+  new: 'if v.withheldFor() > time.Hour {'
   tests: [./raftnode/internal/raftshim Votes]
 
 - name: new-node-hears-strangers
@@ -158,7 +158,7 @@
 - name: silent-follower-excused-for-ever
   guarantee: G15
   rule: a leader without a majority steps down
-  new: 'excused := p.Excuse > 0'
+  new: 'excused := p.HeartbeatGrace > 0'
   tests: [./raftnode FollowerThatItNeeds]
 
 - name: term-written-beside-the-main-loop

@@ -1,13 +1,13 @@
 - name: emptied-disk-votes
   guarantee: G3, G13
   rule: a voter that has lost its data directory may not vote
-  new: 'if is.Follows(known) || is.ID != known.ID {'
+  new: 'if presented.Follows(known) || presented.ID != known.ID {'
   tests: ['./raftnode Emptied|Restored', ./raftnode, ./scripts/sim]
 
 - name: impostor-beside-a-node-that-answers
   guarantee: G3, G13
   rule: a node that answers with the known data directory is that node, even if another one answers under its name
-  new: '_ = m.claim'
+  new: '_ = m.unverified'
   tests: [./raftnode AnswersThat, ./raftnode]
 
 - name: other-node-answers
@@ -25,7 +25,7 @@
 - name: older-copy-votes
   guarantee: G3, G13
   rule: a voter that works on an older copy of its data directory may not vote
-  new: 'if is.Follows(known) || is.ID == known.ID {'
+  new: 'if presented.Follows(known) || presented.ID == known.ID {'
   tests: ['./raftnode Emptied|Restored', ./raftnode, ./scripts/sim]
 
 - name: log-hides-the-state
@@ -43,11 +43,11 @@
 - name: later-incarnation-forgotten
   guarantee: G13
   rule: a node that has heard of a recovery stays out when that peer falls silent
-  new: 'if said := cmp.Or(m.proof, m.claim, m.older); true {'
+  new: 'if said := cmp.Or(m.verified, m.unverified, m.olderCopy); true {'
   tests: [./scripts/sim LostMajorityRemembers]
 
 - name: recovered-copy-unheard
   guarantee: G13
   rule: a node hears of a recovery also from an older copy of a peer's data directory
-  new: 'if said := cmp.Or(m.proof, m.claim); said.Node != "" {'
+  new: 'if said := cmp.Or(m.verified, m.unverified); said.Node != "" {'
   tests: [./scripts/sim LostMajorityRemembers]

@@ -13,7 +13,7 @@
 - name: message-without-end
   guarantee: limits
   rule: the length of a Raft message is bounded, and more tightly for a node without a vote
-  new: 'if c.left.Load() <= -1<<40 {'
+  new: 'if c.bytesLeft.Load() <= -1<<40 {'
   tests: [./raftnode/internal/wire WithoutAnEnd]
 
 - name: snapshot-stands-still
@@ -31,7 +31,7 @@
 - name: leader-with-a-new-directory-refused
   guarantee: G5
   rule: a node that was away takes the log from a leader that was taken back with a new data directory
-  new: 'if err := l.known(peer.node, is); err != nil {'
+  new: 'if err := l.checkDirectory(peer.node, directory); err != nil {'
   tests: [./raftnode FollowsALeaderWithANewDirectory]
 
 - name: raft-message-with-a-false-length

@@ -7,7 +7,7 @@
 - name: grants-before-its-barrier
   guarantee: G3
   rule: a new leader grants no lease before it has applied all that was committed
-  new: 'if lead == nil || n.cfg.watch.Dead() || n.raft == nil && !lead.ready() || n.raft != nil && (n.raft.State() != raft.Leader || lead.ready() && n.raft.CurrentTerm() != lead.term()) {'
+  new: 'if lead == nil || n.cfg.watch.Unusable() || n.raft == nil && !lead.ready() || n.raft != nil && (n.raft.State() != raft.Leader || lead.ready() && n.raft.CurrentTerm() != lead.term()) {'
   tests: [./raftnode CaughtUp]
 
 - name: no-proof-by-voters
@@ -37,7 +37,7 @@
 - name: member-changed-on-an-old-answer
   guarantee: G3, G13
   rule: the leader asks a node again right before it changes the configuration because of that node
-  new: '_ = n.meetNow'
+  new: '_ = n.probeNow'
   tests: [./raftnode LeaderAsks, ./raftnode]
 
 - name: added-before-registered
@@ -57,13 +57,13 @@
   rule: a configuration proves something only together with an entry of the term that it was read in
   new: |
     _ = term
-    return n.commitsIn(ctx, n.raft.CurrentTerm())
+    return n.commitBarrier(ctx, n.raft.CurrentTerm())
   tests: [./raftnode ConfigurationOfAnEarlierTerm]
 
 - name: readmitted-before-the-deletion-is-decided
   guarantee: G3, G16
   rule: a service whose deletion may still be committed gets no lease in this term
-  new: 'if decided(err) || err != nil {'
+  new: 'if outcomeKnown(err) || err != nil {'
   tests: [./raftnode TestRemovePeer]
 
 - name: moved-from-a-member-that-has-come-back
@@ -86,19 +86,19 @@
 - name: half-the-voters-have-space
   guarantee: G5
   rule: commands that grow the state need a majority of voters with free space
-  new: 'if len(lead.space.short) == 0 || 2*(lead.space.roomy+1) >= lead.space.of {'
+  new: 'if len(lead.space.short) == 0 || 2*(lead.space.withSpace+1) >= lead.space.voters {'
   tests: [./raftnode SpaceOfAMajority]
 
 - name: claim-has-no-time-of-its-own
   guarantee: G5
   rule: the time of a step counts from its beginning, also within one attempt
-  new: 'if !known || is.phase != f.Phase || is.attempt != f.Attempt {'
+  new: 'if !known || step.phase != f.Phase || step.attempt != f.Attempt {'
   tests: [./raftnode PaceOfAnAttempt]
 
 - name: leadership-of-an-older-term
   guarantee: G8, G16
   rule: what a leader knew in an earlier term is ignored
-  new: 'if lead == nil || n.cfg.watch.Dead() || !lead.ready() || n.raft.State() != raft.Leader {'
+  new: 'if lead == nil || n.cfg.watch.Unusable() || !lead.ready() || n.raft.State() != raft.Leader {'
   tests: [./raftnode LeadershipOfAnOlderTerm]
 
 - name: lease-without-an-answer
@@ -128,13 +128,13 @@
 - name: strangers-propose
   guarantee: trust
   rule: a node outside the Raft configuration may propose nothing
-  new: 'if err := n.isMember(from); err != nil && from == "" {'
+  new: 'if err := n.requireMember(from); err != nil && from == "" {'
   tests: [./raftnode Speaks]
 
 - name: snapshots-by-entries-only
   guarantee: limits
   rule: a snapshot is due when the log has enough bytes, however few its entries are
-  new: 'if since.Entries < 1<<40 && (since.Bytes < scarceBytes || !n.space().short()) {'
+  new: 'if since.Entries < 1<<40 && (since.Bytes < lowSpaceSnapshotBytes || !n.diskSpace().isLow()) {'
   tests: [./raftnode DueByBytes]
 
 - name: large-log-kept
@@ -170,7 +170,7 @@
 - name: expelled-at-once
   guarantee: G13
   rule: a node that the others refuse only for a moment does not stop
-  new: 'return n.refusedBy(servers, e.since) != nil'
+  new: 'return n.expulsionReason(servers, e.since) != nil'
   tests: [./raftnode OneRefusal]
 
 - name: expelled-by-what-was-heard-before
@@ -188,13 +188,13 @@
 - name: silent-voter-has-space
   guarantee: limits
   rule: a voter that does not report free space counts as full
-  new: 'if len(lead.space.short) == 0 || 2*(lead.space.of-len(lead.space.short)) > lead.space.of {'
+  new: 'if len(lead.space.short) == 0 || 2*(lead.space.voters-len(lead.space.short)) > lead.space.voters {'
   tests: [./raftnode SpaceOfAMajority]
 
 - name: refusal-of-a-moment-ago-told
   guarantee: CLI
   rule: a node that the others have just accepted again does not say that it has to stop
-  new: 'if n.refusedBy(servers, time.Time{}) == nil {'
+  new: 'if n.expulsionReason(servers, time.Time{}) == nil {'
   tests: [./raftnode OneRefusal]
 
 - name: stopped-leader-is-waited-for
@@ -218,7 +218,7 @@
 - name: failed-snapshots-retried-at-once
   guarantee: limits
   rule: a node waits longer before each attempt at a snapshot that fails
-  new: 'pause = min(pause, retrySnapshotMost)'
+  new: 'pause = min(pause, maxSnapshotBackoff)'
   tests: [./raftnode FailedSnapshots]
 
 - name: left-behind-takes-part
@@ -236,7 +236,7 @@
 - name: dead-voter-keeps-its-vote
   guarantee: G5
   rule: a live node takes the vote of a voter that is dead
-  new: 'in.Unheard, in.Silent = seen.unheard.Observe(now, unheard), seen.silent.Observe(now, silent[:0])'
+  new: 'in.UnreachableUnregistered, in.Unreachable = seen.unregistered.Observe(now, unregistered), seen.unreachable.Observe(now, unreachable[:0])'
   tests: [./raftnode TestDeadVotersAreReplaced]
 
 - name: vote-for-a-node-without-entries
@@ -254,7 +254,7 @@
 - name: finalized-without-a-member
   guarantee: upgrade
   rule: a log format is finalized only if every member answers and reads it
-  new: 'if err := n.prevents(string(s.ID), format); err != nil && false {'
+  new: 'if err := n.checkCanFinalize(string(s.ID), format); err != nil && false {'
   tests: [./raftnode FormatIsFinalized]
 
 - name: promise-to-a-stranger
@@ -266,7 +266,7 @@
 - name: service-leases-under-a-read-lease
   guarantee: G4
   rule: whether a service gets a lease is proven by the voters each time
-  new: 'if !n.reads.holds(lead.term(), n.cfg.Clock()) { _, err = n.prover.get(ctx, lead.term()) }'
+  new: 'if !n.reads.holds(lead.term(), n.cfg.Clock()) { _, err = n.termChecks.get(ctx, lead.term()) }'
   tests: [./raftnode G8_ReadLease]
 
 - name: takeover-during-a-lease
@@ -284,7 +284,7 @@
 - name: only-voter-does-not-wait
   guarantee: G13
   rule: a node that can elect itself accepts nothing before its peers say that it was not left behind
-  new: 'if n.cfg.watch.Dead() {'
+  new: 'if n.cfg.watch.Unusable() {'
   tests: [./scripts/sim OnlyVoter]
 
 - name: removed-by-its-service
@@ -298,7 +298,7 @@
   rule: a node accepts no data directory before it has read its snapshot
   new: |
     n.cfg.known.Reads(n.replica)
-    n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) })
+    n.termChecks = newBatcher(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) })
   tests: [./raftnode WhileTheSnapshotIsRead]
 
 - name: old-configuration-elects
@@ -358,7 +358,7 @@
 - name: unfit-node-counts-as-added
   guarantee: G14
   rule: a node is reported as added only once it is a member
-  new: 'if server, _ := find(servers, id); server != nil || why != "" {'
+  new: 'if server, _ := findServer(servers, id); server != nil || why != "" {'
   tests: [./raftnode AnOperatorAdds]
 
 - name: autopilot-of-one-file
@@ -370,7 +370,7 @@
 - name: replaced-leader-refuses
   guarantee: G7
   rule: a leader refuses a command only once a majority has confirmed that it still leads
-  new: 'if _, unproven := n.readIndex(ctx, reader{}); unproven != nil && false {'
+  new: 'if _, unproven := n.readIndex(ctx, readRequester{}); unproven != nil && false {'
   tests: [./raftnode TestANodeSpeaksForItselfOnly]
 
 - name: repeat-of-a-demoted-node-refused
@@ -406,7 +406,7 @@
 - name: start-never-counts
   guarantee: G13
   rule: a start that is registered makes earlier copies older ones
-  new: 'return is.Directory == n.cfg.Directory'
+  new: 'return registration.Directory == n.cfg.Directory'
   tests: [./raftnode TestRestoredDirectoryIsRefused]
 
 - name: spare-poses-as-the-leader
@@ -424,13 +424,13 @@
 - name: report-waits-for-ever
   guarantee: G5
   rule: a member's report is committed even if no other entry follows it
-  new: '_ = gatherReports'
+  new: '_ = reportBatchDelay'
   tests: [./raftnode TestReportsShare]
 
 - name: reader-of-any-term
   guarantee: G8
   rule: a reader confirms the leader only in the leader's term
-  new: 'if r.id == n.cfg.ID || n.cfg.known.Check(r.id, r.Directory) != nil {'
+  new: 'if r.id == n.cfg.ID || n.cfg.directories.Check(r.id, r.Directory) != nil {'
   tests: [./raftnode G8_AReader]
 
 - name: reader-and-leader-of-five
@@ -460,7 +460,7 @@
 - name: lease-while-replication-stands-still
   guarantee: G4
   rule: a member that has not applied the log up to its last lease gets no new one
-  new: 'if index := lead.leases.Stalled(q.Host, q.Applied); index > 0 && q.Duration == 0 {'
+  new: 'if index := lead.leases.UnappliedIndex(q.Host, q.Applied); index > 0 && q.Duration == 0 {'
   tests: [./raftnode ReplicationStands]
 
 - name: wait-counts-from-an-earlier-term
@@ -496,5 +496,5 @@
 - name: election-timeout-stays
   guarantee: G5
   rule: the election timeout grows after each failure
-  new: 'return min(timeout<<min(failed, 0), raftshim.LongestElection)'
+  new: 'return min(timeout<<min(failed, 0), raftshim.MaxElectionTimeout)'
   tests: [./raftnode Election]
