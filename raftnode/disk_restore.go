@@ -13,15 +13,15 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/replica"
 )
 
-// errUnreadable marks an error of [New] that lies in what the node has stored.
+// errUnreadable marks an error of [New] whose cause is the node's stored data.
 var errUnreadable = errors.New("its data cannot be read")
 
 func unreadableError(err error) error {
 	return fmt.Errorf("%w: %w", errUnreadable, disk.WithRemedy(err))
 }
 
-// startupFSM keeps why the snapshot of a starting node cannot be read. Raft would only log
-// that, and try an older snapshot, to which the log may not reach back.
+// startupFSM wraps the replica, and remembers why a snapshot cannot be restored while Raft starts.
+// Raft would only log that and try an older snapshot, to which the log may not reach back.
 type startupFSM struct {
 	*replica.Replica
 
@@ -44,7 +44,8 @@ func (f *startupFSM) Restore(snapshot io.ReadCloser) error {
 func (n *Node) startRaft(settings *raft.Config) (err error) {
 	state := &startupFSM{Replica: n.replica}
 	defer state.started.Store(true)
-	n.raft, err = raft.NewRaft(settings, state, n.transport.Logs, raftshim.ChangesOnly{StableStore: n.cfg.Storage.Stable}, n.transport.Snapshots, n.transport)
+	stable := raftshim.ChangesOnly{StableStore: n.cfg.Storage.Stable}
+	n.raft, err = raft.NewRaft(settings, state, n.transport.Logs, stable, n.transport.Snapshots, n.transport)
 	switch {
 	case err == nil:
 		return nil

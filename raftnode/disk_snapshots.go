@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -11,8 +12,8 @@ import (
 // in the log behind it. Raft only counts entries, and 16,384 of the largest take 16 GiB.
 const snapshotBytes = 64 << 20
 
-// lowSpaceSnapshotBytes is the same while the disk is short of space. With it, the log gives up a
-// segment before it needs the next one.
+// lowSpaceSnapshotBytes replaces snapshotBytes while the disk is low on space. The log then frees
+// a segment before it needs the next one.
 const lowSpaceSnapshotBytes = snapshotBytes / 8
 
 // Raft refuses snapshots while the configuration changes, which is soon over. On a full
@@ -52,10 +53,8 @@ func (n *Node) snapshotKeeping(ctx context.Context, entries uint64) error {
 		return err
 	}
 	_, err := await(ctx, n, func(time.Duration) raft.Future { return n.raft.Snapshot() })
-	if again := n.raft.ReloadConfig(usual); err == nil {
-		err = again
-	}
-	return err
+	restoreErr := n.raft.ReloadConfig(usual)
+	return cmp.Or(err, restoreErr)
 }
 
 // Snapshot writes a snapshot of the state now. Raft refuses right after a membership

@@ -29,7 +29,8 @@ type spaceResponse struct {
 func (a spaceResponse) isLow() bool { return a.Free < a.Need }
 
 func (a spaceResponse) String() string {
-	return fmt.Sprintf("%d MiB free in %s, and keeps %d MiB for failovers: free space there, or enlarge it", a.Free>>20, a.Dir, a.Need>>20)
+	return fmt.Sprintf("%d MiB free in %s, and keeps %d MiB for failovers: free space there, or enlarge it",
+		a.Free>>20, a.Dir, a.Need>>20)
 }
 
 func (n *Node) diskSpace() spaceResponse {
@@ -80,11 +81,15 @@ func (lead *leadership) watchSpace(ctx context.Context) {
 	var lastTransfer time.Time
 	for receive(ctx, tick.C) {
 		withSpace, err := lead.askForSpace(ctx)
-		if err != nil || !lead.node.diskSpace().isLow() || len(withSpace) == 0 || time.Since(lastTransfer) < transferRetryInterval {
+		if err != nil || !lead.node.diskSpace().isLow() {
+			continue
+		}
+		if len(withSpace) == 0 || time.Since(lastTransfer) < transferRetryInterval {
 			continue
 		}
 		lastTransfer = time.Now()
-		lead.logger.Warn("no space left, handing over leadership", "free", lead.node.diskSpace().Free, "to", withSpace[0].ID)
+		lead.logger.Warn("no space left, handing over leadership",
+			"free", lead.node.diskSpace().Free, "to", withSpace[0].ID)
 		_, err = await(ctx, lead.node, func(time.Duration) raft.Future {
 			return lead.node.transport.TransferLeadership(lead.node.raft, &withSpace[0])
 		})
@@ -131,6 +136,8 @@ func (lead *leadership) askForSpace(ctx context.Context) (withSpace []raft.Serve
 	wg.Wait()
 	lead.space.mu.Lock()
 	defer lead.space.mu.Unlock()
-	lead.space.short, lead.space.withSpace, lead.space.voters = short, len(withSpace), voters
+	lead.space.short = short
+	lead.space.withSpace = len(withSpace)
+	lead.space.voters = voters
 	return withSpace, nil
 }

@@ -98,11 +98,11 @@ func TestNewPeerTakesNothingFromAFormerNode(t *testing.T) {
 		answers []membershipAnswer // of the other nodes, about the sender
 		takes   bool
 	}{
-		{"the others deny it", []membershipAnswer{denies, denies}, false},
-		{"a node that is behind confirms it", []membershipAnswer{denies, denies, behind}, false},
-		{"the others confirm it", []membershipAnswer{confirms, confirms, denies}, true},
-		{"the others are new, too", []membershipAnswer{isNew, isNew, isNew}, true},
-		{"no other node answers", nil, true},
+		{name: "the others deny it", answers: []membershipAnswer{denies, denies}, takes: false},
+		{name: "a node that is behind confirms it", answers: []membershipAnswer{denies, denies, behind}, takes: false},
+		{name: "the others confirm it", answers: []membershipAnswer{confirms, confirms, denies}, takes: true},
+		{name: "the others are new, too", answers: []membershipAnswer{isNew, isNew, isNew}, takes: true},
+		{name: "no other node answers", answers: nil, takes: true},
 	} {
 		story(t, test.name, 5, 5, func(t *testing.T, f *fleet) {
 			sender, node := f.leader(), f.follower()

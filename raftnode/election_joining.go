@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// A node with a new data directory gets the log from its beginning. There, its name can be
-// that of the only voter: on the deployment's first day, or after a recovery. The node would
-// elect itself at once and continue the deployment from that point, beside the others. So it
-// starts no election before its log registers the new directory.
+// A node with a new data directory replays the log from its beginning. An old configuration in
+// that log can name this node as the only voter: after a bootstrap with one node, or after a
+// recovery. The node would elect itself at once, which is a split brain. So the node is
+// "joining", and starts no election, until its log registers the new directory.
 
-// keyJoining is the stable store's key for whether this still holds.
+// keyJoining is a key in the stable store. Its value is 1 while the node is joining.
 const keyJoining = "LockstepJoining"
 
-// infiniteElectionTimeout is an election timeout that does not expire.
+// infiniteElectionTimeout keeps a joining node from starting an election.
 const infiniteElectionTimeout = 1000 * time.Hour
 
-// loadJoining reports whether a node must not start an election yet, and saves that for its next
-// start.
+// loadJoining reports whether the node is joining. A node without a log or a snapshot is, and
+// loadJoining saves that for its next start.
 func (s Storage) loadJoining() (bool, error) {
 	hasState, err := s.hasState()
 	if err != nil {
@@ -30,11 +30,11 @@ func (s Storage) loadJoining() (bool, error) {
 		}
 		return true, nil
 	}
-	is, err := s.loadUint64(keyJoining)
+	joining, err := s.loadUint64(keyJoining)
 	if err != nil {
 		return true, fmt.Errorf("read whether the node joins: %w", err)
 	}
-	return is == 1, nil
+	return joining == 1, nil
 }
 
 // loadUint64 returns a number from the stable store. It is zero if none was saved.
@@ -46,13 +46,13 @@ func (s Storage) loadUint64(key string) (uint64, error) {
 	return n, nil
 }
 
-// isJoining reports whether this node has yet to reach its own registration in the log. It then
-// knows an old configuration and old data directories of the others.
+// isJoining reports whether this node has yet to reach its own registration in the log. Its
+// Raft configuration and its list of data directories may then be out of date.
 func (n *Node) isJoining() bool {
 	return n.raft.ReloadableConfig().ElectionTimeout == infiniteElectionTimeout
 }
 
-// enableElectionsWhenAllowed lets this node start elections as soon as it may.
+// enableElectionsWhenAllowed waits until a joining node may campaign, and then enables elections.
 func (n *Node) enableElectionsWhenAllowed(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.Interval)
 	defer tick.Stop()
@@ -67,12 +67,13 @@ func (n *Node) enableElectionsWhenAllowed(ctx context.Context) {
 	}
 }
 
-// enableElections gives this node its normal election timeout.
+// enableElections ends the joining state, and gives this node its normal election timeout.
 func (n *Node) enableElections() {
 	err := n.cfg.Storage.Stable.SetUint64([]byte(keyJoining), 0)
 	if err == nil {
 		timing := n.raft.ReloadableConfig()
-		timing.HeartbeatTimeout, timing.ElectionTimeout = n.cfg.Timing.Heartbeat, n.cfg.Timing.Election
+		timing.HeartbeatTimeout = n.cfg.Timing.Heartbeat
+		timing.ElectionTimeout = n.cfg.Timing.Election
 		err = n.raft.ReloadConfig(timing)
 	}
 	if err != nil {
@@ -80,15 +81,19 @@ func (n *Node) enableElections() {
 	}
 }
 
-// mayCampaign reports whether this node may start an election: its directory is registered, or
-// it is one of several nodes that start the deployment, and none is registered in its name.
+// mayCampaign reports whether a joining node may start elections from now on.
 func (n *Node) mayCampaign() bool {
 	servers, err := n.servers()
 	if err != nil || len(servers) == 0 {
 		return false
 	}
-	known := n.cfg.directories.Registered(n.cfg.ID).ID
-	return known == n.cfg.Directory.ID || known == "" && len(servers) > 1 && n.isFoundingMember()
+	registered := n.cfg.directories.Registered(n.cfg.ID).ID
+	if registered == n.cfg.Directory.ID {
+		return true
+	}
+	// The nodes that bootstrap a deployment together may lose their leader before they have
+	// registered. A node that is not the only server cannot elect itself alone.
+	return registered == "" && len(servers) > 1 && n.isFoundingMember()
 }
 
 // isFoundingMember reports whether this node and the leader that it follows are in the deployment's

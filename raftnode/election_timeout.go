@@ -13,19 +13,22 @@ import (
 // each write the term, and two parts of the vote. Each write takes two syncs.
 const syncsPerElection = 12
 
-// adjustElectionTimeout keeps the election timeout long enough until ctx ends. It starts from what
-// the disks are known to need, and doubles with each term that passes without a leader.
+// adjustElectionTimeout keeps the election timeout long enough until ctx ends. The timeout
+// allows for the slowest disk, and doubles with each term that passes without a leader.
 func (n *Node) adjustElectionTimeout(ctx context.Context) {
 	n.enableElectionsWhenAllowed(ctx)
 	tick := time.NewTicker(n.cfg.Timing.Heartbeat / 4)
 	defer tick.Stop()
-	led, current := n.raft.CurrentTerm(), n.cfg.Timing.Election
+	lastTermWithLeader := n.raft.CurrentTerm()
+	current := n.cfg.Timing.Election
 	for {
 		if now := n.leaderTerm(); now.leader != "" {
-			led = now.term
+			lastTermWithLeader = now.term
 		}
-		timeout := electionTimeout(n.cfg.Timing.Election, n.slowestSync(), n.raft.CurrentTerm()-led)
-		if !n.isJoining() && (timeout > current || timeout < current && n.raft.State() != raft.Candidate) {
+		timeout := electionTimeout(n.cfg.Timing.Election, n.slowestSync(), n.raft.CurrentTerm()-lastTermWithLeader)
+
+		// The timeout may always grow, but does not shrink during an election.
+		if !n.isJoining() && (timeout > current || (timeout < current && n.raft.State() != raft.Candidate)) {
 			current = timeout
 			if err := n.setElectionTimeout(timeout); err != nil {
 				n.logger.Error("election timeout not changed", "timeout", timeout, "error", err)
@@ -37,8 +40,9 @@ func (n *Node) adjustElectionTimeout(ctx context.Context) {
 	}
 }
 
-// setElectionTimeout also applies to the round that is under way, because disks may turn slow just
-// when the leader is lost. A candidate reads its timeout again only after the heartbeat has shrunk.
+// setElectionTimeout changes the timeout, even for an election that is under way, because disks
+// may become slow just when the leader is lost. A Raft candidate reloads its election timeout
+// only when the heartbeat timeout shrinks. So this first raises the heartbeat timeout by 1 ns.
 func (n *Node) setElectionTimeout(timeout time.Duration) error {
 	timing := n.raft.ReloadableConfig()
 	timing.ElectionTimeout = max(timeout, timing.HeartbeatTimeout)
@@ -68,14 +72,17 @@ func (n *Node) slowestSync() time.Duration {
 	return slowest
 }
 
-// hasQuorumWithoutSelf reports whether the other voters that answer are a majority without this node.
+// hasQuorumWithoutSelf reports whether the other reachable voters are a majority of all voters.
 func (n *Node) hasQuorumWithoutSelf() bool {
 	voters, err := n.voters()
+	if err != nil {
+		return false
+	}
 	others := 0
 	for _, id := range voters {
-		if alive, _, _ := n.roster.Reachability(id); alive && id != n.cfg.ID {
+		if reachable, _, _ := n.roster.Reachability(id); reachable && id != n.cfg.ID {
 			others++
 		}
 	}
-	return err == nil && others > len(voters)/2
+	return others > len(voters)/2
 }

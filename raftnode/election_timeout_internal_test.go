@@ -75,12 +75,12 @@ func TestElectionsSucceedOnSlowDisks(t *testing.T) {
 		since  time.Duration // how long before the loss the disks turn slow
 		within time.Duration
 	}{
-		{200 * time.Millisecond, 1, true, 15 * time.Second, 20 * time.Second},
-		{100 * time.Millisecond, 2, true, 15 * time.Second, 20 * time.Second},
-		{3 * time.Second, 1, true, 15 * time.Second, 2 * time.Minute},
-		{3 * time.Second, 2, true, 15 * time.Second, 3 * time.Minute},
-		{3 * time.Second, 2, true, 0, 3 * time.Minute},
-		{time.Second, 2, false, 0, 3 * time.Minute},
+		{sync: 200 * time.Millisecond, slow: 1, probes: true, since: 15 * time.Second, within: 20 * time.Second},
+		{sync: 100 * time.Millisecond, slow: 2, probes: true, since: 15 * time.Second, within: 20 * time.Second},
+		{sync: 3 * time.Second, slow: 1, probes: true, since: 15 * time.Second, within: 2 * time.Minute},
+		{sync: 3 * time.Second, slow: 2, probes: true, since: 15 * time.Second, within: 3 * time.Minute},
+		{sync: 3 * time.Second, slow: 2, probes: true, since: 0, within: 3 * time.Minute},
+		{sync: time.Second, slow: 2, probes: false, since: 0, within: 3 * time.Minute},
 	} {
 		t.Run(fmt.Sprintf("%d at %v since %v, measured %v", test.slow, test.sync, test.since, test.probes), func(t *testing.T) {
 			t.Parallel()

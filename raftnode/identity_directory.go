@@ -15,23 +15,25 @@ type directoryRequest struct {
 	Directory fsm.Directory `cbor:"2,keyasint"`
 }
 
-// handleDirectory answers methodDirectory.
-func (n *Node) handleDirectory(q directoryRequest) (is membershipAnswer) {
+// handleDirectory handles methodDirectory: has a node registered this data directory?
+func (n *Node) handleDirectory(q directoryRequest) (answer membershipAnswer) {
 	n.View(func(s *fsm.State) {
-		known, _ := s.Node(q.Node)
-		is = membershipAnswer{known.Directory.ID != "" && q.Directory.Follows(known.Directory), s.Index()}
+		node, _ := s.Node(q.Node)
+		answer.Confirmed = node.Directory.ID != "" && q.Directory.Follows(node.Directory)
+		answer.Index = s.Index()
 	})
-	return is
+	return answer
 }
 
-// HasRejoined implements [raftshim.Electorate].
-func (e membershipView) HasRejoined(ctx context.Context, node string, directory fsm.Directory) bool {
-	return e.hasRejoined(ctx, node, directory)
+// HasRejoined implements [raftshim.Membership].
+func (v membershipView) HasRejoined(ctx context.Context, node string, directory fsm.Directory) bool {
+	return v.hasRejoined(ctx, node, directory)
 }
 
-// hasRejoined reports whether another node has been taken back with a new data directory, of
-// which this node does not know yet. It asks the voters that it knows. If the other node
-// leads, only its messages could tell. After a recovery, that holds for every node but one.
+// hasRejoined reports whether another node has rejoined with a new data directory that this
+// node's log does not register yet. It asks the known voters, because the other node may be the
+// leader: this node could then learn of the directory only through the connection that it is
+// about to reject. After a recovery, all nodes but one rejoin in this way.
 func (n *Node) hasRejoined(ctx context.Context, node string, directory fsm.Directory) bool {
 	if n.isJoining() {
 		return membershipView{n}.MayLead(ctx, node)
@@ -41,7 +43,8 @@ func (n *Node) hasRejoined(ctx context.Context, node string, directory fsm.Direc
 		return false
 	}
 	return n.answerCache.getOrAsk(node+" "+identity.DirectoryText(directory), func() bool {
-		return n.askKnownVoters(ctx, node, servers, n.replica.Index(), methodDirectory, directoryRequest{node, directory})
+		request := directoryRequest{Node: node, Directory: directory}
+		return n.askKnownVoters(ctx, node, servers, n.replica.Index(), methodDirectory, request)
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -17,16 +16,16 @@ import (
 )
 
 const (
-	// probeTick is how often a node checks which other nodes it must ask for their
-	// identity.
+	// probeTick is how often a node checks which probes are due. A probe asks another node for
+	// its identity; see package roster.
 	probeTick = 250 * time.Millisecond
 	// nonMembersPerRound limits how many nodes outside the Raft configuration are asked
 	// per round, because anyone with the gossip key can invent names.
 	nonMembersPerRound = 8
 )
 
-// probePeers keeps asking the other nodes for their identity until ctx ends. It calls expelled
-// and returns once they refuse this node for good.
+// probePeers probes the other nodes until ctx ends. It allows Raft to run once the probes show
+// no recovery without this node. If this node must stop for good, it calls expelled and returns.
 func (n *Node) probePeers(ctx context.Context, expelled func()) {
 	tick := time.NewTicker(max(n.cfg.Interval, probeTick))
 	defer tick.Stop()
@@ -39,14 +38,19 @@ func (n *Node) probePeers(ctx context.Context, expelled func()) {
 			return
 		}
 		save()
-		later := n.peerOfLaterIncarnation(servers)
-		if later == "" && (n.allProbesConclusive(servers) || n.uptime() >= startupProbeTimeout) {
+
+		// Raft may run if no peer reports a later incarnation, and none is left to wait for.
+		laterPeer := n.peerOfLaterIncarnation(servers)
+		if laterPeer == "" && (n.allProbesConclusive(servers) || n.uptime() >= startupProbeTimeout) {
 			n.allowRaft()
 		}
-		// Until then, an old leader that contradicts the later peer may be elected again.
-		decided := n.isRaftAllowed() || n.uptime() >= expelledAfter
-		if n.updateExpulsion(servers, time.Now()) || later != "" && decided {
-			n.recordLeftBehind(later)
+
+		// A starting node does not stop at once for such a peer. An established leader that
+		// contradicts the peer may still be elected again.
+		waitedEnough := n.isRaftAllowed() || n.uptime() >= expelledAfter
+		rejected := n.updateExpulsion(servers, time.Now())
+		if rejected || (laterPeer != "" && waitedEnough) {
+			n.recordLeftBehind(laterPeer)
 			expelled()
 			return
 		}
@@ -56,8 +60,8 @@ func (n *Node) probePeers(ctx context.Context, expelled func()) {
 	}
 }
 
-// startSaver returns a function that has the roster and the commit index saved in the background, so
-// that a slow disk holds up no question. stop waits for the last save.
+// startSaver starts a goroutine that saves the roster and the commit index after each call of
+// save, so that a slow disk delays no probe. stop waits for the last save.
 func (n *Node) startSaver() (save, stop func()) {
 	due := make(chan struct{}, 1)
 	var saving sync.WaitGroup
@@ -67,28 +71,37 @@ func (n *Node) startSaver() (save, stop func()) {
 			n.saveCommitted()
 		}
 	})
-	return func() { notify(due) }, func() { close(due); saving.Wait() }
+	return func() { notify(due) }, func() {
+		close(due)
+		saving.Wait()
+	}
 }
 
-// probeDuePeers asks all peers that are due and a limited number of other nodes. It returns the
-// Raft configuration that it used.
+// probeDuePeers probes all members that are due, and a limited number of non-members. It returns
+// the Raft configuration that it used.
 func (n *Node) probeDuePeers(ctx context.Context) []raft.Server {
 	servers, err := n.servers()
 	if err != nil {
 		return nil
 	}
-	peers, strangers := n.probeTargets(servers)
-	n.roster.Retain(peers, strangers)
+	members, nonMembers := n.probeTargets(servers)
+	n.roster.Retain(members, nonMembers)
 	now := time.Now()
-	n.roster.SortByLastProbe(strangers)
-	notDue := func(p identity.Peer) bool { return !n.roster.ProbeDue(p, now) }
-	_, led := n.leaderID()
-	peers, strangers = slices.DeleteFunc(peers, func(p identity.Peer) bool {
-		alive, _, _ := n.roster.Reachability(p.ID)
-		return notDue(p) && (led || !alive) // without a leader, operators must see at once which voters are lost
-	}), slices.DeleteFunc(strangers, notDue)
+	n.roster.SortByLastProbe(nonMembers)
+
+	// Without a leader, operators must see at once which voters are lost. So reachable members
+	// are then probed in every round.
+	_, hasLeader := n.leaderID()
+	members = slices.DeleteFunc(members, func(p identity.Peer) bool {
+		reachable, _, _ := n.roster.Reachability(p.ID)
+		due := n.roster.ProbeDue(p, now) || (!hasLeader && reachable)
+		return !due
+	})
+	nonMembers = slices.DeleteFunc(nonMembers, func(p identity.Peer) bool { return !n.roster.ProbeDue(p, now) })
+	nonMembers = nonMembers[:min(len(nonMembers), nonMembersPerRound)]
+
 	var wg sync.WaitGroup
-	for _, p := range slices.Concat(peers, strangers[:min(len(strangers), nonMembersPerRound)]) {
+	for _, p := range slices.Concat(members, nonMembers) {
 		wg.Go(func() { n.probeAndRecord(ctx, p) })
 	}
 	wg.Wait()
@@ -119,8 +132,8 @@ func (n *Node) probeTargets(servers []raft.Server) (peers, nonMembers []identity
 	return peers, nonMembers
 }
 
-// reachableNodes returns this node and the nodes that answered the last question, each with its
-// own answer.
+// reachableNodes returns this node and the nodes whose last probe succeeded. Their metadata comes
+// from their own responses, not from gossip.
 func (n *Node) reachableNodes() []identity.Peer {
 	self := n.ownIdentity()
 	return append(n.roster.ReachablePeers(), identity.Peer{ID: self.Node, Meta: self.Meta, Alive: true}) //mutant:gossip-changes-members
@@ -138,46 +151,46 @@ func (n *Node) bootstrapPeers() []identity.Peer {
 	return all
 }
 
-// probeNow asks a node at once, even if its last answer is recent.
+// probeNow probes a node, even if its last probe is recent.
 func (n *Node) probeNow(ctx context.Context, id string) {
 	hint, _ := n.peers.Peer(id)
 	hint.ID = id
 	n.probeAndRecord(ctx, hint)
 }
 
-// probeAndRecord asks a node for its identity and records the result.
+// probeAndRecord probes a node and records the result in the roster.
 func (n *Node) probeAndRecord(ctx context.Context, hint identity.Peer) {
-	m := n.probe(ctx, hint)
+	probed := n.probe(ctx, hint)
 	if ctx.Err() != nil {
 		return
 	}
-	knew := n.roster.RunsFirstRelease(hint.ID)
-	n.roster.Record(hint, m, time.Now())
-	if !knew && n.roster.RunsFirstRelease(hint.ID) {
+	alreadyLogged := n.roster.RunsFirstRelease(hint.ID)
+	n.roster.Record(hint, probed, time.Now())
+	if !alreadyLogged && n.roster.RunsFirstRelease(hint.ID) {
 		n.logger.Error("refused a peer", "peer", hint.ID, "error", identity.ErrFirstRelease)
 	}
 }
 
-// probe asks a node for its identity at every address that it may have: from
-// gossip, from its last proof and from its registration. An answer with the known data
-// directory identifies the node. Other answers under the same name then do not matter.
+// probe asks a node for its identity at every address that it may have: from gossip, from its
+// last verified identity and from its registration. A response with the registered data directory
+// identifies the node. Other responses under the same name then do not matter.
 func (n *Node) probe(ctx context.Context, hint identity.Peer) roster.ProbeResult {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.rpcTimeout())
 	defer cancel()
 	addresses := n.apiAddresses(hint)
-	answers := make([]roster.Response, len(addresses))
-	is := n.cfg.Directory
-	question, err := cbor.Marshal(identityRequest{Directory: is.ID, Start: is.Start, Nonce: is.Nonce})
+	request, err := encodeIdentityRequest(n.cfg.Directory)
 	if err != nil {
 		return roster.EvaluateProbe(fsm.Directory{}, nil, []error{fmt.Errorf("encode %s: %w", methodWho, err)})
 	}
+
+	responses := make([]roster.Response, len(addresses))
 	errs := make([]error, len(addresses))
 	var wg sync.WaitGroup
 	for i, address := range addresses {
 		wg.Go(func() {
-			raw, err := requestIdentity(ctx, n.asker, hint.ID, address, question)
+			raw, err := requestIdentity(ctx, n.asker, hint.ID, address, request)
 			if err == nil {
-				answers[i], err = roster.DecodeResponse(raw, hint.ID, n.cfg.Deployment)
+				responses[i], err = roster.DecodeResponse(raw, hint.ID, n.cfg.Deployment)
 			}
 			if err != nil {
 				errs[i] = fmt.Errorf("ask node %s at %s who it is: %w", hint.ID, address, err)
@@ -185,11 +198,13 @@ func (n *Node) probe(ctx context.Context, hint identity.Peer) roster.ProbeResult
 		})
 	}
 	wg.Wait()
+
+	// An earlier probe may have verified a later start than the registered one.
 	known := n.cfg.directories.Registered(hint.ID)
-	if before, ok := n.roster.Verified(hint.ID); ok && known.ID != "" && before.Directory().Follows(known) {
-		known = before.Directory()
+	if earlier, ok := n.roster.Verified(hint.ID); ok && known.ID != "" && earlier.Directory().Follows(known) {
+		known = earlier.Directory()
 	}
-	return roster.EvaluateProbe(known, answers, errs)
+	return roster.EvaluateProbe(known, responses, errs)
 }
 
 // apiAddresses returns the addresses at which a node's API may be.
@@ -216,13 +231,23 @@ func (n *Node) registeredAPI(id string) (address string) {
 func (n *Node) ownIdentity() roster.Identity {
 	meta := n.cfg.Meta
 	meta.HasState = meta.HasState || n.raft.LastIndex() > 0
-	meta.Directory, meta.Incarnation = n.cfg.Directory.ID, n.incarnation()
-	i := roster.Identity{Node: n.cfg.ID, Meta: meta, Start: n.cfg.Directory.Start, Nonce: n.cfg.Directory.Nonce, Log: n.logEnd(), Established: n.uptime() >= probationPeriod, AcceptsBatches: true}
+	meta.Directory = n.cfg.Directory.ID
+	meta.Incarnation = n.incarnation()
+	i := roster.Identity{
+		Node:           n.cfg.ID,
+		Meta:           meta,
+		Start:          n.cfg.Directory.Start,
+		Nonce:          n.cfg.Directory.Nonce,
+		Log:            n.logEnd(),
+		Established:    n.uptime() >= probationPeriod,
+		AcceptsBatches: true,
+	}
 	i.Leader, _ = n.leaderID()
 	if own := n.diskSpace(); own.isLow() {
 		i.LowSpace = own.String()
 	}
-	i.FinalizedFormat, i.SlowSync = n.finalizedFormat(), n.cfg.watch.Status().SlowSync
+	i.FinalizedFormat = n.finalizedFormat()
+	i.SlowSync = n.cfg.watch.Status().SlowSync
 	if lead, err := n.leading(); err == nil {
 		i.FinalizesIn = lead.finalizesIn()
 	}
@@ -237,14 +262,14 @@ func (n *Node) logEnd() LogEnd {
 	return LogEnd{Term: term, Index: index}
 }
 
-// probeVoters asks all voters but this node and the one to leave out who they are.
+// probeVoters probes all voters but this node and except.
 func (n *Node) probeVoters(ctx context.Context, servers []raft.Server, except string) {
 	n.probeAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool {
 		return s.Suffrage != raft.Voter || string(s.ID) == except
 	}))
 }
 
-// probeAll asks all servers but this node who they are.
+// probeAll probes all servers but this node.
 func (n *Node) probeAll(ctx context.Context, servers []raft.Server) {
 	var wg sync.WaitGroup
 	for _, server := range servers {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -30,14 +31,23 @@ type identityRequest struct {
 	Nonce     string `cbor:"3,keyasint,omitempty"`
 }
 
+// encodeIdentityRequest returns the body of a probe from a node with the given data directory.
+func encodeIdentityRequest(own fsm.Directory) ([]byte, error) {
+	return cbor.Marshal(identityRequest{Directory: own.ID, Start: own.Start, Nonce: own.Nonce})
+}
+
 func (q identityRequest) directory() fsm.Directory {
 	return fsm.Directory{ID: q.Directory, Start: q.Start, Nonce: q.Nonce}
 }
 
-// handleIdentity answers the identity question of another node.
+// handleIdentity handles methodWho, which is another node's probe.
 func (n *Node) handleIdentity(from string, q identityRequest) roster.Response {
 	_, err := n.leading()
-	return roster.Response{Identity: n.ownIdentity(), Rejection: n.rejectionOf(from, q.directory()), IsLeader: err == nil}
+	return roster.Response{
+		Identity:  n.ownIdentity(),
+		Rejection: n.rejectionOf(from, q.directory()),
+		IsLeader:  err == nil,
+	}
 }
 
 // rejectionOf returns why this node rejects Raft messages from another node. It is empty if
@@ -49,7 +59,8 @@ func (n *Node) rejectionOf(node string, directory fsm.Directory) string {
 	}
 	known := n.cfg.directories.Registered(node)
 	if !known.Left() && !hasServer(servers, node) {
-		return fmt.Sprintf("node %q is not a member of deployment %q: it was removed, or has not joined yet", node, n.cfg.Deployment)
+		return fmt.Sprintf("node %q is not a member of deployment %q: it was removed, or has not joined yet",
+			node, n.cfg.Deployment)
 	}
 	if err := n.cfg.directories.Check(node, directory); err != nil {
 		return err.Error()
@@ -72,28 +83,31 @@ func (n *Node) Expelled() error {
 	return n.expelled.why
 }
 
-// updateExpulsion reports whether the other nodes have refused this one for so long that it must
-// stop. The leader must refuse it, or a majority of the other voters that it knows; one
-// other node is not enough. A node without a log knows no voters, and waits, unless its
-// release is too old to join.
+// updateExpulsion records whether the other nodes reject this one, and reports whether they have
+// done so for expelledAfter. The node must then stop. The leader must reject it, or a majority of
+// the other voters that it knows; one other node is not enough. A node without a log knows no
+// voters, and waits, unless its release is too old to join.
 //
-// Only answers from after the waiting time count. If this process was suspended in
-// between, its older answers may be out of date.
+// Only responses from after the waiting time count. If this process was suspended in between,
+// its older responses may be out of date.
 func (n *Node) updateExpulsion(servers []raft.Server, now time.Time) (stop bool) {
 	why := n.expulsionReason(servers, time.Time{})
 	e := &n.expelled
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	switch {
-	case why == nil:
+	if why == nil {
 		if e.why != nil {
 			n.logger.Info("accepted by the other nodes again")
 		}
-		e.since, e.why = time.Time{}, nil
+		e.since = time.Time{}
+		e.why = nil
 		return false
-	case e.since.IsZero():
+	}
+	if e.since.IsZero() {
 		e.since = now
 	}
+
+	// Report the rejection only after a later probe has confirmed it.
 	if e.why == nil {
 		if n.expulsionReason(servers, e.since.Add(roster.ProbeInterval)) == nil { //mutant:refusal-of-a-moment-ago-told
 			return false // the others may have accepted this node since
@@ -104,15 +118,15 @@ func (n *Node) updateExpulsion(servers []raft.Server, now time.Time) (stop bool)
 	return n.expulsionReason(servers, e.since.Add(expelledAfter)) != nil //mutant:expelled-at-once,expelled-by-what-was-heard-before
 }
 
-// isPlausibleLeader reports whether a node can be the leader, as it says. If this node follows
-// another one, it is not: its answer is then old or false. Neither is a node without a vote.
+// isPlausibleLeader reports whether to believe a server that claims to be the leader. It must be
+// the leader that this node knows. If this node knows none, it must be a voter.
 func (n *Node) isPlausibleLeader(s raft.Server) bool {
 	leader, known := n.leaderID()
-	return !known && s.Suffrage == raft.Voter || leader == string(s.ID) //mutant:one-liar-ends-all,spare-poses-as-the-leader
+	return (!known && s.Suffrage == raft.Voter) || leader == string(s.ID) //mutant:one-liar-ends-all,spare-poses-as-the-leader
 }
 
-// expulsionReason returns why the leader, or a majority of the other voters, refuses this node,
-// or why this release is too old for them. It considers only answers from after then.
+// expulsionReason returns why this node must stop: its release is too old, or its peers reject
+// it. It ignores responses from before since.
 func (n *Node) expulsionReason(servers []raft.Server, since time.Time) error {
 	if err := n.checkOwnRelease(servers, since); err != nil {
 		return err
@@ -120,31 +134,37 @@ func (n *Node) expulsionReason(servers []raft.Server, since time.Time) error {
 	return n.rejectedByPeers(servers, since)
 }
 
-func (n *Node) rejectedByPeers(servers []raft.Server, then time.Time) error {
-	var voters, refusing int
-	var led bool
+// rejectedByPeers returns an error if the leader rejects this node, or a majority of the other
+// voters does. It ignores responses from before since.
+func (n *Node) rejectedByPeers(servers []raft.Server, since time.Time) error {
+	var voters, rejectingVoters int
+	var leaderRejects bool
 	reasons := map[string][]string{} // the nodes that give each reason
 	for _, s := range servers {
 		id := string(s.ID)
 		if id == n.cfg.ID {
 			continue
 		}
-		verdict := n.roster.ResponseSince(id, then)
 		if s.Suffrage == raft.Voter {
 			voters++
-			if verdict.Rejection != "" {
-				refusing++
-			}
 		}
-		if verdict.Rejection != "" {
-			led = led || verdict.IsLeader && n.isPlausibleLeader(s)
-			reasons[verdict.Rejection] = append(reasons[verdict.Rejection], id)
+		response := n.roster.ResponseSince(id, since)
+		if response.Rejection == "" {
+			continue
 		}
+		if s.Suffrage == raft.Voter {
+			rejectingVoters++
+		}
+		if response.IsLeader && n.isPlausibleLeader(s) {
+			leaderRejects = true
+		}
+		reasons[response.Rejection] = append(reasons[response.Rejection], id)
 	}
-	if !led && (refusing == 0 || 2*refusing <= voters) { //mutant:one-refusal-expels
+	if !leaderRejects && (rejectingVoters == 0 || 2*rejectingVoters <= voters) { //mutant:one-refusal-expels
 		return nil
 	}
-	return fmt.Errorf("%w: %s: if node %q is to take part, stop it, empty its data directory and start it again: the leader takes it in as a new one; otherwise leave it stopped",
+	return fmt.Errorf("%w: %s: if node %q is to take part, stop it, empty its data directory and start it again: "+
+		"the leader takes it in as a new one; otherwise leave it stopped",
 		errExpelled, formatRejections(reasons), n.cfg.ID)
 }
 

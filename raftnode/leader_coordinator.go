@@ -18,10 +18,10 @@ import (
 
 // leadership holds what this node knows as the leader of one term, above all which leases
 // it has granted. The node discards it when the term ends, so no stale knowledge reaches
-// the next term. Only the end of each grant may be passed on, see succeed.
+// the next term. Only the expiry of each grant may be passed on, see takeOverGrants.
 type leadership struct {
 	node           *Node
-	previous       *leadership   // the one before it in this process, until awaitBarrier takes it
+	previous       *leadership   // this process's previous leadership, until awaitBarrier clears it
 	caughtUp       chan struct{} // closed once this node has applied everything that earlier leaders committed
 	logger         hclog.Logger
 	space          voterSpace
@@ -31,7 +31,7 @@ type leadership struct {
 	leases *lease.Grants
 
 	mu         sync.Mutex              // never held while this node waits for anything
-	termNumber uint64                  // the term; set before caught is closed
+	termNumber uint64                  // the term; set before caughtUp is closed
 	steps      map[string]observedStep // of unfinished failovers, by id
 
 	pending pendingFormat
@@ -58,38 +58,50 @@ func (lead *leadership) run(ctx context.Context) {
 	wg.Wait()
 }
 
-// awaitBarrier waits until this node has applied everything that earlier leaders
-// committed. Before that the leader grants no lease and plans nothing.
+// awaitBarrier waits until this node has applied everything that earlier leaders committed.
+// Before that the leader grants no lease and plans nothing. It returns false if ctx ends first.
 //
-// The term may be newer than the one for which this leadership was created, because Raft
-// reports a term late that was lost and won again. Another leader may have granted leases
-// in between. So the election counts as a moment when this node already led in the
-// barrier's term.
+// The term may be newer than the one for which this leadership was created: Raft may report late
+// that this node lost one term and won another. Another leader may have granted leases in between.
+// So the time of the election is taken while this node already leads in the barrier's term.
 func (lead *leadership) awaitBarrier(ctx context.Context) bool {
-	last := lead.previous
+	n := lead.node
+	previous := lead.previous
 	lead.previous = nil // or each leadership would keep all earlier ones in memory
 	for ctx.Err() == nil {
-		term := lead.node.raft.CurrentTerm()
+		term := n.raft.CurrentTerm()
 		// A single voter needs no vote from others, and could lead before they have told it that
 		// a recovery has left it behind.
-		leads := lead.node.isRaftAllowed() && lead.node.raft.State() == raft.Leader
-		elected := lead.node.cfg.Clock() // must come after the check of the state
-		if leads && lead.node.commitBarrier(ctx, term) == nil && lead.chooseInitialFormat(ctx) == nil {
-			inherited := lead.node.inheritedLeases(ctx, term, elected)
-			lead.leases.Begin(lead.node.cfg.Clock(), inherited) //mutant:wait-counts-from-an-earlier-term
-			lead.mu.Lock()
-			lead.termNumber = term
-			lead.mu.Unlock()
-			lead.takeOverGrants(last)
-			close(lead.caughtUp)
-			lead.logger.Info("leading", "term", term)
-			return true
+		isLeader := n.isRaftAllowed() && n.raft.State() == raft.Leader
+		elected := n.cfg.Clock() // must come after the check of the state
+		if !isLeader || lead.commitFirstEntries(ctx, term) != nil {
+			receive(ctx, time.After(n.cfg.Interval))
+			continue
 		}
-		receive(ctx, time.After(lead.node.cfg.Interval))
+
+		// Find out how long the leases of earlier leaders may last, and only then start to lead.
+		inherited := n.inheritedLeases(ctx, term, elected)
+		lead.leases.Begin(n.cfg.Clock(), inherited) //mutant:wait-counts-from-an-earlier-term
+		lead.mu.Lock()
+		lead.termNumber = term
+		lead.mu.Unlock()
+		lead.takeOverGrants(previous)
+		close(lead.caughtUp)
+		lead.logger.Info("leading", "term", term)
+		return true
 	}
 	return false
 }
 
+// commitFirstEntries commits the barrier of a term, and then the log format of a new deployment.
+func (lead *leadership) commitFirstEntries(ctx context.Context, term uint64) error {
+	if err := lead.node.commitBarrier(ctx, term); err != nil {
+		return err
+	}
+	return lead.chooseInitialFormat(ctx)
+}
+
+// ready reports whether awaitBarrier has succeeded.
 func (lead *leadership) ready() bool {
 	select {
 	case <-lead.caughtUp:
@@ -149,8 +161,8 @@ func (lead *leadership) commitPlan(ctx context.Context) (changed <-chan struct{}
 
 // plan returns the decisions that are due, and a channel that is closed when they may have changed.
 //
-// A failover's next step need not wait for reports that are on their way into the log. It follows
-// them in the log. Even if one of them is lost, what it said about its member stays true.
+// A failover's next step need not wait for member reports that are not committed yet, because it
+// is appended after them. Even if a report is lost, what it said about its member stays true.
 func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
 	reports := lead.node.appends.reports()
 	if reports == nil {
@@ -215,15 +227,20 @@ func (lead *leadership) decideBlocked(ctx context.Context, request, host string,
 // leader decides the outcome.
 func outcomeKnown(err error) bool {
 	_, refused := errors.AsType[*fsm.Refusal](err)
-	return err == nil || refused || errors.Is(err, raft.ErrEnqueueTimeout) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
+	neverAppended := errors.Is(err, raft.ErrEnqueueTimeout) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
+	return err == nil || refused || neverAppended
 }
 
 // observe returns what the leader knows and the log does not contain, such as leases.
 func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	now := lead.node.cfg.Clock()
 	o := lead.observeAllSteps(s, now)
-	o.Term, o.Node, o.Live, o.LeaseExpired = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
-	o.Late, o.Date = lead.node.replica.Late(), fsm.TimeOf(time.Now())
+	o.Term = lead.term()
+	o.Node = lead.node.cfg.ID
+	o.Live = map[string]bool{}
+	o.LeaseExpired = map[string]bool{}
+	o.Late = lead.node.replica.Late()
+	o.Date = fsm.TimeOf(time.Now())
 	for svc := range s.Services() {
 		o.Live[svc.Host] = lead.leases.Live(svc.Host, now)
 		o.LeaseExpired[svc.Host] = lead.leases.Gone(svc.Host, leaseSpanOf(s, svc.Node), now)

@@ -17,13 +17,17 @@ type observedStep struct {
 	seen    fsm.Time // on this node's clock; not before this leader had caught up
 }
 
-// observeSteps returns the times from which the deadlines of some clusters' failover steps count.
-// Each deadline counts from the moment when this leader first saw the step. So after a
-// change of leader, a step gets its full time again.
+// observeSteps records when this leader first saw the current failover step of each given cluster,
+// and returns those times. A step's deadline counts from that time. So after a change of leader,
+// a step gets its full time again.
 func (lead *leadership) observeSteps(s *fsm.State, now time.Duration, clusters ...string) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, FirstSeen: map[string]fsm.Time{}}
+	o := fsm.Observation{
+		Now:       fsm.Time(now.Microseconds()),
+		Limits:    lead.node.cfg.Limits,
+		FirstSeen: map[string]fsm.Time{},
+	}
 	for _, cluster := range clusters {
 		f, ok := s.Unfinished(cluster)
 		if !ok {
@@ -31,7 +35,7 @@ func (lead *leadership) observeSteps(s *fsm.State, now time.Duration, clusters .
 		}
 		step, known := lead.steps[f.ID]
 		if !known || step.phase != f.Phase || step.attempt != f.Attempt || step.at != f.StepAt { //mutant:claim-has-no-time-of-its-own
-			step = observedStep{f.Phase, f.Attempt, f.StepAt, o.Now}
+			step = observedStep{phase: f.Phase, attempt: f.Attempt, at: f.StepAt, seen: o.Now}
 			lead.steps[f.ID] = step
 		}
 		o.FirstSeen[f.ID] = step.seen
@@ -39,19 +43,23 @@ func (lead *leadership) observeSteps(s *fsm.State, now time.Duration, clusters .
 	return o
 }
 
-// observedSteps returns what pace has recorded. It records nothing itself, because the state of a
-// reader may be older than the last step that the leader saw.
+// observedSteps returns what observeSteps has recorded. It records nothing itself, because the
+// state of a reader may be older than the last step that the leader saw.
 func (lead *leadership) observedSteps(now time.Duration) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, FirstSeen: map[string]fsm.Time{}}
+	o := fsm.Observation{
+		Now:       fsm.Time(now.Microseconds()),
+		Limits:    lead.node.cfg.Limits,
+		FirstSeen: map[string]fsm.Time{},
+	}
 	for id, step := range lead.steps {
 		o.FirstSeen[id] = step.seen
 	}
 	return o
 }
 
-// observeAllSteps returns pace for all clusters, and drops the records of finished failovers.
+// observeAllSteps calls observeSteps for all clusters, and drops the records of finished failovers.
 func (lead *leadership) observeAllSteps(s *fsm.State, now time.Duration) fsm.Observation {
 	var clusters []string
 	for cl := range s.Clusters() {
@@ -60,6 +68,9 @@ func (lead *leadership) observeAllSteps(s *fsm.State, now time.Duration) fsm.Obs
 	o := lead.observeSteps(s, now, clusters...)
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	maps.DeleteFunc(lead.steps, func(id string, _ observedStep) bool { _, unfinished := o.FirstSeen[id]; return !unfinished })
+	maps.DeleteFunc(lead.steps, func(id string, _ observedStep) bool {
+		_, unfinished := o.FirstSeen[id]
+		return !unfinished
+	})
 	return o
 }

@@ -26,18 +26,21 @@ func (n *Node) leaderTerm() leaderTerm {
 	return leaderTerm{leader, term}
 }
 
-// untilLeaderDiffers returns a context like untilLeaderChanges's, but a leader is new if it came after
-// the one before.
+// untilLeaderDiffers returns a context that ends when this node knows a leader, and that leader or
+// its term differs from before.
 func (n *Node) untilLeaderDiffers(ctx context.Context, before leaderTerm) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	look := func() {
+	cancelIfChanged := func() {
 		if now := n.leaderTerm(); now.leader != "" && now != before { //mutant:stopped-leader-is-waited-for
 			cancel()
 		}
 	}
-	stop := n.leader.notify(look)
-	look() // the leader may have changed already
-	return ctx, func() { stop(); cancel() }
+	stop := n.leader.notify(cancelIfChanged)
+	cancelIfChanged() // the leader may have changed already
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }
 
 // leaderWatch calls functions when this node learns of a new leader. Every request adds one,

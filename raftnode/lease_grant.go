@@ -25,23 +25,25 @@ func (lead *leadership) withholdLeases(plan []fsm.Command) {
 	lead.leases.Withhold(moved)
 }
 
-// givenUpIn returns for how long at most a failover still waits for a service, or zero. A
-// service that is down is given up when its last lease has ended for certain. One that is
-// up first has the time of its step. Then it gets no further lease.
+// givenUpIn returns how much longer a failover waits for a service at most, or zero. It waits for
+// a service that is down until its last lease has certainly ended. A service that is up first gets
+// the time of its step, and then no further lease.
 func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observation, now time.Duration) time.Duration {
 	f, _ := s.Unfinished(svc.ClusterName())
-	phase, left := s.Awaits(svc.Host, o)
+	phase, stepLeft := s.Awaits(svc.Host, o)
 	if _, seen := o.FirstSeen[f.ID]; phase == "" || !seen {
 		return 0
 	}
-	left, gone := max(left, 0), max(lead.leases.GoneAt(svc.Host, leaseSpanOf(s, svc.Node))-now, 0)
+	stepLeft = max(stepLeft, 0)
+	leaseLeft := max(lead.leases.GoneAt(svc.Host, leaseSpanOf(s, svc.Node))-now, 0)
 	switch {
 	case phase == fsm.Switching:
-		return min(left, gone)
+		return min(stepLeft, leaseLeft)
 	case lead.leases.Live(svc.Host, now):
-		return left + gone + lead.node.cfg.Lease.rules().StuckReportGrace() // it will ask in vain
+		// The leader will refuse its renewals, which extends the wait; see Grants.RecordRefusal.
+		return stepLeft + leaseLeft + lead.node.cfg.Lease.rules().StuckReportGrace()
 	}
-	return gone
+	return leaseLeft
 }
 
 // leaseSpanOf returns the span of the leases of a node's services, or zero if the node has not
@@ -58,14 +60,16 @@ func (n *Node) grantLease(ctx context.Context, q leaseRequest) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	now, seen := n.cfg.Clock(), time.Now()
-	// The order matters: the leader notes the grant before it reads the commit index. A
+	now := n.cfg.Clock()
+	seen := time.Now()
+	// The order matters: the leader reserves the grant before it reads the commit index. A
 	// plan that did not see the grant is therefore committed at or before that index.
 	if err := n.admitLease(q, lead, now); err != nil {
 		lead.leases.RecordRefusal(q.Host)
 		return 0, err
 	}
-	defer n.requests.Add(q.Host)() // so that the proof names the service //mutant:proof-names-no-service
+	// While the request waits, each proof of the term names the service to the voters.
+	defer n.requests.Add(q.Host)() //mutant:proof-names-no-service
 	index, err := n.provenIndex(ctx, lead)
 	if err != nil {
 		return 0, err
@@ -80,7 +84,8 @@ func (n *Node) handleLeaseReturn(from string, r leaseReturn) error {
 	if err != nil {
 		return err
 	}
-	if r.Term != lead.term() { // a later process of the node may have a lease of another leader //mutant:return-of-another-term
+	// After a change of term, a later process of the node may hold a lease from another leader.
+	if r.Term != lead.term() { //mutant:return-of-another-term
 		return fsm.ErrNotLeader
 	}
 	svc, ok := n.Applied().Service(r.Host)
@@ -94,19 +99,24 @@ func (n *Node) handleLeaseReturn(from string, r leaseReturn) error {
 	return nil
 }
 
-// admitLease notes a grant, or returns why the service gets no lease now.
+// admitLease reserves a grant, or returns why the service gets no lease now.
 func (n *Node) admitLease(q leaseRequest, lead *leadership, now time.Duration) error {
 	if err := n.checkLeaseRequest(q, lead); err != nil {
 		return err
 	}
 	if index := lead.leases.UnappliedIndex(q.Host, q.Applied); index > 0 { //mutant:lease-while-replication-stands-still
 		return &fsm.Refusal{
-			Code: fsm.ErrBehind, Field: "host", Value: q.Host,
-			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: its replication stands still", q.Node, q.Applied, index),
+			Code:  fsm.ErrBehind,
+			Field: "host",
+			Value: q.Host,
+			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: "+
+				"its replication stands still",
+				q.Node, q.Applied, index),
 		}
 	}
 	if !lead.leases.Reserve(q.Host, q.Holder, q.span(), now) {
-		return refuseLease(q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
+		return refuseLease(q.Host, "the service was lost, and what follows from that is being committed: "+
+			"it is deleted, or what it owes goes to another member")
 	}
 	return nil
 }
@@ -129,7 +139,12 @@ func (n *Node) checkLeaseRequest(q leaseRequest, lead *leadership) error {
 	})
 	switch {
 	case !known:
-		return &fsm.Refusal{Code: fsm.ErrNotFound, Message: "the service is not registered", Field: "host", Value: q.Host}
+		return &fsm.Refusal{
+			Code:    fsm.ErrNotFound,
+			Message: "the service is not registered",
+			Field:   "host",
+			Value:   q.Host,
+		}
 	case misplaced != nil: //mutant:lease-for-another-cluster
 		return misplaced
 	case overdue:

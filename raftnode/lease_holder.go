@@ -28,8 +28,12 @@ type Lease struct {
 func (n *Node) NewLease(host, cluster string) *Lease {
 	l := &Lease{node: n, host: host, cluster: cluster}
 	l.holder = lease.NewHolder(lease.Config{
-		Timing: n.cfg.Lease.rules(), Clock: n.cfg.Clock, Began: n.began, Ask: l.renew, UnderLeader: n.untilLeaderChanges,
-		Logger: n.logger.Named("lease").With("service", host),
+		Timing:      n.cfg.Lease.rules(),
+		Clock:       n.cfg.Clock,
+		Began:       n.began,
+		Ask:         l.renew,
+		UnderLeader: n.untilLeaderChanges,
+		Logger:      n.logger.Named("lease").With("service", host),
 	})
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -76,13 +80,18 @@ func (l *Lease) Run(ctx context.Context) { l.holder.Run(ctx) }
 func (l *Lease) GiveBack(ctx context.Context) error {
 	l.holder.End()
 	n := l.node
-	if _, led := n.leaderID(); !led && !n.hasQuorumWithoutSelf() { // a node that stops does not wait for a majority
+	// A node that stops does not wait for a majority to return.
+	if _, hasLeader := n.leaderID(); !hasLeader && !n.hasQuorumWithoutSelf() {
 		return fsm.ErrNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.Election)
 	defer cancel()
 	return n.retry(ctx, func() error {
-		_, err := askLeader[struct{}](ctx, n, methodGiveBack, leaseReturn{Host: l.host, Holder: l.holder.ID(), Term: n.raft.CurrentTerm()})
+		_, err := askLeader[struct{}](ctx, n, methodGiveBack, leaseReturn{
+			Host:   l.host,
+			Holder: l.holder.ID(),
+			Term:   n.raft.CurrentTerm(),
+		})
 		return err
 	})
 }

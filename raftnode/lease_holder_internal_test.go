@@ -244,9 +244,13 @@ func TestGrant(t *testing.T) {
 		f.propose(leader, fsm.RequestFailover{ID: "f", Cluster: "c@aa", Target: "site-b", Mode: fsm.Forced})
 		lease, drain := leader.cfg.Lease, leader.cfg.Limits.Drain
 		for name, want := range []struct{ after, least, most time.Duration }{
-			{100 * time.Millisecond, drain - time.Second, drain + lease.Grace + lease.Span()}, // it is up, and has its time
-			{lease.Duration, 1, lease.Grace}, // it is silent, and may still work
-			{lease.Grace, 0, 0},              // it is given up
+			{
+				after: 100 * time.Millisecond,
+				least: drain - time.Second,
+				most:  drain + lease.Grace + lease.Span(),
+			}, // it is up, and has its time
+			{after: lease.Duration, least: 1, most: lease.Grace}, // it is silent, and may still work
+			{after: lease.Grace, least: 0, most: 0},              // it is given up
 		} {
 			<-time.After(want.after)
 			answer, err := leader.handlePresence(t.Context(), readRequester{})

@@ -30,12 +30,12 @@ type presenceResponse struct {
 // share the map, and must not modify it.
 func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err error) {
 	err = n.retry(ctx, func() error {
-		if _, alone := n.leasedIndex(); !alone {
+		if _, hasReadLease := n.leasedIndex(); !hasReadLease {
 			seen, err = n.presences.get(ctx, struct{}{})
 			return err
 		}
-		answer, err := n.handlePresence(ctx, readRequester{})
-		seen = answer.Seen
+		response, err := n.handlePresence(ctx, readRequester{})
+		seen = response.Seen
 		return err
 	})
 	return seen, err
@@ -68,13 +68,17 @@ func (n *Node) handlePresence(ctx context.Context, by readRequester) (presenceRe
 	if err != nil {
 		return presenceResponse{}, err
 	}
-	seen, before, now := map[string]Presence{}, n.lastPresence(), n.cfg.Clock()
+	seen := map[string]Presence{}
+	before := n.lastPresence()
+	now := n.cfg.Clock()
 	n.View(func(s *fsm.State) {
 		o := lead.observedSteps(now)
 		for svc := range s.Services() { // drops services that are no longer registered
 			g, _ := lead.leases.Last(svc.Host)
 			seen[svc.Host] = Presence{
-				Up: now < g.Until, LastSeen: max(fsm.TimeOf(g.Asked), before[svc.Host].LastSeen), GivenUpIn: lead.givenUpIn(s, &svc, o, now),
+				Up:        now < g.Until,
+				LastSeen:  max(fsm.TimeOf(g.Asked), before[svc.Host].LastSeen),
+				GivenUpIn: lead.givenUpIn(s, &svc, o, now),
 			}
 		}
 	})
@@ -82,7 +86,7 @@ func (n *Node) handlePresence(ctx context.Context, by readRequester) (presenceRe
 }
 
 // awaitFirstRenewals waits until this leader has granted every service a lease, but no longer than
-// settle after it began to lead.
+// firstRenewalWait after it began to lead.
 func (lead *leadership) awaitFirstRenewals(ctx context.Context) error {
 	left := lead.node.cfg.timeUntil(lead.leases.Since() + lead.node.cfg.Timing.firstRenewalWait())
 	if left == 0 {
@@ -116,7 +120,7 @@ func (lead *leadership) awaitFirstRenewals(ctx context.Context) error {
 // was last seen, so that a new leader can still report it. It also checks whether this
 // node keeps up with the leader. The results only inform operators.
 func (n *Node) pollLeader(ctx context.Context) {
-	var kept lagDetector
+	var detector lagDetector
 	round := min(n.cfg.Lease.Duration, 7*time.Second) // long enough for two slow syncs
 	tick := time.NewTicker(round)
 	defer tick.Stop()
@@ -127,7 +131,7 @@ func (n *Node) pollLeader(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		lags := kept.check(n.replica.Index(), answer.Index, err)
+		lags := detector.check(n.replica.Index(), answer.Index, err)
 		n.mu.Lock()
 		if err == nil {
 			n.knownPresence = answer.Seen
@@ -156,18 +160,22 @@ type lagDetector struct {
 
 // check returns why this node fell behind, or nil. A round is long enough to apply
 // everything that was committed in the previous one, unless replication is stuck.
-func (k *lagDetector) check(applied, committed uint64, err error) error {
-	switch {
-	case err != nil:
-		if k.failures++; k.failures >= failuresBeforeLagging {
+func (d *lagDetector) check(applied, committed uint64, err error) error {
+	if err != nil {
+		d.failures++
+		if d.failures >= failuresBeforeLagging {
 			return fmt.Errorf("no leader that a majority confirms has answered lately: %w", err)
 		}
 		return nil
-	case applied < k.lastCommitted:
-		err = fmt.Errorf("this node has applied the log up to entry %d, and entry %d was committed a while ago: its replication stands still", applied, k.lastCommitted)
 	}
-	k.failures, k.lastCommitted = 0, committed
-	return err
+	expected := d.lastCommitted
+	d.failures = 0
+	d.lastCommitted = committed
+	if applied < expected {
+		return fmt.Errorf("this node has applied the log up to entry %d, and entry %d was committed a while ago: "+
+			"its replication stands still", applied, expected)
+	}
+	return nil
 }
 
 // Lags returns why the state that this node shows may be stale, or nil. Either its

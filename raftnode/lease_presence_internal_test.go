@@ -294,12 +294,97 @@ func TestKeepingUp(t *testing.T) {
 		err                error
 		says               string
 	}{
-		"in time":                 {{5, 9, nil, ""}, {9, 20, nil, ""}, {21, 22, nil, ""}},
-		"one entry late":          {{5, 9, nil, ""}, {8, 20, nil, "up to entry 8, and entry 9"}, {20, 20, nil, ""}},
-		"an election":             {{5, 9, nil, ""}, {5, 0, lost, ""}, {9, 9, nil, ""}, {9, 0, lost, ""}},
-		"no leader for long":      {{5, 9, nil, ""}, {5, 0, lost, ""}, {5, 0, fsm.ErrNotLeader, "no leader"}, {9, 9, nil, ""}},
-		"late after no leader":    {{5, 9, nil, ""}, {5, 0, lost, ""}, {5, 12, nil, "up to entry 5, and entry 9"}},
-		"a node that has started": {{0, 900, nil, ""}, {900, 900, nil, ""}},
+		"in time": {{
+			applied:   5,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   9,
+			committed: 20,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   21,
+			committed: 22,
+			err:       nil,
+			says:      "",
+		}},
+		"one entry late": {{
+			applied:   5,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   8,
+			committed: 20,
+			err:       nil,
+			says:      "up to entry 8, and entry 9",
+		}, {
+			applied:   20,
+			committed: 20,
+			err:       nil,
+			says:      "",
+		}},
+		"an election": {{
+			applied:   5,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   5,
+			committed: 0,
+			err:       lost,
+			says:      "",
+		}, {
+			applied:   9,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   9,
+			committed: 0,
+			err:       lost,
+			says:      "",
+		}},
+		"no leader for long": {{
+			applied:   5,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   5,
+			committed: 0,
+			err:       lost,
+			says:      "",
+		}, {
+			applied:   5,
+			committed: 0,
+			err:       fsm.ErrNotLeader,
+			says:      "no leader",
+		}, {
+			applied:   9,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}},
+		"late after no leader": {{
+			applied:   5,
+			committed: 9,
+			err:       nil,
+			says:      "",
+		}, {
+			applied:   5,
+			committed: 0,
+			err:       lost,
+			says:      "",
+		}, {
+			applied:   5,
+			committed: 12,
+			err:       nil,
+			says:      "up to entry 5, and entry 9",
+		}},
+		"a node that has started": {{applied: 0, committed: 900, err: nil, says: ""}, {applied: 900, committed: 900, err: nil, says: ""}},
 	} {
 		var kept lagDetector
 		for i, round := range rounds {

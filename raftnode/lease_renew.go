@@ -63,7 +63,9 @@ func (n *Node) askLeases(ctx context.Context, _ struct{}) (outcomes map[string]l
 	asking := slices.DeleteFunc(slices.Clone(n.allLeases()), func(l *Lease) bool { return !l.asking.Load() })
 	outcomes = map[string]leaseOutcome{}
 	for part := range slices.Chunk(asking, maxRenewals) {
-		answers, err := askForLeases[[]leaseOutcome](ctx, n, methodLeaseAll, func() any { return leaseRequestsOf(part) })
+		answers, err := askForLeases[[]leaseOutcome](ctx, n, methodLeaseAll, func() any {
+			return leaseRequestsOf(part)
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -81,8 +83,9 @@ func leaseRequestsOf(leases []*Lease) (all []leaseRequest) {
 	return all
 }
 
-// askForLeases asks the leader, and once more beside that if the answer is late. Between far sites,
-// a lost packet holds up its connection for a good part of a lease.
+// askForLeases sends a lease request to the leader. If the response is late, it sends a second one
+// in parallel, and returns the first success. Between far sites, a lost packet blocks its
+// connection for a large part of a lease.
 func askForLeases[A any](ctx context.Context, n *Node, method string, newRequest func() any) (A, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()

@@ -29,7 +29,9 @@ func DefaultLeaseTiming() LeaseTiming {
 // QuickLeaseTiming returns the lease that suits [QuickTiming]. A stall of two seconds ends it.
 func QuickLeaseTiming() LeaseTiming {
 	t := DefaultLeaseTiming()
-	t.Duration, t.Kill, t.Grace = 2200*time.Millisecond, 500*time.Millisecond, 2850*time.Millisecond
+	t.Duration = 2200 * time.Millisecond
+	t.Kill = 500 * time.Millisecond
+	t.Grace = 2850 * time.Millisecond
 	return t
 }
 

@@ -35,14 +35,17 @@ func (a *pendingEntry) isReport() bool {
 	return false
 }
 
-// appendEntry returns Raft's answer to an entry, or gives up when ctx ends. An entry that Raft
-// has got by then may still commit.
+// appendEntry queues an entry and returns Raft's result, or gives up when ctx ends. An entry that
+// Raft has received by then may still commit.
 func (n *Node) appendEntry(ctx context.Context, a *pendingEntry) (raft.ApplyFuture, error) {
 	if !n.raftCalls.begin() {
 		return nil, asNotLeader(raft.ErrRaftShutdown)
 	}
-	a.deadline, a.done = time.Now().Add(timeLeft(ctx)), make(chan result[raft.ApplyFuture], 1)
-	if n.appends.add(a) {
+	a.deadline = time.Now().Add(timeLeft(ctx))
+	a.done = make(chan result[raft.ApplyFuture], 1)
+	mayWait := n.appends.add(a)
+	if mayWait {
+		// Wake the coordinator, whose next decision flushes the report. The timer is the fallback.
 		notify(n.appends.report)
 		defer time.AfterFunc(reportBatchDelay, func() { n.flushEntry(a) }).Stop() //mutant:report-waits-for-ever
 	} else {
@@ -52,6 +55,7 @@ func (n *Node) appendEntry(ctx context.Context, a *pendingEntry) (raft.ApplyFutu
 	case done := <-a.done:
 		return done.value, done.err
 	case <-ctx.Done():
+		// An entry that is still queued never reaches Raft.
 		if n.appends.withdraw(a) { //mutant:entry-waits-without-its-caller
 			n.finishEntry(a)
 		}
@@ -59,7 +63,7 @@ func (n *Node) appendEntry(ctx context.Context, a *pendingEntry) (raft.ApplyFutu
 	}
 }
 
-// flushEntry makes an entry part of the next group, with all that wait.
+// flushEntry makes an entry part of the next group, together with all other queued entries.
 func (n *Node) flushEntry(a *pendingEntry) {
 	if n.appends.makeDue(a) {
 		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
@@ -94,7 +98,8 @@ func (n *Node) finishEntry(a *pendingEntry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.reported = slices.DeleteFunc(q.reported, func(b *pendingEntry) bool { return b == a })
-	if q.requests[a.request]--; q.requests[a.request] == 0 {
+	q.requests[a.request]--
+	if q.requests[a.request] == 0 {
 		delete(q.requests, a.request)
 	}
 }

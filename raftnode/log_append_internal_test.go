@@ -69,9 +69,9 @@ func TestReportsShareTheirRoundWithTheDecision(t *testing.T) {
 		took    time.Duration
 		phase   fsm.Phase
 	}{
-		"of all members":  {[]int{0, 1, 2}, 0, fsm.Promoting},
-		"of two members":  {[]int{0, 1}, reportBatchDelay, fsm.Draining},
-		"two of one node": {[]int{1, 1}, 0, fsm.Draining},
+		"of all members":  {reports: []int{0, 1, 2}, took: 0, phase: fsm.Promoting},
+		"of two members":  {reports: []int{0, 1}, took: reportBatchDelay, phase: fsm.Draining},
+		"two of one node": {reports: []int{1, 1}, took: 0, phase: fsm.Draining},
 	} {
 		story(t, name, 3, 3, func(t *testing.T, f *fleet) {
 			leader := f.leader()

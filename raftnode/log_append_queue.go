@@ -31,7 +31,12 @@ type appendQueue struct {
 }
 
 func newAppendQueue(far func() bool) *appendQueue {
-	return &appendQueue{hasFarFollower: far, orderLock: make(chan struct{}, 1), report: make(chan struct{}, 1), requests: map[string]int{}}
+	return &appendQueue{
+		hasFarFollower: far,
+		orderLock:      make(chan struct{}, 1),
+		report:         make(chan struct{}, 1),
+		requests:       map[string]int{},
+	}
 }
 
 // has reports whether an entry of a request is on its way into the log.
@@ -48,7 +53,8 @@ func (q *appendQueue) add(a *pendingEntry) (waits bool) {
 	defer q.mu.Unlock()
 	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *pendingEntry) bool { return b.from == a.from })
 	q.waiting = append(q.waiting, a)
-	if q.requests[a.request]++; a.isReport() {
+	q.requests[a.request]++
+	if a.isReport() {
 		q.reported = append(q.reported, a)
 	}
 	return waits
@@ -63,10 +69,11 @@ func (q *appendQueue) makeDue(a *pendingEntry) (start bool) {
 		return false
 	}
 	q.due = true
-	if start = q.running < q.maxAppenders(); start {
-		q.running++
+	if q.running >= q.maxAppenders() {
+		return false
 	}
-	return start
+	q.running++
+	return true
 }
 
 // maxAppenders returns how many appenders may run. The caller holds q.mu.
@@ -95,7 +102,9 @@ func (q *appendQueue) take() (group []*pendingEntry) {
 		q.running--
 		return nil
 	}
-	group, q.waiting, q.due = q.waiting, nil, false
+	group = q.waiting
+	q.waiting = nil
+	q.due = false
 	return group
 }
 

@@ -44,7 +44,8 @@ func (f *forwarder) send(ctx context.Context, entry []byte) (applyResponse, erro
 	select {
 	case f.queue <- c:
 	case <-f.ended:
-		return askLeader[applyResponse](ctx, f.node, methodApply, entry) // a node that stops still reports
+		// A node that is stopping must still be able to send its last reports.
+		return askLeader[applyResponse](ctx, f.node, methodApply, entry)
 	case <-ctx.Done():
 		return applyResponse{}, context.Cause(ctx)
 	}
@@ -52,7 +53,7 @@ func (f *forwarder) send(ctx context.Context, entry []byte) (applyResponse, erro
 	case a := <-c.answer:
 		return a.value, a.err
 	case <-f.ended:
-		return applyResponse{}, errStopping() // or it has an answer, which a retry gets again
+		return applyResponse{}, errStopping() // if the leader has answered, a retry gets the same answer
 	case <-ctx.Done():
 		return applyResponse{}, context.Cause(ctx)
 	}
@@ -79,11 +80,13 @@ func (f *forwarder) run(ctx context.Context) {
 
 // collectBatch returns an entry and those that wait with it, as far as they fit into a message.
 func (f *forwarder) collectBatch(first forwardedEntry) []forwardedEntry {
-	all, size := []forwardedEntry{first}, len(first.entry)
+	all := []forwardedEntry{first}
+	size := len(first.entry)
 	for len(all) < maxForwarded && size < forwardedBytes {
 		select {
 		case next := <-f.queue:
-			all, size = append(all, next), size+len(next.entry)
+			all = append(all, next)
+			size = size + len(next.entry)
 		default:
 			return all
 		}

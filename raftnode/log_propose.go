@@ -49,19 +49,23 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 	return done.Index, nil
 }
 
-// submitWithRetry submits an entry until a leader answers. An attempt without an answer may still arrive
-// when the reason for a refusal has passed, so the outcome is then unknown.
+// submitWithRetry submits an entry until a leader responds.
 func (n *Node) submitWithRetry(ctx context.Context, entry []byte) (done applyResponse, err error) {
-	inTransit := false
+	inTransit := false // an attempt got no response, and may still arrive
 	err = n.retry(ctx, func() (err error) {
 		done, err = n.submit(ctx, entry)
 		entry = restampIfDelayed(ctx, entry, err)
-		_, answered := errors.AsType[fsm.Code](err)
-		inTransit = inTransit || err != nil && !answered
+		if _, answered := errors.AsType[fsm.Code](err); err != nil && !answered {
+			inTransit = true
+		}
 		return err
 	})
+
+	// That attempt may arrive after the reason for a transient refusal has passed. The outcome is
+	// then unknown, and the refusal would wrongly say that nothing has changed.
 	if inTransit && isTransientRefusal(err) { //mutant:refused-while-an-attempt-is-in-transit
-		return done, fmt.Errorf("%w: an attempt got no answer, and may still commit; the next one got: %s", fsm.ErrNoLeader, err.Error())
+		return done, fmt.Errorf("%w: an attempt got no answer, and may still commit; the next one got: %s",
+			fsm.ErrNoLeader, err.Error())
 	}
 	return done, err
 }
@@ -90,7 +94,8 @@ func (n *Node) submit(ctx context.Context, entry []byte) (applyResponse, error) 
 // [fsm.ErrNoLeader]. The pauses between the attempts grow, and end early when this node
 // learns of a new leader.
 func (n *Node) retry(ctx context.Context, try func() error) error {
-	pause, faults := minRetryBackoff, 0
+	pause := minRetryBackoff
+	faults := 0
 	for {
 		before := n.leaderTerm() // the attempt may take longer than an election
 		err := try()
@@ -132,6 +137,7 @@ func isInternalError(err error) bool {
 // apply commits an entry if this node leads, even before it has caught up. The node that
 // submitted the entry is from.
 func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyResponse, error) {
+	// Check the command and its sender.
 	meta, cmd, err := fsm.Decode(entry)
 	if err != nil {
 		return applyResponse{}, err // keeps undecodable entries out of the log
@@ -145,6 +151,8 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyRespo
 	if err := n.authorizeProposal(ctx, from, cmd); err != nil {
 		return n.unlessRepeated(ctx, meta.Request, err) //mutant:repeat-of-a-demoted-node-refused
 	}
+
+	// Check that this node can append the command now.
 	if n.cfg.watch.Unusable() || !n.isRaftAllowed() { //mutant:only-voter-does-not-wait
 		return applyResponse{}, fsm.ErrNotLeader
 	}
@@ -154,7 +162,10 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyRespo
 	if err := n.refuseDelayed(meta, cmd); err != nil {
 		return applyResponse{}, err
 	}
-	if entry, err = n.inFinalizedFormat(entry, meta, cmd); err != nil {
+
+	// Append it, and wait until Raft has applied it.
+	entry, err = n.inFinalizedFormat(entry, meta, cmd)
+	if err != nil {
 		return applyResponse{}, err
 	}
 	future, err := n.appendEntry(ctx, &pendingEntry{from: from, request: meta.Request, entry: entry, cmd: cmd})
@@ -176,9 +187,9 @@ func asRefusal(err error) *fsm.Refusal {
 	return &fsm.Refusal{Code: fsm.CodeOf(err), Message: err.Error()}
 }
 
-// unlessRepeated returns why the leader does not append a user's command, unless the log
-// holds an earlier attempt at the same request. Its answer may have been lost before the disk
-// filled up or its node was demoted. A refusal would then claim that nothing has changed.
+// unlessRepeated returns the error why, unless the log holds an earlier attempt of the same
+// request. It then returns that attempt's result. The response may have been lost before the disk
+// filled up or the sender was demoted, and a refusal would wrongly say that nothing has changed.
 func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (applyResponse, error) {
 	if request == "" || !isTransientRefusal(why) {
 		return applyResponse{}, why

@@ -22,7 +22,8 @@ func restampIfDelayed(ctx context.Context, entry []byte, err error) []byte {
 	if !ok || refusal.Reason != fsm.RequestDelayed {
 		return entry
 	}
-	if deadline, ok := ctx.Deadline(); ok && time.Now().After(deadline) { // after a stall, the timer may not have fired yet
+	// Read the deadline itself, because after a stall the context's timer may not have fired yet.
+	if deadline, ok := ctx.Deadline(); ok && time.Now().After(deadline) {
 		return entry
 	}
 	at, badTime := strconv.ParseInt(refusal.Value, 10, 64)

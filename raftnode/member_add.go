@@ -40,15 +40,27 @@ func checkAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	ip, ipErr := netip.ParseAddr(host)
-	named := ipErr != nil && host != "" && len(host) <= 253 && strings.Trim(strings.ToLower(host), "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
-	usable := ipErr == nil && !ip.IsUnspecified() && !ip.IsMulticast()
-	if err == nil && portErr == nil && number > 0 && (named || usable) {
+	validName := ipErr != nil && isHostName(host)
+	validIP := ipErr == nil && !ip.IsUnspecified() && !ip.IsMulticast()
+	validPort := portErr == nil && number > 0
+	if err == nil && validPort && (validName || validIP) {
 		return nil
 	}
 	return &fsm.Refusal{
-		Code: fsm.ErrInvalid, Field: "address", Value: address, Allowed: []string{"host:port"},
-		Message: fmt.Sprintf("address %.64q must be the host:port at which the new node gossips, such as 192.0.2.4:9778", address),
+		Code:    fsm.ErrInvalid,
+		Field:   "address",
+		Value:   address,
+		Allowed: []string{"host:port"},
+		Message: fmt.Sprintf("address %.64q must be the host:port at which the new node gossips, "+
+			"such as 192.0.2.4:9778",
+			address),
 	}
+}
+
+// isHostName reports whether host has the length and the characters of a DNS name.
+func isHostName(host string) bool {
+	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789.-_"
+	return host != "" && len(host) <= 253 && strings.Trim(strings.ToLower(host), allowed) == ""
 }
 
 // addPeer answers AddPeer if this node leads.
@@ -60,8 +72,9 @@ func (n *Node) addPeer(ctx context.Context, address string) (id string, err erro
 	if err := checkAddress(address); err != nil {
 		return "", err
 	}
+	// Search for one node at a time, so that many requests cannot make this node dial without end.
 	select {
-	case lead.addPeerLock <- struct{}{}: // one at a time, so that many requests cannot make this node dial without end
+	case lead.addPeerLock <- struct{}{}:
 		defer func() { <-lead.addPeerLock }()
 	default:
 		return "", refuseAddress(address, "the leader still looks for another node: try again in a few seconds")
@@ -113,10 +126,13 @@ func (n *Node) whyNotAdded(ctx context.Context, id string) (why string, final bo
 	hint.ID = id
 	probed := n.probe(ctx, hint)
 	if probed.BadCertificate() {
-		return fmt.Sprintf("its certificate has expired, or is not from this deployment's CA: create one with 'lockstep security tls cert create %s'", id), true
+		return fmt.Sprintf("its certificate has expired, or is not from this deployment's CA: "+
+			"create one with 'lockstep security tls cert create %s'",
+			id), true
 	}
 	if !probed.Answered() {
-		return fmt.Sprintf("its API does not answer the leader, %s: let that connect to %s", n.cfg.ID, hint.Meta.API), false
+		return fmt.Sprintf("its API does not answer the leader, %s: let that connect to %s",
+			n.cfg.ID, hint.Meta.API), false
 	}
 	n.roster.Record(hint, probed, time.Now())
 	in, err := n.observeMembers(ctx, new(memberTimers))

@@ -28,8 +28,10 @@ func (n *Node) ConfiguredAutopilot(ctx context.Context) (node string, rules fsm.
 	err = n.retry(ctx, func() (err error) {
 		ctx, cancel := n.untilLeaderChanges(ctx)
 		defer cancel()
-		if node, _ = n.leaderID(); node == "" || node == n.cfg.ID {
-			node, rules = n.cfg.ID, n.cfg.autopilot()
+		node, _ = n.leaderID()
+		if node == "" || node == n.cfg.ID {
+			node = n.cfg.ID
+			rules = n.cfg.autopilot()
 			return nil
 		}
 		rules, err = ask[fsm.Autopilot](ctx, n, node, methodAutopilot, struct{}{})

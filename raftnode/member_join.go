@@ -33,14 +33,18 @@ func (n *Node) confirmOwnMembership(ctx context.Context, leader string) error {
 	if n.peersDenyVoter(ctx, leader) {
 		return fmt.Errorf("most other nodes say that node %q is not a voter: %w", leader, fsm.ErrNotLeader)
 	}
-	_, err := ask[struct{}](ctx, n, leader, methodPeer, membershipRequest{Node: n.cfg.ID, Directory: n.cfg.Directory.ID})
+	_, err := ask[struct{}](ctx, n, leader, methodPeer, membershipRequest{
+		Node:      n.cfg.ID,
+		Directory: n.cfg.Directory.ID,
+	})
 	return err
 }
 
-// peersDenyVoter reports whether most of the other nodes that have a log deny that the leader
-// is a voter. A node that was removed keeps its certificate. With a gossip key as well,
-// it could otherwise start the empty log of a new node, and the deployment would then
-// refuse that node.
+// peersDenyVoter asks the live nodes that gossip lists whether a supposed leader is a voter. It
+// reports whether more of them deny than confirm it; nodes without a log do not count.
+//
+// A node that was removed keeps its certificate. With a gossip key as well, it could otherwise
+// write the first entries of a new node's log, and the deployment would then refuse that node.
 func (n *Node) peersDenyVoter(ctx context.Context, leader string) bool {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.rpcTimeout()/2)
 	defer cancel()

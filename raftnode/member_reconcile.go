@@ -34,14 +34,14 @@ func (lead *leadership) watchMembers(ctx context.Context) {
 }
 
 // withMembershipLock runs fn while it holds the lock for changes of the Raft configuration. Without
-// the lock, a change based on an earlier look could add a node again that was just
+// the lock, a change based on stale input could add a node again that was just
 // removed. Raft can compare the index of the configuration, but its API does not reveal
 // that index.
 func (lead *leadership) withMembershipLock(ctx context.Context, fn func() error) error {
 	select {
 	case lead.membershipLock <- struct{}{}:
 		defer func() { <-lead.membershipLock }()
-		lead.node.readLease.end() // it relies on a majority of the present voters
+		lead.node.readLease.end() // the read lease relies on a majority of the current voters
 		return fn()
 	case <-ctx.Done():
 		return fmt.Errorf("%w: another change of the membership is under way: %w", fsm.ErrNoLeader, context.Cause(ctx))
@@ -50,15 +50,17 @@ func (lead *leadership) withMembershipLock(ctx context.Context, fn func() error)
 
 // reconcileMembers makes the next due change of the Raft configuration. It records in
 // logged why nodes cannot join, so that each reason is logged only once.
-func (n *Node) reconcileMembers(ctx context.Context, seen *memberTimers, logged map[raft.ServerID]string) {
-	in, err := n.observeMembers(ctx, seen)
+func (n *Node) reconcileMembers(ctx context.Context, timers *memberTimers, logged map[raft.ServerID]string) {
+	in, err := n.observeMembers(ctx, timers)
 	if err != nil {
 		n.logger.Debug("membership unknown", "error", err)
 		return
 	}
 	action := membership.Step(in)
+
+	// The last probe may be out of date. Probe again, and go on only if the decision stays the same.
 	if id := string(action.Server.ID); action.Change.NeedsProbe() && id != n.cfg.ID {
-		n.probeNow(ctx, id) // what was proved a while ago may be so no more //mutant:member-changed-on-an-old-answer
+		n.probeNow(ctx, id) //mutant:member-changed-on-an-old-answer
 		if action.Change == membership.Demote {
 			n.probeVoters(ctx, in.Servers, id) // they must be a majority without it
 		}
@@ -69,6 +71,8 @@ func (n *Node) reconcileMembers(ctx context.Context, seen *memberTimers, logged 
 		}
 		action = again
 	}
+
+	// Log why nodes cannot join.
 	if len(logged) > gossip.MaxNames { // logged also keeps names that are no longer seen
 		clear(logged)
 	}
@@ -78,39 +82,52 @@ func (n *Node) reconcileMembers(ctx context.Context, seen *memberTimers, logged 
 			n.logger.Warn("node cannot join", "peer", id, "reason", why)
 		}
 	}
+
+	// Make the change.
 	if action.Change == membership.Keep {
 		return
 	}
-	switch err := n.changeMembers(ctx, action); {
+	server := action.Server
+	err = n.changeMembers(ctx, action)
+	switch {
 	case errors.Is(err, fsm.ErrNotLeader):
-		return // another leader makes the change
+		// Another leader makes the change.
 	case err != nil:
-		n.logger.Warn("membership not changed", "change", action.Change, "peer", action.Server.ID, "error", err)
-		return
+		n.logger.Warn("membership not changed", "change", action.Change, "peer", server.ID, "error", err)
+	default:
+		n.logger.Info("membership changed", "change", action.Change, "peer", server.ID, "address", server.Address)
 	}
-	n.logger.Info("membership changed", "change", action.Change, "peer", action.Server.ID, "address", action.Server.Address)
 }
 
 // observeMembers collects the input for [membership.Step].
-func (n *Node) observeMembers(ctx context.Context, seen *memberTimers) (membership.Input, error) {
+func (n *Node) observeMembers(ctx context.Context, timers *memberTimers) (membership.Input, error) {
 	servers, err := n.servers()
 	if err != nil {
 		return membership.Input{}, err
 	}
 	in := membership.Input{
+		Leader:     raft.ServerID(n.cfg.ID),
+		Servers:    servers,
 		Stuck:      map[raft.ServerID]bool{},
-		Registered: map[raft.ServerID]string{}, Sites: map[raft.ServerID]string{}, Votes: map[raft.ServerID]fsm.Vote{},
-		Leader: raft.ServerID(n.cfg.ID), Servers: servers,
+		Registered: map[raft.ServerID]string{},
+		Sites:      map[raft.ServerID]string{},
+		Votes:      map[raft.ServerID]fsm.Vote{},
 	}
-	itself := map[raft.ServerID]bool{}
+
+	// Read the rules and the registrations from the replicated state.
+	selfRegistered := map[raft.ServerID]bool{}
 	n.View(func(s *fsm.State) {
 		in.Format = int(s.Format())
 		rules := s.Autopilot().Over(n.cfg.autopilot()) //mutant:autopilot-of-one-file
-		in.VoterLimit, in.ReplaceAfter, in.RemoveAfter = *rules.Voters, *rules.ReplaceVoterAfter, *rules.RemoveNodeAfter
+		in.VoterLimit = *rules.Voters
+		in.ReplaceAfter = *rules.ReplaceVoterAfter
+		in.RemoveAfter = *rules.RemoveNodeAfter
 		for node := range s.Nodes() {
 			id := raft.ServerID(node.ID)
-			in.Registered[id], itself[id] = node.Directory.ID, node.LeaseSpan > 0 // only the node itself registers a span
-			in.Sites[id], in.Votes[id] = node.Site, node.Vote
+			in.Registered[id] = node.Directory.ID
+			in.Sites[id] = node.Site
+			in.Votes[id] = node.Vote
+			selfRegistered[id] = node.LeaseSpan > 0 // only the node itself registers a span
 		}
 		for svc := range s.Services() {
 			if svc.Stuck {
@@ -118,24 +135,30 @@ func (n *Node) observeMembers(ctx context.Context, seen *memberTimers) (membersh
 			}
 		}
 	})
-	present, now := n.reachableNodes(), time.Now()
-	var unheard, silent []raft.ServerID
+
+	// Find the unreachable servers.
+	in.Peers = n.reachableNodes()
+	now := time.Now()
+	var unreachable, unregistered []raft.ServerID
 	for _, server := range servers {
-		if slices.ContainsFunc(present, func(p identity.Peer) bool { return p.ID == string(server.ID) }) {
+		if slices.ContainsFunc(in.Peers, func(p identity.Peer) bool { return p.ID == string(server.ID) }) {
 			continue
 		}
-		silent = append(silent, server.ID)
-		if !itself[server.ID] { //mutant:peer-forgotten
-			unheard = append(unheard, server.ID)
+		unreachable = append(unreachable, server.ID)
+		if !selfRegistered[server.ID] { //mutant:peer-forgotten
+			unregistered = append(unregistered, server.ID)
 		}
 	}
-	in.Peers, in.CaughtUpFor = present, seen.caughtUp.Observe(now, n.caughtUpNonvoters(ctx, servers))
-	in.UnreachableUnregistered, in.Unreachable = seen.unregistered.Observe(now, unheard), seen.unreachable.Observe(now, silent) //mutant:dead-voter-keeps-its-vote
+
+	// Measure how long each server has been in its condition.
+	in.CaughtUpFor = timers.caughtUp.Observe(now, n.caughtUpNonvoters(ctx, servers))
+	in.UnreachableUnregistered = timers.unregistered.Observe(now, unregistered)
+	in.Unreachable = timers.unreachable.Observe(now, unreachable) //mutant:dead-voter-keeps-its-vote
 	return in, nil
 }
 
-// memberTimers is what a leader remembers about other nodes during its term. The zero value
-// is ready to use.
+// memberTimers measures, during one term, how long other nodes have been in a condition. The zero
+// value is ready to use.
 type memberTimers struct {
 	caughtUp     membership.Stopwatch // non-voters that keep up
 	unregistered membership.Stopwatch // unreachable servers that have never registered themselves
@@ -168,17 +191,19 @@ func (n *Node) caughtUpNonvoters(ctx context.Context, servers []raft.Server) (cu
 	return current
 }
 
+// changeMembers makes one change of the membership. The caller holds the membership lock.
 func (n *Node) changeMembers(ctx context.Context, action membership.Action) error {
 	server := action.Server
 	switch action.Change {
 	case membership.Remove:
-		_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture { return n.raft.RemoveServer(server.ID, 0, timeout) })
-		return err
+		return n.removeServer(ctx, server.ID)
 	case membership.Demote:
 		if string(server.ID) == n.cfg.ID {
 			return n.transferLeadership(ctx, nil)
 		}
-		_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture { return n.raft.DemoteVoter(server.ID, 0, timeout) })
+		_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture {
+			return n.raft.DemoteVoter(server.ID, 0, timeout)
+		})
 		return err
 	case membership.Forget:
 		return n.removeUnregistered(ctx, server.ID)
@@ -187,7 +212,8 @@ func (n *Node) changeMembers(ctx context.Context, action membership.Action) erro
 		if err != nil {
 			return err
 		}
-		return n.removeNode(ctx, lead, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: string(server.ID), Directory: n.registeredDirectories()[server.ID]}})
+		removal := fsm.RemoveNode{ID: string(server.ID), Directory: n.registeredDirectories()[server.ID]}
+		return n.removeNode(ctx, lead, nodeRemoval{RemoveNode: removal})
 	case membership.RegisterDirectory:
 		return n.registerDirectory(ctx, string(server.ID))
 	case membership.Add:
@@ -196,17 +222,27 @@ func (n *Node) changeMembers(ctx context.Context, action membership.Action) erro
 		}
 	case membership.Keep, membership.Promote:
 	}
+
+	// What remains is to add a non-voter, or to promote one.
 	add := n.raft.AddNonvoter
 	if action.Change == membership.Promote {
 		add = n.raft.AddVoter
 	}
-	_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture { return add(server.ID, server.Address, 0, timeout) })
+	_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture {
+		return add(server.ID, server.Address, 0, timeout)
+	})
 	return err
 }
 
-// removeUnregistered removes a server that has never registered itself. It deletes the registration
-// first. If the removal then fails, the server still counts as never heard, and the
-// leader tries again.
+// removeServer removes a server from the Raft configuration.
+func (n *Node) removeServer(ctx context.Context, id raft.ServerID) error {
+	_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture { return n.raft.RemoveServer(id, 0, timeout) })
+	return err
+}
+
+// removeUnregistered removes a server that has never registered itself. It first deletes the
+// registration that the leader made for it. If the removal then fails, the server still counts as
+// unregistered, and the leader tries again.
 func (n *Node) removeUnregistered(ctx context.Context, id raft.ServerID) error {
 	node, registered := n.registration(string(id))
 	if registered {
@@ -214,8 +250,7 @@ func (n *Node) removeUnregistered(ctx context.Context, id raft.ServerID) error {
 			return err
 		}
 	}
-	_, err := await(ctx, n, func(timeout time.Duration) raft.IndexFuture { return n.raft.RemoveServer(id, 0, timeout) })
-	return err
+	return n.removeServer(ctx, id)
 }
 
 // registerDirectory registers the data directory that a node has now. The node can then join, and a
@@ -233,8 +268,12 @@ func (n *Node) registerDirectory(ctx context.Context, id string) error {
 	if !registered {
 		hint, _ := n.peers.Peer(id)
 		node = fsm.Node{
-			ID: id, Raft: reported.Meta.Raft, API: identity.APIURL(reported.Meta.API), Gossip: hint.Addr,
-			Release: reported.Meta.Version, Format: uint8(max(0, min(reported.Meta.Format, math.MaxUint8))), //nolint:gosec // it fits
+			ID:      id,
+			Raft:    reported.Meta.Raft,
+			API:     identity.APIURL(reported.Meta.API),
+			Gossip:  hint.Addr,
+			Release: reported.Meta.Version,
+			Format:  uint8(max(0, min(reported.Meta.Format, math.MaxUint8))), //nolint:gosec // it fits
 		}
 	}
 	node.Directory = fsm.Directory{ID: reported.Meta.Directory}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -53,6 +52,7 @@ func (n *Node) removePeer(ctx context.Context, removal nodeRemoval) error {
 // removeNode removes a node, for an operator or because it is dead. The caller holds the lock
 // for changes of the membership.
 func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRemoval) error {
+	// Check that the node may be removed.
 	registered, err := n.checkRemoval(removal.RemoveNode)
 	if err != nil {
 		return err
@@ -64,25 +64,33 @@ func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRem
 	if err != nil {
 		return err
 	}
-	if server, _ := findServer(servers, removal.ID); server == nil && registered {
+	if registered && !hasServer(servers, removal.ID) {
 		return n.deregisterRemoved(ctx, lead, removal) // an earlier request ended before it was done
 	}
+
+	// Delete its services, which get no lease until this function returns.
 	unblock, err := n.deleteServices(ctx, lead, removal.ID)
 	defer unblock()
 	if err != nil {
 		return err
 	}
+
+	// A leader cannot remove itself. The caller retries with the next leader.
 	if removal.ID == n.cfg.ID {
 		return n.transferLeadership(ctx, nil)
 	}
-	// Raft identifies a server by name only. In a later term the name may belong to a
-	// node that has returned with a new directory.
-	if now, err := n.leading(); err != nil || now != lead {
+
+	// Remove it from the Raft configuration, but only in the same term. Raft identifies a server
+	// by name only. In a later term the name may belong to a node with a new directory.
+	if current, err := n.leading(); err != nil || current != lead {
 		return fsm.ErrNotLeader
 	}
-	gone := membership.Action{Change: membership.Remove, Server: raft.Server{ID: raft.ServerID(removal.ID)}}
-	if err := n.changeMembers(ctx, gone); err != nil || !registered {
+	action := membership.Action{Change: membership.Remove, Server: raft.Server{ID: raft.ServerID(removal.ID)}}
+	if err := n.changeMembers(ctx, action); err != nil {
 		return err
+	}
+	if !registered {
+		return nil
 	}
 	return n.deregisterRemoved(ctx, lead, removal)
 }
@@ -92,7 +100,8 @@ func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRem
 // cannot do either any more, so deregisterRemoved waits until the lease has ended. A refusal would
 // say that the node was not removed.
 func (n *Node) deregisterRemoved(ctx context.Context, lead *leadership, removal nodeRemoval) error {
-	for request := removal.Request; ; {
+	request := removal.Request
+	for {
 		unblock, err := n.deleteServices(ctx, lead, removal.ID) //mutant:half-a-removal
 		unblock()
 		if err == nil {
@@ -106,7 +115,8 @@ func (n *Node) deregisterRemoved(ctx context.Context, lead *leadership, removal 
 			return err
 		}
 		if !receive(ctx, time.After(n.cfg.Interval)) {
-			return fmt.Errorf("%w: node %q is removed, and its services may still hold a lease: %w", fsm.ErrNoLeader, removal.ID, context.Cause(ctx))
+			return fmt.Errorf("%w: node %q is removed, and its services may still hold a lease: %w",
+				fsm.ErrNoLeader, removal.ID, context.Cause(ctx))
 		}
 	}
 }
@@ -116,18 +126,24 @@ func (n *Node) deregisterRemoved(ctx context.Context, lead *leadership, removal 
 // deployment started and has not registered yet. The leader registers every other node
 // before it adds it.
 func (n *Node) checkRemoval(removal fsm.RemoveNode) (registered bool, err error) {
-	n.View(func(s *fsm.State) { err = removal.Check(s) })
-	if err == nil || fsm.CodeOf(err) != fsm.ErrNotFound || removal.Directory != "" {
-		return err == nil, err
+	var refusal error
+	n.View(func(s *fsm.State) { refusal = removal.Check(s) })
+	if refusal == nil {
+		return true, nil
 	}
-	servers, failed := n.servers()
-	if failed != nil {
-		return false, failed
+	if fsm.CodeOf(refusal) != fsm.ErrNotFound || removal.Directory != "" {
+		return false, refusal
+	}
+
+	// The node has no registration, but may be in the Raft configuration.
+	servers, err := n.servers()
+	if err != nil {
+		return false, err
 	}
 	if hasServer(servers, removal.ID) {
 		return false, nil
 	}
-	return false, err
+	return false, refusal
 }
 
 // checkQuorumWithout rejects the removal of a voter if the other voters have no live majority
@@ -138,21 +154,29 @@ func (n *Node) checkQuorumWithout(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id && s.Suffrage == raft.Voter }) {
+	if !hasVoter(servers, id) {
 		return nil
 	}
 	n.probeVoters(ctx, servers, id)
-	down, others := membership.Input{
-		Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.reachableNodes(), Registered: n.registeredDirectories(),
-	}.OtherVotersDown(raft.ServerID(id))
-	if others == 0 || 2*len(down) < others { // the only voter cannot hand over its leadership, which transferLeadership reports //mutant:last-majority-removed,half-the-voters-suffice
+	down, others := n.voterHealth(servers).OtherVotersDown(raft.ServerID(id))
+
+	// The only voter passes here. It cannot transfer leadership, which transferLeadership reports.
+	if others == 0 || 2*len(down) < others { //mutant:last-majority-removed,half-the-voters-suffice
 		return nil
 	}
-	names := strings.Join(down, ", ")
-	return &fsm.Refusal{
-		Code: fsm.ErrConflict, Field: "node", Value: id,
-		Message: fmt.Sprintf("node %q votes, and without it only %d of the %d other voters are up: nothing could be committed any more: "+
-			"start %s first, or remove what is lost of them with 'lockstep node remove NODE'", id, others-len(down), others, names),
+	return refuseNode(id, "node %q votes, and without it only %d of the %d other voters are up: "+
+		"nothing could be committed any more: "+
+		"start %s first, or remove what is lost of them with 'lockstep node remove NODE'",
+		id, others-len(down), others, strings.Join(down, ", "))
+}
+
+// voterHealth returns as much of a [membership.Input] as it takes to count the voters that are up.
+func (n *Node) voterHealth(servers []raft.Server) membership.Input {
+	return membership.Input{
+		Leader:     raft.ServerID(n.cfg.ID),
+		Servers:    servers,
+		Peers:      n.reachableNodes(),
+		Registered: n.registeredDirectories(),
 	}
 }
 
@@ -262,22 +286,34 @@ func (n *Node) removeService(ctx context.Context, q serviceRemoval) error {
 	case q.Registered != 0 && svc.Registered != q.Registered:
 		return nil // the named registration is already gone
 	case svc.Host == "":
-		return &fsm.Refusal{Code: fsm.ErrNotFound, Field: "host", Value: q.Host, Message: fmt.Sprintf("service %q could not be found", q.Host)}
+		return &fsm.Refusal{
+			Code:    fsm.ErrNotFound,
+			Field:   "host",
+			Value:   q.Host,
+			Message: fmt.Sprintf("service %q could not be found", q.Host),
+		}
 	}
 	if now := n.cfg.Clock(); !lead.leases.Block(q.Host, span, now) { //mutant:service-removed-under-a-lease
 		return lead.leaseHeldError(ctx, q.Host, svc.Node, span, now)
 	}
-	return lead.decideBlocked(ctx, q.Request, q.Host, fsm.DeleteService{Host: q.Host, Term: lead.term(), Registered: q.Registered})
+	return lead.decideBlocked(ctx, q.Request, q.Host, fsm.DeleteService{
+		Host:       q.Host,
+		Term:       lead.term(),
+		Registered: q.Registered,
+	})
 }
 
-// leaseHeldError returns the error for the removal of a service that may still hold a lease. The
-// lease of a node that was just stopped is still current, so the leader asks the node: an
-// operator cannot stop it twice.
+// leaseHeldError returns the error for the removal of a service that may still hold a lease. It
+// tells the operator to stop the node only if that is reachable. The lease of a node that was
+// just stopped is still current, and the operator then only has to wait.
 func (lead *leadership) leaseHeldError(ctx context.Context, host, node string, span, now time.Duration) error {
 	if lead.leases.Live(host, now) && lead.node.requireReachable(ctx, node) == nil {
 		return refuseLease(host, fmt.Sprintf(
-			"service %q holds a lease: take its backend out of the configuration of node %q, or stop that node, and try again", host, node))
+			"service %q holds a lease: "+
+				"take its backend out of the configuration of node %q, or stop that node, and try again",
+			host, node))
 	}
 	left := lead.leases.GoneAt(host, span) - now
-	return refuseLease(host, fmt.Sprintf("service %q may still hold a lease: try again in %v", host, max(left, time.Second).Round(time.Second)))
+	return refuseLease(host, fmt.Sprintf("service %q may still hold a lease: try again in %v",
+		host, max(left, time.Second).Round(time.Second)))
 }

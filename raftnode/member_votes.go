@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// voteChange tells the leader what an operator wants. The log keeps the ID of the client's
-// request.
+// voteChange asks the leader to change whether a node votes. The log keeps the ID of the
+// client's request.
 type voteChange struct {
 	fsm.SetVote
 
@@ -30,7 +30,7 @@ func (n *Node) SetVote(ctx context.Context, request string, change fsm.SetVote) 
 	return n.tellLeader(ctx, methodVote, voteChange{change, request})
 }
 
-// setVote checks and commits the wish of an operator if this node leads.
+// setVote handles methodVote: it checks and commits an operator's choice if this node leads.
 func (n *Node) setVote(ctx context.Context, change voteChange) error {
 	lead, err := n.leading()
 	if err != nil {
@@ -48,7 +48,9 @@ func (n *Node) setVote(ctx context.Context, change voteChange) error {
 		case change.Vote != fsm.VoteNever:
 			err = n.requireReachable(ctx, change.Node)
 		case server.Suffrage == raft.Voter && voters == 1:
-			err = refuseNode(change.Node, "node %q is the only voter: let another one vote first, with 'lockstep node promote NODE'", change.Node)
+			err = refuseNode(change.Node, "node %q is the only voter: "+
+				"let another one vote first, with 'lockstep node promote NODE'",
+				change.Node)
 		default:
 			err = n.checkQuorumWithout(ctx, change.Node)
 		}
@@ -81,7 +83,9 @@ func (n *Node) handleTransfer(ctx context.Context, id string) error {
 		case server == nil:
 			return nodeNotFound(id)
 		case server.Suffrage != raft.Voter:
-			return refuseNode(id, "node %q does not vote, so it cannot lead: let it vote with 'lockstep node promote %s'", id, id)
+			return refuseNode(id, "node %q does not vote, so it cannot lead: "+
+				"let it vote with 'lockstep node promote %s'",
+				id, id)
 		}
 		if err := n.requireReachable(ctx, id); err != nil {
 			return err
@@ -98,7 +102,7 @@ func (n *Node) transferLeadership(ctx context.Context, to *raft.Server) error {
 	_, err := await(ctx, n, func(time.Duration) raft.Future { return n.transport.TransferLeadership(n.raft, to) })
 	switch {
 	case err == nil:
-		return fsm.ErrNotLeader // even if ctx ended, as a caller takes nil for a made change
+		return fsm.ErrNotLeader // even if ctx ended: nil would tell the caller that its change is made
 	case ctx.Err() != nil:
 		return err // the transfer may still succeed
 	}
@@ -131,11 +135,23 @@ func findServer(servers []raft.Server, id string) (server *raft.Server, voters i
 }
 
 func nodeNotFound(id string) error {
-	return &fsm.Refusal{Code: fsm.ErrNotFound, Field: "node", Value: id, Message: fmt.Sprintf("node %q could not be found", id)}
+	return &fsm.Refusal{
+		Code:    fsm.ErrNotFound,
+		Field:   "node",
+		Value:   id,
+		Message: fmt.Sprintf("node %q could not be found", id),
+	}
 }
 
 func refuseNode(id, format string, args ...any) error {
 	return &fsm.Refusal{Code: fsm.ErrConflict, Field: "node", Value: id, Message: fmt.Sprintf(format, args...)}
+}
+
+// hasVoter reports whether the server with the given id is a voter.
+func hasVoter(servers []raft.Server, id string) bool {
+	return slices.ContainsFunc(servers, func(s raft.Server) bool {
+		return string(s.ID) == id && s.Suffrage == raft.Voter
+	})
 }
 
 func hasServer(servers []raft.Server, id string) bool {

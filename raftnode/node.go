@@ -24,38 +24,44 @@ import (
 // Node is one member of a deployment: it replicates the state through Raft, and
 // coordinates failovers while it leads.
 type Node struct {
-	cfg                  Config
-	replica              *replica.Replica
-	raft                 *raft.Raft
+	cfg    Config
+	logger hclog.Logger
+	began  time.Duration // when New was called, on cfg.Clock
+
+	// Raft and the replicated state.
+	raft      *raft.Raft
+	transport *raftshim.Transport
+	votes     *raftshim.Votes
+	replica   *replica.Replica
+	leader    *leaderWatch
+	raftCalls pendingCalls // calls that Raft has not answered yet
+	appends   *appendQueue
+	forwarder *forwarder
+	committed savedCommit
+	logged    atomic.Pointer[loggedState] // the last result of stateOfWholeLog
+
+	// The other nodes.
 	asker                Asker
 	peers                Discovery
-	logger               hclog.Logger
-	termChecks           *batcher[uint64, struct{}] // proves that this node leads in a term
-	readIndexes          *batcher[struct{}, uint64] // asks the leader what reads must wait for
-	presences            *batcher[struct{}, map[string]Presence]
-	renewals             *batcher[struct{}, map[string]leaseOutcome]
-	readLease            readLease
-	confirmed            *lease.Confirmations
-	requests             lease.Requests // for leases, at the leader
-	forwarder            *forwarder
-	votes                *raftshim.Votes
-	transport            *raftshim.Transport
-	raftCalls            pendingCalls // calls that Raft has not answered yet
-	appends              *appendQueue
-	began                time.Duration // on cfg.Clock
-	leader               *leaderWatch
 	roster               *roster.Roster
 	answerCache          answerCache
 	expelled             expulsion
-	committed            savedCommit
-	allowRaft            func()        // closes cleared
-	raftAllowed          chan struct{} // closed once the peers say that this node is not left behind
-	sawEstablishedLeader bool          // a leader that has worked for a while has answered; only meet uses it
+	allowRaft            func()        // closes raftAllowed
+	raftAllowed          chan struct{} // see isRaftAllowed
+	sawEstablishedLeader bool          // only the goroutine of probePeers uses it
 
-	stragglers   stragglers
-	reconfigured atomic.Int64 // when the voters may last have changed, on cfg.Clock
+	// Requests to other nodes that many callers share.
+	termChecks  *batcher[uint64, struct{}] // proves that this node leads in a term
+	readIndexes *batcher[struct{}, uint64] // asks the leader what reads must wait for
+	presences   *batcher[struct{}, map[string]Presence]
+	renewals    *batcher[struct{}, map[string]leaseOutcome]
+	stragglers  stragglers
 
-	logged atomic.Pointer[loggedState] // the last result of stateOfWholeLog
+	// Leases.
+	readLease    readLease
+	confirmed    *lease.Confirmations
+	requests     lease.Requests // at the leader
+	reconfigured atomic.Int64   // when the voters may last have changed, on cfg.Clock
 
 	mu            sync.Mutex
 	leadership    *leadership // nil unless this node leads
@@ -76,43 +82,62 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,
-		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
+		replica:     replica.New(cfg.Logger),
+		cfg:         cfg,
+		asker:       cfg.Asker,
+		peers:       cfg.Discovery,
+		logger:      cfg.Logger.With("node", cfg.ID),
+		began:       cfg.Clock(),
+		leader:      newLeaderWatch(),
+		roster:      cfg.roster,
 		raftAllowed: make(chan struct{}),
 	}
 	n.replica.WallClock = cfg.WallClock
 	n.allowRaft = sync.OnceFunc(func() { close(n.raftAllowed) })
+
+	// Open supplies the roster and the directories. Other callers of New do not.
 	if n.roster == nil {
 		n.roster = roster.New()
 	}
 	if n.cfg.directories == nil {
 		n.cfg.directories = &roster.Directories{}
-		if err := n.cfg.directories.ReadLog(func(fn func(*raft.Log) error) error { return disk.ReadLog(cfg.Storage.Logs, fn) }); err != nil {
+		eachEntry := func(fn func(*raft.Log) error) error { return disk.ReadLog(cfg.Storage.Logs, fn) }
+		if err := n.cfg.directories.ReadLog(eachEntry); err != nil {
 			return nil, fmt.Errorf("read the log: %w", err)
 		}
 	}
 	n.initBatchers()
 	n.initConfirmations()
+
+	// Wrap the transport and the stores in the corrections of raftshim.
 	n.votes = raftshim.NewVotes(cfg.Clock)
-	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.confirmOwnMembership)
+	n.transport = raftshim.NewTransport(
+		cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.confirmOwnMembership)
 	n.transport.BeforeTransfer = n.endReadLease
-	n.transport.Heartbeat, n.transport.HeartbeatGrace = cfg.Timing.Heartbeat, cfg.Timing.LeaderLease-cfg.Timing.Heartbeat
+	n.transport.Heartbeat = cfg.Timing.Heartbeat
+	n.transport.HeartbeatGrace = cfg.Timing.LeaderLease - cfg.Timing.Heartbeat
 	n.appends = newAppendQueue(n.transport.HasFarFollower)
+
+	// Read what an earlier process has stored.
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
 		return nil, err
 	}
 	n.cfg.Meta.HasState = hasState
-	settings := raftConfig(cfg.ID, cfg.Timing, cfg.Logger)
-	if n.committed.atStart, err = cfg.Storage.loadUint64(keyCommitted); err != nil {
+	n.committed.atStart, err = cfg.Storage.loadUint64(keyCommitted)
+	if err != nil {
 		return nil, unreadableError(fmt.Errorf("read how much was committed: %w", err))
 	}
 	joining, err := cfg.Storage.loadJoining()
 	if err != nil {
 		return nil, unreadableError(err)
 	}
+
+	// Start Raft, without elections while this node is joining.
+	settings := raftConfig(cfg.ID, cfg.Timing, cfg.Logger)
 	if joining { //mutant:old-configuration-elects
-		settings.HeartbeatTimeout, settings.ElectionTimeout = infiniteElectionTimeout, infiniteElectionTimeout
+		settings.HeartbeatTimeout = infiniteElectionTimeout
+		settings.ElectionTimeout = infiniteElectionTimeout
 	}
 	if err := n.startRaft(settings); err != nil {
 		return nil, err
@@ -121,11 +146,22 @@ func New(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// initBatchers sets up the questions to other nodes that many callers share.
+// initBatchers sets up the requests to other nodes that many callers share.
 func (n *Node) initBatchers() {
-	n.termChecks = newBatcher(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
-	n.forwarder, n.presences, n.readIndexes = newForwarder(n), newBatcher(n.askPresence), newBatcher(n.askReadIndex)
-	n.termChecks.mayOverlap, n.presences.mayOverlap, n.readIndexes.mayOverlap, n.stragglers = true, true, true, make(stragglers)
+	n.forwarder = newForwarder(n) //mutant:directories-known-too-early
+	n.stragglers = make(stragglers)
+
+	n.termChecks = newBatcher(func(ctx context.Context, term uint64) (struct{}, error) {
+		return struct{}{}, n.confirmTerm(ctx, term)
+	})
+	n.termChecks.mayOverlap = true
+
+	n.presences = newBatcher(n.askPresence)
+	n.presences.mayOverlap = true
+
+	n.readIndexes = newBatcher(n.askReadIndex)
+	n.readIndexes.mayOverlap = true
+
 	n.renewals = newBatcher(n.askLeases)
 	n.renewals.batchDelay = renewalBatchDelay
 }
@@ -144,6 +180,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer serving.Wait()
 	defer stop()
 
+	// Run the background tasks until ctx ends, or until this node is expelled.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var tasks sync.WaitGroup
@@ -157,6 +194,7 @@ func (n *Node) Run(ctx context.Context) error {
 	tasks.Go(func() { n.probePeers(ctx, func() { cancel(n.Expelled()) }) })
 	n.runLeaderships(ctx) // returns when ctx ends
 
+	// Transfer leadership, wait for the tasks and their calls of Raft, and only then stop Raft.
 	n.Leave(ctx)
 	tasks.Wait()
 	n.drainRaftCalls()
@@ -177,7 +215,8 @@ const shutdownDiskTimeout = 10 * time.Minute
 // entry that is in its queue when it shuts down. A leader that commits nothing answers its
 // entries only by stepping down, which it does once no follower hears from it.
 func (n *Node) drainRaftCalls() {
-	if !n.raftCalls.close(2 * n.cfg.Timing.Election) {
+	drained := n.raftCalls.close(2 * n.cfg.Timing.Election)
+	if !drained {
 		n.transport.Resign()
 		n.raftCalls.close(shutdownDiskTimeout)
 	}
@@ -243,7 +282,11 @@ func (n *Node) leading() (*leadership, error) {
 	n.mu.Lock()
 	lead := n.leadership
 	n.mu.Unlock()
-	if lead == nil || n.cfg.watch.Unusable() || !lead.ready() || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != lead.term() { //mutant:grants-before-its-barrier,leadership-of-an-older-term
+	if lead == nil || n.cfg.watch.Unusable() {
+		return nil, fsm.ErrNotLeader
+	}
+	// The leadership must have applied its barrier, and Raft must still lead in the same term.
+	if !lead.ready() || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != lead.term() { //mutant:grants-before-its-barrier,leadership-of-an-older-term
 		return nil, fsm.ErrNotLeader
 	}
 	return lead, nil
@@ -259,10 +302,14 @@ func (n *Node) Leads() bool {
 func (n *Node) bootstrap(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.Interval)
 	defer tick.Stop()
-	logged, blockerLogged := "", false
+	logged := ""
+	blockerLogged := false
 	for !n.cfg.Meta.HasState && n.raft.LastIndex() == 0 {
 		decision, err := membership.Bootstrap(membership.BootstrapInput{
-			ID: raft.ServerID(n.cfg.ID), Address: n.cfg.Transport.LocalAddr(), Expect: n.cfg.Expect, Peers: n.bootstrapPeers(),
+			ID:      raft.ServerID(n.cfg.ID),
+			Address: n.cfg.Transport.LocalAddr(),
+			Expect:  n.cfg.Expect,
+			Peers:   n.bootstrapPeers(),
 		})
 		blocker := n.joinBlocker()
 		n.setNotStarted(decision, blocker, err)
@@ -277,7 +324,7 @@ func (n *Node) bootstrap(ctx context.Context) {
 			blockerLogged = true
 			n.logger.Warn("cannot join the other nodes", "error", blocker)
 		case decision.Servers != nil:
-			n.enableElections() // it may be the only one
+			n.enableElections() // this node may be the only voter
 			if err := n.raft.BootstrapCluster(raft.Configuration{Servers: decision.Servers}).Error(); err != nil {
 				n.logger.Error("bootstrap failed", "error", err)
 				return

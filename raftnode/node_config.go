@@ -78,7 +78,12 @@ type Config struct {
 }
 
 func (c Config) validate() error {
-	errs := []error{identity.ValidateName("node", c.ID), identity.ValidateName("deployment", c.Deployment), c.Timing.validate(), c.Lease.rules().Validate()}
+	errs := []error{
+		identity.ValidateName("node", c.ID),
+		identity.ValidateName("deployment", c.Deployment),
+		c.Timing.validate(),
+		c.Lease.rules().Validate(),
+	}
 	if c.Discovery == nil || c.Asker == nil || c.Transport == nil || c.Logger == nil {
 		errs = append(errs, errors.New("discovery, asker, transport and logger are required"))
 	}
@@ -90,7 +95,8 @@ func (c Config) validate() error {
 
 // setDefaults fills the fields that have a default. It fails if the machine lacks the clock.
 func (c *Config) setDefaults() error {
-	c.Interval, c.snapshotBytes = cmp.Or(c.Interval, 100*time.Millisecond), cmp.Or(c.snapshotBytes, snapshotBytes)
+	c.Interval = cmp.Or(c.Interval, 100*time.Millisecond)
+	c.snapshotBytes = cmp.Or(c.snapshotBytes, snapshotBytes)
 	if c.WallClock == nil {
 		c.WallClock = time.Now
 	}
@@ -191,7 +197,7 @@ type Timing struct {
 // stall stays for LeaderLease, because an election on slow disks takes longer than a lease.
 //
 // The leader announces each commit itself, so Commit matters only after a lost message. It stays
-// below half of [QuickTiming]'s heartbeat, because followers with that timing live on it.
+// below half of [QuickTiming]'s heartbeat, because followers with that timing rely on these messages.
 //
 // MaxAppendEntries counts entries, and one entry can have 1 MiB.
 func DefaultTiming() Timing {
@@ -212,7 +218,10 @@ func DefaultTiming() Timing {
 // leader within a second, and a stall of half a second causes an election.
 func QuickTiming() Timing {
 	t := DefaultTiming()
-	t.Heartbeat, t.Election, t.LeaderLease, t.Commit = 400*time.Millisecond, 400*time.Millisecond, 400*time.Millisecond, 50*time.Millisecond
+	t.Heartbeat = 400 * time.Millisecond
+	t.Election = 400 * time.Millisecond
+	t.LeaderLease = 400 * time.Millisecond
+	t.Commit = 50 * time.Millisecond
 	return t
 }
 

@@ -99,8 +99,8 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 		}
 	}()
 
-	// Only a node that has never met a later release looks for the first one. So a node that is
-	// started with it by mistake cannot keep an upgraded one from starting.
+	// Only a node that has never probed a peer of a later release looks for the first release. So a
+	// node that is started with the first release by mistake cannot block an upgraded one.
 	checkFirstRelease := !roster.FileExists(place.Dir)
 	if checkFirstRelease {
 		if err := checkSeedsForFirstRelease(ctx, place, cfg); err != nil {
@@ -113,7 +113,8 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 		return nil, openError(place.Dir, err)
 	}
 	undo = append(undo, p.claim.Close)
-	cfg.Directory, cfg.Registered = p.claim.Directory, p.claim.Registered
+	cfg.Directory = p.claim.Directory
+	cfg.Registered = p.claim.Registered
 	if err := p.openStores(place, &cfg); err != nil {
 		return nil, err
 	}
@@ -146,7 +147,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	return p, nil
 }
 
-// checkPeer has the last word on a Raft connection.
+// checkPeer is the last check of a Raft connection. It rejects all peers while Open runs.
 func (p *Process) checkPeer(ctx context.Context, id string) error {
 	if n := p.started.Load(); n != nil {
 		return n.checkPeerRelease(ctx, id)
@@ -156,7 +157,8 @@ func (p *Process) checkPeer(ctx context.Context, id string) error {
 
 // start starts the node on what the stores hold.
 func (p *Process) start(place Place, cfg Config) (err error) {
-	if p.Node, err = New(cfg); errors.Is(err, errUnreadable) {
+	p.Node, err = New(cfg)
+	if errors.Is(err, errUnreadable) {
 		return openError(place.Dir, err)
 	}
 	return err
@@ -165,16 +167,24 @@ func (p *Process) start(place Place, cfg Config) (err error) {
 // openStores opens the stores and reads the whole log.
 func (p *Process) openStores(place Place, cfg *Config) (err error) {
 	p.watch = disk.NewWatch(place.Dir, cfg.Logger)
-	p.stores, err = disk.OpenStores(disk.Config{Dir: place.Dir, LogStore: place.LogStore, Watch: p.watch, Logger: cfg.Logger})
+	p.stores, err = disk.OpenStores(disk.Config{
+		Dir:      place.Dir,
+		LogStore: place.LogStore,
+		Watch:    p.watch,
+		Logger:   cfg.Logger,
+	})
 	if err != nil {
 		return openError(place.Dir, err)
 	}
-	if err := p.directories.ReadLog(func(fn func(*raft.Log) error) error { return disk.ReadLog(p.stores.Logs, fn) }); err != nil {
+	eachEntry := func(fn func(*raft.Log) error) error { return disk.ReadLog(p.stores.Logs, fn) }
+	if err := p.directories.ReadLog(eachEntry); err != nil {
 		err = disk.WithRemedy(fmt.Errorf("the log cannot be read: %w", err))
 		return &DataError{Dir: place.Dir, Err: errors.Join(err, p.stores.Close())}
 	}
 	cfg.Storage = Storage{Logs: p.stores.Logs, Stable: p.stores.Stable, Snapshots: p.stores.Snapshots}
-	cfg.watch, cfg.directories, cfg.roster = p.watch, &p.directories, roster.Open(place.Dir, cfg.Deployment, cfg.Logger)
+	cfg.watch = p.watch
+	cfg.directories = &p.directories
+	cfg.roster = roster.Open(place.Dir, cfg.Deployment, cfg.Logger)
 	return nil
 }
 
@@ -182,14 +192,26 @@ func (p *Process) openStores(place Place, cfg *Config) (err error) {
 func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err error) {
 	place.Limits.Known = p.directories.HasAddress
 	p.wire, err = wire.Listen(ctx, wire.Config{
-		Bind: place.Raft, Advertise: place.RaftAddr, Deployment: cfg.Deployment, Node: cfg.ID, Directory: cfg.Directory, CheckDirectory: p.directories.Check,
-		CheckPeer: p.checkPeer, VerifiedAddress: cfg.roster.RaftAddress, Certificates: place.Certificates, Dialer: place.Names, Limits: place.Limits, Logger: cfg.Logger,
+		Bind:            place.Raft,
+		Advertise:       place.RaftAddr,
+		Deployment:      cfg.Deployment,
+		Node:            cfg.ID,
+		Directory:       cfg.Directory,
+		CheckDirectory:  p.directories.Check,
+		CheckPeer:       p.checkPeer,
+		VerifiedAddress: cfg.roster.RaftAddress,
+		Certificates:    place.Certificates,
+		Dialer:          place.Names,
+		Limits:          place.Limits,
+		Logger:          cfg.Logger,
 	})
 	if err != nil {
 		return err
 	}
-	cfg.Transport, cfg.wire = p.wire, p.wire
-	p.watch.Mute, p.watch.Unmute = p.wire.Mute, p.wire.Unmute
+	cfg.Transport = p.wire
+	cfg.wire = p.wire
+	p.watch.Mute = p.wire.Mute
+	p.watch.Unmute = p.wire.Unmute
 	return nil
 }
 
@@ -204,9 +226,20 @@ func (p *Process) openGossip(place Place, cfg *Config, checkFirstRelease bool) e
 		Version: cfg.Release, Expect: cfg.Expect, HasState: hasState, Directory: cfg.Directory.ID,
 	}
 	p.gossip, err = gossip.New(gossip.Config{
-		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds, Resolver: place.Names,
-		KnownAddresses: p.knownGossip, IsMember: p.hasRegistered, IsMemberAddress: p.HasAddress,
-		Keys: place.GossipKeys, Refused: place.GossipRefused, CheckFirstRelease: checkFirstRelease, ProbeEvery: cfg.Timing.Heartbeat / 2, Logger: cfg.Logger,
+		Bind:              place.Gossip,
+		Advertise:         place.GossipAdv,
+		Node:              cfg.ID,
+		Meta:              cfg.Meta,
+		Seeds:             place.Seeds,
+		Resolver:          place.Names,
+		KnownAddresses:    p.knownGossip,
+		IsMember:          p.hasRegistered,
+		IsMemberAddress:   p.HasAddress,
+		Keys:              place.GossipKeys,
+		Refused:           place.GossipRefused,
+		CheckFirstRelease: checkFirstRelease,
+		ProbeEvery:        cfg.Timing.Heartbeat / 2,
+		Logger:            cfg.Logger,
 	})
 	cfg.Discovery = p.gossip
 	return err
@@ -265,23 +298,29 @@ func (p *Process) Failed() <-chan struct{} { return p.watch.Failed() }
 // Failure returns the [*disk.Error] once Failed is closed.
 func (p *Process) Failure() error { return p.watch.Failure() }
 
+// runAndClose runs the node with its disk probes and gossip, and then closes its files.
 func (p *Process) runAndClose(ctx context.Context) error {
+	// The disk probes outlive ctx, because the node still writes while it stops.
 	probing, stopProbes := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopProbes()
 	var probes sync.WaitGroup
 	probes.Go(func() { p.watch.RunProbes(probing) })
-	gossiping, stop := context.WithCancel(ctx)
-	done := make(chan error, 1)
-	go func() { done <- p.gossip.Run(gossiping) }()
-	var watch sync.WaitGroup
-	watch.Go(func() { p.wire.WatchCertificates(gossiping) })
+
+	gossiping, stopGossip := context.WithCancel(ctx)
+	gossipDone := make(chan error, 1)
+	go func() { gossipDone <- p.gossip.Run(gossiping) }()
+	var certificateWatch sync.WaitGroup
+	certificateWatch.Go(func() { p.wire.WatchCertificates(gossiping) })
+
 	err := p.Node.Run(ctx)
 	if errors.Is(err, errExpelled) {
 		err = &DataError{Dir: p.watch.Status().Dir, Err: err}
 	}
-	stop()
-	watch.Wait()
-	err = errors.Join(err, <-done)
+
+	// Stop everything in reverse order.
+	stopGossip()
+	certificateWatch.Wait()
+	err = errors.Join(err, <-gossipDone)
 	stopProbes()  //mutant:probe-outlives-the-lock
 	probes.Wait() // a late probe would write into a directory that another process may own
 	return errors.Join(err, p.stores.Close(), p.claim.Close())

@@ -38,9 +38,15 @@ type Status struct {
 func (n *Node) Status() Status {
 	leader, _ := n.leaderID()
 	status := Status{
-		Node: n.cfg.ID, Deployment: n.cfg.Deployment, Leader: leader, Term: n.raft.CurrentTerm(),
-		AppliedIndex: n.replica.Index(), CommitIndex: n.raft.CommitIndex(), LastContact: n.LastContact(), Disk: n.cfg.watch.Status(),
-		Tolerance: n.tolerance(),
+		Node:         n.cfg.ID,
+		Deployment:   n.cfg.Deployment,
+		Leader:       leader,
+		Term:         n.raft.CurrentTerm(),
+		AppliedIndex: n.replica.Index(),
+		CommitIndex:  n.raft.CommitIndex(),
+		LastContact:  n.LastContact(),
+		Disk:         n.cfg.watch.Status(),
+		Tolerance:    n.tolerance(),
 	}
 	if n.raft.LastIndex() == 0 {
 		n.mu.Lock()
@@ -107,55 +113,69 @@ func (n *Node) Peers() ([]PeerStatus, error) {
 	return all, nil
 }
 
-// fillPeerStatus fills in what the peer has said in answers that prove its identity.
+// fillPeerStatus adds what the probes and the Raft transport know about a peer.
 func (n *Node) fillPeerStatus(p *PeerStatus) {
 	reported, _ := n.roster.LastIdentity(p.ID)
 	p.Alive, p.LastContact, p.Failure = n.roster.Reachability(p.ID)
 	p.Incompatible = n.roster.RunsFirstRelease(p.ID)
+
+	// A failed dial takes precedence over a failed probe, unless the dial may be long ago.
+	// Followers do not dial, and no node dials a peer of the first release.
 	p.Dialled = p.Raft
 	if n.cfg.wire != nil {
-		var failure string
-		p.Dialled, failure = n.cfg.wire.Dialled(p.ID, p.Raft)
-		// Followers do not dial, and no node dials a peer that it refuses. So the last dial may be long ago.
-		if outdated := p.Alive && n.raft.State() == raft.Follower || n.roster.RunsFirstRelease(p.ID); !outdated {
-			p.Failure = cmp.Or(failure, p.Failure)
+		var dialFailure string
+		p.Dialled, dialFailure = n.cfg.wire.Dialled(p.ID, p.Raft)
+		dialIsStale := (p.Alive && n.raft.State() == raft.Follower) || n.roster.RunsFirstRelease(p.ID)
+		if !dialIsStale {
+			p.Failure = cmp.Or(dialFailure, p.Failure)
 		}
 	}
+
+	// This node does not probe itself.
 	if p.ID == n.cfg.ID {
-		reported, p.Alive, p.Dialled = n.ownIdentity(), true, n.cfg.Meta.Raft
+		reported = n.ownIdentity()
+		p.Alive = true
+		p.Dialled = n.cfg.Meta.Raft
 	}
-	if refuses := n.roster.ResponseSince(p.ID, time.Time{}).Rejection; refuses != "" {
-		p.Failure = cmp.Or(p.Failure, "it refuses this node: "+refuses)
+
+	// Without a failure so far, show a problem that the peer reports.
+	if rejection := n.roster.ResponseSince(p.ID, time.Time{}).Rejection; rejection != "" {
+		p.Failure = cmp.Or(p.Failure, "it refuses this node: "+rejection)
 	}
 	if reported.LowSpace != "" {
 		p.Failure = cmp.Or(p.Failure, "its disk runs full: "+reported.LowSpace)
 	}
+
 	if p.Alive {
 		p.SlowSync = max(reported.SlowSync, 0)
 	}
 	p.API, _ = n.addressOf(p.ID)
-	p.End, p.Release, p.Format = reported.Log, reported.Meta.Version, reported.Meta.Format
-	p.Site, p.NoVote = n.siteAndNonvoterReason(*p, reported.Leader)
+	p.End = reported.Log
+	p.Release = reported.Meta.Version
+	p.Format = reported.Meta.Format
+	node, _ := n.registration(p.ID)
+	p.Site = node.Site
+	p.NoVote = n.nonvoterReason(*p, node, reported.Leader)
 }
 
-// siteAndNonvoterReason returns the site of a peer, and why it does not vote.
-func (n *Node) siteAndNonvoterReason(p PeerStatus, follows string) (site, noVote string) {
-	node, _ := n.registration(p.ID)
+// nonvoterReason returns why a peer does not vote, or "" for a voter. The leader is the one that
+// the peer follows.
+func (n *Node) nonvoterReason(p PeerStatus, node fsm.Node, leader string) string {
 	switch {
 	case p.Voter:
-		return node.Site, ""
+		return ""
 	case node.Vote == fsm.VoteNever && node.VoteReason != "":
-		return node.Site, "demoted by an operator: " + node.VoteReason
+		return "demoted by an operator: " + node.VoteReason
 	case node.Vote == fsm.VoteNever:
-		return node.Site, "demoted by an operator"
+		return "demoted by an operator"
 	case !p.Alive:
-		return node.Site, "does not answer"
-	case follows == "":
-		return node.Site, "follows no leader"
+		return "does not answer"
+	case leader == "":
+		return "follows no leader"
 	case !membership.CaughtUp(p.End.Index, n.raft.CommitIndex()):
-		return node.Site, "catching up"
+		return "catching up"
 	}
-	return node.Site, "spare"
+	return "spare"
 }
 
 // tolerance returns how many more voters the deployment may lose and still have a
@@ -165,8 +185,9 @@ func (n *Node) tolerance() int {
 	if err != nil {
 		return -1
 	}
-	voters, up := membership.Input{Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.reachableNodes(), Registered: n.registeredDirectories()}.CountVoters()
-	return max(up-(voters/2+1), -1)
+	voters, up := n.voterHealth(servers).CountVoters()
+	quorum := voters/2 + 1
+	return max(up-quorum, -1)
 }
 
 // servers returns the latest Raft configuration, which may not be committed yet.

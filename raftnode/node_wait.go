@@ -20,6 +20,7 @@ type pendingCalls struct {
 	running sync.WaitGroup
 }
 
+// begin counts a new call, and returns false after close. The caller must call running.Done.
 func (p *pendingCalls) begin() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +88,8 @@ func (n *Node) commitBarrier(ctx context.Context, term uint64) error {
 	if err == nil && n.raft.CurrentTerm() != term {
 		err = fsm.ErrNotLeader
 	}
-	n.transport.Announce(n.raft.CommitIndex()) // a barrier changes no state, so announceWhenIdle misses it
+	// A barrier changes no state, so announceWhenIdle would miss it.
+	n.transport.Announce(n.raft.CommitIndex())
 	return err
 }
 

@@ -19,25 +19,33 @@ const keyCommitted = "LockstepCommitted"
 // committedEvery is how often the index is saved while it grows.
 const committedEvery = time.Second
 
-// savedCommit is what a node knew to be committed when it last ran.
+// savedCommit tracks the commit index in the stable store.
 type savedCommit struct {
-	atStart uint64 // constant
+	atStart uint64 // what the previous process had saved; constant
 
-	saved   uint64 // in this run
+	saved   uint64 // what this process has saved
 	savedAt time.Time
 
-	mu    sync.Mutex                // held while state is made
-	state atomic.Pointer[fsm.State] // up to before; nil until a reader needs it, and again after Raft has applied it
+	mu sync.Mutex // held while state is built
+	// state is the state at the index atStart. It is nil until a reader needs it, and again after
+	// Raft has applied that index.
+	state atomic.Pointer[fsm.State]
 }
 
 // saveCommitted saves how much this node knows to be committed. The index may be lost or too
 // low, so a failure only costs readers the newest changes.
 func (n *Node) saveCommitted() {
-	c, commit := &n.committed, n.raft.CommitIndex()                                                                   //mutant:shown-before-committed
-	if commit <= max(c.saved, c.atStart) || time.Since(c.savedAt) < committedEvery+20*n.cfg.watch.Status().SlowSync { // a vote would wait for this write
+	c := &n.committed
+	commit := n.raft.CommitIndex() //mutant:shown-before-committed
+	if commit <= max(c.saved, c.atStart) {
 		return
 	}
-	c.saved, c.savedAt = commit, time.Now()
+	// Save less often on a slow disk, because a vote would have to wait for this write.
+	if time.Since(c.savedAt) < committedEvery+20*n.cfg.watch.Status().SlowSync {
+		return
+	}
+	c.saved = commit
+	c.savedAt = time.Now()
 	if err := n.cfg.Storage.Stable.SetUint64([]byte(keyCommitted), commit); err != nil {
 		n.logger.Warn("committed index not saved", "error", err)
 	}
@@ -47,7 +55,8 @@ func (n *Node) saveCommitted() {
 // [Node.Applied] only after a start, until a leader answers. Readers share it. They may keep
 // it, but must not modify it.
 func (n *Node) Known() *fsm.State {
-	applied, c := n.Applied(), &n.committed
+	applied := n.Applied()
+	c := &n.committed
 	if applied.Index() >= c.atStart || n.raft.AppliedIndex() >= c.atStart {
 		if c.state.Load() != nil {
 			c.state.Store(nil)

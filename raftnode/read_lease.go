@@ -18,7 +18,7 @@ type readLease struct {
 	term         uint64
 	until        time.Duration // on the node's clock
 	asked        time.Duration // when the voters were last asked for a promise
-	round        uint64        // grows when earlier promises stop to count
+	round        uint64        // incremented to invalidate the promises of earlier requests
 	transferTerm uint64        // the term in which this node began to hand leadership over
 }
 
@@ -41,7 +41,8 @@ func (l *readLease) extend(round, term uint64, until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.round == round {
-		l.term, l.until = term, until
+		l.term = term
+		l.until = until
 	}
 }
 
@@ -91,16 +92,20 @@ func (n *Node) ownTerm(q termRequest) termResponse {
 		return termResponse{}
 	}
 	a := n.recordTermConfirmation(q)
-	a.Withheld = true // its own vote needs no promise: with it, its term would change
+	a.Withheld = true // the leader needs no promise: a vote for another node would change its term
 	return a
 }
 
-// handleTerm answers a leader that wants to know whether it still leads. The promise comes
-// before the term is read. A vote in between would otherwise be missed.
+// handleTerm handles methodTerm, with which a leader checks that it still leads. The node promises
+// to withhold its vote before it reads its term. A vote in between would otherwise be missed.
 func (n *Node) handleTerm(from string, q termRequest) termResponse {
 	_, leader := n.raft.LeaderWithID()
-	withheld := q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold)) //mutant:promise-to-a-stranger
-	a := n.recordTermConfirmation(q)
-	a.Directory, a.Withheld = n.cfg.Directory, withheld
-	return a
+	withheld := false
+	if q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() { //mutant:promise-to-a-stranger
+		withheld = n.votes.Withhold(n.lengthened(q.Withhold))
+	}
+	response := n.recordTermConfirmation(q)
+	response.Directory = n.cfg.Directory
+	response.Withheld = withheld
+	return response
 }

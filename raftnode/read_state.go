@@ -61,8 +61,7 @@ func (n *Node) askReadIndex(ctx context.Context, _ struct{}) (uint64, error) {
 	return read.Index, err
 }
 
-// leasedIndex returns the same index without a question, if this node may answer reads
-// alone.
+// leasedIndex returns the read index without any request, if this node holds the read lease.
 func (n *Node) leasedIndex() (index uint64, ok bool) {
 	lead, err := n.leading()
 	if err != nil {
@@ -78,13 +77,16 @@ func (n *Node) readIndex(ctx context.Context, by readRequester) (indexResponse, 
 	if err != nil {
 		return indexResponse{}, err
 	}
-	index, ok := n.leasedIndex()
-	switch {
-	case ok:
-	case n.isQuorumWith(by, lead.term()):
-		index, err = n.lastCommand(n.raft.CommitIndex())
-	default:
-		index, err = n.provenIndex(ctx, lead)
+
+	// Use the cheapest proof that this node still leads: the read lease, the requester's own term,
+	// or a request to all voters.
+	index, leased := n.leasedIndex()
+	if !leased {
+		if n.isQuorumWith(by, lead.term()) {
+			index, err = n.lastCommand(n.raft.CommitIndex())
+		} else {
+			index, err = n.provenIndex(ctx, lead)
+		}
 	}
 	if err == nil && by.id != n.cfg.ID {
 		n.transport.Announce(index)
@@ -100,7 +102,8 @@ func (n *Node) provenIndex(ctx context.Context, lead *leadership) (uint64, error
 	if err != nil {
 		return 0, err
 	}
-	_, err = n.termChecks.get(ctx, lead.term()) // each time //mutant:no-proof-by-voters,service-leases-under-a-read-lease
+	// This never relies on the read lease, because the leases of services depend on it.
+	_, err = n.termChecks.get(ctx, lead.term()) //mutant:no-proof-by-voters,service-leases-under-a-read-lease
 	return index, err
 }
 

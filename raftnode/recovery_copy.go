@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -52,7 +51,8 @@ func OpenCopy(place Place, cfg Config) (_ *Copy, err error) {
 		return nil, errors.Join(openError(place.Dir, err), claim.Close())
 	}
 	cfg.Storage = Storage{Logs: stores.Logs, Stable: stores.Stable, Snapshots: stores.Snapshots}
-	cfg.Directory, cfg.Meta.Raft = claim.Directory, cmp.Or(place.RaftAddr, place.Raft)
+	cfg.Directory = claim.Directory
+	cfg.Meta.Raft = cmp.Or(place.RaftAddr, place.Raft)
 	c, err := ReadCopy(cfg)
 	if err != nil {
 		return nil, errors.Join(openError(place.Dir, unreadableError(err)), stores.Close(), claim.Close())
@@ -68,7 +68,9 @@ func (c *Copy) Close() error { return c.close() }
 // ReadCopy reads the copy in cfg.Storage. Of cfg it also uses ID, Deployment, Directory,
 // Asker and Logger, and the Raft address in Meta for a node that was no member yet.
 func ReadCopy(cfg Config) (*Copy, error) {
-	c := &Copy{cfg: cfg, address: raft.ServerAddress(cfg.Meta.Raft), close: func() error { return nil }, lastContact: func(string) time.Time { return time.Time{} }}
+	c := &Copy{cfg: cfg, address: raft.ServerAddress(cfg.Meta.Raft), close: func() error {
+		return nil
+	}, lastContact: func(string) time.Time { return time.Time{} }}
 	state := replica.New(cfg.Logger)
 	snapshots, err := cfg.Storage.Snapshots.List()
 	if err != nil {
@@ -82,7 +84,8 @@ func ReadCopy(cfg Config) (*Copy, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the snapshot %s: %w", snapshots[0].ID, err)
 		}
-		c.End, c.servers = LogEnd{Term: meta.Term, Index: meta.Index}, meta.Configuration.Servers
+		c.End = LogEnd{Term: meta.Term, Index: meta.Index}
+		c.servers = meta.Configuration.Servers
 	}
 	if err := disk.ReadLog(cfg.Storage.Logs, func(entry *raft.Log) error { return c.add(entry, state) }); err != nil {
 		return nil, err
@@ -139,7 +142,12 @@ func (c *Copy) Survivors(ctx context.Context) []Survivor {
 	for _, server := range c.servers {
 		if id := string(server.ID); id != c.cfg.ID {
 			heard := c.lastContact(id)
-			all = append(all, Survivor{Node: id, Voter: server.Suffrage == raft.Voter, Heard: heard, HeardBefore: roster.LatestPossibleContact(heard)})
+			all = append(all, Survivor{
+				Node:        id,
+				Voter:       server.Suffrage == raft.Voter,
+				Heard:       heard,
+				HeardBefore: roster.LatestPossibleContact(heard),
+			})
 		}
 	}
 	return c.askAll(ctx, c.State, all)
@@ -171,7 +179,8 @@ func (c *Copy) askAll(ctx context.Context, state *fsm.State, all []Survivor) []S
 				s.Failure = identity.ShortText(rootCause(err))
 				return
 			}
-			s.Leads, s.End = answer.IsLeader, answer.Log
+			s.Leads = answer.IsLeader
+			s.End = answer.Log
 		})
 	}
 	wg.Wait()
@@ -179,8 +188,8 @@ func (c *Copy) askAll(ctx context.Context, state *fsm.State, all []Survivor) []S
 	return all
 }
 
-// rootCause returns the text of a system error without what was tried, which the caller
-// knows.
+// rootCause returns the text of the system error in err, without the operation that failed, which
+// the caller knows. For any other error, it returns the whole text.
 func rootCause(err error) string {
 	if cause, ok := errors.AsType[syscall.Errno](err); ok {
 		return cause.Error()
@@ -189,7 +198,7 @@ func rootCause(err error) string {
 }
 
 func (c *Copy) ask(ctx context.Context, node fsm.Node) (roster.Response, error) {
-	request, err := cbor.Marshal(identityRequest{Directory: c.cfg.Directory.ID, Start: c.cfg.Directory.Start, Nonce: c.cfg.Directory.Nonce})
+	request, err := encodeIdentityRequest(c.cfg.Directory)
 	if err != nil {
 		return roster.Response{}, err
 	}
@@ -204,9 +213,11 @@ func (c *Copy) ask(ctx context.Context, node fsm.Node) (roster.Response, error) 
 // directory must be empty.
 func (c *Copy) Restore(backup *fsm.State, r fsm.Recovery) (fsm.Recovery, error) {
 	if c.End.Index != 0 {
-		return r, fmt.Errorf("the data directory holds a deployment, up to entry %d: move it away and try again", c.End.Index)
+		return r, fmt.Errorf("the data directory holds a deployment, up to entry %d: move it away and try again",
+			c.End.Index)
 	}
-	c.State, r.Backup = backup, true
+	c.State = backup
+	r.Backup = true
 	return c.Recover(r)
 }
 
@@ -217,22 +228,32 @@ func (c *Copy) Restore(backup *fsm.State, r fsm.Recovery) (fsm.Recovery, error) 
 // The only step is one new snapshot, so after a crash either the old deployment or the new
 // one is there.
 func (c *Copy) Recover(r fsm.Recovery) (fsm.Recovery, error) {
-	r.Node, r.Index = c.cfg.ID, max(c.End.Index, c.State.Index())+1
+	r.Node = c.cfg.ID
+	r.Index = max(c.End.Index, c.State.Index()) + 1
 	state, r := fsm.Recover(c.State, r, c.cfg.Directory)
+
+	// Save a term that is later than the log, and no earlier than any that this node has seen.
+	stable := c.cfg.Storage.Stable
 	term := c.End.Term + 1
-	known, err := c.cfg.Storage.Stable.GetUint64([]byte("CurrentTerm"))
-	if err == nil && known > term {
-		term = known // another node may have led in it
+	stored, err := stable.GetUint64([]byte("CurrentTerm"))
+	if err == nil && stored > term {
+		term = stored // another node may have led in it
 	}
-	if err := c.cfg.Storage.Stable.SetUint64([]byte("CurrentTerm"), term); err != nil {
+	if err := stable.SetUint64([]byte("CurrentTerm"), term); err != nil {
 		return r, fmt.Errorf("save the term: %w", err)
 	}
-	if err := c.cfg.Storage.Stable.SetUint64([]byte(keyJoining), 0); err != nil { // it has to lead, whatever the copy says
+
+	// This node has to elect itself, even if it was still joining.
+	if err := stable.SetUint64([]byte(keyJoining), 0); err != nil {
 		return r, fmt.Errorf("save that the node has joined: %w", err)
 	}
-	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(c.cfg.ID), Address: c.address, Suffrage: raft.Voter}}}
-	_, encodes := raft.NewInmemTransport(c.address) // the store needs it for a field that no release reads any more
-	sink, err := c.cfg.Storage.Snapshots.Create(raft.SnapshotVersionMax, r.Index, term, only, r.Index, encodes)
+
+	// Write the snapshot. The store needs a transport, for a field that no release reads any more.
+	self := raft.Server{ID: raft.ServerID(c.cfg.ID), Address: c.address, Suffrage: raft.Voter}
+	configuration := raft.Configuration{Servers: []raft.Server{self}}
+	_, transport := raft.NewInmemTransport(c.address)
+	snapshots := c.cfg.Storage.Snapshots
+	sink, err := snapshots.Create(raft.SnapshotVersionMax, r.Index, term, configuration, r.Index, transport)
 	if err != nil {
 		return r, fmt.Errorf("write the state: %w", err)
 	}

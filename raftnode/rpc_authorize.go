@@ -36,8 +36,8 @@ func (n *Node) proposer(node string) fsm.Proposer {
 	return fsm.Proposer{Node: node, Leads: node == n.cfg.ID, Behind: behind != nil}
 }
 
-// SpeaksForUsers rejects what a node asks in the name of a user if an operator has taken its
-// vote. The leader may ask everything. A recovery can make such a node the leader.
+// SpeaksForUsers returns an error if a node may not forward users' requests, because an operator
+// has demoted it. The leader always may, since a recovery can make a demoted node the leader.
 func (n *Node) SpeaksForUsers(from string) (err error) {
 	leader, _ := n.leaderID()
 	n.View(func(s *fsm.State) { err = s.SpeaksForUsers(fsm.Proposer{Node: from, Leads: from == leader}) })

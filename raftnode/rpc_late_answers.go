@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// A question that is cancelled takes its connection with it. A far voter would then have to
-// connect for each proof, and never answer in time. So the questions that a majority has made
-// needless may end in the background.
+// Cancelling a request closes its connection. A far voter would then need a new connection for
+// each proof of the term, and never respond in time. So once a majority has responded, the
+// remaining requests, the stragglers, may finish in the background.
 const (
 	// maxStragglers is how many proofs may have such questions open.
 	maxStragglers = 8
-	// stragglerTimeout is how long those of further proofs may still take.
+	// stragglerTimeout is how long the stragglers of any further proof may still take.
 	stragglerTimeout = 5 * time.Millisecond
 )
 
-// pendingRequests are those of one proof.
+// pendingRequests are the running requests of one proof of the term.
 type pendingRequests struct {
 	running sync.WaitGroup
 	cancel  context.CancelFunc
@@ -25,13 +25,15 @@ type pendingRequests struct {
 // stragglers owns questions whose answers no proof needs.
 type stragglers chan *pendingRequests
 
-// adopt takes over the questions, or else waits briefly for their end.
-func (s stragglers) adopt(open *pendingRequests) {
+// adopt lets the requests finish in the background. If maxStragglers proofs already do, it waits
+// for the requests itself, and cancels them after stragglerTimeout.
+func (s stragglers) adopt(pending *pendingRequests) {
 	select {
-	case s <- open:
+	case s <- pending:
 	default:
-		defer time.AfterFunc(stragglerTimeout, open.cancel).Stop()
-		open.wait()
+		timeout := time.AfterFunc(stragglerTimeout, pending.cancel)
+		defer timeout.Stop()
+		pending.wait()
 	}
 }
 

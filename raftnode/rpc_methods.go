@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/roster"
 )
 
-// The questions that nodes ask each other. A node never forwards a question. If only the
+// The RPC methods that nodes call on each other's API. A node never forwards a call. If only the
 // leader can answer, other nodes return an error.
 const (
 	methodApply         = "apply"          // commit a command
@@ -35,7 +35,7 @@ const (
 	methodLead          = "lead"           // make a node the leader
 	methodFinalize      = "finalize"       // finalize a log format
 	methodAdd           = "add"            // look for a new node at an address
-	methodAutopilot     = "autopilot"      // which rules for votes and members does this node's configuration have?
+	methodAutopilot     = "autopilot"      // which autopilot rules does this node's configuration have?
 )
 
 type applyResponse struct {
@@ -74,8 +74,11 @@ func (q leaseRequest) check() error {
 		return nil
 	}
 	return &fsm.Refusal{
-		Code: fsm.ErrInvalid, Field: "lease", Value: fmt.Sprintf("%v, %v, %v", q.Duration, q.Kill, q.ClockError),
-		Message: fmt.Sprintf("invalid lease request: duration %v, kill %v, clock_error %v", q.Duration, q.Kill, q.ClockError),
+		Code:  fsm.ErrInvalid,
+		Field: "lease",
+		Value: fmt.Sprintf("%v, %v, %v", q.Duration, q.Kill, q.ClockError),
+		Message: fmt.Sprintf("invalid lease request: duration %v, kill %v, clock_error %v",
+			q.Duration, q.Kill, q.ClockError),
 	}
 }
 
@@ -102,11 +105,16 @@ type termRequest struct {
 // termResponse contains a node's Raft term, and its data directory. The directory shows
 // whether the node may have forgotten votes.
 type termResponse struct {
-	Term           uint64                  `cbor:"1,keyasint"`
-	Directory      fsm.Directory           `cbor:"2,keyasint"`
-	Withheld       bool                    `cbor:"3,keyasint,omitempty"` // it withholds its vote for that time
-	EarlierTermAge time.Duration           `cbor:"4,keyasint,omitempty"` // it has confirmed no earlier term for at least this long
-	Leases         *lease.ConfirmationAges `cbor:"5,keyasint,omitempty"` // the same by service, if the leader inherits; nil from earlier releases
+	Term      uint64        `cbor:"1,keyasint"`
+	Directory fsm.Directory `cbor:"2,keyasint"`
+	Withheld  bool          `cbor:"3,keyasint,omitempty"` // the node withholds its vote for the requested time
+
+	// EarlierTermAge is a lower bound of the time since the node last confirmed an earlier term.
+	EarlierTermAge time.Duration `cbor:"4,keyasint,omitempty"`
+
+	// Leases has such times by service. It is nil unless the request has Inherits, and from
+	// earlier releases.
+	Leases *lease.ConfirmationAges `cbor:"5,keyasint,omitempty"`
 }
 
 // Answer answers a question from another node. The name of that node, from, comes from
@@ -118,7 +126,8 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 		// The node may be unable to save what its answer would promise.
 		return nil, fmt.Errorf("the disk of node %s does not answer: %w", n.cfg.ID, fsm.ErrNotLeader)
 	}
-	if method != methodWho && method != methodPeer && method != methodVoter { // a node that joins asks these //mutant:strangers-ask
+	// Only members may call a method, except for the three that a joining node needs.
+	if method != methodWho && method != methodPeer && method != methodVoter { //mutant:strangers-ask
 		if err := n.MayAsk(from); err != nil {
 			return nil, err
 		}
@@ -127,17 +136,25 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 	case methodApply:
 		return encodeResponse(n.apply(ctx, from, body))
 	case methodApplyAll:
-		return handleRequest(body, func(entries [][]byte) ([]applyOutcome, error) { return n.handleApplyBatch(ctx, from, entries) })
+		return handleRequest(body, func(entries [][]byte) ([]applyOutcome, error) {
+			return n.handleApplyBatch(ctx, from, entries)
+		})
 	case methodLease:
 		return handleRequest(body, func(q leaseRequest) (indexResponse, error) { return n.handleLease(ctx, from, q) })
 	case methodLeaseAll:
-		return handleRequest(body, func(all []leaseRequest) ([]leaseOutcome, error) { return n.handleLeaseBatch(ctx, from, all) })
+		return handleRequest(body, func(all []leaseRequest) ([]leaseOutcome, error) {
+			return n.handleLeaseBatch(ctx, from, all)
+		})
 	case methodGiveBack:
-		return handleRequest(body, func(r leaseReturn) (struct{}, error) { return struct{}{}, n.handleLeaseReturn(from, r) })
+		return handleRequest(body, func(r leaseReturn) (struct{}, error) {
+			return struct{}{}, n.handleLeaseReturn(from, r)
+		})
 	case methodTerm:
 		return handleRequest(body, func(q termRequest) (termResponse, error) { return n.handleTerm(from, q), nil })
 	case methodRead:
-		return handleRequest(body, func(term termResponse) (indexResponse, error) { return n.readIndex(ctx, readRequester{from, term}) })
+		return handleRequest(body, func(term termResponse) (indexResponse, error) {
+			return n.readIndex(ctx, readRequester{from, term})
+		})
 	case methodPresence:
 		return handleRequest(body, func(term termResponse) (presenceResponse, error) {
 			return n.handlePresence(ctx, readRequester{from, term})
@@ -150,11 +167,15 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 		leader, _ := n.leaderID()
 		return encodeResponse(appliedResponse{n.raft.AppliedIndex(), leader}, nil)
 	case methodWho:
-		return handleRequest(body, func(q identityRequest) (roster.Response, error) { return n.handleIdentity(from, q), nil })
+		return handleRequest(body, func(q identityRequest) (roster.Response, error) {
+			return n.handleIdentity(from, q), nil
+		})
 	case methodVoter:
 		return handleRequest(body, func(id string) (membershipAnswer, error) { return n.handleVoter(id) })
 	case methodDirectory:
-		return handleRequest(body, func(q directoryRequest) (membershipAnswer, error) { return n.handleDirectory(q), nil })
+		return handleRequest(body, func(q directoryRequest) (membershipAnswer, error) {
+			return n.handleDirectory(q), nil
+		})
 	case methodPeer:
 		return handleRequest(body, func(q membershipRequest) (struct{}, error) {
 			if err := requireSelf(from, q.Node); err != nil {
@@ -180,7 +201,9 @@ func (n *Node) answerOperator(ctx context.Context, from, method string, body []b
 	}
 	switch method {
 	case methodRemoveService:
-		return handleRequest(body, func(q serviceRemoval) (struct{}, error) { return struct{}{}, n.removeService(ctx, q) })
+		return handleRequest(body, func(q serviceRemoval) (struct{}, error) {
+			return struct{}{}, n.removeService(ctx, q)
+		})
 	case methodVote:
 		return handleRequest(body, func(q voteChange) (struct{}, error) { return struct{}{}, n.setVote(ctx, q) })
 	case methodLead:
@@ -194,6 +217,7 @@ func (n *Node) answerOperator(ctx context.Context, from, method string, body []b
 	}
 }
 
+// encodeResponse encodes the result of a handler.
 func encodeResponse[A any](a A, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
@@ -201,6 +225,7 @@ func encodeResponse[A any](a A, err error) ([]byte, error) {
 	return cbor.Marshal(a)
 }
 
+// handleRequest decodes a request, calls its handler fn, and encodes the response.
 func handleRequest[Q, A any](body []byte, fn func(Q) (A, error)) ([]byte, error) {
 	var q Q
 	if err := cbor.Unmarshal(body, &q); err != nil {

@@ -9,13 +9,14 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
-// Between far sites, a caller that waited for the round under way would lose up to a round trip.
-// Near nodes that are slow are busy, and more rounds would only add to their work.
+// roundsAtOnce limits how many rounds may overlap. They overlap only between far sites, where a
+// caller that waited for the current round would lose up to a round trip. Near nodes that are slow
+// are busy, and more rounds would only add to their load.
 const roundsAtOnce = 8
 
-// batcher asks one question for many callers. Each caller gets the answer to a question
-// that was asked after its call, so the answer is as fresh as one of its own. Callers with
-// different keys need different questions.
+// batcher sends one request for many callers, in rounds. Each caller gets the response to a request
+// that was sent after its call, so the response is as fresh as one of its own. Callers with
+// different keys need different requests.
 type batcher[K comparable, A any] struct {
 	ask        func(ctx context.Context, key K) (A, error)
 	wake       chan struct{}
@@ -65,30 +66,39 @@ func (r *batcher[K, A]) enqueue(c caller[K, A]) bool {
 	return !r.closed
 }
 
-// run makes rounds until ctx ends, and then fails the callers that still wait.
+// run starts rounds until ctx ends, and then fails the callers that still wait.
 func (r *batcher[K, A]) run(ctx context.Context) {
 	defer r.close()
 	var running sync.WaitGroup
 	defer running.Wait()
-	room := make(chan struct{}, roundsAtOnce)
-	var others raftshim.Proximity
+	slots := make(chan struct{}, roundsAtOnce)
+	var peers raftshim.Proximity
 	for receive(ctx, r.wake) {
 		if r.batchDelay > 0 {
 			<-time.After(r.batchDelay)
 		}
-		room <- struct{}{} // rounds end with ctx
-		began, ended := time.Now(), make(chan bool, 1)
-		running.Go(func() { got := r.round(ctx); <-room; ended <- got })
-		var slow <-chan time.Time
-		if r.mayOverlap && !others.Near() {
-			slow = time.After(raftshim.FarAfter)
+
+		// Start a round. The wait for a slot ends with ctx, because the rounds do.
+		slots <- struct{}{}
+		began := time.Now()
+		ended := make(chan bool, 1)
+		running.Go(func() {
+			succeeded := r.round(ctx)
+			<-slots
+			ended <- succeeded
+		})
+
+		// Wait for its end. If the peers are far, wait only briefly, so that rounds overlap.
+		var overlap <-chan time.Time
+		if r.mayOverlap && !peers.Near() {
+			overlap = time.After(raftshim.FarAfter)
 		}
 		select {
-		case got := <-ended:
-			if got {
-				others.RecordRoundTrip(time.Since(began))
+		case succeeded := <-ended:
+			if succeeded {
+				peers.RecordRoundTrip(time.Since(began))
 			}
-		case <-slow:
+		case <-overlap:
 		}
 	}
 }
@@ -103,20 +113,23 @@ func (r *batcher[K, A]) close() {
 	r.waiting = nil
 }
 
-// round reports whether it got any answer.
-func (r *batcher[K, A]) round(ctx context.Context) (got bool) {
+// round sends one request for each key of the waiting callers. It reports whether any succeeded.
+func (r *batcher[K, A]) round(ctx context.Context) (succeeded bool) {
 	r.mu.Lock()
 	callers := r.waiting
 	r.waiting = nil
 	r.mu.Unlock()
-	answers := map[K]result[A]{}
+	results := map[K]result[A]{}
 	for _, c := range callers {
-		a, asked := answers[c.key]
+		res, asked := results[c.key]
 		if !asked {
-			a.value, a.err = r.ask(ctx, c.key)
-			answers[c.key], got = a, got || a.err == nil
+			res.value, res.err = r.ask(ctx, c.key)
+			results[c.key] = res
+			if res.err == nil {
+				succeeded = true
+			}
 		}
-		c.answer <- a
+		c.answer <- res
 	}
-	return got
+	return succeeded
 }

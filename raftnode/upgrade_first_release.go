@@ -16,8 +16,8 @@ import (
 )
 
 // Nodes of the first release, df4a9ef, accept Raft messages of this one, but cannot work with
-// it. This file keeps the two apart. It takes a node for one of that release only if the node's
-// API does not know the question for its identity. Over TLS, only that node can say so.
+// it. This file keeps the two apart. A node counts as one of that release only if its API rejects
+// methodWho as unknown. Over TLS, no other node can forge that response.
 
 // firstReleaseError names nodes that run the first release, as the reason why this one stops.
 type firstReleaseError struct{ nodes []string }
@@ -58,7 +58,8 @@ func checkSeedsForFirstRelease(ctx context.Context, place Place, cfg Config) err
 	}
 	for _, seed := range place.Seeds {
 		wg.Go(func() {
-			listed, _ := gossip.FirstRelease(ctx, seed, cfg.Deployment, place.GossipKeys) // gossip reports a seed that is down
+			// The error is ignored, because gossip later reports a seed that is down.
+			listed, _ := gossip.FirstRelease(ctx, seed, cfg.Deployment, place.GossipKeys)
 			for _, p := range listed {
 				if p.ID != cfg.ID {
 					wg.Go(func() { ask(p) })
@@ -88,7 +89,9 @@ func (n *Node) checkPeersForFirstRelease(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.probeAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return !n.mayRunFirstRelease(string(s.ID)) }))
+	n.probeAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool {
+		return !n.mayRunFirstRelease(string(s.ID))
+	}))
 	if first := n.firstReleasePeers(servers); len(first) > 0 {
 		return &firstReleaseError{first}
 	}
@@ -105,10 +108,13 @@ func (n *Node) firstReleasePeers(servers []raft.Server) (first []string) {
 	return first
 }
 
-// outnumberedByFirstRelease reports whether this node must stop, because most of the other voters have
-// started with the first release after it. One that an operator has forgotten stops no other.
+// outnumberedByFirstRelease reports whether this node must stop, because most of the other voters
+// have since started with the first release. It then records the reason. A minority that an
+// operator forgot to upgrade stops no node.
 func (n *Node) outnumberedByFirstRelease(servers []raft.Server) (stop bool) {
-	others := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter || string(s.ID) == n.cfg.ID })
+	others := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || string(s.ID) == n.cfg.ID
+	})
 	first := n.firstReleasePeers(others)
 	if 2*len(first) <= len(others) {
 		return false

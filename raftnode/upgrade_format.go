@@ -44,7 +44,12 @@ func (n *Node) Upgrade() (Upgrade, error) {
 		alive, _, _ := n.roster.Reachability(id)
 		meta := n.metaOf(id)
 		format := uint8(max(0, min(meta.Format, 255))) //nolint:gosec // it fits
-		u.Nodes = append(u.Nodes, NodeFormat{ID: id, Release: meta.Version, Format: format, Alive: alive || id == n.cfg.ID})
+		u.Nodes = append(u.Nodes, NodeFormat{
+			ID:      id,
+			Release: meta.Version,
+			Format:  format,
+			Alive:   alive || id == n.cfg.ID,
+		})
 		u.Next = max(u.Next, format)
 	}
 	slices.SortFunc(u.Nodes, func(a, b NodeFormat) int { return strings.Compare(a.ID, b.ID) })
@@ -101,7 +106,9 @@ func (n *Node) checkCanFinalize(id string, format uint8) error {
 		return refuseNode(id, "node %q runs release 0.1.0: stop it, install the new release, and start it again", id)
 	}
 	if alive, _, _ := n.roster.Reachability(id); !alive && id != n.cfg.ID {
-		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: start it, or remove it with 'lockstep node remove %s'", id, format, id)
+		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: "+
+			"start it, or remove it with 'lockstep node remove %s'",
+			id, format, id)
 	}
 	return n.checkReadsFormat(id, format)
 }
@@ -109,7 +116,9 @@ func (n *Node) checkCanFinalize(id string, format uint8) error {
 // checkReadsFormat returns an error if a member has said that it does not read a format.
 func (n *Node) checkReadsFormat(id string, format uint8) error {
 	if meta := n.metaOf(id); meta.Format > 0 && meta.Format < int(format) {
-		return refuseNode(id, "node %q runs release %s, which reads log formats up to %d, not %d: install the new release on it", id, meta.Version, meta.Format, format)
+		return refuseNode(id, "node %q runs release %s, which reads log formats up to %d, not %d: "+
+			"install the new release on it",
+			id, meta.Version, meta.Format, format)
 	}
 	return nil
 }
@@ -243,7 +252,9 @@ func (lead *leadership) finalizeWhenDue(ctx context.Context) {
 	if err != nil || n.cfg.FinalizeAfter == 0 {
 		return
 	}
-	next := pendingFormat{n.commonFormat(servers), n.cfg.Clock()}
+
+	// Track since when all members have read the same newer format.
+	next := pendingFormat{format: n.commonFormat(servers), since: n.cfg.Clock()}
 	if next.format <= n.finalizedFormat() {
 		next = pendingFormat{}
 	}
@@ -254,18 +265,20 @@ func (lead *leadership) finalizeWhenDue(ctx context.Context) {
 	changed := next != lead.pending
 	lead.pending = next
 	lead.mu.Unlock()
-	switch {
-	case next.format == 0:
+	if next.format == 0 {
 		return
-	case changed:
+	}
+	if changed {
 		n.logger.Info("all nodes read a new log format", "format", next.format, "finalized_in", n.cfg.FinalizeAfter)
 	}
+
+	// Finalize it once the time is over, and all members are reachable.
 	if n.cfg.timeUntil(next.since+n.cfg.FinalizeAfter) > 0 {
 		return
 	}
 	for _, s := range servers {
 		if n.checkCanFinalize(string(s.ID), next.format) != nil {
-			return // it does not answer at the moment
+			return
 		}
 	}
 	if _, err := n.finalize(ctx, next.format); err != nil {
@@ -284,30 +297,36 @@ func (lead *leadership) finalizesIn() time.Duration {
 	return max(lead.node.cfg.timeUntil(lead.pending.since+lead.node.cfg.FinalizeAfter), time.Second)
 }
 
-// checkOwnRelease returns an error if the deployment uses a log format that this release does
-// not read. The leader must say so, or a majority of the other voters. For a node without
-// a log, it is a majority of the nodes that have one.
+// checkOwnRelease returns an error if the deployment uses a log format that this release does not
+// read. The leader must report that, or a majority of trustedPeers. It ignores responses from
+// before since.
 func (n *Node) checkOwnRelease(servers []raft.Server, since time.Time) error {
-	asked := n.trustedPeers(servers)
-	leader, _ := n.leaderID()
+	trusted := n.trustedPeers(servers)
+	leader, _ := n.leaderID() // an outdated node still gets its leader's heartbeats
 	var reporters []string
 	var format uint8
-	var leaderAgrees bool
-	for _, id := range asked {
-		if response := n.roster.ResponseSince(id, since); response.FinalizedFormat > fsm.Format {
-			reporters, format = append(reporters, id), max(format, response.FinalizedFormat)
-			leaderAgrees = leaderAgrees || response.IsLeader && id == leader // an outdated node still hears its leader
+	var leaderReports bool
+	for _, id := range trusted {
+		response := n.roster.ResponseSince(id, since)
+		if response.FinalizedFormat <= fsm.Format {
+			continue
+		}
+		reporters = append(reporters, id)
+		format = max(format, response.FinalizedFormat)
+		if response.IsLeader && id == leader {
+			leaderReports = true
 		}
 	}
-	if !leaderAgrees && 2*len(reporters) <= len(asked) {
+	if !leaderReports && 2*len(reporters) <= len(trusted) {
 		return nil
 	}
 	slices.Sort(reporters)
-	return fmt.Errorf("%w: the deployment uses a newer log format (says %s): %w", errExpelled, strings.Join(reporters, ", "), &fsm.FormatError{Found: format, Reads: fsm.Format})
+	return fmt.Errorf("%w: the deployment uses a newer log format (says %s): %w",
+		errExpelled, strings.Join(reporters, ", "), &fsm.FormatError{Found: format, Reads: fsm.Format})
 }
 
-// trustedPeers returns the nodes whose word counts for this one: the other voters, or without
-// a log the nodes that have one.
+// trustedPeers returns the other voters. A node without a log knows no voters, and trusts the
+// reachable nodes that have a log.
 func (n *Node) trustedPeers(servers []raft.Server) (ids []string) {
 	for _, s := range servers {
 		if id := string(s.ID); id != n.cfg.ID && s.Suffrage == raft.Voter {

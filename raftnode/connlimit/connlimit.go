@@ -149,9 +149,12 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	if trusted {
 		room += l.cfg.Reserve
 	}
+
+	// If the address or the port is at its limit, find a connection to replace.
 	switch {
 	case !trusted && from.count >= l.cfg.PerAddress: //mutant:address-without-bound
-		if displaced = oldestOf(from.unproven); displaced == nil {
+		displaced = oldestOf(from.unproven)
+		if displaced == nil {
 			return nil, nil, PerAddress
 		}
 	case l.total >= l.cfg.Total, l.unproven.Len()+l.unprovenTrusted.Len()+l.unprovenIdle.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
@@ -166,6 +169,8 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	if displaced != nil {
 		l.drop(displaced)
 	}
+
+	// Count the new connection as unproven.
 	conn = &Conn{Conn: raw, listener: l, key: key, unprovenList: l.unproven}
 	if trusted {
 		conn.unprovenList = l.unprovenTrusted
@@ -201,11 +206,13 @@ func (l *Listener) drop(c *Conn) {
 	c.dropped = true
 	from := l.sources[c.key]
 	l.total--
-	if from.count--; from.count == 0 {
+	from.count--
+	if from.count == 0 {
 		delete(l.sources, c.key)
 	}
 	c.unlist(from)
-	if l.nodes[c.name] = slices.DeleteFunc(l.nodes[c.name], func(o *Conn) bool { return o == c }); len(l.nodes[c.name]) == 0 {
+	l.nodes[c.name] = slices.DeleteFunc(l.nodes[c.name], func(other *Conn) bool { return other == c })
+	if len(l.nodes[c.name]) == 0 {
 		delete(l.nodes, c.name)
 	}
 }
@@ -215,7 +222,7 @@ type Conn struct {
 	net.Conn
 	listener     *Listener
 	key          netip.Prefix
-	unprovenList *list.List // Listener.unproven or Listener.expected
+	unprovenList *list.List // Listener.unproven or Listener.unprovenTrusted
 	name         string     // of the node, once ProveNode has counted it
 
 	proven         bool
@@ -232,7 +239,8 @@ func (c *Conn) unlist(from *source) {
 	if c.inUnproven != nil {
 		c.unprovenList.Remove(c.inUnproven)
 		from.unproven.Remove(c.inSource)
-		c.inUnproven, c.inSource = nil, nil
+		c.inUnproven = nil
+		c.inSource = nil
 	}
 	if c.inIdle != nil {
 		c.listener.idle.Remove(c.inIdle)
@@ -246,7 +254,8 @@ func (c *Conn) unlist(from *source) {
 
 // listUnproven adds the connection to the end of the lists of unproven ones.
 func (c *Conn) listUnproven(from *source) {
-	c.inUnproven, c.inSource = c.unprovenList.PushBack(c), from.unproven.PushBack(c)
+	c.inUnproven = c.unprovenList.PushBack(c)
+	c.inSource = from.unproven.PushBack(c)
 }
 
 // Close implements [net.Conn].
@@ -273,11 +282,12 @@ func (c *Conn) Prove(who Prover) {
 	}
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
-	if c.dropped || c.proven && (c.node || who == User) {
+	if c.dropped || (c.proven && (c.node || who == User)) {
 		return
 	}
 	c.unlist(c.listener.sources[c.key])
-	c.proven, c.node = true, who == Node
+	c.proven = true
+	c.node = who == Node
 }
 
 // ProveNode records that the client is the named node. Nothing else replaces the connections of a
@@ -300,7 +310,8 @@ func (l *Listener) addNodeConn(c *Conn, name string) (oldest *Conn) {
 	if c.dropped || c.name != "" || name == "" || l.cfg.PerNode == 0 {
 		return nil
 	}
-	c.name, l.nodes[name] = name, append(l.nodes[name], c)
+	c.name = name
+	l.nodes[name] = append(l.nodes[name], c)
 	if len(l.nodes[name]) > l.cfg.PerNode { //mutant:one-node-holds-every-connection
 		oldest = l.nodes[name][0]
 		l.drop(oldest)
@@ -318,7 +329,8 @@ func (c *Conn) Idle(waits bool) {
 	defer c.listener.mu.Unlock()
 	from := c.listener.sources[c.key]
 	switch {
-	case c.dropped || c.node || !waits && c.inUnproven != nil: //mutant:node-displaced
+	case c.dropped || c.node || (!waits && c.inUnproven != nil): //mutant:node-displaced
+		// The connection cannot be replaced, or is in the right list already.
 	case waits && c.proven:
 		c.unlist(from)
 		c.inIdle = c.listener.idle.PushBack(c)

@@ -30,6 +30,7 @@ func Share(descriptors uint64) (api, raft Limits) {
 	a := min(rest-r, 8192)
 	api = Limits{Total: a - a/8, Reserve: a / 8, PerAddress: max(a/4, 16), Unproven: min(a-a/8, maxUnproven)} //mutant:api-unproven-without-bound
 	raft = Limits{Total: r - r/8, Reserve: r / 8, PerAddress: max(r/8, 4), Unproven: max(r/4, 8)}
-	api.PerNode, raft.PerNode = 96, 12 // a node opens up to 80 and 6
+	api.PerNode = 96  // a node opens up to 80
+	raft.PerNode = 12 // a node opens up to 6
 	return api, raft
 }

@@ -23,8 +23,10 @@ func (l *LogLimit) Allow(now time.Time) (suppressed int, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !now.Before(l.until) {
-		l.until, l.passed = now.Add(l.Every), 0
-		suppressed, l.suppressed = l.suppressed, 0
+		l.until = now.Add(l.Every)
+		l.passed = 0
+		suppressed = l.suppressed
+		l.suppressed = 0
 	}
 	if l.passed == l.Most {
 		l.suppressed++

@@ -13,7 +13,27 @@ func TestLimiterLetsOnePassPerInterval(t *testing.T) {
 		at         time.Duration
 		suppressed int
 		ok         bool
-	}{{0, 0, true}, {1, 0, false}, {2, 0, false}, {time.Second, 2, true}, {3 * time.Second, 0, true}} {
+	}{{
+		at:         0,
+		suppressed: 0,
+		ok:         true,
+	}, {
+		at:         1,
+		suppressed: 0,
+		ok:         false,
+	}, {
+		at:         2,
+		suppressed: 0,
+		ok:         false,
+	}, {
+		at:         time.Second,
+		suppressed: 2,
+		ok:         true,
+	}, {
+		at:         3 * time.Second,
+		suppressed: 0,
+		ok:         true,
+	}} {
 		suppressed, ok := l.Allow(start.Add(want.at))
 		if suppressed != want.suppressed || ok != want.ok {
 			t.Errorf("event %d: got %d, %v", i, suppressed, ok)

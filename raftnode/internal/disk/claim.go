@@ -134,7 +134,8 @@ func lockDir(dir string) (*os.File, error) {
 		return lock, nil
 	}
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		err = errors.New("another process uses it; stop the agent that runs on it, and give each node a directory of its own")
+		err = errors.New("another process uses it; " +
+			"stop the agent that runs on it, and give each node a directory of its own")
 	}
 	return nil, errors.Join(fmt.Errorf("lock data directory %s: %w", dir, err), lock.Close())
 }
@@ -159,12 +160,15 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 		if err != nil {
 			return identityRecord{}, err
 		}
-		want.Directory, want.Start, want.Pending = found.Directory, found.Start, found.Pending
+		want.Directory = found.Directory
+		want.Start = found.Start
+		want.Pending = found.Pending
 	case !errors.Is(err, fs.ErrNotExist):
 		return identityRecord{}, fmt.Errorf("identity: %w", err)
 	default:
 		if _, err := os.Stat(filepath.Join(dir, stableFile)); err == nil {
-			return identityRecord{}, fmt.Errorf("%s is missing but %s holds the data of a node: put back a copy of that file, "+
+			return identityRecord{}, fmt.Errorf("%s is missing but %s holds the data of a node: "+
+				"put back a copy of that file, "+
 				"or start with an empty directory and let the node join again", path, dir)
 		}
 	}
@@ -172,7 +176,8 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 		want.Directory = identity.NewID()
 	}
 	if want.Pending == "" { //mutant:older-copy-catches-up
-		want.Start, want.Pending = want.Start+1, identity.NewID()
+		want.Start = want.Start + 1
+		want.Pending = identity.NewID()
 	}
 	if content, err = want.encode(); err != nil {
 		return identityRecord{}, err
@@ -193,16 +198,20 @@ func compareIdentity(path string, content []byte, want identityRecord) (found id
 	}
 	switch {
 	case found.Format > identityFormat:
-		return found, fmt.Errorf("%s has format %d and this release reads up to %d: start a release that is at least as new as the last one",
+		return found, fmt.Errorf("%s has format %d and this release reads up to %d: "+
+			"start a release that is at least as new as the last one",
 			path, found.Format, identityFormat)
 	case found.Format < 1 || found.Deployment == "" || found.Node == "":
-		return found, fmt.Errorf("%s is damaged (format, deployment or node is missing): put back a copy of that file, "+
+		return found, fmt.Errorf("%s is damaged (format, deployment or node is missing): "+
+			"put back a copy of that file, "+
 			"or start with an empty directory and let the node join again", path)
 	case found.Deployment != want.Deployment:
-		return found, fmt.Errorf("%s belongs to deployment %q, the configuration says %q: correct the deployment or use another data directory",
+		return found, fmt.Errorf("%s belongs to deployment %q, the configuration says %q: "+
+			"correct the deployment or use another data directory",
 			path, found.Deployment, want.Deployment)
 	case found.Node != want.Node:
-		return found, fmt.Errorf("%s belongs to node %q, the configuration says %q: a node keeps its name; correct it or use another data directory",
+		return found, fmt.Errorf("%s belongs to node %q, the configuration says %q: "+
+			"a node keeps its name; correct it or use another data directory",
 			path, found.Node, want.Node)
 	}
 	return found, nil

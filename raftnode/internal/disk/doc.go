@@ -3,6 +3,6 @@
 // than it was, or of another node. It holds disk space for the log in advance, and
 // notices a disk that hangs or fails.
 //
-// It does not decide what follows from that. [Watch] says that the disk is dead, and the
-// node then makes no promises.
+// It does not decide what follows from that. [Watch] reports that the disk is unusable, and the
+// node then acknowledges nothing.
 package disk

@@ -122,7 +122,9 @@ func (m *tailMark) check(reaches uint64, logger hclog.Logger) error {
 		return nil
 	}
 	if marked > reaches {
-		return fmt.Errorf("the log was on disk up to entry %d and now ends at %d: its end is damaged, or an older copy was put back", marked, reaches)
+		return fmt.Errorf("the log was on disk up to entry %d and now ends at %d: "+
+			"its end is damaged, or an older copy was put back",
+			marked, reaches)
 	}
 	return nil
 }
@@ -135,7 +137,9 @@ func checkSnapshots(dir string, store raft.SnapshotStore, firstLog uint64, logge
 	if err != nil {
 		return err
 	}
-	newest := uint64(0) // including damaged ones
+
+	// Remove unfinished snapshots, and find the index of the newest one, damaged or not.
+	newest := uint64(0)
 	for _, entry := range entries {
 		path := filepath.Join(dir, "snapshots", entry.Name())
 		if strings.HasSuffix(entry.Name(), ".tmp") {
@@ -150,17 +154,21 @@ func checkSnapshots(dir string, store raft.SnapshotStore, firstLog uint64, logge
 			newest = max(newest, index)
 		}
 	}
+
+	// The log must continue from the newest snapshot that can be read.
 	good, err := newestReadable(store, logger)
 	if err != nil {
 		return err
 	}
 	switch {
 	case good == newest && firstLog > good+1:
-		return fmt.Errorf("the log begins with entry %d and the snapshots go up to %d: a snapshot is missing in %s", firstLog, good, filepath.Join(dir, "snapshots"))
+		return fmt.Errorf("the log begins with entry %d and the snapshots go up to %d: a snapshot is missing in %s",
+			firstLog, good, filepath.Join(dir, "snapshots"))
 	case good == newest:
 		return nil
 	case firstLog == 0 || firstLog > good+1:
-		return fmt.Errorf("the snapshot up to entry %d is damaged, the one before goes up to %d and the log begins with %d (0: with nothing): what lies between is lost here",
+		return fmt.Errorf("the snapshot up to entry %d is damaged, "+
+			"the one before goes up to %d and the log begins with %d (0: with nothing): what lies between is lost here",
 			newest, good, firstLog)
 	}
 	logger.Warn("newest snapshot damaged, using an older one and the log", "damaged", newest, "used", good)
@@ -210,8 +218,9 @@ func watchFiles(stablePath, logPath string) (inPlace func() error, err error) {
 	}
 	return func() error {
 		for path, was := range opened {
-			switch is, err := os.Stat(path); {
-			case errors.Is(err, fs.ErrNotExist), err == nil && !os.SameFile(was, is):
+			current, err := os.Stat(path)
+			switch {
+			case errors.Is(err, fs.ErrNotExist), err == nil && !os.SameFile(was, current):
 				return errEmptied
 			case err != nil:
 				return err

@@ -299,27 +299,52 @@ func TestDamagedSnapshots(t *testing.T) {
 		refused bool
 		says    string
 	}{
-		"none": {func(*testing.T, string) {}, false, false, ""},
-		"its state, and the log does not reach back": {func(t *testing.T, at string) { t.Helper(); flip(t, at+"/state.bin") }, false, true, ""},
-		"its state, and the log reaches back":        {func(t *testing.T, at string) { t.Helper(); flip(t, at+"/state.bin") }, true, false, "using an older one and the log"},
-		"its description": {func(t *testing.T, at string) {
-			t.Helper()
-			if err := os.Truncate(at+"/meta.json", 10); err != nil {
-				t.Fatal(err)
-			}
-		}, false, true, ""},
-		"it is gone in part": {func(t *testing.T, at string) {
-			t.Helper()
-			if err := os.Remove(at + "/state.bin"); err != nil {
-				t.Fatal(err)
-			}
-		}, false, true, ""},
-		"it was not finished": {func(t *testing.T, at string) {
-			t.Helper()
-			if err := os.Mkdir(filepath.Dir(at)+"/1-99-1.tmp", 0o750); err != nil {
-				t.Fatal(err)
-			}
-		}, false, false, "unfinished snapshot removed"},
+		"none": {damage: func(*testing.T, string) {}, keep: false, refused: false, says: ""},
+		"its state, and the log does not reach back": {
+			damage:  func(t *testing.T, at string) { t.Helper(); flip(t, at+"/state.bin") },
+			keep:    false,
+			refused: true,
+			says:    "",
+		},
+		"its state, and the log reaches back": {
+			damage:  func(t *testing.T, at string) { t.Helper(); flip(t, at+"/state.bin") },
+			keep:    true,
+			refused: false,
+			says:    "using an older one and the log",
+		},
+		"its description": {
+			damage: func(t *testing.T, at string) {
+				t.Helper()
+				if err := os.Truncate(at+"/meta.json", 10); err != nil {
+					t.Fatal(err)
+				}
+			},
+			keep:    false,
+			refused: true,
+			says:    "",
+		},
+		"it is gone in part": {
+			damage: func(t *testing.T, at string) {
+				t.Helper()
+				if err := os.Remove(at + "/state.bin"); err != nil {
+					t.Fatal(err)
+				}
+			},
+			keep:    false,
+			refused: true,
+			says:    "",
+		},
+		"it was not finished": {
+			damage: func(t *testing.T, at string) {
+				t.Helper()
+				if err := os.Mkdir(filepath.Dir(at)+"/1-99-1.tmp", 0o750); err != nil {
+					t.Fatal(err)
+				}
+			},
+			keep:    false,
+			refused: false,
+			says:    "unfinished snapshot removed",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

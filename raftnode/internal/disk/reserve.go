@@ -25,7 +25,8 @@ const (
 // for the next log segment and the next snapshot, unless their space is already held, and
 // for a margin.
 func (s *Stores) requiredFreeSpace() uint64 {
-	next, snapshot := uint64(segmentSize), s.nextSnapshot()
+	next := uint64(segmentSize)
+	snapshot := s.nextSnapshot()
 	if s.segments != nil {
 		next -= min(next, s.segments.held())
 	}
@@ -43,7 +44,7 @@ func (s *Stores) preallocate() error {
 	return s.snapshotReserve.hold(s.nextSnapshot(), spaceMargin)
 }
 
-// preallocateFreed holds the space that a deleted segment or snapshot has freed. On a full disk,
+// preallocateFreed reserves the space that a deleted segment or snapshot has freed. On a full disk,
 // another program would take it at once. The next segment comes first, because it needs
 // all of its space. The next snapshot gets the rest, and usually needs less than that.
 func (s *Stores) preallocateFreed() {
@@ -75,7 +76,8 @@ func (s *Stores) probe() (free, keep uint64, err error) {
 	if err := s.checkFilesInPlace(); err != nil { //mutant:emptied-directory-acknowledges
 		return 0, 0, err
 	}
-	if err = s.mark.write(); err == nil {
+	err = s.mark.write()
+	if err == nil {
 		_ = s.preallocate() // if this fails, the reserve still includes the space
 		free, err = freeSpace(filepath.Dir(s.mark.path))
 	}
@@ -93,7 +95,10 @@ type snapshotReservation struct {
 }
 
 func newSnapshotReservation(dir string) *snapshotReservation {
-	return &snapshotReservation{space: spaceReservation{filepath.Join(dir, spareSnapshot)}, files: inodeReservation{filepath.Join(dir, spareFiles)}}
+	return &snapshotReservation{
+		space: spaceReservation{filepath.Join(dir, spareSnapshot)},
+		files: inodeReservation{filepath.Join(dir, spareFiles)},
+	}
 }
 
 // hold takes the inodes, and size bytes if at least keep bytes stay free.
@@ -178,7 +183,8 @@ func (h inodeReservation) hold() error {
 	err := os.MkdirAll(h.dir, 0o700)
 	for i := 0; i < files && err == nil; i++ {
 		var file *os.File
-		if file, err = os.OpenFile(filepath.Join(h.dir, strconv.Itoa(i)), os.O_CREATE|os.O_WRONLY, 0o600); err == nil {
+		file, err = os.OpenFile(filepath.Join(h.dir, strconv.Itoa(i)), os.O_CREATE|os.O_WRONLY, 0o600)
+		if err == nil {
 			err = file.Close()
 		}
 	}

@@ -25,7 +25,13 @@ type snapshotDir struct {
 }
 
 // Create implements [raft.SnapshotStore].
-func (d snapshotDir) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (d snapshotDir) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	configuration raft.Configuration,
+	configurationIndex uint64,
+	trans raft.Transport,
+) (raft.SnapshotSink, error) {
 	before := d.unfinished(index, term) // another snapshot of this entry may be under way
 	if err := d.room.enter(); err != nil {
 		return nil, err

@@ -42,6 +42,7 @@ func (f *segmentFS) Create(dir, name string, size uint64) (types.WritableFile, e
 	if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
 		return nil, errors.Join(err, os.ErrExist)
 	}
+	// Rename the spare file. If it is incomplete or the rename fails, create a new file instead.
 	if f.spare.size() < segmentSpace(size) || os.Rename(f.spare.path, path) != nil { //mutant:rotation-takes-new-space
 		if err := f.spare.release(); err != nil {
 			return nil, err

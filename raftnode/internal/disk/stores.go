@@ -81,7 +81,11 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Stores{logFound: exists(logPath), mark: &tailMark{path: filepath.Join(cfg.Dir, probeFile)}, logBytes: cfg.Watch.LogBytes.Load}
+	s := &Stores{
+		logFound: exists(logPath),
+		mark:     &tailMark{path: filepath.Join(cfg.Dir, probeFile)},
+		logBytes: cfg.Watch.LogBytes.Load,
+	}
 	s.closers = append(s.closers, s.mark.close)
 	defer func() {
 		if err != nil {
@@ -89,6 +93,7 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 		}
 	}()
 
+	// Open the three stores.
 	stablePath := filepath.Join(cfg.Dir, stableFile)
 	stable, err := openBolt(stablePath)
 	if err != nil {
@@ -106,6 +111,8 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	if err := s.openLog(cfg, logPath); err != nil {
 		return nil, err
 	}
+
+	// Refuse stores that are damaged, or that do not belong together.
 	if err := s.checkTerms(stablePath, logPath); err != nil {
 		return nil, err
 	}
@@ -132,12 +139,17 @@ func (s *Stores) Close() error {
 // logStorePath returns the path of the log. It fails if the directory contains a log of
 // the other kind.
 func logStorePath(cfg Config) (string, error) {
-	walPath, boltPath := filepath.Join(cfg.Dir, walDir), filepath.Join(cfg.Dir, boltFile)
-	asked, other, otherKind := walPath, boltPath, LogStoreBoltDB
+	walPath := filepath.Join(cfg.Dir, walDir)
+	boltPath := filepath.Join(cfg.Dir, boltFile)
+	asked := walPath
+	other := boltPath
+	otherKind := LogStoreBoltDB
 	switch cfg.LogStore {
 	case LogStoreWAL:
 	case LogStoreBoltDB:
-		asked, other, otherKind = boltPath, walPath, LogStoreWAL
+		asked = boltPath
+		other = walPath
+		otherKind = LogStoreWAL
 	default:
 		return "", fmt.Errorf("log_store %q: must be %q or %q", cfg.LogStore, LogStoreWAL, LogStoreBoltDB)
 	}
@@ -266,7 +278,8 @@ func guardOpen(path string, err *error) func() {
 			*err = fmt.Errorf("it is cut short or damaged, and reading it crashed: %v", fault)
 		}
 		if *err != nil {
-			*err = fmt.Errorf("open %s: %w (if it is damaged, empty this node's data directory and let it join again)", path, *err)
+			*err = fmt.Errorf("open %s: %w (if it is damaged, empty this node's data directory and let it join again)",
+				path, *err)
 		}
 	}
 }

@@ -63,7 +63,8 @@ func repairTail(dir string, state *types.PersistentState) (repaired bool, err er
 	if err != nil || tail.index == 0 { //mutant:sealed-segment-stays-last
 		return false, err
 	}
-	s.SealTime, s.IndexStart = time.Now(), uint64(tail.index) //nolint:gosec // an offset is not negative
+	s.SealTime = time.Now()
+	s.IndexStart = uint64(tail.index) //nolint:gosec // an offset is not negative
 	s.MaxIndex = s.BaseIndex + tail.entries - 1
 	state.Segments[last] = s
 	next := types.SegmentInfo{
@@ -89,15 +90,16 @@ func wipeUncommitted(dir string, s types.SegmentInfo) (tail walTail, err error) 
 	if err := allocate(file, int64(segmentSpace(uint64(s.SizeLimit)))); err != nil {
 		return tail, fmt.Errorf("allocate %s: %w", file.Name(), err)
 	}
-	if tail, err = readTail(file); err != nil || tail.walked == tail.end { //mutant:uncommitted-index-seals
+	tail, err = readTail(file)
+	if err != nil || tail.walked == tail.end { //mutant:uncommitted-index-seals
 		return tail, err
 	}
-	for _, part := range [][2]int64{{tail.end + walFrame, tail.walked}, {tail.end, tail.end + walFrame}} {
-		if err := wipe(file, part[0], part[1]); err != nil {
-			return tail, err
-		}
+
+	// Erase the first frame last, so that an interrupted wipe can be repeated.
+	if err := wipe(file, tail.end+walFrame, tail.walked); err != nil {
+		return tail, err
 	}
-	return tail, nil
+	return tail, wipe(file, tail.end, tail.end+walFrame)
 }
 
 // allocate gives a segment its full space. raft-wal does that only when it creates a
@@ -141,6 +143,8 @@ func readTail(file *os.File) (walTail, error) {
 		}
 		more = w.step(frame)
 	}
+
+	// If no entry follows the last commit, that commit may be torn, so verify its checksum.
 	committed := w.good
 	if w.good.end > walHeader && w.at.entries == w.good.entries {
 		ok, err := sumMatches(file, w.start, w.good.end-walFrame, w.sum)
@@ -179,11 +183,13 @@ func (w *segmentScan) step(frame [walFrame]byte) (more bool) {
 	case walCommit:
 		length = walFrame
 		w.at.end = w.at.walked + walFrame
-		w.start, w.sum = 0, value // the first batch includes the header
+		w.sum = value
+		w.start = 0 // the first batch includes the header
 		if w.good.end > walHeader {
 			w.start = w.good.end
 		}
-		w.before, w.good = w.good, w.at
+		w.before = w.good
+		w.good = w.at
 	}
 	if w.at.walked+length > w.size {
 		w.at.walked += walFrame // truncated, or not a frame: the rest is unknown

@@ -45,7 +45,8 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	if errors.Is(e.Err, errEmptied) {
-		return fmt.Sprintf("data directory %s: %v; start the node with an empty directory, and it gets a new copy if a majority of the voters still has one",
+		return fmt.Sprintf("data directory %s: %v; "+
+			"start the node with an empty directory, and it gets a new copy if a majority of the voters still has one",
 			e.Dir, errEmptied)
 	}
 	return fmt.Sprintf("data directory %s: %v: cannot persist writes; "+
@@ -91,7 +92,7 @@ type Watch struct {
 
 	mu           sync.Mutex
 	began        time.Time     // start of the current probe; zero between probes
-	checkedAt    time.Time     // last look at the current probe
+	checkedAt    time.Time     // last call of checkProbe for the current probe
 	waited       time.Duration // how long the current probe has taken, without times when this process was stopped
 	stalledSince time.Time     // start of the overdue probe; zero without one
 	muted        bool
@@ -106,9 +107,14 @@ type Watch struct {
 // RunProbes find otherwise.
 func NewWatch(dir string, logger hclog.Logger) *Watch {
 	return &Watch{
-		Probe: func() (free, keep uint64, err error) { return 0, 0, nil }, Mute: func() {}, Unmute: func() {},
+		Probe:             func() (free, keep uint64, err error) { return 0, 0, nil },
+		Mute:              func() {},
+		Unmute:            func() {},
 		QuorumWithoutSelf: func() bool { return true },
-		dir:               dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}), tick: time.NewTicker(watchEvery),
+		dir:               dir,
+		logger:            logger.Named("disk").With("dir", dir),
+		failed:            make(chan struct{}),
+		tick:              time.NewTicker(watchEvery),
 	}
 }
 
@@ -148,12 +154,15 @@ func (w *Watch) RunProbes(ctx context.Context) {
 func (w *Watch) beginProbe(closing bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.began, w.checkedAt, w.waited, w.closing = time.Now(), time.Now(), 0, closing
+	w.began = time.Now()
+	w.checkedAt = time.Now()
+	w.waited = 0
+	w.closing = closing
 	w.tick.Reset(watchEvery)
 }
 
-// checkProbe adds the time since the last look to the current probe, and reacts if the probe
-// takes too long.
+// checkProbe adds the time since its last call to the duration of the current probe. If the probe
+// takes too long, it mutes the node, and later ends the process.
 func (w *Watch) checkProbe(now time.Time) {
 	spare := w.QuorumWithoutSelf()
 	w.mu.Lock()
@@ -182,7 +191,8 @@ func (w *Watch) setMuted(muted bool) { //nolint:revive // the flag is the state 
 	if w.muted == muted || w.err != nil {
 		return
 	}
-	if w.muted = muted; muted {
+	w.muted = muted
+	if muted {
 		w.logger.Error("node silenced until its disk responds")
 		w.Mute()
 	} else {
@@ -204,7 +214,8 @@ func (w *Watch) endProbe(free, keep uint64, err error) {
 		w.failLocked(fmt.Errorf("probe: %w", err))
 		return
 	}
-	w.free, w.keep = free, keep
+	w.free = free
+	w.keep = keep
 	copy(w.took[1:], w.took[:])
 	w.took[0] = took
 	if !w.stalledSince.IsZero() {
@@ -230,8 +241,8 @@ func (w *Watch) failLocked(err error) {
 	close(w.failed)
 }
 
-// Unusable reports whether this node must not make promises, because its disk has failed, or hangs
-// while the others can do without it.
+// Unusable reports whether this node must acknowledge nothing: its disk has failed, or it hangs
+// while the other voters are a majority.
 func (w *Watch) Unusable() bool {
 	if w == nil {
 		return false // a node without files

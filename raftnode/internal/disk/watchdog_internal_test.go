@@ -161,12 +161,12 @@ func TestAnswersOfTheDisk(t *testing.T) {
 		free uint64
 		dead bool
 	}{
-		"it writes":             {nil, 1 << 30, false},
-		"it is full":            {unix.ENOSPC, 0, false},
-		"the quota is used up":  {unix.EDQUOT, 0, false},
-		"it fails":              {unix.EIO, 0, true},
-		"it is read-only":       {unix.EROFS, 0, true},
-		"the directory is gone": {unix.ENOENT, 0, true},
+		"it writes":             {err: nil, free: 1 << 30, dead: false},
+		"it is full":            {err: unix.ENOSPC, free: 0, dead: false},
+		"the quota is used up":  {err: unix.EDQUOT, free: 0, dead: false},
+		"it fails":              {err: unix.EIO, free: 0, dead: true},
+		"it is read-only":       {err: unix.EROFS, free: 0, dead: true},
+		"the directory is gone": {err: unix.ENOENT, free: 0, dead: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -81,6 +81,7 @@ func checkPacket(packet []byte, keys *memberlist.Keyring) error {
 			return err
 		}
 	}
+	// Skip the type byte and the four bytes of a checksum.
 	if len(packet) >= 5 && packet[0] == msgHasCRC {
 		packet = packet[5:]
 	}
@@ -107,13 +108,15 @@ func splitCompound(count int, packet []byte) (parts [][]byte, err error) {
 	if len(packet) < 2*count {
 		return nil, errMalformed
 	}
-	lengths, rest := packet[:2*count], packet[2*count:]
+	lengths := packet[:2*count]
+	rest := packet[2*count:]
 	for ; len(lengths) > 0; lengths = lengths[2:] {
 		n := int(binary.BigEndian.Uint16(lengths))
 		if n > len(rest) {
 			return nil, errMalformed
 		}
-		parts, rest = append(parts, rest[:n]), rest[n:]
+		parts = append(parts, rest[:n])
+		rest = rest[n:]
 	}
 	return parts, nil
 }
@@ -143,7 +146,9 @@ func readMessage(stream io.Reader, keys *memberlist.Keyring) (io.Reader, error) 
 		err = checkStream(plain)
 	}
 	var decoding interface{ Cause() error } // the errors of go-msgpack have no Unwrap
-	if err != nil && limited.N == 0 || errors.As(err, &decoding) && errors.Is(decoding.Cause(), msgpack.ErrTooLong) {
+	streamTooLong := err != nil && limited.N == 0
+	valueTooLong := errors.As(err, &decoding) && errors.Is(decoding.Cause(), msgpack.ErrTooLong)
+	if streamTooLong || valueTooLong {
 		err = errLongStream
 	}
 	return &message, err

@@ -54,9 +54,14 @@ var errFull = fmt.Errorf("gossip lists %d nodes already, which is the most", Max
 
 func newDelegate(cfg Config, meta []byte, logger hclog.Logger) *delegate {
 	v := &delegate{
-		deployment: cfg.Meta.Deployment, logger: logger, isMember: cfg.IsMember, meta: meta,
-		events: connlimit.LogLimit{Every: logEvery, Most: maxEvents},
-		peers:  make(map[string]identity.Peer), deadSince: make(map[string]time.Time), foreignDeployments: make(map[string]bool),
+		deployment:         cfg.Meta.Deployment,
+		logger:             logger,
+		isMember:           cfg.IsMember,
+		meta:               meta,
+		events:             connlimit.LogLimit{Every: logEvery, Most: maxEvents},
+		peers:              make(map[string]identity.Peer),
+		deadSince:          make(map[string]time.Time),
+		foreignDeployments: make(map[string]bool),
 	}
 	if v.isMember == nil {
 		v.isMember = func(string) bool { return false }

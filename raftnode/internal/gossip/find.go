@@ -37,9 +37,13 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 			return node, nil
 		case err == nil:
 			return "", fmt.Errorf("a node answers at %s, but the others cannot list it there: "+
-				"give it a name that no other node has, and give the address that is gossip.advertise in its configuration", address)
+				"give it a name that no other node has, "+
+				"and give the address that is gossip.advertise in its configuration",
+				address)
 		case strings.Contains(err.Error(), foreignDeploymentText):
-			return "", fmt.Errorf("the node at %s belongs to another deployment: correct the key deployment in its configuration", address)
+			return "", fmt.Errorf("the node at %s belongs to another deployment: "+
+				"correct the key deployment in its configuration",
+				address)
 		}
 		select {
 		case <-time.After(findEvery):
@@ -47,7 +51,8 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 		}
 	}
 	<-ctx.Done() //mutant:search-scans-ports
-	return "", fmt.Errorf("no node of this deployment answers at %s: check that it runs, that this is its gossip address, "+
+	return "", fmt.Errorf("no node of this deployment answers at %s: "+
+		"check that it runs, that this is its gossip address, "+
 		"that TCP and UDP get through, and that it has the same gossip key", address)
 }
 

@@ -61,7 +61,8 @@ func firstRelease(ctx context.Context, address, deployment string, keys *memberl
 // emptyPushPull returns a message that lists no node. The receiver answers with its own list.
 func emptyPushPull(keys *memberlist.Keyring) ([]byte, error) {
 	message := bytes.NewBuffer([]byte{msgPushPull})
-	if err := codec.NewEncoder(message, &codec.MsgpackHandle{}).Encode(stateHead{}); err != nil || keys == nil {
+	err := codec.NewEncoder(message, &codec.MsgpackHandle{}).Encode(stateHead{})
+	if err != nil || keys == nil {
 		return message.Bytes(), err
 	}
 	block, err := aes.NewCipher(keys.GetPrimaryKey())
@@ -72,7 +73,8 @@ func emptyPushPull(keys *memberlist.Keyring) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	head := binary.BigEndian.AppendUint32([]byte{msgEncrypt}, uint32(1+message.Len()+aead.Overhead())) //nolint:gosec // a few bytes
+	length := uint32(1 + message.Len() + aead.Overhead()) //nolint:gosec // a few bytes
+	head := binary.BigEndian.AppendUint32([]byte{msgEncrypt}, length)
 	return slices.Concat(head, []byte{encryptionVersion}, aead.Seal(nil, nil, message.Bytes(), head)), nil
 }
 

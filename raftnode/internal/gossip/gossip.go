@@ -38,7 +38,7 @@ const (
 	joinsPerRound = 8
 	dialTimeout   = 2 * time.Second
 	// leaveTimeout is how long a stopping node waits for another node to receive its
-	// farewell. The other nodes detect the loss anyway.
+	// leave message. The other nodes detect the loss anyway.
 	leaveTimeout = 500 * time.Millisecond
 	// maxForeignDeployments limits how many other deployments the node remembers. It logs each
 	// of them only once.
@@ -149,7 +149,8 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 	}
 	c := memberlist.DefaultLANConfig()
 	c.Name = cfg.Node
-	c.BindAddr, c.BindPort = host, port
+	c.BindAddr = host
+	c.BindPort = port
 	c.AdvertisePort = port
 	if cfg.Advertise != "" {
 		c.AdvertiseAddr, c.AdvertisePort, err = splitIPPort("gossip advertise address", cfg.Advertise)
@@ -174,7 +175,10 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 	// Without this setting, memberlist rejects a crashed node that returns at a new
 	// address.
 	c.DeadNodeReclaimTime = 5 * time.Second
-	c.Delegate, c.Events, c.Alive, c.Merge = view, view, view, view
+	c.Delegate = view
+	c.Events = view
+	c.Alive = view
+	c.Merge = view
 	c.LogOutput = newMemberlistLog(view.logger)
 	return c, nil
 }
@@ -200,10 +204,13 @@ func (g *List) Run(ctx context.Context) error {
 	wait := minJoinInterval
 	for ctx.Err() == nil {
 		err := g.join(ctx)
-		failed++
 		if err == nil {
 			failed = 0
+		} else {
+			failed++
 		}
+
+		// Report a failure that lasts.
 		switch {
 		case errors.Is(err, identity.ErrFirstRelease):
 			refusal.Do(func() { g.logger.Error("refused to join", "error", err) })
@@ -215,6 +222,8 @@ func (g *List) Run(ctx context.Context) error {
 			problem = explainJoinError(err)
 		}
 		g.problem.Store(&problem)
+
+		// Back off, but less while this node sees no other.
 		wait = min(2*wait, maxJoinInterval)
 		if g.isAlone() {
 			wait = min(wait, maxJoinInterval/3)

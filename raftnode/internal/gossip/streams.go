@@ -43,7 +43,9 @@ const portTries = 10
 // newTransport listens at the address in c, and sets the chosen port and the logger in c.
 // It calls refused for each stream that it rejects or closes to accept another. Streams from the
 // address of a node are the last of these.
-func newTransport(c *memberlist.Config, isMemberAddress func(netip.Addr) bool, refused func(connlimit.Reason)) (*transport, error) {
+func newTransport(
+	c *memberlist.Config, isMemberAddress func(netip.Addr) bool, refused func(connlimit.Reason),
+) (*transport, error) {
 	c.Logger = hclog.NewNullLogger().StandardLogger(nil) // memberlist requires a *log.Logger
 	c.Logger.SetOutput(c.LogOutput)
 	c.LogOutput = nil // memberlist accepts either Logger or LogOutput, not both

@@ -96,4 +96,5 @@ func DecodeMeta(raw []byte) (Meta, error) {
 // ErrFirstRelease says that another node runs the release df4a9ef. That release shares the
 // handshake of Raft with the later ones, but neither their gossip nor their questions.
 // Nodes and clients of all releases recognise it by the words in parentheses.
-var ErrFirstRelease = errors.New("it runs 0.1.0 (release df4a9ef), and all nodes must stop for this upgrade: see docs/upgrade.md")
+var ErrFirstRelease = errors.New("it runs 0.1.0 (release df4a9ef), and all nodes must stop for this upgrade: " +
+	"see docs/upgrade.md")

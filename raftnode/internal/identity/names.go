@@ -38,7 +38,7 @@ func ValidateHostPort(field, addr string) error {
 	if err != nil {
 		return fmt.Errorf("%s %q: must be host:port", field, addr)
 	}
-	if ip := net.ParseIP(host); host == "" || port == "" || port == "0" || ip != nil && ip.IsUnspecified() {
+	if ip := net.ParseIP(host); host == "" || port == "" || port == "0" || (ip != nil && ip.IsUnspecified()) {
 		return fmt.Errorf("%s %q: must be host:port as other nodes dial it", field, addr)
 	}
 	return nil

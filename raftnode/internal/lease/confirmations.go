@@ -21,11 +21,11 @@ type Confirmations struct {
 	timing Timing
 
 	mu       sync.Mutex
-	term     uint64
-	last     time.Duration
-	earlier  time.Duration            // last, for all terms before term
-	unscoped time.Duration            // last, for questions that named no services
-	hosts    map[string]time.Duration // last, by service
+	term     uint64                   // of the last confirmation
+	last     time.Duration            // time of the last confirmation
+	earlier  time.Duration            // time of the last confirmation of a term before term
+	unscoped time.Duration            // time of the last confirmation that counts for all services
+	hosts    map[string]time.Duration // time of the last confirmation, by service
 }
 
 // NewConfirmations begins the record with the start of a node, because an earlier run may have
@@ -41,32 +41,39 @@ type Scope struct {
 	Hosts []string `cbor:"2,keyasint,omitempty"`
 }
 
-// Confirm records that this voter tells a leader its term. It calls look for the term and the
-// time, so that no confirmation of an earlier term is recorded later. It also returns for how long
-// it has confirmed no earlier term, for leaders that ask for nothing more.
-func (c *Confirmations) Confirm(p Scope, readTerm func() (term uint64, now time.Duration)) (term uint64, quiet time.Duration) {
+// Confirm records that this voter tells a leader its term. It calls readTerm under its lock, so
+// that no confirmation of an earlier term is recorded later. It also returns the time since it last
+// confirmed an earlier term, for leaders that do not ask for [Confirmations.Ages].
+func (c *Confirmations) Confirm(
+	scope Scope, readTerm func() (term uint64, now time.Duration),
+) (term uint64, earlierTermAge time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	term, now := readTerm()
 	if term != c.term {
-		c.term, c.earlier = term, c.last
+		c.term = term
+		c.earlier = c.last
 	}
 	c.last = now
-	if !p.Named || len(p.Hosts) > maxHosts || slices.ContainsFunc(p.Hosts, func(h string) bool { return len(h) > maxHostName }) {
+	earlierTermAge = c.timing.Shortened(now - c.earlier)
+
+	// A scope that is missing or too large counts for all services.
+	tooLong := func(host string) bool { return len(host) > maxHostName }
+	if !scope.Named || len(scope.Hosts) > maxHosts || slices.ContainsFunc(scope.Hosts, tooLong) {
 		c.unscoped = now //mutant:earlier-leader-confirmed-for-no-service
-		return term, c.timing.Shortened(now - c.earlier)
+		return term, earlierTermAge
 	}
-	for _, host := range p.Hosts {
+	for _, host := range scope.Hosts {
 		c.hosts[host] = now //mutant:confirmation-not-recorded
 	}
 	if len(c.hosts) > maxHosts {
 		c.unscoped = now
 		clear(c.hosts)
 	}
-	return term, c.timing.Shortened(now - c.earlier)
+	return term, earlierTermAge
 }
 
-// Ages returns for how long this voter has confirmed no term for the lease of each service.
+// Ages returns the time since this voter last confirmed a term for the lease of each service.
 func (c *Confirmations) Ages(now time.Duration) ConfirmationAges {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +85,7 @@ func (c *Confirmations) Ages(now time.Duration) ConfirmationAges {
 	return q
 }
 
-// ConfirmationAges says for how long at least a voter has confirmed no term for leases.
+// ConfirmationAges holds lower bounds of the time since a voter last confirmed a term for leases.
 type ConfirmationAges struct {
 	All   time.Duration            `cbor:"1,keyasint,omitempty"`
 	Hosts map[string]time.Duration `cbor:"2,keyasint,omitempty"` // where that is shorter
@@ -93,8 +100,10 @@ type Inherited struct {
 // InheritedAt returns the same time for all services.
 func InheritedAt(at time.Duration) Inherited { return Inherited{all: at} }
 
-// Inherit returns what the answers of a majority prove, which have arrived by now. Other voters may
-// have confirmed a term until reconfigured. No earlier leader has granted a lease since elected.
+// Inherit computes the latest times at which earlier leaders can have granted leases. It takes the
+// responses of a majority, which have arrived by now. No result is before reconfigured, because
+// former voters may have confirmed a term until then. No result is after elected, this leader's
+// election.
 func Inherit(majority []ConfirmationAges, now, reconfigured, elected time.Duration) Inherited {
 	i := Inherited{all: min(reconfigured, elected), hosts: map[string]time.Duration{}}       //mutant:earlier-voters-forgotten
 	at := func(quiet time.Duration) time.Duration { return min(now-max(quiet, 0), elected) } //mutant:voters-not-asked-for-the-last-lease
@@ -127,13 +136,14 @@ func (r *Requests) Add(host string) (done func()) {
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.waiting[host]--; r.waiting[host] == 0 {
+		r.waiting[host]--
+		if r.waiting[host] == 0 {
 			delete(r.waiting, host)
 		}
 	}
 }
 
-// Scope returns that of a proof which begins now.
+// Scope returns the scope for a proof of the term that begins now: the services that are waiting.
 func (r *Requests) Scope() Scope {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -29,7 +29,7 @@ type grant struct {
 
 	// The expiries are when the last call that any lease permits must have ended, including
 	// leases that may not have been granted.
-	holder   uint64        // that asked last
+	holder   uint64        // the holder that asked last
 	expiry   time.Duration // for that holder
 	others   time.Duration // for all other holders
 	returned bool          // a holder has given its lease back, which ends those of earlier leaders
@@ -50,13 +50,14 @@ func NewGrants(timing Timing) *Grants {
 func (t *Grants) Begin(now time.Duration, inherited Inherited) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.since, t.inherited = now, inherited
+	t.since = now
+	t.inherited = inherited
 }
 
-// TakeOver takes over the waits of the same process as the leader of the previous term. No other
+// TakeOver copies the expiries from this process's leadership of the previous term. No other
 // leader can have granted a lease in between, so the wait for unknown leases need not start again.
 //
-// It must come after the barrier. A grant that last notes later is never made, because a
+// It must come after the barrier. A grant that last reserves after that is never made, because a
 // majority has left its term.
 func (t *Grants) TakeOver(last *Grants) {
 	last.mu.Lock()
@@ -65,7 +66,8 @@ func (t *Grants) TakeOver(last *Grants) {
 	defer t.mu.Unlock()
 	t.inherited = last.inherited
 	for host, g := range last.grants {
-		g.Granted, g.index = Granted{}, 0
+		g.Granted = Granted{}
+		g.index = 0
 		t.grants[host] = g //mutant:own-grants-forgotten
 	}
 }
@@ -87,29 +89,30 @@ func (t *Grants) Reserve(host string, holder uint64, span, now time.Duration) bo
 	}
 	g := t.grants[host]
 	if holder != g.holder {
-		g.holder, g.others = holder, max(g.others, g.expiry) //mutant:late-question-hides-the-next-holder
+		g.holder = holder
+		g.others = max(g.others, g.expiry) //mutant:late-question-hides-the-next-holder
 	}
 	g.expiry = max(g.expiry, now+t.timing.graceFor(span)) //mutant:grace-too-short,longer-lease-under-the-own-grace
 	t.grants[host] = g
 	return true
 }
 
-// Grant records a lease that was noted. It takes effect once its member has applied the log up
+// Grant records a lease that was reserved. It takes effect once its member has applied the log up
 // to index.
 func (t *Grants) Grant(host string, lease Granted, index uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.grants[host]
 	g.index = max(g.index, index)
-	if lease.Until > g.Until && g.expiry != 0 { // or it was given back meanwhile
+	if lease.Until > g.Until && g.expiry != 0 { // expiry is zero if the holder has released it meanwhile
 		g.Granted = lease
 	}
 	t.grants[host] = g
 	t.granted = wake(t.granted)
 }
 
-// RecordRefusal extends the wait for a member that has asked in vain. It is in touch, so it can report
-// a driver that survives the end of its lease, and the leader gives it time for that.
+// RecordRefusal extends the wait for a member whose request was refused. The member is reachable,
+// so it can report a driver that survives the end of its lease, and the leader gives it time for that.
 func (t *Grants) RecordRefusal(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -121,15 +124,18 @@ func (t *Grants) RecordRefusal(host string) {
 
 // Release ends the wait for a holder that has stopped for good, with all calls of its service.
 // The holder must have known this leader's term: then no later holder has a lease of an earlier
-// leader. Return does nothing if another holder has asked since.
+// leader. Release does nothing if another holder has asked since.
 func (t *Grants) Release(host string, holder uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g, asked := t.grants[host]
-	if holder == 0 || asked && g.holder != holder { //mutant:late-return-ends-the-next-lease
+	if holder == 0 || (asked && g.holder != holder) { //mutant:late-return-ends-the-next-lease
 		return
 	}
-	g.holder, g.Until, g.expiry, g.returned = holder, 0, 0, true
+	g.holder = holder
+	g.Until = 0
+	g.expiry = 0
+	g.returned = true
 	t.grants[host] = g
 }
 
@@ -201,13 +207,14 @@ func (t *Grants) Block(host string, span, now time.Duration) bool {
 func (t *Grants) Unblock(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.blocked[host]--; t.blocked[host] == 0 {
+	t.blocked[host]--
+	if t.blocked[host] == 0 {
 		delete(t.blocked, host)
 	}
 }
 
-// Withhold lets the leases of some services expire. It begins for those that are true in hosts,
-// and lasts for as long as each further call has them.
+// Withhold lets the leases of some services expire. It starts to withhold those that are true in
+// hosts. It continues for those that are false, and stops for those that are absent.
 func (t *Grants) Withhold(hosts map[string]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -79,11 +79,11 @@ func TestG3_AReturnEndsOnlyTheWaitForItsHolder(t *testing.T) {
 		back  uint64
 		gone  time.Duration
 	}{
-		"its own lease":                         {[]uint64{first}, first, -began},
-		"a lease of an earlier leader":          {nil, first, -began},
-		"after the next holder has asked":       {[]uint64{first, next}, first, grace + time.Second},
-		"after a late question of its own":      {[]uint64{next, first}, first, grace},
-		"beside a holder of an earlier release": {[]uint64{0}, 0, grace},
+		"its own lease":                         {asked: []uint64{first}, back: first, gone: -began},
+		"a lease of an earlier leader":          {asked: nil, back: first, gone: -began},
+		"after the next holder has asked":       {asked: []uint64{first, next}, back: first, gone: grace + time.Second},
+		"after a late question of its own":      {asked: []uint64{next, first}, back: first, gone: grace},
+		"beside a holder of an earlier release": {asked: []uint64{0}, back: 0, gone: grace},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

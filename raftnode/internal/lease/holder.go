@@ -48,7 +48,12 @@ var errExpired = errors.New("the lease has lapsed")
 
 // NewHolder returns a holder without a lease. It can hold one only while [Holder.Run] runs.
 func NewHolder(cfg Config) *Holder {
-	return &Holder{cfg: cfg, id: 1 + rand.Uint64N(math.MaxUint64), changed: make(chan struct{}), renewed: make(chan struct{})}
+	return &Holder{
+		cfg:     cfg,
+		id:      1 + rand.Uint64N(math.MaxUint64),
+		changed: make(chan struct{}),
+		renewed: make(chan struct{}),
+	}
 }
 
 // ID tells this holder from earlier and later ones of its service. It is never zero.
@@ -86,7 +91,10 @@ func (l *Holder) Run(ctx context.Context) {
 	every := l.cfg.Timing.RenewInterval()
 	for ctx.Err() == nil {
 		leader, cancel := l.cfg.UnderLeader(ctx)
-		l.expire() // its own timer may be late: while the machine sleeps, timers stand still //mutant:lease-outlives-a-sleep
+		// The lease's own timer may be late, because timers stand still while the machine sleeps.
+		l.expire() //mutant:lease-outlives-a-sleep
+
+		// Renewals are aligned to Began, so that all holders of a node share one request.
 		asked := l.cfg.Clock()
 		next := asked + every - (asked-l.cfg.Began)%every
 		err := l.renew(ctx, asked)
@@ -159,7 +167,8 @@ func (l *Holder) extend(until time.Duration) {
 func (l *Holder) expire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.expireIfDue(l.cfg.Clock()); l.held != nil {
+	l.expireIfDue(l.cfg.Clock())
+	if l.held != nil {
 		l.timer.Reset(l.timeUntil(l.deadline))
 	}
 }
@@ -176,8 +185,10 @@ func (l *Holder) expireIfDue(now time.Duration) {
 func (l *Holder) release() {
 	l.end(errExpired)
 	l.timer.Stop()
-	l.held, l.deadline = nil, 0
-	l.changed, l.renewed = wake(l.changed), wake(l.renewed)
+	l.held = nil
+	l.deadline = 0
+	l.changed = wake(l.changed)
+	l.renewed = wake(l.renewed)
 }
 
 // End ends the lease, and lets no later grant take effect.

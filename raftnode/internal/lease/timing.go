@@ -40,7 +40,7 @@ func (t Timing) graceFor(span time.Duration) time.Duration {
 // newLeaderGrace returns how long a new leader lets members ask or report before it counts them as gone.
 func (t Timing) newLeaderGrace() time.Duration { return min(t.Grace/3, 2*time.Second) }
 
-// StuckReportGrace returns how long after its lease a member that is in touch may report a stuck driver.
+// StuckReportGrace returns how long after its lease a reachable member may report a stuck driver.
 func (t Timing) StuckReportGrace() time.Duration { return min(t.Grace, t.Kill+3*time.Second) }
 
 // RenewInterval returns the time between two requests of a holder. The rest of the lease has to outlast
@@ -56,13 +56,16 @@ func (t Timing) Shortened(span time.Duration) time.Duration {
 // Validate returns an error unless the grace covers the lease.
 func (t Timing) Validate() error {
 	if t.Duration <= 0 || t.Kill < 0 || t.Lateness < 0 {
-		return fmt.Errorf("lease: duration %v must be positive, kill %v and lateness %v must not be negative", t.Duration, t.Kill, t.Lateness)
+		return fmt.Errorf("lease: duration %v must be positive, kill %v and lateness %v must not be negative",
+			t.Duration, t.Kill, t.Lateness)
 	}
 	if !(t.ClockError >= 0 && t.ClockError <= MaxClockError) {
 		return fmt.Errorf("lease: clock_error %v must be between 0 and %v", t.ClockError, MaxClockError)
 	}
 	if least := t.LeastGrace(t.Span()); t.Grace < least { //mutant:inequality-not-checked
-		return fmt.Errorf("lease: grace %v is too short: a member may serve for %v (duration + kill, with clock_error and lateness)", t.Grace, least)
+		return fmt.Errorf("lease: grace %v is too short: "+
+			"a member may serve for %v (duration + kill, with clock_error and lateness)",
+			t.Grace, least)
 	}
 	return nil
 }

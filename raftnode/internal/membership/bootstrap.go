@@ -19,7 +19,7 @@ type BootstrapInput struct {
 	Peers    []identity.Peer // nodes that answer; may include this one
 }
 
-// Decision is the decision: start a deployment with Servers, or wait.
+// Decision is the result of [Bootstrap]: start a deployment with Servers, or wait.
 type Decision struct {
 	Servers []raft.Server // the first voters; nil: do not start a deployment now
 	Wait    string        // why the node waits; empty if that is not worth a log line
@@ -36,7 +36,8 @@ func Bootstrap(in BootstrapInput) (Decision, error) {
 	}
 	others := slices.DeleteFunc(livePeers(in.Peers), func(p identity.Peer) bool { return p.ID == string(in.ID) })
 	if i := slices.IndexFunc(others, func(p identity.Peer) bool { return p.Meta.HasState }); i >= 0 {
-		return Decision{Wait: fmt.Sprintf("node %s belongs to the deployment already: waiting to be added", others[i].ID)}, nil
+		return Decision{Wait: fmt.Sprintf("node %s belongs to the deployment already: waiting to be added",
+			others[i].ID)}, nil
 	}
 	servers := []raft.Server{{ID: in.ID, Address: in.Address, Suffrage: raft.Voter}}
 	for _, peer := range others {
@@ -44,7 +45,8 @@ func Bootstrap(in BootstrapInput) (Decision, error) {
 		case peer.Meta.Expect == 0: // joins later
 			continue
 		case peer.Meta.Expect != in.Expect:
-			return Decision{}, fmt.Errorf("bootstrap_expect: this node expects %d nodes, node %s expects %d: set the same on all",
+			return Decision{}, fmt.Errorf("bootstrap_expect: this node expects %d nodes, node %s expects %d: "+
+				"set the same on all",
 				in.Expect, peer.ID, peer.Meta.Expect)
 		}
 		servers = append(servers, raft.Server{
@@ -54,14 +56,17 @@ func Bootstrap(in BootstrapInput) (Decision, error) {
 	slices.SortFunc(servers, func(a, b raft.Server) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	switch {
 	case len(servers) > in.Expect:
-		return Decision{}, fmt.Errorf("bootstrap_expect: %d nodes expect to be %d: set %d on all, or 0 on those that shall join later",
+		return Decision{}, fmt.Errorf("bootstrap_expect: %d nodes expect to be %d: "+
+			"set %d on all, or 0 on those that shall join later",
 			len(servers), in.Expect, len(servers))
 	case len(servers) < in.Expect:
-		missing, noun := in.Expect-len(servers), "agents"
+		missing := in.Expect - len(servers)
+		noun := "agents"
 		if missing == 1 {
 			noun = "agent"
 		}
-		wait := fmt.Sprintf("%d of %d expected nodes are here, start %d more %s", len(servers), in.Expect, missing, noun)
+		wait := fmt.Sprintf("%d of %d expected nodes are here, start %d more %s",
+			len(servers), in.Expect, missing, noun)
 		return Decision{Wait: wait, Missing: missing}, nil
 	case servers[0].ID != in.ID:
 		return Decision{Wait: fmt.Sprintf("node %s starts the deployment", servers[0].ID)}, nil

@@ -20,13 +20,13 @@ const DefaultReplaceAfter = 10 * time.Second
 type rank int
 
 const (
-	preferred rank = iota // an operator wants it to vote
-	leading
-	voting
-	missing    // a voter that has been silent for less than ReplaceAfter
-	spare      // a non-voter that has kept up for long enough
-	dead       // a voter that has been silent for longer
-	ineligible // it may not vote now
+	preferred  rank = iota // an operator wants it to vote
+	leading                // the leader
+	voting                 // a voter that is up
+	missing                // a voter that has been silent for less than ReplaceAfter
+	spare                  // a non-voter that has kept up for long enough
+	dead                   // a voter that has been silent for longer
+	ineligible             // it may not vote now
 )
 
 // candidate is a server that may vote.
@@ -70,51 +70,64 @@ func (m *members) rankOf(server raft.Server) rank {
 // No site holds a majority of them if the live nodes permit that. Fewer voters at enough
 // sites are better than more voters that depend on one site.
 func (m *members) desiredVoters() []candidate {
-	var all []candidate
+	// List the eligible servers, the best first.
+	var eligible []candidate
 	voters := 0
 	for _, server := range m.Servers {
-		if c := (candidate{server, m.rankOf(server), m.Sites[server.ID]}); c.rank != ineligible {
-			all = append(all, c)
-			if server.Suffrage == raft.Voter {
-				voters++
-			}
+		c := candidate{Server: server, rank: m.rankOf(server), site: m.Sites[server.ID]}
+		if c.rank == ineligible {
+			continue
+		}
+		eligible = append(eligible, c)
+		if server.Suffrage == raft.Voter {
+			voters++
 		}
 	}
-	slices.SortFunc(all, func(a, b candidate) int {
+	slices.SortFunc(eligible, func(a, b candidate) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), strings.Compare(string(a.ID), string(b.ID)))
 	})
-	most := min(m.VoterLimit, len(all))
-	if most%2 == 0 && (most != 2 || m.VoterLimit == 2 || voters < 2) {
-		most--
+
+	// Round the number of voters down to an odd one, unless two existing voters stay two.
+	maxVoters := min(m.VoterLimit, len(eligible))
+	keepTwo := maxVoters == 2 && m.VoterLimit != 2 && voters >= 2
+	if maxVoters%2 == 0 && !keepTwo {
+		maxVoters--
 	}
-	for count := most; count >= 3; count -= 2 {
-		if chosen, ok := chooseVoters(all, count, count/2); ok { //mutant:majority-at-one-site
+
+	// Prefer the largest set in which no site has a majority.
+	for count := maxVoters; count >= 3; count -= 2 {
+		if chosen, ok := chooseVoters(eligible, count, count/2); ok { //mutant:majority-at-one-site
 			return chosen
 		}
 	}
-	for share := most/2 + 1; share <= most; share++ {
-		if chosen, ok := chooseVoters(all, most, share); ok {
+
+	// Otherwise keep the largest site's majority as small as possible.
+	for perSite := maxVoters/2 + 1; perSite <= maxVoters; perSite++ {
+		if chosen, ok := chooseVoters(eligible, maxVoters, perSite); ok {
 			return chosen
 		}
 	}
 	return nil
 }
 
-// chooseVoters takes the best candidates, but at most share of them from one site. It fails if
-// there are fewer than count, or if a dead voter would keep out a live node.
-func chooseVoters(all []candidate, count, share int) (chosen []candidate, ok bool) {
-	at, passed := map[string]int{}, false
-	for _, c := range all {
+// chooseVoters takes the best count candidates, but at most perSite from one site. It fails if
+// there are too few, or if a dead voter would keep out a live node.
+func chooseVoters(candidates []candidate, count, perSite int) (chosen []candidate, ok bool) {
+	chosenAt := map[string]int{} // by site
+	skippedLiveNode := false
+	for _, c := range candidates {
 		switch {
 		case len(chosen) == count:
 			return chosen, true
-		case c.site != "" && at[c.site] == share:
-			passed = passed || c.rank != dead
-		case c.rank == dead && passed:
+		case c.site != "" && chosenAt[c.site] == perSite:
+			if c.rank != dead {
+				skippedLiveNode = true
+			}
+		case c.rank == dead && skippedLiveNode:
 			return nil, false
 		default:
 			chosen = append(chosen, c)
-			at[c.site]++
+			chosenAt[c.site]++
 		}
 	}
 	return chosen, len(chosen) == count
@@ -147,18 +160,21 @@ func (m *members) liveVotersToDemote() []raft.Server {
 	return m.demotable(func(r rank, down int) bool { return r == ineligible || down == 0 }) //mutant:vote-moved-while-a-voter-is-down
 }
 
-// demotable returns the voters outside the electorate for which may returns true. It
-// gets the number of the other voters that are down. A majority of the others is up.
+// demotable returns the voters that are not among desiredVoters, and that the others can do
+// without: a majority of the others is up. The function may must also agree. It gets the voter's
+// rank, and the number of other voters that are down.
 func (m *members) demotable(may func(r rank, down int) bool) (servers []raft.Server) {
-	votes := m.desiredVoters()
-	if len(votes) == 0 {
+	desired := m.desiredVoters()
+	if len(desired) == 0 {
 		return nil
 	}
 	for _, server := range m.Servers {
-		if server.Suffrage != raft.Voter || slices.ContainsFunc(votes, func(c candidate) bool { return c.ID == server.ID }) {
+		isDesired := slices.ContainsFunc(desired, func(c candidate) bool { return c.ID == server.ID })
+		if server.Suffrage != raft.Voter || isDesired {
 			continue
 		}
-		if down, others := m.OtherVotersDown(server.ID); 2*len(down) < others && may(m.rankOf(server), len(down)) { //mutant:demoted-without-a-majority
+		down, others := m.OtherVotersDown(server.ID)
+		if 2*len(down) < others && may(m.rankOf(server), len(down)) { //mutant:demoted-without-a-majority
 			server.Suffrage = raft.Nonvoter
 			servers = append(servers, server)
 		}
@@ -169,7 +185,7 @@ func (m *members) demotable(may func(r rank, down int) bool) (servers []raft.Ser
 // isUp reports whether a server answers and has its registered data directory.
 func (m *members) isUp(id raft.ServerID) bool {
 	peer := findPeer(m.alive, id)
-	return id == m.Leader || peer != nil && m.hasRegisteredDirectory(*peer)
+	return id == m.Leader || (peer != nil && m.hasRegisteredDirectory(*peer))
 }
 
 // isPromotable reports whether a non-voter is up, is registered and has kept up long enough.
@@ -178,7 +194,7 @@ func (m *members) isPromotable(id raft.ServerID) bool {
 	if peer == nil {
 		return false
 	}
-	kept, keeping := m.CaughtUpFor[id]
+	caughtUpFor, caughtUp := m.CaughtUpFor[id]
 	registered := peer.Meta.Directory == "" || m.Registered[id] == peer.Meta.Directory
-	return registered && keeping && kept >= promotionStable
+	return registered && caughtUp && caughtUpFor >= promotionStable
 }

@@ -141,7 +141,8 @@ func Step(in Input) Action {
 		{Retire, m.abandoned()}, // last, because it may not be possible for a long time
 	} {
 		if action.Change == Keep && len(candidates.servers) > 0 {
-			action.Change, action.Server = candidates.change, candidates.servers[0]
+			action.Change = candidates.change
+			action.Server = candidates.servers[0]
 		}
 	}
 	return action
@@ -201,7 +202,8 @@ func (m *members) emptiedServers() (emptied []raft.Server) {
 			continue
 		}
 		if down, others := m.OtherVotersDown(lost.ID); 2*len(down) >= others {
-			m.blocked[lost.ID] = fmt.Sprintf("its data directory was emptied, and only %d of the %d other voters are up: start %s first",
+			m.blocked[lost.ID] = fmt.Sprintf("its data directory was emptied, "+
+				"and only %d of the %d other voters are up: start %s first",
 				others-len(down), others, strings.Join(down, ", "))
 			continue
 		}
@@ -219,7 +221,9 @@ func (in Input) OtherVotersDown(id raft.ServerID) (down []string, others int) {
 			continue
 		}
 		others++
-		if p := findPeer(alive, server.ID); server.ID != in.Leader && (p == nil || !in.hasRegisteredDirectory(*p)) {
+		peer := findPeer(alive, server.ID)
+		up := server.ID == in.Leader || (peer != nil && in.hasRegisteredDirectory(*peer))
+		if !up {
 			down = append(down, string(server.ID))
 		}
 	}
@@ -237,7 +241,11 @@ func (m *members) unregisteredDirectories() (renewed []raft.Server) {
 	for _, peer := range m.alive {
 		id := raft.ServerID(peer.ID)
 		if _, ok := m.servers[id]; !ok && m.hasEmptiedDirectory(peer) {
-			renewed = append(renewed, raft.Server{ID: id, Address: raft.ServerAddress(peer.Meta.Raft), Suffrage: raft.Nonvoter})
+			renewed = append(renewed, raft.Server{
+				ID:       id,
+				Address:  raft.ServerAddress(peer.Meta.Raft),
+				Suffrage: raft.Nonvoter,
+			})
 		}
 	}
 	return renewed
@@ -291,28 +299,37 @@ func (m *members) joinable() (joining []raft.Server) {
 		case peer.Meta.HasState:
 			// Raft would mix the two logs without an error: both begin with entry 1 of
 			// term 1.
-			m.blocked[id] = "it has a log although it is not a peer: it was removed, or started a deployment of its own; " +
+			m.blocked[id] = "it has a log although it is not a peer: " +
+				"it was removed, or started a deployment of its own; " +
 				"empty its data directory and start it again"
 		case peer.Meta.Format < m.Format:
-			m.blocked[id] = fmt.Sprintf("it reads log formats up to %d, and the deployment uses %d: install the release of the other nodes on it",
+			m.blocked[id] = fmt.Sprintf("it reads log formats up to %d, and the deployment uses %d: "+
+				"install the release of the other nodes on it",
 				peer.Meta.Format, m.Format)
 		case full:
-			m.blocked[id] = fmt.Sprintf("the deployment has %d non-voters, which is the most: remove those that are not needed with "+
+			m.blocked[id] = fmt.Sprintf("the deployment has %d non-voters, which is the most: "+
+				"remove those that are not needed with "+
 				"'lockstep node remove NODE'", MaxNonvoters)
 		default:
-			joining = append(joining, raft.Server{ID: id, Address: raft.ServerAddress(peer.Meta.Raft), Suffrage: raft.Nonvoter})
+			joining = append(joining, raft.Server{
+				ID:       id,
+				Address:  raft.ServerAddress(peer.Meta.Raft),
+				Suffrage: raft.Nonvoter,
+			})
 		}
 	}
 	return joining
 }
 
-// addressTaken reports whether the peer's address is configured for another server.
+// addressTaken reports whether the peer's address is configured for another server. If so, it also
+// records that as the reason why the peer cannot join.
 func (m *members) addressTaken(peer identity.Peer) bool {
 	holder, ok := m.holder[raft.ServerAddress(peer.Meta.Raft)]
 	if !ok || holder == raft.ServerID(peer.ID) {
 		return false
 	}
-	m.blocked[raft.ServerID(peer.ID)] = fmt.Sprintf("its address %s is that of peer %s: remove that peer or correct the address",
+	m.blocked[raft.ServerID(peer.ID)] = fmt.Sprintf("its address %s is that of peer %s: "+
+		"remove that peer or correct the address",
 		peer.Meta.Raft, holder)
 	return true
 }
@@ -352,7 +369,8 @@ func (p *Stopwatch) Observe(now time.Time, current []raft.ServerID) map[raft.Ser
 		if !ok {
 			start = now
 		}
-		since[id], kept[id] = start, now.Sub(start)
+		since[id] = start
+		kept[id] = now.Sub(start)
 	}
 	p.since = since
 	return kept

@@ -299,7 +299,31 @@ func TestCaughtUpAllowsForEntriesUnderWay(t *testing.T) {
 	for _, test := range []struct {
 		applied, commit uint64
 		want            bool
-	}{{0, 5, false}, {1, 5, true}, {10, 5, true}, {1000, 1000 + promotionLag, true}, {1000, 1001 + promotionLag, false}, {0, 10000, false}} {
+	}{{
+		applied: 0,
+		commit:  5,
+		want:    false,
+	}, {
+		applied: 1,
+		commit:  5,
+		want:    true,
+	}, {
+		applied: 10,
+		commit:  5,
+		want:    true,
+	}, {
+		applied: 1000,
+		commit:  1000 + promotionLag,
+		want:    true,
+	}, {
+		applied: 1000,
+		commit:  1001 + promotionLag,
+		want:    false,
+	}, {
+		applied: 0,
+		commit:  10000,
+		want:    false,
+	}} {
 		if got := CaughtUp(test.applied, test.commit); got != test.want {
 			t.Errorf("CaughtUp(%d, %d) is %v", test.applied, test.commit, got)
 		}

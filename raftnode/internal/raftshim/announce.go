@@ -29,8 +29,8 @@ type raftStatus interface {
 
 // followerProgress is what the leader knows of one follower. It has at most one announcement on its way.
 type followerProgress struct {
-	send    func(*raft.AppendEntriesRequest) // Raft's own messages find every fault
-	last    raft.AppendEntriesRequest        // names the last entry that it has, and the commit index that it was told
+	send    func(*raft.AppendEntriesRequest) // ignores errors, because Raft's own messages detect them
+	last    raft.AppendEntriesRequest        // names its last entry, and the commit index that it was told
 	sending bool
 }
 
@@ -46,18 +46,22 @@ func (p *Transport) Announce(index uint64) {
 	}
 }
 
-// recordAccepted notes that a follower has accepted a message of Raft.
+// recordAccepted records that a follower has accepted an AppendEntries request of Raft.
 func (a *announcer) recordAccepted(id raft.ServerID, address raft.ServerAddress, m *raft.AppendEntriesRequest) {
 	a.recordSent(id, m, func(m *raft.AppendEntriesRequest) {
 		_ = a.transport.AppendEntries(id, address, m, new(raft.AppendEntriesResponse))
 	})
 }
 
-// recordSent notes that a follower has a message of Raft, or gets it before all that is given to send.
+// recordSent records that a follower has received m, or will receive it before anything that is
+// passed to send. It then sends an announcement if one is due.
 func (a *announcer) recordSent(id raft.ServerID, m *raft.AppendEntriesRequest, send func(*raft.AppendEntriesRequest)) {
+	// Turn m into a request without entries that follows m's last entry.
 	last := *m
 	if n := len(m.Entries); n > 0 {
-		last.Entries, last.PrevLogEntry, last.PrevLogTerm = nil, m.Entries[n-1].Index, m.Entries[n-1].Term
+		last.Entries = nil
+		last.PrevLogEntry = m.Entries[n-1].Index
+		last.PrevLogTerm = m.Entries[n-1].Term
 	}
 	commitOnlyCompared(&last)
 	a.mu.Lock()
@@ -66,7 +70,8 @@ func (a *announcer) recordSent(id raft.ServerID, m *raft.AppendEntriesRequest, s
 		return
 	}
 	if m.Term > a.term {
-		a.term, a.followers = m.Term, map[raft.ServerID]*followerProgress{}
+		a.term = m.Term
+		a.followers = map[raft.ServerID]*followerProgress{}
 	}
 	f := a.followers[id]
 	if f == nil {
@@ -74,23 +79,28 @@ func (a *announcer) recordSent(id raft.ServerID, m *raft.AppendEntriesRequest, s
 		a.followers[id] = f
 	}
 	last.LeaderCommitIndex = max(last.LeaderCommitIndex, min(f.last.LeaderCommitIndex, last.PrevLogEntry))
-	f.send, f.last = send, last
+	f.send = send
+	f.last = last
 	a.announceIfDue(f)
 }
 
 // announceIfDue sends an announcement if one is due. The caller holds a.mu.
 func (a *announcer) announceIfDue(f *followerProgress) {
-	if a.raft == nil || f.sending || f.last.PrevLogEntry < a.wanted || f.last.LeaderCommitIndex >= a.wanted {
+	hasEntry := f.last.PrevLogEntry >= a.wanted
+	knowsCommit := f.last.LeaderCommitIndex >= a.wanted
+	if a.raft == nil || f.sending || !hasEntry || knowsCommit {
 		return
 	}
-	// The commit index of a later term says nothing about the entries of this one. So the
-	// look at the term comes second.
-	m, send := f.last, f.send
+	// The commit index of a later term says nothing about the entries of this one. So check
+	// the term after reading the commit index.
+	m := f.last
+	send := f.send
 	m.LeaderCommitIndex = min(a.raft.CommitIndex(), m.PrevLogEntry)
 	if a.raft.State() != raft.Leader || a.raft.CurrentTerm() != m.Term { //mutant:commit-of-a-later-term-announced
 		return
 	}
-	f.last.LeaderCommitIndex, f.sending = max(m.LeaderCommitIndex, a.wanted), true
+	f.last.LeaderCommitIndex = max(m.LeaderCommitIndex, a.wanted)
+	f.sending = true
 	a.sending.Go(func() {
 		send(&m)
 		a.mu.Lock()

@@ -30,9 +30,13 @@ type voteRequest struct {
 	preVote bool
 }
 
-// isEarlierThan reports whether a request belongs to an earlier round. A pre-vote follows the vote of its term.
+// isEarlierThan reports whether a request belongs to an earlier round. Within a term, the vote comes
+// first, and the pre-vote for the next term follows.
 func (r voteRequest) isEarlierThan(other voteRequest) bool {
-	return r.term < other.term || r.term == other.term && !r.preVote && other.preVote
+	if r.term != other.term {
+		return r.term < other.term
+	}
+	return !r.preVote && other.preVote
 }
 
 // errRoundOver ends a request whose candidate has given up while it wrote its own vote.
@@ -46,7 +50,9 @@ var errSupportsOther = errors.New("this node supports another candidate")
 
 // RequestVote implements [raft.Transport]. A node asks for no vote before it serves, nor
 // while it withholds its own, which every candidate counts.
-func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (p *Transport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	return p.repeatVoteRequest(id, &voteRequest{term: args.Term}, func() (decided bool, err error) {
 		p.votes.waitUntilFree()
 		*resp = raft.RequestVoteResponse{}
@@ -56,7 +62,9 @@ func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 }
 
 // RequestPreVote implements [raft.WithPreVote]. Its request names the term after the current one.
-func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (p *Transport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	return p.repeatVoteRequest(id, &voteRequest{term: args.Term - 1, preVote: true}, func() (decided bool, err error) {
 		if p.campaign.isPaused() {
 			return false, errSupportsOther
@@ -65,7 +73,8 @@ func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 		if err := p.WithPreVote.RequestPreVote(id, target, args, resp); err != nil {
 			return false, err
 		}
-		if resp.Granted && p.campaign.isPaused() { // two requests have crossed, and both candidates would vote for themselves
+		// If two pre-votes have crossed, both candidates would go on to vote for themselves.
+		if resp.Granted && p.campaign.isPaused() {
 			return false, errSupportsOther
 		}
 		return resp.Granted || resp.Term > args.Term, nil
@@ -74,7 +83,9 @@ func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 
 // repeatVoteRequest asks a voter until it has decided, or until this node's round as a candidate
 // is over. It returns the error of the last attempt.
-func (p *Transport) repeatVoteRequest(id raft.ServerID, asked *voteRequest, ask func() (decided bool, err error)) error {
+func (p *Transport) repeatVoteRequest(
+	id raft.ServerID, asked *voteRequest, ask func() (decided bool, err error),
+) error {
 	r := p.serving.Load()
 	if r == nil {
 		return errNotServing
@@ -128,7 +139,10 @@ func (c *campaign) revokeRivalPreVote(command, answer any, r *raft.Raft) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last := c.latest[raft.ServerID(asked.ID)]; last == nil || *last != (voteRequest{term: asked.Term, preVote: true}) { // or it has given up
+	// A candidate that is back at the pre-vote has given up this term, and has no rival in it.
+	last := c.latest[raft.ServerID(asked.ID)]
+	gaveUp := last != nil && *last == voteRequest{term: asked.Term, preVote: true}
+	if !gaveUp {
 		granted.Granted = false
 	}
 }
@@ -139,7 +153,8 @@ func (c *campaign) isPaused() bool {
 	return time.Now().Before(c.pausedUntil)
 }
 
-// recordResponse notes this node's answer to a message. The election timeout is that of this node.
+// recordResponse pauses this node's own elections after it has granted a vote or a pre-vote. The
+// pause ends when the node accepts a leader's request. The timeouts are those of this node.
 func (c *campaign) recordResponse(answer any, heartbeat, election time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

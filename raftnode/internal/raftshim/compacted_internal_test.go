@@ -118,10 +118,10 @@ func TestG5_EntriesThatFollowASnapshotAreTaken(t *testing.T) {
 		conflict        bool // entry 7 has another term
 		commit, applied uint64
 	}{
-		{"from right behind the snapshot", 5, 8, false, 8, 8},
-		{"from within the snapshot", 3, 8, false, 8, 8},
-		{"all within the snapshot", 2, 4, false, 8, 6},
-		{"another end than the follower's", 4, 7, true, 7, 7},
+		{name: "from right behind the snapshot", prev: 5, upTo: 8, conflict: false, commit: 8, applied: 8},
+		{name: "from within the snapshot", prev: 3, upTo: 8, conflict: false, commit: 8, applied: 8},
+		{name: "all within the snapshot", prev: 2, upTo: 4, conflict: false, commit: 8, applied: 6},
+		{name: "another end than the follower's", prev: 4, upTo: 7, conflict: true, commit: 7, applied: 7},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -17,12 +17,13 @@ const (
 // Proximity tells from round trips whether other nodes are near. The zero value has seen no quick one.
 type Proximity struct{ lastQuick time.Time }
 
-// RecordRoundTrip notes a round trip, and reports whether it was quick.
-func (n *Proximity) RecordRoundTrip(after time.Duration) (quick bool) {
-	if quick = after < FarAfter; quick {
-		n.lastQuick = time.Now()
+// RecordRoundTrip records the duration of a round trip, and reports whether it was quick.
+func (n *Proximity) RecordRoundTrip(took time.Duration) (quick bool) {
+	if took >= FarAfter {
+		return false
 	}
-	return quick
+	n.lastQuick = time.Now()
+	return true
 }
 
 // Near reports whether a recent round trip was quick.

@@ -15,7 +15,7 @@
 //   - [Transport.SetHeartbeatHandler]: Raft changes its term and role beside its main loop.
 //   - [ChangesOnly]: Raft writes a term again that has not changed.
 //   - pipeline: after a refusal in a pipeline, Raft may never send entries again.
-//   - handovers: a second transfer of leadership can block Raft for good.
+//   - transfers: a second transfer of leadership can block Raft for good.
 //   - [Logger]: Raft logs every failed attempt to reach a peer.
 //
 // Some corrections stand where they act. The package wire ties each message to the

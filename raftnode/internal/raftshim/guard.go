@@ -74,7 +74,7 @@ type Guard struct {
 	mu         sync.Mutex
 	refused    map[string]*RefusedPeer
 	higherTerm struct {
-		term  uint64    // in which a non-voter answered with a higher one
+		term  uint64    // this leader's term, in which a non-voter responded with a higher one
 		since time.Time // its first such answer
 	}
 }
@@ -106,27 +106,35 @@ func (g *Guard) HasRejoined(ctx context.Context, node string, directory fsm.Dire
 // AdmitRequest returns an error unless the message is from a voter, in its own name, with a
 // plausible term and readable content.
 func (g *Guard) AdmitRequest(ctx context.Context, node string, command any) error {
-	e := g.membership.Load()
-	if e == nil {
+	membership := g.membership.Load()
+	if membership == nil {
 		return fmt.Errorf("this node is starting")
 	}
-	err := g.checkSender(ctx, *e, node, command)
-	if term := termOf(command); err == nil && isTermJump(term, (*e).CurrentTerm()) { //mutant:any-term-is-taken
-		err = fmt.Errorf("term %d is over %d ahead of term %d", term, maxTermJump, (*e).CurrentTerm())
-	}
-	if err == nil {
-		err = checkDecodable(command)
-	}
-	if snapshot, ok := command.(*raft.InstallSnapshotRequest); err == nil && ok {
-		err = checkSnapshotRequest(snapshot, (*e).CurrentTerm())
-	}
+	err := g.checkRequest(ctx, *membership, node, command)
 	if err != nil {
 		g.recordRejection(node, err)
 	}
 	return err
 }
 
-// MayBeVoter reports whether a node may be a voter. Others have little to say.
+// checkRequest checks the sender, the term and the content of a request, in that order.
+func (g *Guard) checkRequest(ctx context.Context, m Membership, node string, command any) error {
+	if err := g.checkSender(ctx, m, node, command); err != nil {
+		return err
+	}
+	if term := termOf(command); isTermJump(term, m.CurrentTerm()) { //mutant:any-term-is-taken
+		return fmt.Errorf("term %d is over %d ahead of term %d", term, maxTermJump, m.CurrentTerm())
+	}
+	if err := checkDecodable(command); err != nil {
+		return err
+	}
+	if snapshot, ok := command.(*raft.InstallSnapshotRequest); ok {
+		return checkSnapshotRequest(snapshot, m.CurrentTerm())
+	}
+	return nil
+}
+
+// MayBeVoter reports whether a node may be a voter. Only such a node may send large messages.
 func (g *Guard) MayBeVoter(ctx context.Context, node string) bool {
 	if e := g.membership.Load(); e != nil {
 		switch (*e).Role(ctx, node) {
@@ -195,7 +203,8 @@ func (*Guard) checkSender(ctx context.Context, e Membership, node string, comman
 	}
 	switch e.Role(ctx, node) {
 	case UnknownRole:
-		if !e.MayLead(ctx, node) { // a single high term would keep this node out for good //mutant:new-node-hears-strangers
+		// A single high term from a non-member would keep this node out for good.
+		if !e.MayLead(ctx, node) { //mutant:new-node-hears-strangers
 			return fmt.Errorf("message %T comes from node %q, which is not known as a voter", command, node)
 		}
 		fallthrough
@@ -242,7 +251,8 @@ func (g *Guard) shouldStepDown(term uint64, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.higherTerm.term != term {
-		g.higherTerm.term, g.higherTerm.since = term, now
+		g.higherTerm.term = term
+		g.higherTerm.since = now
 	}
 	return now.Sub(g.higherTerm.since) >= stepDownAfter //mutant:non-voter-ends-every-term
 }
@@ -278,7 +288,8 @@ func (g *Guard) recordRejection(node string, err error) {
 		g.refused[node] = r
 		g.logger.Warn("rejected Raft message", "peer", node, "error", err)
 	}
-	r.Reason, r.At = err.Error(), time.Now()
+	r.Reason = err.Error()
+	r.At = time.Now()
 	r.Count++
 }
 

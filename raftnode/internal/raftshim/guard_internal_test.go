@@ -68,22 +68,46 @@ func TestWhichMessagesOfRaftCount(t *testing.T) {
 		term     uint64
 		admitted func(kind string) bool
 	}{
-		{"a voter", "v", "v", term + 1, all},
-		{"a voter that does not lead", "f", "f", term, func(kind string) bool { return kind != "election" }},
-		{"the furthest term", "v", "v", term + maxTermJump, all},
-		{"a term beyond it", "v", "v", term + maxTermJump + 1, func(kind string) bool { return kind == "election" }},
-		{"the last term", "v", "v", math.MaxUint64, func(kind string) bool { return kind == "election" }},
-		{"a voter in the name of another", "v", "w", term, none},
-		{"a voter that gives no name", "v", "", term, none},
-		{"a non-voter", "n", "n", term, none},
-		{"a non-voter in the name of a voter", "n", "v", term, none},
-		{"a stranger", "s", "s", term, none},
-		{"a stranger in the name of a voter", "s", "v", term, none},
-		{"a leader that is not known here yet", "l", "l", term, func(kind string) bool {
-			return kind == "heartbeat" || kind == "entries" || kind == "snapshot"
-		}},
-		{"a node with an empty log is asked", "u", "u", term, all},
-		{"a node with an empty log is asked by a stranger", "d", "d", term, none},
+		{name: "a voter", from: "v", sender: "v", term: term + 1, admitted: all},
+		{
+			name:     "a voter that does not lead",
+			from:     "f",
+			sender:   "f",
+			term:     term,
+			admitted: func(kind string) bool { return kind != "election" },
+		},
+		{name: "the furthest term", from: "v", sender: "v", term: term + maxTermJump, admitted: all},
+		{
+			name:     "a term beyond it",
+			from:     "v",
+			sender:   "v",
+			term:     term + maxTermJump + 1,
+			admitted: func(kind string) bool { return kind == "election" },
+		},
+		{
+			name:     "the last term",
+			from:     "v",
+			sender:   "v",
+			term:     math.MaxUint64,
+			admitted: func(kind string) bool { return kind == "election" },
+		},
+		{name: "a voter in the name of another", from: "v", sender: "w", term: term, admitted: none},
+		{name: "a voter that gives no name", from: "v", sender: "", term: term, admitted: none},
+		{name: "a non-voter", from: "n", sender: "n", term: term, admitted: none},
+		{name: "a non-voter in the name of a voter", from: "n", sender: "v", term: term, admitted: none},
+		{name: "a stranger", from: "s", sender: "s", term: term, admitted: none},
+		{name: "a stranger in the name of a voter", from: "s", sender: "v", term: term, admitted: none},
+		{
+			name:   "a leader that is not known here yet",
+			from:   "l",
+			sender: "l",
+			term:   term,
+			admitted: func(kind string) bool {
+				return kind == "heartbeat" || kind == "entries" || kind == "snapshot"
+			},
+		},
+		{name: "a node with an empty log is asked", from: "u", sender: "u", term: term, admitted: all},
+		{name: "a node with an empty log is asked by a stranger", from: "d", sender: "d", term: term, admitted: none},
 	} {
 		guard := NewGuard(hclog.NewNullLogger())
 		for kind, message := range messages(test.sender, test.term) {
@@ -175,7 +199,27 @@ func TestANonVoterCausesAnElectionOnceAMinute(t *testing.T) {
 			term  uint64
 			after time.Duration
 			heard bool
-		}{{7, 0, false}, {7, stepDownAfter - 1, false}, {7, 1, true}, {8, 0, false}, {8, stepDownAfter, true}} {
+		}{{
+			term:  7,
+			after: 0,
+			heard: false,
+		}, {
+			term:  7,
+			after: stepDownAfter - 1,
+			heard: false,
+		}, {
+			term:  7,
+			after: 1,
+			heard: true,
+		}, {
+			term:  8,
+			after: 0,
+			heard: false,
+		}, {
+			term:  8,
+			after: stepDownAfter,
+			heard: true,
+		}} {
 			<-time.After(answer.after)
 			if err := guard.CheckResponseTerm(t.Context(), "n", answer.term, 9); (err == nil) != answer.heard {
 				t.Errorf("at %v: %v", time.Now(), err)

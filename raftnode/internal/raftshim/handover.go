@@ -50,11 +50,13 @@ func (h *transfers) begin(r *raft.Raft, to *raft.Server) (*raft.Server, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r.CurrentTerm() == h.term { //mutant:second-transfer-to-a-silent-voter
-		if to = h.bestSuccessor(r.GetConfiguration().Configuration(), to); to == nil {
+		to = h.bestSuccessor(r.GetConfiguration().Configuration(), to)
+		if to == nil {
 			return nil, errNoSuccessor
 		}
 	}
-	h.term, h.rounds = r.CurrentTerm(), map[raft.ServerID]int{}
+	h.term = r.CurrentTerm()
+	h.rounds = map[raft.ServerID]int{}
 	return to, nil
 }
 
@@ -64,7 +66,8 @@ func (h *transfers) bestSuccessor(cfg raft.Configuration, wanted *raft.Server) (
 	most := roundsBetweenTransfers - 1
 	for _, s := range cfg.Servers {
 		if s.Suffrage == raft.Voter && (wanted == nil || s.ID == wanted.ID) && h.rounds[s.ID] > most {
-			best, most = &s, h.rounds[s.ID]
+			best = &s
+			most = h.rounds[s.ID]
 		}
 	}
 	return best

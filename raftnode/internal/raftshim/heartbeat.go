@@ -57,13 +57,16 @@ func (h *heartbeats) put(id raft.ServerID, c *contact) {
 	}
 }
 
-// heartbeatWithGrace sends a heartbeat, unless one is still on its way. It excuses the follower
-// until that has been silent for Excuse.
-func (p *Transport) heartbeatWithGrace(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// heartbeatWithGrace sends a heartbeat, unless one is still in flight. If the response fails or is
+// late, Raft gets a made-up refusal, until the follower has been unreachable for HeartbeatGrace.
+func (p *Transport) heartbeatWithGrace(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	c := p.heartbeats.take(id, args.Term)
 	defer p.heartbeats.put(id, c)
 	if c.pending == nil {
-		pending, request := make(chan heartbeatAnswer, 1), *args
+		pending := make(chan heartbeatAnswer, 1)
+		request := *args
 		c.pending = pending
 		p.heartbeats.sending.Go(func() {
 			var a heartbeatAnswer
@@ -71,22 +74,27 @@ func (p *Transport) heartbeatWithGrace(id raft.ServerID, target raft.ServerAddre
 			pending <- a
 		})
 	}
-	excused := time.Since(c.answered) < p.HeartbeatGrace //mutant:silent-follower-excused-for-ever
+
+	// Within the grace period, wait only briefly. Afterwards, wait for the real outcome.
+	inGrace := time.Since(c.answered) < p.HeartbeatGrace //mutant:silent-follower-excused-for-ever
 	var late <-chan time.Time
-	if excused {
+	if inGrace {
 		late = time.After(p.Heartbeat / 4)
 	}
 	select {
 	case a := <-c.pending:
-		if c.pending = nil; a.err == nil {
+		c.pending = nil
+		if a.err == nil {
 			c.answered = time.Now()
 		}
-		if a.err == nil || !excused {
+		if a.err == nil || !inGrace {
 			*resp = a.AppendEntriesResponse
 			return a.err
 		}
 	case <-late:
 	}
+
+	// Raft counts this refusal as contact with the follower.
 	*resp = raft.AppendEntriesResponse{Term: args.Term}
 	return nil
 }

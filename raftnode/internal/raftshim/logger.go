@@ -62,7 +62,8 @@ func (l *Logger) shouldLog(msg string, args []any) ([]any, bool) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	key, now := msg+"\x00"+peer, time.Now()
+	key := msg + "\x00" + peer
+	now := time.Now()
 	r, known := l.lastLogged[key]
 	switch {
 	case !known:

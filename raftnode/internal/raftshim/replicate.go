@@ -9,7 +9,9 @@ import (
 )
 
 // AppendEntries implements [raft.Transport].
-func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (p *Transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	if p.resigned.Load() {
 		return raft.ErrTransportShutdown
 	}
@@ -20,7 +22,9 @@ func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 }
 
 // send sends a message of Raft, and notes what the answer tells about the follower.
-func (p *Transport) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (p *Transport) send(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	began := time.Now()
 	err := p.Transport.AppendEntries(id, target, args, resp)
 	switch {
@@ -74,14 +78,18 @@ type pipeline struct {
 var errNear = errors.New("the follower has turned out to be near, and needs no pipeline")
 
 // AppendEntries implements [raft.AppendPipeline].
-func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *pipeline) AppendEntries(
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (raft.AppendFuture, error) {
 	if !p.transport.distances.isFar(p.follower) {
 		return nil, errNear
 	}
 	sent, err := p.send(args, resp)
 	if err == nil {
 		// An announcement cannot overtake these entries, so it need not wait for their answer.
-		p.transport.announcer.recordSent(p.follower, args, func(m *raft.AppendEntriesRequest) { _, _ = p.send(m, new(raft.AppendEntriesResponse)) })
+		p.transport.announcer.recordSent(p.follower, args, func(m *raft.AppendEntriesRequest) {
+			_, _ = p.send(m, new(raft.AppendEntriesResponse))
+		})
 	}
 	return sent, err
 }

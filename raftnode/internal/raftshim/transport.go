@@ -21,7 +21,7 @@ import (
 //   - Entries that follow an index inside a snapshot, see dropBefore.
 //   - The first entries of a new node: Transport rejects them until the node's
 //     membership is committed, see confirmOwnMembership.
-//   - A second transfer of leadership to a silent voter, see handovers.
+//   - A second transfer of leadership to a silent voter, see transfers.
 type Transport struct {
 	raft.Transport
 	raft.WithPreVote
@@ -53,12 +53,26 @@ type Transport struct {
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no
 // message on until Serve runs. If confirmOwnMembership returns an error, the node rejects its first
 // entries with that error.
-func NewTransport(t raft.Transport, logs raft.LogStore, snapshots raft.SnapshotStore, votes *Votes, confirmMembership func(ctx context.Context, leader string) error) *Transport {
+func NewTransport(
+	t raft.Transport,
+	logs raft.LogStore,
+	snapshots raft.SnapshotStore,
+	votes *Votes,
+	confirmMembership func(ctx context.Context, leader string) error,
+) *Transport {
 	tail := &tailLog{LogStore: logs}
 	p := &Transport{
-		Transport: t, Logs: tail, Snapshots: &verifiedSnapshots{snapshots, &tail.installing},
-		tail: tail, consumer: make(chan raft.RPC), confirmMembership: confirmMembership, votes: votes, BeforeTransfer: func() {},
-		announcer: announcer{transport: t}, stopped: make(chan struct{}), Heartbeat: time.Second,
+		Transport:         t,
+		Logs:              tail,
+		Snapshots:         &verifiedSnapshots{snapshots, &tail.installing},
+		tail:              tail,
+		consumer:          make(chan raft.RPC),
+		confirmMembership: confirmMembership,
+		votes:             votes,
+		BeforeTransfer:    func() {},
+		announcer:         announcer{transport: t},
+		stopped:           make(chan struct{}),
+		Heartbeat:         time.Second,
 	}
 	p.WithPreVote, _ = t.(raft.WithPreVote)
 	return p
@@ -76,7 +90,9 @@ func (p *Transport) Close() error {
 }
 
 // TimeoutNow implements [raft.Transport]. Raft sends it to hand leadership over.
-func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (p *Transport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	p.BeforeTransfer()
 	return p.Transport.TimeoutNow(id, target, args, resp)
 }
@@ -86,15 +102,19 @@ func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	p.serving.Store(r)
 	defer close(p.stopped)
-	defer p.announcer.serve(r)()
+	stopAnnouncing := p.announcer.serve(r)
+	defer stopAnnouncing()
 	for {
 		select {
 		case rpc := <-p.Transport.Consumer():
-			denied := voteRejection(rpc.Command, r.CurrentTerm())
-			if denied == nil {
+			rejection := voteRejection(rpc.Command, r.CurrentTerm())
+			if rejection == nil { // not a request for a vote
 				p.handleRPC(ctx, rpc, r)
-			} else if p.votes.voteUnlessWithheld(func() { p.handleRPC(ctx, rpc, r) }) {
-				rpc.Respond(denied, nil)
+				continue
+			}
+			withheld := p.votes.voteUnlessWithheld(func() { p.handleRPC(ctx, rpc, r) })
+			if withheld {
+				rpc.Respond(rejection, nil)
 			}
 		case <-ctx.Done():
 			return
@@ -102,8 +122,10 @@ func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	}
 }
 
+// handleRPC passes one request on to Raft, with the corrections that [Transport] lists.
 func (p *Transport) handleRPC(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
-	if leader, brings := carriesLog(rpc.Command); brings && r.LastIndex() == 0 {
+	// A node with an empty log accepts entries only once its membership is committed.
+	if leader, carries := carriesLog(rpc.Command); carries && r.LastIndex() == 0 {
 		if err := p.confirmMembership(ctx, leader); err != nil {
 			if rpc.Reader != nil {
 				_, _ = io.Copy(io.Discard, rpc.Reader) // drains the content, so that the next message can follow
@@ -112,28 +134,36 @@ func (p *Transport) handleRPC(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
 			return
 		}
 	}
-	install, ok := rpc.Command.(*raft.InstallSnapshotRequest)
-	if ok && install.LastLogIndex <= r.AppliedIndex() { //mutant:snapshot-that-is-late
+
+	// Acknowledge a snapshot that this node has already applied, without installing it.
+	install, isSnapshot := rpc.Command.(*raft.InstallSnapshotRequest)
+	if isSnapshot && install.LastLogIndex <= r.AppliedIndex() { //mutant:snapshot-that-is-late
 		_, err := io.Copy(io.Discard, rpc.Reader)
 		rpc.Respond(&raft.InstallSnapshotResponse{
 			RPCHeader: install.RPCHeader, Term: r.CurrentTerm(), Success: install.Term >= r.CurrentTerm(),
 		}, err)
 		return
 	}
-	if ok {
+
+	// Before any other snapshot, make a candidate a follower, and protect the entries after it.
+	if isSnapshot {
 		p.callRaft(ctx, raft.RPC{Command: heartbeatBefore(install)}) //mutant:candidate-keeps-a-silent-leader
 		p.tail.installing.Store(install.LastLogIndex)
 		defer p.tail.installing.Store(0) //mutant:installing-for-ever
 	}
-	passed := rpc
+
+	// Let Raft handle the request, and pass its response on.
+	corrected := rpc
 	if entries, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-		passed.Command = p.correctAppendEntries(entries, r)
+		corrected.Command = p.correctAppendEntries(entries, r)
 	}
-	if answer, answered := p.callRaft(ctx, passed); answered {
-		p.campaign.revokeRivalPreVote(rpc.Command, answer.Response, r)
-		p.campaign.recordResponse(answer.Response, p.Heartbeat, r.ReloadableConfig().ElectionTimeout)
-		rpc.RespChan <- answer
+	answer, answered := p.callRaft(ctx, corrected)
+	if !answered {
+		return
 	}
+	p.campaign.revokeRivalPreVote(rpc.Command, answer.Response, r)
+	p.campaign.recordResponse(answer.Response, p.Heartbeat, r.ReloadableConfig().ElectionTimeout)
+	rpc.RespChan <- answer
 }
 
 // callRaft gives Raft a message and waits for the answer until ctx ends.
@@ -218,7 +248,8 @@ func (p *Transport) firstIndex(r *raft.Raft) (uint64, error) {
 func dropBefore(first uint64, m *raft.AppendEntriesRequest) {
 	if m.PrevLogEntry < first {
 		m.Entries = m.Entries[min(first-1-m.PrevLogEntry, uint64(len(m.Entries))):]
-		m.PrevLogEntry, m.PrevLogTerm = 0, 0
+		m.PrevLogEntry = 0
+		m.PrevLogTerm = 0
 	}
 }
 

@@ -27,10 +27,10 @@ func TestSnapshotsThatComeTooLateAreNotInstalled(t *testing.T) {
 		succeeds  bool
 		installed bool
 	}{
-		{"late", 1, 100, true, false},
-		{"of what is applied", 0, 100, true, false},
-		{"late, of a leader that is deposed", 1, 1, false, false},
-		{"of what is not applied, and cannot be read", -5, 100, false, false},
+		{name: "late", behind: 1, term: 100, succeeds: true, installed: false},
+		{name: "of what is applied", behind: 0, term: 100, succeeds: true, installed: false},
+		{name: "late, of a leader that is deposed", behind: 1, term: 1, succeeds: false, installed: false},
+		{name: "of what is not applied, and cannot be read", behind: -5, term: 100, succeeds: false, installed: false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -22,7 +22,13 @@ type verifiedSnapshots struct {
 }
 
 // Create implements [raft.SnapshotStore].
-func (v *verifiedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (v *verifiedSnapshots) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	configuration raft.Configuration,
+	configurationIndex uint64,
+	trans raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := v.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
 	if err != nil || v.installing.Load() != index {
 		return sink, err
@@ -37,7 +43,8 @@ func (v *verifiedSnapshots) Create(version raft.SnapshotVersion, index, term uin
 func verify(content *io.PipeReader, index uint64) error {
 	state, err := fsm.ReadState(content)
 	if err == nil && state.Index() > index {
-		err = fmt.Errorf("the snapshot goes up to entry %d and is said to go up to %d: %w", state.Index(), index, fsm.ErrInvalid)
+		err = fmt.Errorf("the snapshot goes up to entry %d and is said to go up to %d: %w",
+			state.Index(), index, fsm.ErrInvalid)
 	}
 	if err == nil {
 		_, err = io.Copy(io.Discard, content)
@@ -48,7 +55,7 @@ func verify(content *io.PipeReader, index uint64) error {
 
 // verifiedSink receives a snapshot from a leader. Raft closes or cancels each one,
 // sometimes twice. This node may also be taking its own snapshot up to the same entry,
-// and [clone.Persist] closes that one first.
+// and the replica closes that one first.
 type verifiedSink struct {
 	raft.SnapshotSink
 	to     *io.PipeWriter

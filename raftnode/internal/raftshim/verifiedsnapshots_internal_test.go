@@ -25,12 +25,12 @@ func TestSnapshotsAreReadBeforeTheyAreKept(t *testing.T) {
 		index   uint64
 		kept    bool
 	}{
-		"a snapshot": {good.Bytes(), 9, true},
-		"one whose last entries are not commands": {good.Bytes(), 12, true},
-		"one of a later state":                    {good.Bytes(), 8, false},
-		"garbage":                                 {bytes.Repeat([]byte("x"), 1<<20), 9, false},
-		"nothing":                                 {nil, 9, false},
-		"one that is torn":                        {good.Bytes()[:good.Len()-1], 9, false},
+		"a snapshot": {content: good.Bytes(), index: 9, kept: true},
+		"one whose last entries are not commands": {content: good.Bytes(), index: 12, kept: true},
+		"one of a later state":                    {content: good.Bytes(), index: 8, kept: false},
+		"garbage":                                 {content: bytes.Repeat([]byte("x"), 1<<20), index: 9, kept: false},
+		"nothing":                                 {content: nil, index: 9, kept: false},
+		"one that is torn":                        {content: good.Bytes()[:good.Len()-1], index: 9, kept: false},
 	} {
 		var installing atomic.Uint64
 		store, err := raft.NewFileSnapshotStoreWithLogger(t.TempDir(), 2, hclog.NewNullLogger())

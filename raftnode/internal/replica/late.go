@@ -25,7 +25,7 @@ func (r *Replica) applyRequest(meta fsm.Meta, cmd fsm.Command, id string) error 
 	late := map[string]bool{}
 	maps.Copy(late, r.Late())
 	late[id] = r.WallClock().Sub(meta.At.Time()) > fsm.RequestLifetime
-	maps.DeleteFunc(late, func(id string, is bool) bool { return !is || !r.state.Pending(id) })
+	maps.DeleteFunc(late, func(id string, isLate bool) bool { return !isLate || !r.state.Pending(id) })
 	r.late.Store(&late)
 	return nil
 }

@@ -42,7 +42,12 @@ var _ raft.BatchingFSM = (*Replica)(nil)
 // New returns a replica with an empty state.
 func New(logger hclog.Logger) *Replica {
 	return &Replica{
-		Reconfigured: func() {}, WallClock: time.Now, state: fsm.NewState(), changed: make(chan struct{}), watched: map[string]chan struct{}{}, logger: logger,
+		Reconfigured: func() {},
+		WallClock:    time.Now,
+		state:        fsm.NewState(),
+		changed:      make(chan struct{}),
+		watched:      map[string]chan struct{}{},
+		logger:       logger,
 	}
 }
 
@@ -88,7 +93,8 @@ func (r *Replica) apply(entry *raft.Log) error {
 
 // completeMeta adds what Raft knows about an entry.
 func completeMeta(meta fsm.Meta, entry *raft.Log) fsm.Meta {
-	meta.Index, meta.Term = entry.Index, entry.Term
+	meta.Index = entry.Index
+	meta.Term = entry.Term
 	if !entry.AppendedAt.IsZero() {
 		// Use the leader's clock, which also decides about deadlines, and not that of the
 		// node that received the request.
@@ -133,7 +139,8 @@ func (r *Replica) Restore(rc io.ReadCloser) error {
 	if now := r.state.Index(); state.Index() < now {
 		return fmt.Errorf("a snapshot of index %d came too late: %d is applied", state.Index(), now)
 	}
-	r.state, r.sinceSnapshot = state, Amount{}
+	r.state = state
+	r.sinceSnapshot = Amount{}
 	r.Reconfigured() //mutant:snapshot-hides-a-change-of-voters
 	r.shared.Store(nil)
 	r.wake()

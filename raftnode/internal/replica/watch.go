@@ -57,7 +57,8 @@ func (r *Replica) wake() {
 // wakeFor wakes the goroutines whose topics a command concerns. The caller holds r.mu, so they see
 // the change although it comes after this call.
 func (r *Replica) wakeFor(cmd fsm.Command) {
-	switch cluster, only := r.state.Concerns(cmd); {
+	cluster, only := r.state.Concerns(cmd)
+	switch {
 	case !only:
 		r.wakeWatchers() //mutant:members-sleep-through-a-change
 	case cluster != "":

@@ -37,14 +37,38 @@ func TestMembersWakeAtChangesThatConcernTheirCluster(t *testing.T) {
 		change  fsm.Command // nil: a snapshot
 		wakes   bool
 	}{
-		"its own service":                    {"n1@a", fsm.ReportStuck{Host: "n1@a", Stuck: true}, true},
-		"a record that only the API reads":   {"n1@a", fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, false},
-		"another member of its cluster":      {"n1@a", fsm.ReportStuck{Host: "n2@a", Stuck: true}, true},
-		"a member of another cluster":        {"n1@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, false},
-		"a command of unknown reach":         {"n1@a", fsm.SetFrozen{Cluster: "c@b", Frozen: true}, true},
-		"storage that another cluster finds": {"n1@a", fsm.ReportSites{Host: "n1@b"}, true},
-		"a snapshot":                         {"n1@a", nil, true},
-		"anything, before it registered":     {"n3@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, true},
+		"its own service": {
+			watcher: "n1@a",
+			change:  fsm.ReportStuck{Host: "n1@a", Stuck: true},
+			wakes:   true,
+		},
+		"a record that only the API reads": {
+			watcher: "n1@a",
+			change:  fsm.SetServiceDisabled{Host: "n1@a", Disabled: true},
+			wakes:   false,
+		},
+		"another member of its cluster": {
+			watcher: "n1@a",
+			change:  fsm.ReportStuck{Host: "n2@a", Stuck: true},
+			wakes:   true,
+		},
+		"a member of another cluster": {
+			watcher: "n1@a",
+			change:  fsm.ReportStuck{Host: "n1@b", Stuck: true},
+			wakes:   false,
+		},
+		"a command of unknown reach": {
+			watcher: "n1@a",
+			change:  fsm.SetFrozen{Cluster: "c@b", Frozen: true},
+			wakes:   true,
+		},
+		"storage that another cluster finds": {watcher: "n1@a", change: fsm.ReportSites{Host: "n1@b"}, wakes: true},
+		"a snapshot":                         {watcher: "n1@a", change: nil, wakes: true},
+		"anything, before it registered": {
+			watcher: "n3@a",
+			change:  fsm.ReportStuck{Host: "n1@b", Stuck: true},
+			wakes:   true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -69,10 +93,10 @@ func TestWatchersOfClustersAndOfNodesSleepThroughOtherChanges(t *testing.T) {
 		change          fsm.Command
 		clusters, nodes bool
 	}{
-		{fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, false, false},
-		{fsm.ReportStuck{Host: "n1@b", Stuck: true}, true, false},
-		{fsm.RemoveNode{ID: "n1"}, true, true},
-		{fsm.RegisterNode{Node: fsm.Node{ID: "n1"}}, true, true},
+		{change: fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, clusters: false, nodes: false},
+		{change: fsm.ReportStuck{Host: "n1@b", Stuck: true}, clusters: true, nodes: false},
+		{change: fsm.RemoveNode{ID: "n1"}, clusters: true, nodes: true},
+		{change: fsm.RegisterNode{Node: fsm.Node{ID: "n1"}}, clusters: true, nodes: true},
 	} {
 		r, apply := withMembers(t)
 		clusters, nodes := r.ViewClusters(func(*fsm.State) {}), r.ViewNodes(func(*fsm.State) {})

@@ -17,7 +17,7 @@ import (
 // might still accept a voter that has lost its directory. The two could then elect a
 // leader that lacks acknowledged entries.
 type Directories struct {
-	logged map[string][]registrationEntry  // by node, in log order; read when the log is opened, then constant
+	logged map[string][]registrationEntry  // by node, in log order; constant after ReadLog
 	state  atomic.Pointer[replica.Replica] // nil until the node has one
 }
 
@@ -27,7 +27,7 @@ type registrationEntry struct {
 	cmd   fsm.Command
 }
 
-// SetReplica makes the directories include those in a node's state.
+// SetReplica supplies the node's replicated state. Until then, [Directories.Check] rejects all nodes.
 func (d *Directories) SetReplica(state *replica.Replica) { d.state.Store(state) }
 
 // applyTo returns the node's registration after this entry, given the one before it. An entry
@@ -90,7 +90,8 @@ func (d *Directories) Registration(id string) (node fsm.Node) {
 	return node
 }
 
-// Check rejects a node whose directory does not follow from the known one.
+// Check returns an error unless a node presents its registered data directory, in the registered
+// start or a later one. It accepts any directory from a node that has registered none.
 func (d *Directories) Check(id string, presented fsm.Directory) error {
 	state := d.state.Load()
 	if state == nil {
@@ -109,10 +110,13 @@ func directoryError(id string, presented, known fsm.Directory) error {
 		return fmt.Errorf("the deployment was recovered without node %q, whose data directory is from before", id)
 	}
 	if presented.ID == known.ID {
-		return fmt.Errorf("the data directory of node %q is an older copy (start %d, start %d is known): it has forgotten votes and "+
-			"acknowledged changes; empty it and start the node again: it is taken back as a new one", id, presented.Start, known.Start)
+		return fmt.Errorf("the data directory of node %q is an older copy (start %d, start %d is known): "+
+			"it has forgotten votes and "+
+			"acknowledged changes; empty it and start the node again: it is taken back as a new one",
+			id, presented.Start, known.Start)
 	}
-	return fmt.Errorf("the data directory of node %q is not the one that is known (%s, not %s): it was emptied or replaced, and its votes are lost; "+
+	return fmt.Errorf("the data directory of node %q is not the one that is known (%s, not %s): "+
+		"it was emptied or replaced, and its votes are lost; "+
 		"the leader takes the node back as a new one while a majority of the others is up", id, presented.ID, known.ID)
 }
 
@@ -149,7 +153,7 @@ func (d *Directories) HasAddress(addr netip.Addr) (has bool) {
 		for node := range s.Nodes() {
 			for _, registered := range []string{node.Raft, node.Gossip, identity.APIAddress(node.API)} {
 				at, err := netip.ParseAddrPort(registered)
-				has = has || err == nil && at.Addr().Unmap() == addr
+				has = has || (err == nil && at.Addr().Unmap() == addr)
 			}
 		}
 	})

@@ -28,20 +28,85 @@ func TestWhichDirectoryIsKnown(t *testing.T) {
 		is     fsm.Directory
 		heard  bool
 	}{
-		"nothing is known":                                {nil, nil, dir("x", 1), true},
-		"the state knows it":                              {[]fsm.Command{register(dir("x", 2), "")}, nil, dir("x", 3), true},
-		"the state knows another":                         {[]fsm.Command{register(dir("x", 2), "")}, nil, dir("y", 1), false},
-		"only the log knows another":                      {nil, []fsm.Command{register(dir("x", 2), "")}, dir("y", 1), false},
-		"the log removes it":                              {nil, []fsm.Command{register(dir("x", 2), ""), removed("x")}, dir("y", 1), true},
-		"the log removes an earlier one":                  {nil, []fsm.Command{register(dir("x", 2), ""), register(dir("y", 1), "x"), removed("x")}, dir("z", 1), false},
-		"the state has applied the removal":               {[]fsm.Command{register(dir("x", 2), ""), removed("x"), register(dir("o", 1), "")}, []fsm.Command{register(dir("x", 2), "")}, dir("x", 2), false},
-		"only the state has applied the removal":          {[]fsm.Command{register(dir("x", 2), ""), removed("x")}, []fsm.Command{register(dir("x", 2), "")}, dir("y", 1), true},
-		"the state has applied it all":                    {[]fsm.Command{register(dir("x", 2), ""), register(dir("y", 1), "x")}, []fsm.Command{register(dir("x", 2), "")}, dir("y", 1), true},
-		"a snapshot is older than the log":                {[]fsm.Command{register(dir("x", 2), "")}, []fsm.Command{nil, register(dir("y", 1), "x")}, dir("y", 1), true},
-		"and the one that it has replaced":                {[]fsm.Command{register(dir("x", 2), "")}, []fsm.Command{nil, register(dir("y", 1), "x")}, dir("x", 3), false},
-		"a copy older than the log":                       {[]fsm.Command{register(dir("x", 3), "")}, []fsm.Command{nil, register(dir("x", 5), "")}, dir("x", 4), false},
-		"a start that was registered late hides no later": {[]fsm.Command{register(dir("x", 3), "")}, []fsm.Command{nil, register(dir("x", 5), ""), register(dir("x", 4), "")}, dir("x", 4), false},
-		"another directory that was refused":              {[]fsm.Command{register(dir("x", 3), "")}, []fsm.Command{nil, register(dir("y", 9), "")}, dir("x", 3), true},
+		"nothing is known": {state: nil, logged: nil, is: dir("x", 1), heard: true},
+		"the state knows it": {
+			state:  []fsm.Command{register(dir("x", 2), "")},
+			logged: nil,
+			is:     dir("x", 3),
+			heard:  true,
+		},
+		"the state knows another": {
+			state:  []fsm.Command{register(dir("x", 2), "")},
+			logged: nil,
+			is:     dir("y", 1),
+			heard:  false,
+		},
+		"only the log knows another": {
+			state:  nil,
+			logged: []fsm.Command{register(dir("x", 2), "")},
+			is:     dir("y", 1),
+			heard:  false,
+		},
+		"the log removes it": {
+			state:  nil,
+			logged: []fsm.Command{register(dir("x", 2), ""), removed("x")},
+			is:     dir("y", 1),
+			heard:  true,
+		},
+		"the log removes an earlier one": {
+			state:  nil,
+			logged: []fsm.Command{register(dir("x", 2), ""), register(dir("y", 1), "x"), removed("x")},
+			is:     dir("z", 1),
+			heard:  false,
+		},
+		"the state has applied the removal": {
+			state:  []fsm.Command{register(dir("x", 2), ""), removed("x"), register(dir("o", 1), "")},
+			logged: []fsm.Command{register(dir("x", 2), "")},
+			is:     dir("x", 2),
+			heard:  false,
+		},
+		"only the state has applied the removal": {
+			state:  []fsm.Command{register(dir("x", 2), ""), removed("x")},
+			logged: []fsm.Command{register(dir("x", 2), "")},
+			is:     dir("y", 1),
+			heard:  true,
+		},
+		"the state has applied it all": {
+			state:  []fsm.Command{register(dir("x", 2), ""), register(dir("y", 1), "x")},
+			logged: []fsm.Command{register(dir("x", 2), "")},
+			is:     dir("y", 1),
+			heard:  true,
+		},
+		"a snapshot is older than the log": {
+			state:  []fsm.Command{register(dir("x", 2), "")},
+			logged: []fsm.Command{nil, register(dir("y", 1), "x")},
+			is:     dir("y", 1),
+			heard:  true,
+		},
+		"and the one that it has replaced": {
+			state:  []fsm.Command{register(dir("x", 2), "")},
+			logged: []fsm.Command{nil, register(dir("y", 1), "x")},
+			is:     dir("x", 3),
+			heard:  false,
+		},
+		"a copy older than the log": {
+			state:  []fsm.Command{register(dir("x", 3), "")},
+			logged: []fsm.Command{nil, register(dir("x", 5), "")},
+			is:     dir("x", 4),
+			heard:  false,
+		},
+		"a start that was registered late hides no later": {
+			state:  []fsm.Command{register(dir("x", 3), "")},
+			logged: []fsm.Command{nil, register(dir("x", 5), ""), register(dir("x", 4), "")},
+			is:     dir("x", 4),
+			heard:  false,
+		},
+		"another directory that was refused": {
+			state:  []fsm.Command{register(dir("x", 3), "")},
+			logged: []fsm.Command{nil, register(dir("y", 9), "")},
+			is:     dir("x", 3),
+			heard:  true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -41,12 +41,12 @@ type peerRecord struct {
 	Start     uint64 `json:"start,omitempty"`
 	Nonce     string `json:"nonce,omitempty"`
 
-	// LastContact is when the peer last answered. It is exact once the peer is silent, and up to
-	// lastContactResolution too early before. People read it if this node is all that is left.
+	// LastContact is when the peer last responded. It is exact for an unreachable peer, and
+	// otherwise rounded down. Operators read it when they recover the deployment from this node.
 	LastContact fsm.Time `json:"heard,omitempty"`
 }
 
-// lastContactResolution is how often the file is written although nothing but the time has changed.
+// lastContactResolution is how often the file is written if nothing but the time has changed.
 const lastContactResolution = time.Minute
 
 // file is where a roster is saved. If the file cannot be read or written, the node only
@@ -57,8 +57,8 @@ type file struct {
 	logger hclog.Logger
 }
 
-// FileExists reports whether a data directory has a roster. It has one once its node has met a
-// peer, unless either of them ran the release df4a9ef.
+// FileExists reports whether a data directory has a saved roster. It has one once its node has
+// probed a peer, unless either of them ran the release df4a9ef.
 func FileExists(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, fileName))
 	return err == nil
@@ -68,19 +68,24 @@ func FileExists(dir string) bool {
 func Open(dir, deployment string, logger hclog.Logger) *Roster {
 	f := &file{path: filepath.Join(dir, fileName), logger: logger}
 	r := New()
-	kept, err := f.read()
+	records, err := f.read()
 	if err != nil {
 		logger.Warn("saved peer addresses unreadable, asking the peers", "error", err)
 	}
-	for id, p := range kept {
-		proof := Identity{Node: id, Start: p.Start, Nonce: p.Nonce, Meta: identity.Meta{
-			Deployment: deployment, Raft: p.Raft, API: p.API, Directory: p.Directory, Format: int(fsm.Format),
-		}}
-		if err := errors.Join(identity.ValidateName("node", id), proof.validate(id, deployment)); err != nil {
+	for id, record := range records {
+		meta := identity.Meta{
+			Deployment: deployment,
+			Raft:       record.Raft,
+			API:        record.API,
+			Directory:  record.Directory,
+			Format:     int(fsm.Format),
+		}
+		verified := Identity{Node: id, Meta: meta, Start: record.Start, Nonce: record.Nonce}
+		if err := errors.Join(identity.ValidateName("node", id), verified.validate(id, deployment)); err != nil {
 			logger.Warn("saved peer address ignored", "peer", id, "error", err)
 			continue
 		}
-		r.nodes[id] = &peerState{verified: proof, savedContact: p.LastContact}
+		r.nodes[id] = &peerState{verified: verified, savedContact: record.LastContact}
 	}
 	f.saved = r.records()
 	r.file = f
@@ -133,15 +138,23 @@ func (r *Roster) Save() {
 	f.saved = now // retry only after the next change
 }
 
-// records returns the part of the roster that the file holds.
+// records returns the part of the roster that the file holds: the verified members.
 func (r *Roster) records() map[string]peerRecord {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := make(map[string]peerRecord)
-	for id, a := range r.nodes {
-		if p := a.verified; p.Node != "" && !a.nonMember {
-			all[id] = peerRecord{Raft: p.Meta.Raft, API: p.Meta.API, Directory: p.Meta.Directory, Start: p.Start, Nonce: p.Nonce, LastContact: a.lastContact()}
+	records := make(map[string]peerRecord)
+	for id, peer := range r.nodes {
+		if peer.verified.Node == "" || peer.nonMember {
+			continue
+		}
+		records[id] = peerRecord{
+			Raft:        peer.verified.Meta.Raft,
+			API:         peer.verified.Meta.API,
+			Directory:   peer.verified.Meta.Directory,
+			Start:       peer.verified.Start,
+			Nonce:       peer.verified.Nonce,
+			LastContact: peer.lastContact(),
 		}
 	}
-	return all
+	return records
 }

@@ -45,8 +45,12 @@ func (d *dials) address(node, configured string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	last := d.last[node]
-	isConfigured := last.address == configured
-	if last.verified == verified && (isConfigured && last.failure == "" || last.address == verified && last.failure != "") {
+	if last.verified != verified {
+		return verified // the peer has reported a new address since the last attempt
+	}
+	configuredWorked := last.address == configured && last.failure == ""
+	verifiedFailed := last.address == verified && last.failure != ""
+	if configuredWorked || verifiedFailed {
 		return configured
 	}
 	return verified

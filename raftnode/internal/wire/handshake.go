@@ -147,7 +147,9 @@ const nodeSeparator = "@"
 // admitPeer checks the name, deployment and data directory of a peer, and returns the
 // connection if they are accepted. If this node knows another directory of the peer,
 // hasRejoined decides. Over TLS, the certificate must contain the same name.
-func (l *streamLayer) admitPeer(conn net.Conn, peer handshakeHello, hasRejoined func(context.Context, string, fsm.Directory) bool) (net.Conn, error) {
+func (l *streamLayer) admitPeer(
+	conn net.Conn, peer handshakeHello, hasRejoined func(context.Context, string, fsm.Directory) bool,
+) (net.Conn, error) {
 	if err := l.own.checkPeer(peer); err != nil {
 		return nil, err
 	}
@@ -160,6 +162,7 @@ func (l *streamLayer) admitPeer(conn net.Conn, peer handshakeHello, hasRejoined 
 			return nil, err
 		}
 	}
+
 	secured, ok := conn.(*tls.Conn)
 	if !ok {
 		return conn, l.checkPeer(l.ctx, peer.node)
@@ -170,6 +173,8 @@ func (l *streamLayer) admitPeer(conn net.Conn, peer handshakeHello, hasRejoined 
 	if err := l.checkPeer(l.ctx, peer.node); err != nil {
 		return nil, err
 	}
+
+	// Track the connection, so that dropExpired can close it when the certificate expires.
 	c := &peerConn{Conn: secured}
 	c.forget = sync.OnceFunc(func() {
 		l.mu.Lock()

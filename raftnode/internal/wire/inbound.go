@@ -71,7 +71,12 @@ func (t *Transport) serveConn(conn *namedConn) {
 	if t.Guard.MayBeVoter(t.layer.ctx, conn.node) {
 		conn.allowLargeMessage()
 	}
-	from := &singleConnLayer{conn: conn, taken: make(chan struct{}, 1), ended: make(chan struct{}), addr: t.layer.advertise}
+	from := &singleConnLayer{
+		conn:  conn,
+		taken: make(chan struct{}, 1),
+		ended: make(chan struct{}),
+		addr:  t.layer.advertise,
+	}
 	from.taken <- struct{}{}
 	decoder := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: from, Timeout: messageTimeout,

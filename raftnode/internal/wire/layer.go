@@ -75,7 +75,11 @@ func newStreamLayer(ctx context.Context, cfg Config) (*streamLayer, error) {
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &streamLayer{
-		own:            handshakeHello{deployment: cfg.Deployment, node: cfg.Node, directory: identity.DirectoryText(cfg.Directory)},
+		own: handshakeHello{
+			deployment: cfg.Deployment,
+			node:       cfg.Node,
+			directory:  identity.DirectoryText(cfg.Directory),
+		},
 		checkDirectory: cfg.CheckDirectory,
 		dialer:         cmp.Or[Dialer](cfg.Dialer, new(net.Dialer)),
 		checkPeer:      cfg.CheckPeer,

@@ -49,7 +49,13 @@ type namedConn struct {
 
 func newNamedConn(conn net.Conn, node string) *namedConn {
 	raw := bufio.NewReader(conn)
-	c := &namedConn{Conn: conn, node: node, closed: make(chan struct{}), raw: raw, values: msgpack.NewReader(raw, maxFirstMessage)}
+	c := &namedConn{
+		Conn:   conn,
+		node:   node,
+		closed: make(chan struct{}),
+		raw:    raw,
+		values: msgpack.NewReader(raw, maxFirstMessage),
+	}
 	c.bytesLeft.Store(maxFirstMessage)
 	return c
 }
@@ -121,7 +127,8 @@ func (s *snapshotReader) Read(p []byte) (int, error) {
 	s.step += n
 	s.waited += time.Since(began)
 	if s.step >= snapshotStep {
-		s.step, s.waited = 0, 0
+		s.step = 0
+		s.waited = 0
 	}
 	if err != nil {
 		_ = s.conn.SetReadDeadline(time.Time{}) // the next message may take any time to arrive
@@ -133,7 +140,8 @@ func (s *snapshotReader) Read(p []byte) (int, error) {
 func entriesThatFit(entries []*raft.Log) []*raft.Log {
 	size := 0
 	for i, e := range entries {
-		if size += len(e.Data) + len(e.Extensions); size > maxMessage && i > 0 { //mutant:message-not-divided
+		size += len(e.Data) + len(e.Extensions)
+		if size > maxMessage && i > 0 { //mutant:message-not-divided
 			return entries[:i]
 		}
 	}

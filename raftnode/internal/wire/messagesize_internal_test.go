@@ -31,8 +31,8 @@ func TestMessagesWithoutAnEnd(t *testing.T) {
 		is          raftshim.Role
 		least, most int
 	}{
-		"of a voter":             {raftshim.Voter, maxMessage, maxMessageWithSlack + 1<<20},
-		"of a node without vote": {raftshim.Nonvoter, 1 << 10, maxFirstMessage + 1<<20},
+		"of a voter":             {is: raftshim.Voter, least: maxMessage, most: maxMessageWithSlack + 1<<20},
+		"of a node without vote": {is: raftshim.Nonvoter, least: 1 << 10, most: maxFirstMessage + 1<<20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -124,11 +124,11 @@ func TestSnapshotThatStandsStill(t *testing.T) {
 		comes  bool
 		within time.Duration
 	}{
-		"at once":             {1 << 20, 0, 0, true, time.Second},
-		"slowly":              {64 << 10, time.Second, 0, true, time.Minute},
-		"to a slow disk":      {1 << 20, 0, time.Minute, true, time.Hour},
-		"not at all":          {1, time.Hour, 0, false, snapshotPause},
-		"a byte now and then": {1, time.Second, 0, false, snapshotPause},
+		"at once":             {chunk: 1 << 20, every: 0, disk: 0, comes: true, within: time.Second},
+		"slowly":              {chunk: 64 << 10, every: time.Second, disk: 0, comes: true, within: time.Minute},
+		"to a slow disk":      {chunk: 1 << 20, every: 0, disk: time.Minute, comes: true, within: time.Hour},
+		"not at all":          {chunk: 1, every: time.Hour, disk: 0, comes: false, within: snapshotPause},
+		"a byte now and then": {chunk: 1, every: time.Second, disk: 0, comes: false, within: snapshotPause},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -33,7 +33,7 @@ type Config struct {
 	Deployment      string                                    // both sides check it on every connection
 	Directory       fsm.Directory                             // of this node
 	CheckDirectory  func(node string, is fsm.Directory) error // checks a peer's data directory; nil: no check
-	CheckPeer       func(context.Context, string) error       // has the last word on a node that has identified itself; nil: no check
+	CheckPeer       func(context.Context, string) error       // the last check of an identified peer; nil: no check
 	VerifiedAddress func(node string) (string, bool)          // returns the address that a peer has proved; nil: none
 	Node            string                                    // the name of this node
 	Certificates    Certificates                              // TLS certificates of the nodes; nil: plain TCP
@@ -104,7 +104,8 @@ func (t *Transport) Dialled(node, configured string) (address, failure string) {
 // the peer's name, so the transport never reuses a connection for another node that has
 // taken over the address.
 func (t *Transport) addressOf(id raft.ServerID, configured raft.ServerAddress) raft.ServerAddress {
-	return raft.ServerAddress(id) + nodeSeparator + raft.ServerAddress(t.layer.dials.address(string(id), string(configured))) //mutant:proven-address-not-dialled
+	address := t.layer.dials.address(string(id), string(configured)) //mutant:proven-address-not-dialled
+	return raft.ServerAddress(string(id) + nodeSeparator + address)
 }
 
 var (
@@ -126,14 +127,18 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 type pipeline struct{ raft.AppendPipeline }
 
 // AppendEntries implements [raft.AppendPipeline].
-func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p pipeline) AppendEntries(
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (raft.AppendFuture, error) {
 	args.Entries = entriesThatFit(args.Entries)
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // AppendEntries implements [raft.Transport]. It sends only the entries that fit into one
 // message. Raft continues after the last entry that remains in args.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	args.Entries = entriesThatFit(args.Entries)
 	if err := t.NetworkTransport.AppendEntries(id, t.addressOf(id, target), args, resp); err != nil {
 		return err
@@ -142,7 +147,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 }
 
 // RequestVote implements [raft.Transport].
-func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *Transport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	if err := t.NetworkTransport.RequestVote(id, t.addressOf(id, target), args, resp); err != nil {
 		return err
 	}
@@ -150,7 +157,9 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 }
 
 // RequestPreVote implements [raft.WithPreVote].
-func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *Transport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	if err := t.NetworkTransport.RequestPreVote(id, t.addressOf(id, target), args, resp); err != nil {
 		return err
 	}
@@ -158,7 +167,13 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 }
 
 // InstallSnapshot implements [raft.Transport].
-func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *Transport) InstallSnapshot(
+	id raft.ServerID,
+	target raft.ServerAddress,
+	args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	if err := t.NetworkTransport.InstallSnapshot(id, t.addressOf(id, target), args, resp, data); err != nil {
 		return err
 	}
@@ -166,6 +181,8 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 }
 
 // TimeoutNow implements [raft.Transport].
-func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *Transport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return t.NetworkTransport.TimeoutNow(id, t.addressOf(id, target), args, resp)
 }

@@ -31,7 +31,7 @@
 - name: uncommitted-index-seals
   guarantee: G5
   rule: a segment index that was not committed is wiped before the log is opened
-  new: 'if tail, err = readTail(file); err != nil || tail.walked >= tail.end {'
+  new: 'if err != nil || tail.walked >= tail.end {'
   tests: [./raftnode/internal/disk AWALOpens, ./raftnode]
 
 - name: sealed-segment-stays-last

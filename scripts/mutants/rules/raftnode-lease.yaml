@@ -119,7 +119,7 @@
 - name: late-question-hides-the-next-holder
   guarantee: G3
   rule: a return ends no wait for the lease of another holder
-  new: 'g.holder = holder'
+  new: '_ = g.others'
   tests: [./raftnode/internal/lease]
 
 - name: late-return-ends-the-next-lease

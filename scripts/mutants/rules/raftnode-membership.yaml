@@ -19,7 +19,7 @@
 - name: demoted-without-a-majority
   guarantee: G13, G15
   rule: a voter without which no majority is up keeps its vote
-  new: 'if down, others := m.OtherVotersDown(server.ID); len(down) < others && may(m.rankOf(server), len(down)) {'
+  new: 'if len(down) < others && may(m.rankOf(server), len(down)) {'
   tests: [./raftnode/internal/membership TestStep]
 
 - name: vote-moved-while-a-voter-is-down
@@ -31,7 +31,7 @@
 - name: majority-at-one-site
   guarantee: G15
   rule: no site holds a majority of the voters if the live nodes permit that
-  new: 'if chosen, ok := chooseVoters(all, count, count/2+1); ok {'
+  new: 'if chosen, ok := chooseVoters(eligible, count, count/2+1); ok {'
   tests: [./raftnode/internal/membership TestStep, ./raftnode/internal/membership]
 
 - name: vote-for-an-empty-log

@@ -1,7 +1,7 @@
 - name: snapshot-that-is-late
   guarantee: G13
   rule: a snapshot of entries that are already applied is not installed
-  new: 'if ok && install.LastLogIndex+1 == 0 {'
+  new: 'if isSnapshot && install.LastLogIndex+1 == 0 {'
   tests: ['./raftnode/internal/raftshim Snapshot|Entries|Compared', ./raftnode]
 
 - name: entries-behind-a-snapshot
@@ -45,7 +45,7 @@
 - name: any-term-is-taken
   guarantee: trust
   rule: a message with a term that no election can have reached is refused
-  new: 'if term := termOf(command); err == nil && isTermJump(term, term) {'
+  new: 'if term := termOf(command); isTermJump(term, term) {'
   tests: [./raftnode/internal/raftshim WhichMessages]
 
 - name: any-term-in-an-answer
@@ -158,7 +158,7 @@
 - name: silent-follower-excused-for-ever
   guarantee: G15
   rule: a leader without a majority steps down
-  new: 'excused := p.HeartbeatGrace > 0'
+  new: 'inGrace := p.HeartbeatGrace > 0'
   tests: [./raftnode FollowerThatItNeeds]
 
 - name: term-written-beside-the-main-loop

@@ -7,7 +7,7 @@
 - name: impostor-beside-a-node-that-answers
   guarantee: G3, G13
   rule: a node that answers with the known data directory is that node, even if another one answers under its name
-  new: '_ = m.unverified'
+  new: '_ = result.unverified'
   tests: [./raftnode AnswersThat, ./raftnode]
 
 - name: other-node-answers
@@ -19,7 +19,7 @@
 - name: impostor-is-dialled
   guarantee: G3, G13
   rule: a node that works on an older copy of its data directory proves no address
-  new: 'case is.ID == "":'
+  new: 'case presented.ID == "":'
   tests: [./raftnode AnswersThat, ./raftnode]
 
 - name: older-copy-votes
@@ -43,11 +43,11 @@
 - name: later-incarnation-forgotten
   guarantee: G13
   rule: a node that has heard of a recovery stays out when that peer falls silent
-  new: 'if said := cmp.Or(m.verified, m.unverified, m.olderCopy); true {'
+  new: 'if reported := cmp.Or(result.verified, result.unverified, result.olderCopy); true {'
   tests: [./scripts/sim LostMajorityRemembers]
 
 - name: recovered-copy-unheard
   guarantee: G13
   rule: a node hears of a recovery also from an older copy of a peer's data directory
-  new: 'if said := cmp.Or(m.verified, m.unverified); said.Node != "" {'
+  new: 'if reported := cmp.Or(result.verified, result.unverified); reported.Node != "" {'
   tests: [./scripts/sim LostMajorityRemembers]

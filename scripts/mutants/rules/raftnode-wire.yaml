@@ -1,7 +1,7 @@
 - name: proven-address-not-dialled
   guarantee: G1
   rule: Raft dials a peer at the newest address that the peer has proved
-  new: 'return raft.ServerAddress(id) + nodeSeparator + configured'
+  new: 'address := string(configured)'
   tests: [./raftnode/internal/wire DialsTheProven, ./raftnode]
 
 - name: strangers-hold-handshakes
@@ -25,7 +25,7 @@
 - name: message-not-divided
   guarantee: limits
   rule: a leader splits entries that are too much for one message
-  new: 'if size += len(e.Data) + len(e.Extensions); size > maxMessage && i < 0 {'
+  new: 'if size > maxMessage && i < 0 {'
   tests: [./raftnode/internal/wire EntriesOfOne]
 
 - name: leader-with-a-new-directory-refused

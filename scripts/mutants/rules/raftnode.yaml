@@ -7,7 +7,7 @@
 - name: grants-before-its-barrier
   guarantee: G3
   rule: a new leader grants no lease before it has applied all that was committed
-  new: 'if lead == nil || n.cfg.watch.Unusable() || n.raft == nil && !lead.ready() || n.raft != nil && (n.raft.State() != raft.Leader || lead.ready() && n.raft.CurrentTerm() != lead.term()) {'
+  new: 'if n.raft == nil && !lead.ready() || n.raft != nil && (n.raft.State() != raft.Leader || lead.ready() && n.raft.CurrentTerm() != lead.term()) {'
   tests: [./raftnode CaughtUp]
 
 - name: no-proof-by-voters
@@ -98,7 +98,7 @@
 - name: leadership-of-an-older-term
   guarantee: G8, G16
   rule: what a leader knew in an earlier term is ignored
-  new: 'if lead == nil || n.cfg.watch.Unusable() || !lead.ready() || n.raft.State() != raft.Leader {'
+  new: 'if !lead.ready() || n.raft.State() != raft.Leader {'
   tests: [./raftnode LeadershipOfAnOlderTerm]
 
 - name: lease-without-an-answer
@@ -164,7 +164,7 @@
 - name: one-refusal-expels
   guarantee: G13
   rule: a node stops only if the leader refuses it, or a majority of the other voters does
-  new: 'if !led && refusing == 0 {'
+  new: 'if !leaderRejects && rejectingVoters == 0 {'
   tests: [./raftnode OneRefusal]
 
 - name: expelled-at-once
@@ -236,7 +236,7 @@
 - name: dead-voter-keeps-its-vote
   guarantee: G5
   rule: a live node takes the vote of a voter that is dead
-  new: 'in.UnreachableUnregistered, in.Unreachable = seen.unregistered.Observe(now, unregistered), seen.unreachable.Observe(now, unreachable[:0])'
+  new: 'in.Unreachable = timers.unreachable.Observe(now, unreachable[:0])'
   tests: [./raftnode TestDeadVotersAreReplaced]
 
 - name: vote-for-a-node-without-entries
@@ -260,13 +260,13 @@
 - name: promise-to-a-stranger
   guarantee: G5
   rule: only its leader can make a voter withhold its vote
-  new: 'withheld := q.Withhold > 0 && (leader == raft.ServerID(from) || from != "") && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold))'
+  new: 'if q.Withhold > 0 && (leader == raft.ServerID(from) || from != "") && q.Term == n.raft.CurrentTerm() {'
   tests: [./raftnode G8_ReadLease]
 
 - name: service-leases-under-a-read-lease
   guarantee: G4
   rule: whether a service gets a lease is proven by the voters each time
-  new: 'if !n.reads.holds(lead.term(), n.cfg.Clock()) { _, err = n.termChecks.get(ctx, lead.term()) }'
+  new: 'if !n.readLease.holds(lead.term(), n.cfg.Clock()) { _, err = n.termChecks.get(ctx, lead.term()) }'
   tests: [./raftnode G8_ReadLease]
 
 - name: takeover-during-a-lease
@@ -297,8 +297,8 @@
   guarantee: G13
   rule: a node accepts no data directory before it has read its snapshot
   new: |
-    n.cfg.known.Reads(n.replica)
-    n.termChecks = newBatcher(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) })
+    n.cfg.directories.SetReplica(n.replica)
+    n.forwarder = newForwarder(n)
   tests: [./raftnode WhileTheSnapshotIsRead]
 
 - name: old-configuration-elects
@@ -322,7 +322,7 @@
 - name: shown-before-committed
   guarantee: G8
   rule: a node that starts alone shows nothing that was never committed
-  new: 'c, commit := &n.committed, n.raft.LastIndex()'
+  new: 'commit := n.raft.LastIndex()'
   tests: [./raftnode StartsAlone]
 
 - name: refused-before-the-leader-knows
@@ -436,13 +436,13 @@
 - name: reader-and-leader-of-five
   guarantee: G8
   rule: a reader and the leader prove a term only if they are a majority
-  new: 'return err == nil && slices.Contains(voters, r.id) && slices.Contains(voters, n.cfg.ID)'
+  new: 'return err == nil && bothVote'
   tests: [./raftnode G8_AReader]
 
 - name: late-lease-question-not-repeated
   guarantee: G5
   rule: a question for a lease that hangs does not cost the lease
-  new: 'asking.Go(func() { answers <- answered[A]{err: fsm.ErrNoLeader} })'
+  new: 'asking.Go(func() { answers <- result[A]{err: fsm.ErrNoLeader} })'
   tests: [./raftnode TwoLostQuestions]
 
 - name: grants-kept-over-another-term
