@@ -47,16 +47,19 @@ func start(t *testing.T, node string, change func(*Config)) (g *List, stop func(
 	return g, stop
 }
 
-// sees returns the names of the live peers that g sees.
-func sees(g *List) string {
+// livePeerNames returns the names of the live peers that g sees.
+func livePeerNames(g *List) []string {
 	var names []string
 	for _, peer := range g.Peers() {
 		if peer.Alive {
 			names = append(names, peer.ID)
 		}
 	}
-	return strings.Join(names, " ")
+	return names
 }
+
+// seesExactly reports whether g sees the named peers alive, and no others.
+func seesExactly(g *List, names ...string) bool { return slices.Equal(livePeerNames(g), names) }
 
 func TestNodesFindEachOtherThroughAnyAddress(t *testing.T) {
 	t.Parallel()
@@ -68,7 +71,7 @@ func TestNodesFindEachOtherThroughAnyAddress(t *testing.T) {
 		c.Meta.HasState = true
 	})
 	for _, g := range []*List{a, b, c} {
-		testkit.Eventually(t, func() bool { return sees(g) == "a b c" })
+		testkit.Eventually(t, func() bool { return seesExactly(g, "a", "b", "c") })
 	}
 	got, ok := a.Peer("c")
 	want := someMeta()
@@ -84,7 +87,7 @@ func TestNodesFindEachOtherThroughAnyAddress(t *testing.T) {
 	testkit.Eventually(t, func() bool { peer, _ := a.Peer("c"); return peer.Meta == want })
 
 	stopC()
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a", "b") })
 	if got, ok := a.Peer("c"); !ok || got.Alive || got.Addr != c.Addr() {
 		t.Errorf("a node that left is known as %+v, want its last address", got)
 	}
@@ -103,14 +106,14 @@ func TestANodeThatCrashedIsNoticedAndComesBackUnasked(t *testing.T) {
 	if _, err := a.list.Join([]string{b.Addr()}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a", "b") })
 	if err := b.Close(); err != nil { // without a farewell, as after kill -9
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, func() bool { return sees(a) == "a" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a") })
 	// The new b has no seeds, so a must find it at its old address.
 	again, _ := start(t, "b", func(c *Config) { c.Bind = b.Addr() })
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" && sees(again) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a", "b") && seesExactly(again, "a", "b") })
 }
 
 func TestDeploymentsNeverMixOverGossip(t *testing.T) {
@@ -123,7 +126,10 @@ func TestDeploymentsNeverMixOverGossip(t *testing.T) {
 	west := func(c *Config) { c.Meta.Deployment = "west" }
 	x, _ := start(t, "x", func(c *Config) { west(c); c.Seeds = []string{a.Addr(), b.Addr()} })
 	y, _ := start(t, "b", func(c *Config) { west(c); c.Seeds = []string{x.Addr(), a.Addr()} })
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" && sees(b) == "a b" && sees(x) == "b x" && sees(y) == "b x" })
+	testkit.Eventually(t, func() bool {
+		return seesExactly(a, "a", "b") && seesExactly(b, "a", "b") &&
+			seesExactly(x, "b", "x") && seesExactly(y, "b", "x")
+	})
 
 	for range 3 {
 		_, err := x.list.Join([]string{a.Addr()})
@@ -131,8 +137,8 @@ func TestDeploymentsNeverMixOverGossip(t *testing.T) {
 		_, err = a.list.Join([]string{y.Addr()})
 		testkit.WantError(t, err, `of another deployment, "west"; this one is "east"`)
 	}
-	if sees(a) != "a b" || sees(x) != "b x" {
-		t.Errorf("deployments have mixed: a sees %s, x sees %s", sees(a), sees(x))
+	if !seesExactly(a, "a", "b") || !seesExactly(x, "b", "x") {
+		t.Errorf("deployments have mixed: a sees %s, x sees %s", livePeerNames(a), livePeerNames(x))
 	}
 	if n := strings.Count(log.String(), foreignDeploymentText); n != 1 {
 		t.Errorf("logged %d times, want once:\n%s", n, log.String())
@@ -148,17 +154,17 @@ func TestGossipIsEncryptedByAKey(t *testing.T) {
 	with := func(keys ...[]byte) func(*Config) { return func(c *Config) { c.Keys = keys } }
 	a, _ := start(t, "a", with(key))
 	b, _ := start(t, "b", func(c *Config) { c.Keys, c.Seeds = [][]byte{key}, []string{a.Addr()} })
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" && sees(b) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a", "b") && seesExactly(b, "a", "b") })
 	for name, keys := range map[string][][]byte{"without a key": nil, "with another key": {bytes.Repeat([]byte("x"), 32)}} {
 		c, _ := start(t, "c", with(keys...))
 		if _, err := c.list.Join([]string{a.Addr()}); err == nil {
 			t.Errorf("a node %s has joined", name)
 		}
-		if got := sees(c); got != "c" {
+		if got := livePeerNames(c); !slices.Equal(got, []string{"c"}) {
 			t.Errorf("a node %s sees %s", name, got)
 		}
 	}
-	if got := sees(a); got != "a b" {
+	if got := livePeerNames(a); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("after strangers came, a sees %s", got)
 	}
 	d, _ := start(t, "d", func(c *Config) { c.Keys, c.Seeds = [][]byte{bytes.Repeat([]byte("y"), 32)}, []string{a.Addr()} })
@@ -175,7 +181,7 @@ func TestGossipKeyIsReplacedWithoutARestart(t *testing.T) {
 	before, after := bytes.Repeat([]byte("b"), 32), bytes.Repeat([]byte("a"), 16)
 	a, _ := start(t, "a", func(c *Config) { c.Keys = [][]byte{before} })
 	b, _ := start(t, "b", func(c *Config) { c.Keys, c.Seeds = [][]byte{before}, []string{a.Addr()} })
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" && sees(b) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a", "b") && seesExactly(b, "a", "b") })
 	for step, keys := range [][][]byte{{before, after}, {after, before}, {after}} {
 		for i, node := range []*List{a, b} {
 			if err := node.SetKeys(keys); err != nil {
@@ -191,8 +197,8 @@ func TestGossipKeyIsReplacedWithoutARestart(t *testing.T) {
 				return peer.Meta.Version == meta.Version
 			}
 			testkit.Eventually(t, func() bool { return heard(a) && heard(b) })
-			if sees(a) != "a b" || sees(b) != "a b" {
-				t.Errorf("step %d: a sees %s, b sees %s", step, sees(a), sees(b))
+			if !seesExactly(a, "a", "b") || !seesExactly(b, "a", "b") {
+				t.Errorf("step %d: a sees %s, b sees %s", step, livePeerNames(a), livePeerNames(b))
 			}
 		}
 	}
@@ -246,7 +252,7 @@ func TestSeedsThatAreAliveAreNotJoinedAgain(t *testing.T) {
 	t.Parallel()
 	a, _ := start(t, "a", func(*Config) {})
 	b, _ := start(t, "b", func(c *Config) { c.Seeds = []string{a.Addr()} })
-	testkit.Eventually(t, func() bool { return sees(b) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(b, "a", "b") })
 	if missing := b.missingAddresses(t.Context()); len(missing) > 0 {
 		t.Errorf("b looks for %v", missing)
 	}

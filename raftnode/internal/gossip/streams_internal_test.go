@@ -66,7 +66,7 @@ func TestNodesMeetWhileStreamsAreHeld(t *testing.T) {
 	a, _ := start(t, "a", func(*Config) {})
 	holdStreams(t, a.Addr(), 100)
 	start(t, "b", func(c *Config) { c.Seeds = []string{a.Addr()} })
-	testkit.Eventually(t, func() bool { return sees(a) == "a b" })
+	testkit.Eventually(t, func() bool { return seesExactly(a, "a", "b") })
 }
 
 // endless returns the start of an endless message: a ping from a node with a very long

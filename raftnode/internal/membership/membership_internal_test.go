@@ -169,7 +169,11 @@ func inputOf(nodes []node, options map[string]int) Input {
 		if !n.unseen {
 			in.Peers = append(in.Peers, n.peer)
 		}
-		in.Registered[id], in.Unreachable[id], in.Sites[id], in.Votes[id], in.Stuck[id] = n.known, n.silent, n.site, n.vote, n.stuck
+		in.Registered[id] = n.known
+		in.Unreachable[id] = n.silent
+		in.Sites[id] = n.site
+		in.Votes[id] = n.vote
+		in.Stuck[id] = n.stuck
 		if n.kept > 0 {
 			in.CaughtUpFor[id] = n.kept
 		}
