@@ -153,7 +153,7 @@ type cachedAnswer struct {
 	expires   time.Time
 }
 
-// getOrAsk returns the cached answer for a key. If there is none or it has expired, getOrAsk
+// getOrAsk returns the cached answer for a key. If it is missing or has expired, getOrAsk
 // calls askPeers, without holding the lock, and caches the result.
 func (c *answerCache) getOrAsk(key string, askPeers func() bool) bool {
 	c.mu.Lock()

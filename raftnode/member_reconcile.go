@@ -58,7 +58,7 @@ func (n *Node) reconcileMembers(ctx context.Context, timers *memberTimers, logge
 	}
 	action := membership.Step(in)
 
-	// The last probe may be out of date. Probe again, and go on only if the decision stays the same.
+	// The last probe may be out of date. Probe again, and continue only if the decision stays the same.
 	if id := string(action.Server.ID); action.Change.NeedsProbe() && id != n.cfg.ID {
 		n.probeNow(ctx, id) //mutant:member-changed-on-an-old-answer
 		if action.Change == membership.Demote {

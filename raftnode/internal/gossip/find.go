@@ -32,7 +32,8 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 		}
 		next := addrs[attempt%len(addrs)] // a name can have many, and Join does not end with ctx
 		_, err := g.list.Join([]string{next})
-		switch node := g.liveNodeAt(addrs); {
+		node := g.liveNodeAt(addrs)
+		switch {
 		case node != "":
 			return node, nil
 		case err == nil:

@@ -73,7 +73,7 @@ func (p *Transport) RequestPreVote(
 		if err := p.WithPreVote.RequestPreVote(id, target, args, resp); err != nil {
 			return false, err
 		}
-		// If two pre-votes have crossed, both candidates would go on to vote for themselves.
+		// If two pre-votes have crossed, both candidates would then vote for themselves.
 		if resp.Granted && p.campaign.isPaused() {
 			return false, errSupportsOther
 		}

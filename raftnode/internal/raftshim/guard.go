@@ -43,13 +43,13 @@ type RefusedPeer struct {
 // Role is the role of a node, as far as this node can tell.
 type Role int
 
-// The values of [Standing].
+// The values of [Role].
 const (
 	NonMember Role = iota // not a member
 	Nonvoter
 	ConfirmedVoter // a voter that this node's older configuration lacks, but that a known voter confirms
 	Voter
-	UnknownRole // this node has no configuration yet, or an old one; see [Electorate.MayLead]
+	UnknownRole // this node has no configuration yet, or an old one; see [Membership.MayLead]
 )
 
 // Membership tells the guard about the nodes' membership, the leader and the current
@@ -79,18 +79,18 @@ type Guard struct {
 	}
 }
 
-// NewGuard returns a guard that rejects every message until [Guard.Asks] is called.
+// NewGuard returns a guard that rejects every message until [Guard.SetMembership] is called.
 func NewGuard(logger hclog.Logger) *Guard {
 	return &Guard{logger: logger, refused: map[string]*RefusedPeer{}}
 }
 
-// SetMembership sets the Electorate. Until then the guard rejects every message.
-func (g *Guard) SetMembership(e Membership) { g.membership.Store(&e) }
+// SetMembership tells the guard whom to ask about the nodes. Until then the guard rejects every message.
+func (g *Guard) SetMembership(m Membership) { g.membership.Store(&m) }
 
 // AdmitConnection rejects a connection from a node that is not a member of the deployment. The
 // certificate alone is not enough, because it stays valid after the node's removal.
 func (g *Guard) AdmitConnection(ctx context.Context, node string) error {
-	if e := g.membership.Load(); e != nil && (*e).Role(ctx, node) == NonMember { //mutant:strangers-get-a-connection
+	if m := g.membership.Load(); m != nil && (*m).Role(ctx, node) == NonMember { //mutant:strangers-get-a-connection
 		return fmt.Errorf("node %q is not a member of the deployment", node)
 	}
 	return nil
@@ -99,8 +99,8 @@ func (g *Guard) AdmitConnection(ctx context.Context, node string) error {
 // HasRejoined reports whether a node may connect although this one knows another data
 // directory of it.
 func (g *Guard) HasRejoined(ctx context.Context, node string, directory fsm.Directory) bool {
-	e := g.membership.Load()
-	return e != nil && (*e).HasRejoined(ctx, node, directory)
+	m := g.membership.Load()
+	return m != nil && (*m).HasRejoined(ctx, node, directory)
 }
 
 // AdmitRequest returns an error unless the message is from a voter, in its own name, with a
@@ -136,8 +136,8 @@ func (g *Guard) checkRequest(ctx context.Context, m Membership, node string, com
 
 // MayBeVoter reports whether a node may be a voter. Only such a node may send large messages.
 func (g *Guard) MayBeVoter(ctx context.Context, node string) bool {
-	if e := g.membership.Load(); e != nil {
-		switch (*e).Role(ctx, node) {
+	if m := g.membership.Load(); m != nil {
+		switch (*m).Role(ctx, node) {
 		case Voter, ConfirmedVoter, UnknownRole:
 			return true
 		case NonMember, Nonvoter:
@@ -193,7 +193,7 @@ func checkDecodable(command any) (err error) {
 // checkSender rejects a message that names another node as its sender, or that comes from a
 // node that is not a voter. A leader that was added while this node was away may send
 // entries and snapshots, if the known voters confirm it.
-func (*Guard) checkSender(ctx context.Context, e Membership, node string, command any) error {
+func (*Guard) checkSender(ctx context.Context, m Membership, node string, command any) error {
 	message, ok := command.(raft.WithRPCHeader)
 	if !ok {
 		return fmt.Errorf("message %T names no sender", command)
@@ -201,15 +201,15 @@ func (*Guard) checkSender(ctx context.Context, e Membership, node string, comman
 	if id := string(message.GetRPCHeader().ID); id != node { //mutant:sender-not-compared
 		return fmt.Errorf("message %T names node %q as its sender and comes from node %q", command, id, node)
 	}
-	switch e.Role(ctx, node) {
+	switch m.Role(ctx, node) {
 	case UnknownRole:
 		// A single high term from a non-member would keep this node out for good.
-		if !e.MayLead(ctx, node) { //mutant:new-node-hears-strangers
+		if !m.MayLead(ctx, node) { //mutant:new-node-hears-strangers
 			return fmt.Errorf("message %T comes from node %q, which is not known as a voter", command, node)
 		}
 		fallthrough
 	case Voter:
-		if _, isTransfer := command.(*raft.TimeoutNowRequest); isTransfer && !e.IsLeader(node) { //mutant:leadership-handed-over-by-a-follower
+		if _, isTransfer := command.(*raft.TimeoutNowRequest); isTransfer && !m.IsLeader(node) { //mutant:leadership-handed-over-by-a-follower
 			return fmt.Errorf("node %q hands over a leadership that it has not", node)
 		}
 		return nil
@@ -231,12 +231,12 @@ func (g *Guard) CheckResponseTerm(ctx context.Context, node string, asked, term 
 	if term <= asked {
 		return nil
 	}
-	e := g.membership.Load()
+	m := g.membership.Load()
 	var err error
 	switch {
 	case isTermJump(term, asked): //mutant:any-term-in-an-answer
 		err = fmt.Errorf("the answer has term %d, over %d ahead of term %d", term, maxTermJump, asked)
-	case e != nil && (*e).Role(ctx, node) == Nonvoter && !g.shouldStepDown(asked, time.Now()): //mutant:non-voters-depose
+	case m != nil && (*m).Role(ctx, node) == Nonvoter && !g.shouldStepDown(asked, time.Now()): //mutant:non-voters-depose
 		err = fmt.Errorf("the answer has term %d after term %d, and the node is not a voter", term, asked)
 	default:
 		return nil

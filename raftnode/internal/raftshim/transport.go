@@ -20,7 +20,7 @@ import (
 //   - A snapshot that reaches a candidate, see heartbeatBefore.
 //   - Entries that follow an index inside a snapshot, see dropBefore.
 //   - The first entries of a new node: Transport rejects them until the node's
-//     membership is committed, see confirmOwnMembership.
+//     membership is committed, see [NewTransport].
 //   - A second transfer of leadership to a silent voter, see transfers.
 type Transport struct {
 	raft.Transport
@@ -51,7 +51,7 @@ type Transport struct {
 }
 
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no
-// message on until Serve runs. If confirmOwnMembership returns an error, the node rejects its first
+// message on until Serve runs. If confirmMembership returns an error, the node rejects its first
 // entries with that error.
 func NewTransport(
 	t raft.Transport,
@@ -192,7 +192,7 @@ func heartbeatBefore(m *raft.InstallSnapshotRequest) *raft.AppendEntriesRequest 
 }
 
 // carriesLog reports whether a message would start an empty log, and returns its sender.
-func carriesLog(command any) (leader string, brings bool) {
+func carriesLog(command any) (leader string, carries bool) {
 	switch m := command.(type) {
 	case *raft.AppendEntriesRequest:
 		return string(m.ID), len(m.Entries) > 0

@@ -57,13 +57,13 @@
 - name: non-voters-depose
   guarantee: trust
   rule: a non-voter cannot depose a leader with the term in its answer
-  new: 'case e != nil && (*e).Role(ctx, node) == -1 && !g.shouldStepDown(asked, time.Now()):'
+  new: 'case m != nil && (*m).Role(ctx, node) == -1 && !g.shouldStepDown(asked, time.Now()):'
   tests: [./raftnode/internal/wire TermsInAnswers]
 
 - name: strangers-get-a-connection
   guarantee: trust
   rule: a node that is not a member gets no connection, whatever its certificate
-  new: 'if e := g.membership.Load(); e != nil && (*e).Role(ctx, node) == -1 {'
+  new: 'if m := g.membership.Load(); m != nil && (*m).Role(ctx, node) == -1 {'
   tests: [./raftnode/internal/wire MessagesAre]
 
 - name: snapshot-kept-unread

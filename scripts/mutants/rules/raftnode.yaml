@@ -182,7 +182,7 @@
 - name: presence-unproven
   guarantee: G15
   rule: a leader that no majority confirms does not report which services are up
-  new: 'read, err := indexAnswer{n.replica.Index()}, error(nil)'
+  new: 'read, err := indexResponse{n.replica.Index()}, error(nil)'
   tests: [./raftnode ReachesNoLeader]
 
 - name: silent-voter-has-space
@@ -376,13 +376,13 @@
 - name: repeat-of-a-demoted-node-refused
   guarantee: G7
   rule: a request that had its effect is not refused because its node was demoted since
-  new: 'return applyAnswer{}, err'
+  new: 'return applyResponse{}, err'
   tests: [./raftnode TestG7_RepeatIsNotRefusedForWhatHappenedSince]
 
 - name: repeat-refused-for-space
   guarantee: G7
   rule: a request that had its effect is not refused because the disks filled up since
-  new: 'return applyAnswer{}, err'
+  new: 'return applyResponse{}, err'
   tests: [./raftnode TestG7_RepeatIsNotRefusedForWhatHappenedSince]
 
 - name: refused-while-an-attempt-is-in-transit
