@@ -25,7 +25,7 @@
 - name: lost-writes-follow-a-transfer
   guarantee: security
   rule: lost writes do not go to a later owner
-  new: 'if false {'
+  new: 'if false && !isOwners {'
   tests: ['./api/internal/v1 LostWritesGo']
 
 - name: operator-gives-data-away
