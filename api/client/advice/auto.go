@@ -31,7 +31,7 @@ func Auto(p client.AutoPolicy) Sentence {
 	case fsm.AutoDisarmed:
 		if f := p.Failover; f != nil {
 			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, f.Target, f.At.UTC().Format(time.DateTime), lostWrites(*f)).
-				with("it is disarmed, so run `lockstep auto arm " + p.Name + "` when its clusters are protected again")
+				with("It is disarmed, and will not act again until you arm it.")
 		}
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
 	case fsm.AutoWaiting:
@@ -69,8 +69,6 @@ func autoWord(p client.AutoPolicy) string {
 		return "armed"
 	case state == fsm.AutoWaiting:
 		return "counting down"
-	case state == fsm.AutoDisarmed && p.Failover != nil:
-		return "has acted"
 	}
 	return p.State
 }
@@ -131,6 +129,10 @@ func AutoSteps(p client.AutoPolicy) []Step {
 		step.Task.Kind = TaskCountdown
 		step.Action = "wait for it, and see its checks"
 		return []Step{step, pause}
+	case state == fsm.AutoDisarmed && p.Failover != nil:
+		step.Problem = clauseOf(status)
+		step.Action = "when its clusters are protected again, arm the policy"
+		step.Command = "lockstep auto arm " + p.Name
 	case state == fsm.AutoActing:
 		step.Action = ""
 		step.Command = "lockstep history runs watch " + p.Run

@@ -129,6 +129,9 @@ func policyFact(cl client.Cluster, policies []client.AutoPolicy) Fact {
 	if p.TimeoutIn != "" {
 		fact.More = "policy " + p.Name + " decides in " + p.TimeoutIn + " at the earliest"
 	}
+	if p.Failover != nil { // the next fact says what it has lost
+		fact.More = "policy " + p.Name + " has failed over, and will not act again until you arm it"
+	}
 	return fact
 }
 

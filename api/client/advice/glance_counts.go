@@ -77,7 +77,9 @@ func countFact(name string, n client.ProtectionCount) Fact {
 	case n.Unknown == 0:
 		fact.Level = Good
 	}
-	fact.note(n.Unprotected, "not protected")
+	if n.Unknown > 0 { // otherwise they are the rest
+		fact.note(n.Unprotected, "not protected")
+	}
 	return fact
 }
 

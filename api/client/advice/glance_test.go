@@ -40,7 +40,7 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		"all is checked": {func(*client.Cluster) {}, allProtected, "lag good: b is 2s behind; within the RPO target of 5m"},
 		"an unreplicated volume": {
 			func(c *client.Cluster) { c.Coverage.Volumes.Unprotected = 1 },
-			"warn: c works on default, but 1 volume is not protected.", "volumes warn: 4 of 5 protected; 1 not protected",
+			"warn: c works on default, but 1 volume is not protected.", "volumes warn: 4 of 5 protected;",
 		},
 		"one that opts out": {
 			func(c *client.Cluster) { c.Coverage.Volumes.Exempt = 1 },

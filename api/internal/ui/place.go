@@ -166,6 +166,9 @@ func placeOf(cl client.Cluster, s advice.Site) place {
 	p := place{Site: s, Title: s.Name, Lag: "lag unknown"}
 	if lag, err := time.ParseDuration(s.Lag); err == nil {
 		p.Lag = rounded(lag) + " behind"
+		if s.State == client.SiteStandby {
+			p.Lag = "was " + p.Lag
+		}
 	}
 	if s.Name == fsm.DefaultBackendID {
 		p.Details = append(p.Details, "primary site")

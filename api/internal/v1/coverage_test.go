@@ -180,6 +180,9 @@ func TestAPolicySaysWhatItHasDoneUntilItIsArmed(t *testing.T) {
 	if !strings.HasPrefix(said, "Policy berlin failed over to site-b on ") || !strings.HasSuffix(said, "and lost up to 600ms of writes.") {
 		t.Errorf("got %q", said)
 	}
+	if steps := advice.AutoSteps(must(c.Status(t.Context())).Auto[0]); len(steps) != 1 || steps[0].Command != "lockstep auto arm berlin" {
+		t.Errorf("got the steps %+v", steps)
+	}
 	n.Do(t, fsm.ArmAuto{Name: "berlin"})
 	if got := must(c.Status(t.Context())).Auto[0].Failover; got != nil {
 		t.Errorf("once it is armed: %+v", got)

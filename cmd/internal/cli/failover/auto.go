@@ -138,6 +138,9 @@ func printPolicies(w *term.Screen, all []client.AutoPolicy) {
 
 func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	w.Say(advice.Auto(p).Text)
+	if p.Failover != nil {
+		w.Say(advice.Auto(p).More)
+	}
 	if p.WaitsFor != "" {
 		w.Say("Its run is held up at " + p.WaitsFor)
 	}
@@ -167,7 +170,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	if p.Run != "" {
 		w.Printf("\nIts last run: lockstep history runs show %s\n", p.Run)
 	}
-	if p.Fence != "" {
+	if p.Fence != "" || p.Failover != nil {
 		steps := advice.AutoSteps(p)
 		steps[0].Problem = "" // it stands above
 		health.PrintSteps(w, steps)

@@ -45,34 +45,27 @@ func printGlance(w *term.Screen, h health) {
 			continue
 		}
 		printFacts(w, cl, glance)
-		printProblems(w, cl)
+		w.Paragraph(func(w *term.Screen) { printProblems(w, cl) })
 	}
 	if len(others) > 0 {
 		w.Blank()
 		w.Line(others...)
 	}
 
-	printDeployment(w, h, q)
+	w.Paragraph(func(w *term.Screen) { printDeployment(w, h, q) })
 	printUnfinished(w, h)
 	printAgenda(w, steps) // last, because long tables scroll away
 }
 
 // printDeployment prints the quorum, and why the node that has answered is not ready.
 func printDeployment(w *term.Screen, h health, q advice.Quorum) {
-	var rows []term.Row
 	if q.FirstRelease() {
-		rows = append(rows, factRow("upgrade", advice.Sentence{Level: advice.Warn, Text: firstReleaseNote}))
+		w.Hang(factRow("upgrade", advice.Sentence{Level: advice.Warn, Text: firstReleaseNote}))
 	} else if h.without == nil { // otherwise printVoters says more
-		rows = append(rows, factRow("quorum", q.Count()))
+		w.Hang(factRow("quorum", q.Count()))
 	}
 	if isMemberError := notReady(h) != h.NotReady; h.NotReady != "" && !isMemberError {
-		rows = append(rows, factRow("answered by", advice.Sentence{Level: advice.Warn, Text: h.Node + ", which is not ready", More: h.NotReady}))
-	}
-	if len(rows) > 0 {
-		w.Blank()
-	}
-	for _, row := range rows {
-		w.Hang(row)
+		w.Hang(factRow("answered by", advice.Sentence{Level: advice.Warn, Text: h.Node + ", which is not ready", More: h.NotReady}))
 	}
 }
 

@@ -63,9 +63,20 @@ func (s *Screen) Replace(page func(*Screen)) {
 		page(s)
 		return
 	}
+	s.write("\x1b[H\x1b[2J" + s.collect(page))
+}
+
+// Paragraph prints a blank line and then what page prints, unless that is nothing.
+func (s *Screen) Paragraph(page func(*Screen)) {
+	if text := s.collect(page); text != "" {
+		s.write("\n" + text)
+	}
+}
+
+func (s *Screen) collect(page func(*Screen)) string {
 	var out strings.Builder
 	page(&Screen{w: &out, columns: s.width()})
-	s.write("\x1b[H\x1b[2J" + out.String())
+	return out.String()
 }
 
 // Draw replaces the rows of the last call.
