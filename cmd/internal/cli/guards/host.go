@@ -53,7 +53,10 @@ func runCommand(a *term.App) *cobra.Command {
 		for _, failure := range failures {
 			a.Err.Printf("warning: %v\n", failure)
 		}
-		return a.Done("the configuration of guard %s is valid", cfg.Host)
+		if err := cfg.CheckWatchdog(); err != nil {
+			a.Err.Printf("warning: this guard can only observe: %v\n", err)
+		}
+		return a.Done("the configuration of guard %s is valid, and a majority of the voters accepts it", cfg.Host)
 	})
 }
 
@@ -77,6 +80,7 @@ watchdog is not tested.`,
 		if err != nil {
 			return err
 		}
+		a.Err.Printf("Waiting for the guard, which first asks the voters. That can take half a minute.\n")
 		result, err := machine.AwaitRehearsal(cmd.Context(), requestedAt)
 		if err != nil {
 			return err

@@ -33,6 +33,8 @@ func summary(a *term.App, list client.Guards) string {
 	switch {
 	case a.Outdated != nil && slices.ContainsFunc(list.Guards, func(g client.Guard) bool { return g.Enforcing }):
 		return pausedGuestsHint
+	case len(list.Covered) == 0 && len(list.Unguarded) == 0:
+		return "Guards cannot fence the active site of any cluster, because no guard enforces there."
 	case len(list.Covered) == 0:
 		return "Guards cannot fence the active site of any cluster."
 	}
@@ -47,20 +49,29 @@ func printGuards(w *term.Screen, list client.Guards, summary string) {
 	w.Say(summary)
 	guards := term.Table{Header: []string{"HOST", "SITE", "MODE", "CONFIRMED", "ENFORCING", "PROBLEM"}}
 	for _, g := range list.Guards {
-		problem := g.Problem
-		if problem == "" && fsm.GuardMode(g.Mode) == fsm.GuardFenced {
-			problem = "once its instances are recovered, run 'lockstep guard readmit " + g.Host + "'"
-		}
-		guards.Add(g.Host, g.Site, g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), problem)
+		guards.Add(g.Host, g.Site, g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), problemOf(g))
 	}
 	w.Blank()
 	w.Table(guards)
-	printUnguarded(w, list.Unguarded)
+	printUnguarded(w, list)
+}
+
+// problemOf returns what a guard needs from an operator, or "".
+func problemOf(g client.Guard) string {
+	switch {
+	case g.Problem != "":
+		return g.Problem
+	case fsm.GuardMode(g.Mode) == fsm.GuardFenced:
+		return "once its instances are recovered, run 'lockstep guard readmit " + g.Host + "'"
+	case !g.Confirmed:
+		return "has not confirmed its mode yet: check that the guard runs"
+	}
+	return ""
 }
 
 // printUnguarded lists the hosts that the built-in fence would miss, each with its fix.
-func printUnguarded(w *term.Screen, hosts []client.UnguardedHost) {
-	if len(hosts) == 0 {
+func printUnguarded(w *term.Screen, list client.Guards) {
+	if len(list.Unguarded) == 0 {
 		return
 	}
 	advice := map[fsm.GuardGap]string{
@@ -71,8 +82,17 @@ func printUnguarded(w *term.Screen, hosts []client.UnguardedHost) {
 		fsm.GapExemptVolume: "has not heard yet that a volume is replicated: check that its guard runs",
 	}
 	gaps := term.Table{Header: []string{"UNGUARDED HOST", "CLUSTER", "WHY"}}
-	for _, h := range hosts {
-		gaps.Add(h.Host, h.Cluster, cmp.Or(advice[fsm.GuardGap(h.Reason)], h.Reason))
+	toldToEnforce := map[string]bool{}
+	for _, g := range list.Guards {
+		toldToEnforce[g.Host] = fsm.GuardMode(g.Mode) == fsm.GuardEnforce
+	}
+	for _, h := range list.Unguarded {
+		gap := fsm.GuardGap(h.Reason)
+		why := cmp.Or(advice[gap], h.Reason)
+		if gap == fsm.GapNotEnforcing && toldToEnforce[h.Host] {
+			why = "not enforcing: fix its guard's problem"
+		}
+		gaps.Add(h.Host, h.Cluster, why)
 	}
 	w.Blank()
 	w.Table(gaps)

@@ -34,7 +34,8 @@ func (c *Client) CheckNodes(ctx context.Context, configured []string) (failures 
 	if len(failures) == 0 {
 		return nil, errNoMajority
 	}
-	return failures, fmt.Errorf("no majority of the voters accepts this guard: %w: check nodes, deployment, ca and token_file", cmp.Or(failures...))
+	return failures, fmt.Errorf("no majority of the voters accepts this guard: check host, nodes, deployment, ca and token_file; "+
+		"the first failure was at %w", cmp.Or(failures...))
 }
 
 func (c *Client) checkEach(ctx context.Context, addresses []string) (answers []lease.Answer, failures []error) {

@@ -3,6 +3,8 @@ package host
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -10,7 +12,36 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 )
 
-var errStopsAtClose = errors.New("its driver lacks WDIOF_MAGICCLOSE, so it would stop if the guard died: choose another device")
+var (
+	errStopsAtClose = errors.New("its driver lacks WDIOF_MAGICCLOSE, so it would stop if the guard died: choose another device")
+	errNoWatchdog   = errors.New("no watchdog is configured: set watchdog in the guard's configuration")
+)
+
+func notAWatchdog(path string) error {
+	return fmt.Errorf("%s is not a watchdog device: correct the setting watchdog", path)
+}
+
+// CheckWatchdog returns an error unless the configuration names a watchdog device. It does not open the
+// device, because that would arm it.
+func (c Config) CheckWatchdog() error {
+	if c.Watchdog == "" {
+		return errNoWatchdog
+	}
+	var info unix.Stat_t
+	if err := unix.Stat(c.Watchdog, &info); err != nil {
+		return fmt.Errorf("watchdog %s: %w", c.Watchdog, err)
+	}
+
+	// /dev/watchdog has a fixed number. The numbered devices belong to a class in sysfs.
+	const fixedNumber = "10:130"
+	number := fmt.Sprintf("%d:%d", unix.Major(info.Rdev), unix.Minor(info.Rdev))
+	class, _ := os.Readlink("/sys/dev/char/" + number + "/subsystem") // any other file has no such link
+	hasWatchdogNumber := number == fixedNumber || filepath.Base(class) == "watchdog"
+	if info.Mode&unix.S_IFMT != unix.S_IFCHR || !hasWatchdogNumber {
+		return notAWatchdog(c.Watchdog)
+	}
+	return nil
+}
 
 // watchdogDevice is a Linux watchdog. It holds a raw descriptor, which no finalizer closes.
 type watchdogDevice struct {
@@ -49,7 +80,7 @@ func (w *watchdogDevice) Disarm() error {
 
 func (w *watchdogDevice) open() error {
 	if w.path == "" {
-		return errors.New("no watchdog is configured: set watchdog in the guard's configuration")
+		return errNoWatchdog
 	}
 	fd, err := unix.Open(w.path, unix.O_WRONLY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -57,7 +88,7 @@ func (w *watchdogDevice) open() error {
 	}
 	info, err := unix.IoctlGetWatchdogInfo(fd)
 	if err != nil {
-		return errors.Join(fmt.Errorf("%s is not a watchdog device: correct the setting watchdog", w.path), unix.Close(fd))
+		return errors.Join(notAWatchdog(w.path), unix.Close(fd))
 	}
 	w.fd = fd
 	w.isOpen = true

@@ -169,6 +169,7 @@ func TestBadConfigurationsNameTheirField(t *testing.T) {
 		named + "nodes: ['a:1']\nca: ca.pem":   "absolute",
 		named + "nodes: ['a:1']\nwatchdog: /missing":   "watchdog: ",
 		named + "nodes: ['a:1']\non_fence: [true now]": "separate items",
+		named + "on_fence: true now":                   "must be a list",
 		named + "mode: enforce":                        "mode",
 	} {
 		path := filepath.Join(t.TempDir(), "guard.yaml")
@@ -181,6 +182,18 @@ func TestBadConfigurationsNameTheirField(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestACheckSaysThatAGuardWithoutAWatchdogCannotEnforce(t *testing.T) {
+	for path, want := range map[string]string{
+		"":          "no watchdog is configured",
+		"/dev/null": "/dev/null is not a watchdog device",
+		t.TempDir(): "is not a watchdog device",
+	} {
+		if err := (host.Config{Watchdog: path}).CheckWatchdog(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %q", path, err, want)
 		}
 	}
 }

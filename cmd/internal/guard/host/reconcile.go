@@ -21,7 +21,11 @@ func (g *Guard) Reconcile(ctx context.Context) error {
 	g.askAbout(g.guestsThat(func(v *guest) bool { return !s.fenced() && (g.ledger.has(v) || g.rehearsal.includes(v)) }))
 	errProof := g.checkHost(ctx)
 
-	err := cmp.Or(errStore, errGuests, errLedger, g.checks.problem(), errProof)
+	errChecks := g.checks.problem()
+	if s.fenced() { // the checks do not run, so their other results become outdated
+		errChecks = g.checks.whyNotCounted()
+	}
+	err := cmp.Or(errStore, errGuests, errLedger, errChecks, errProof)
 	counts := g.checks.whyNotCounted() == nil
 	g.update(func(next *status) {
 		next.reconcileErr = err
@@ -44,7 +48,8 @@ func (g *Guard) storeOrder() error {
 	var errUnready error
 	if s.order.Mode == lease.Enforce && !next.Enforcing {
 		if s.order.Version != g.checks.order {
-			g.checks.expire(s.order.Version)
+			g.checks.order = s.order.Version
+			g.checks.expire()
 		}
 		if !s.hasLease(g.machine.Clock() + lease.Duration/2) {
 			errUnready = errNoMajority

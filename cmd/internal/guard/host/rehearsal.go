@@ -57,7 +57,7 @@ func (m Machine) AwaitRehearsal(ctx context.Context, requestedAt time.Duration) 
 			return result, errors.New("the guard has not finished the rehearsal: check 'systemctl status lockstep-guard'")
 		}
 		if err := ticks.Sleep(ctx, checkInterval); err != nil {
-			return result, err
+			return result, fmt.Errorf("%w: the guard finishes the rehearsal by itself, and resumes its guests", err)
 		}
 	}
 }
@@ -107,6 +107,13 @@ func (g *Guard) beginRehearsal(ctx context.Context, s status) error {
 	now := g.machine.Clock()
 	if err := g.machine.Volatile.Load(rehearsalRequestFile, &requestedAt); err != nil || requestedAt == 0 || now > requestedAt+requestLifetime {
 		return err
+	}
+
+	// The operator may have just fixed a problem. This round repeats the checks, and the next one begins.
+	if g.checks.problem() != nil && g.checks.request != requestedAt {
+		g.checks.request = requestedAt
+		g.checks.expire()
+		return nil
 	}
 	if err := g.machine.Volatile.Save(rehearsalRequestFile, time.Duration(0)); err != nil {
 		return err

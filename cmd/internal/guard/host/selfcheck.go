@@ -31,7 +31,10 @@ var (
 type selfChecks struct {
 	proof   proof
 	unsaved bool
-	order   lease.Version // the last order to enforce for which they were repeated
+
+	// The checks are repeated once for each order to enforce, and for each request of a rehearsal.
+	order   lease.Version
+	request time.Duration
 
 	nextGuestCheck, nextProbe time.Duration // 0 before the first
 	unseen                    []string      // the guests that had no process in the last check
@@ -42,9 +45,8 @@ type selfChecks struct {
 	hookFileErr error
 }
 
-// expire makes all checks due for an order to enforce.
-func (c *selfChecks) expire(order lease.Version) {
-	c.order = order
+// expire makes all checks due.
+func (c *selfChecks) expire() {
 	c.nextGuestCheck = 0
 	c.nextProbe = 0
 }
@@ -158,8 +160,8 @@ func (g *Guard) checkGuests(ctx context.Context) error {
 			v.missedChecks = 0
 		}
 		if v.missedChecks > 1 {
-			c.strayErr = fmt.Errorf("libvirt does not describe QEMU process %d of guest %s: check libvirt's log, and restart that guest",
-				v.process.PID, v.id())
+			c.strayErr = fmt.Errorf("libvirt does not describe QEMU process %d of guest %s: "+
+				"check libvirt's log, and to restart the guest, first kill that process", v.process.PID, v.id())
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ func TestG24_AGuardReportsEachFaultWhileItHasALease(t *testing.T) {
 		"the scan fails":           {func(s *scene) *bool { return &s.scanFails }, "broken", false},
 		"libvirt is down":          {func(s *scene) *bool { return &s.libvirtDown }, "check libvirt", true},
 		"libvirt hangs":            {func(s *scene) *bool { return &s.libvirtHangs }, "check libvirt", true},
-		"libvirt has lost a guest": {func(s *scene) *bool { return &s.guest("db").lost }, "does not describe QEMU process", true},
+		"libvirt has lost a guest": {func(s *scene) *bool { return &s.guest("db").lost }, "first kill that process", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, mode := range []lease.Mode{lease.Observe, lease.Enforce} {
@@ -90,6 +90,16 @@ func TestG24_AFencedHostStillCountsAfterAReboot(t *testing.T) {
 	}
 }
 
+func TestAFencedGuardForgetsTheLostGuestThatItHasKilled(t *testing.T) {
+	s := newScene(t, lease.Enforce)
+	s.guest("db").lost = true
+	s.run(60)
+	s.wantProblem("does not describe QEMU process")
+	s.setMode(lease.Fenced)
+	s.run(5)
+	s.wantProblem("")
+}
+
 func TestAGuardWithAFullDiskReportsWhyItIgnoresItsRelease(t *testing.T) {
 	s := newScene(t, lease.Observe)
 	disk := newMemoryStore()
@@ -152,6 +162,18 @@ func TestARehearsalPausesAndResumesTheGuardedGuests(t *testing.T) {
 		t.Errorf("got %+v and %v after %d stops, want one guest", result, err, s.stops)
 	}
 	s.wantWriters("db", "scratch", "diskless")
+}
+
+func TestARehearsalSeesThatAProblemHasJustBeenFixed(t *testing.T) {
+	s := newScene(t, lease.Observe)
+	s.hookUncalled = true
+	s.run(310)
+	if _, err := s.rehearse(func() {}); !strings.Contains(fmt.Sprint(err), "restart libvirt") {
+		t.Errorf("with the problem: got %v", err)
+	}
+	if _, err := s.rehearse(func() { s.hookUncalled = false }); err != nil {
+		t.Errorf("after the fix: got %v", err)
+	}
 }
 
 func TestARehearsalNamesWhatWouldGoWrong(t *testing.T) {

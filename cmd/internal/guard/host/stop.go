@@ -46,6 +46,9 @@ func (g *Guard) stopGuests(ctx context.Context, s status) error {
 
 	var errKill, errLate error
 	if now := (outage{active: true, leaseEnd: s.leaseEnd}); g.outage != now {
+		if !s.fenced() {
+			g.machine.Logger.Warn("no lease, stopping the guests that have replicated volumes")
+		}
 		g.outage = now
 		g.nextDescribe = 0
 		for _, v := range g.guests {
