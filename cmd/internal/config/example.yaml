@@ -172,11 +172,11 @@ audit:
   files: 10                 # number of files to keep; 0 to 1000; 0: only the node's log has the records
 
 # Backups of what the nodes agree on, for 'lockstep state restore'. Each node saves
-# its own. Choose a disk or a share that survives the nodes.
+# its own. Choose a disk or a share that survives the nodes. You may also call this key state_backups.
 snapshots:
   directory: ""             # default: the node saves none
   every: 1h                 # 1m to 720h; the node saves nothing while nothing changes
-  keep: 48                  # number of snapshots of this node to keep; 1 to 10000
+  keep: 48                  # number of state backups of this node to keep; 1 to 10000
   max_age: 0s               # older ones are removed, except the newest; 0s: none
 
 # Backups of volumes, in Cinder's formats. Any member may continue a job, so give all
@@ -215,9 +215,9 @@ notifications:
   audit_period: month       # of volume.exists: hour, day, month or year, as in day@6 for 06:00 UTC; none: no audit
   discard: false            # true, without brokers: stop recording notifications, and drop those not sent
 
-# Your own programs, which run in this order around each failover of a cluster. One member
-# runs each, and another repeats it if that member is lost. So give all nodes the same
-# steps, at most 16. The end of this file has an example.
+# Hooks are your own programs, which run in this order around each failover of a cluster. One
+# member runs each, and another repeats it if that member is lost. So give all nodes the same
+# hooks, at most 16. The end of this file has an example. You may also call this key hooks.
 steps: []
 
 # Traces of failovers for a collector of OpenTelemetry, with one span for each phase and
@@ -273,7 +273,7 @@ backends:
 #     exec: /usr/local/bin/power-off # gets the run as JSON on its standard input
 #     timeout: 5m           # 1s to 1h
 #     repeatable: false     # true retries a failed hook until it succeeds; only with when: after
-#     # Clusters that have the step, as in prod@files; []: all.
+#     # Clusters that have the hook, as in prod@files; []: all.
 #     clusters: []
 
 # An entry of stores:

@@ -58,6 +58,17 @@ func Parse(path string, content []byte) (Config, error) {
 	if root.Type() == ast.NullType {
 		return Config{}, &Error{Path: path, Message: "no configuration: see 'lockstep config example'"}
 	}
+	used, err := resolveAliases(path, root)
+	if err != nil {
+		return Config{}, err
+	}
+	cfg, err := parseTree(path, content, root)
+	used.nameIn(err)
+	return cfg, err
+}
+
+// parseTree decodes, completes and validates the content of a file.
+func parseTree(path string, content []byte, root ast.Node) (_ Config, err error) {
 	cfg := Default()
 	if err := decode(root, &cfg); err != nil {
 		return Config{}, cmp.Or(ofCinder(path, content), located(path, root, err))

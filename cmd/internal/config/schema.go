@@ -32,6 +32,11 @@ func Schema() (map[string]any, error) {
 		return nil, fmt.Errorf("example: %w", err)
 	}
 	s := schemaOf(reflect.ValueOf(Default()), "", comments)
+	if keys, ok := s["properties"].(map[string]any); ok {
+		for key, alias := range aliases() {
+			keys[alias] = keys[key]
+		}
+	}
 	s["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	s["title"] = "Configuration of a Lockstep node"
 	s["required"] = []string{"node", "deployment", "data_dir"}
