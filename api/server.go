@@ -139,8 +139,8 @@ type Config struct {
 	// server uses a volume. It returns "" without one. Nil means that there is no Nova.
 	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
 
-	// Compute is Nova, with the node's own account. The server only reads from it, for the plans of
-	// servers. Nil means that there is no Nova.
+	// Compute is Nova, with the node's own account. The server reads from it for the plans of servers,
+	// and marks repaired hosts as up. Nil means that there is no Nova.
 	Compute servers.Compute
 
 	// DefaultZone is the availability zone of a new volume or group for which nothing else

@@ -45,6 +45,16 @@ paths:
       description: With `backend_id` or `mode`, the plan is for such a failover of the whole site. Without them, it is for the site in use.
       query: [servers_cluster, servers_target, servers_mode, lost_hosts, hosts_off, old_disks_removed, leave, consistency]
       answers: {200: server_plan}
+  /v1/forced-down-hosts:
+    get:
+      summary: List the compute hosts that are forced down in Nova
+      answers: {200: {record: {hosts: [{record: {name: text, reporting: {is: boolean, description: Its nova-compute sends heartbeats again.}}}]}}}
+      responses: {"409": {$ref: "#/components/responses/v1_409"}}
+  /v1/forced-down-hosts/{host}:
+    delete:
+      summary: Mark a repaired compute host as up in Nova
+      description: It is refused unless the host sends heartbeats. For a host that is not forced down, it changes nothing.
+      responses: {"204": {description: The host is not forced down.}}
 components:
   schemas:
     instant: {type: string, format: date-time}

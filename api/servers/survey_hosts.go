@@ -77,6 +77,10 @@ func (h Host) before(wait time.Duration) Host {
 	return h
 }
 
+// IsReporting reports whether a host sends heartbeats, even if it is forced down. Forcing a host down
+// looks like a heartbeat, so a dead host also passes for a minute after that.
+func (h Host) IsReporting() bool { return h.Silent < serviceDownTime }
+
 // unknownNames returns the names that no host has.
 func (h *hostTracker) unknownNames(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return h.byName[name].Name != "" })

@@ -40,10 +40,7 @@ func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration
 			limit, servers.ErrSlow, q.Cluster, q.Target)
 	}
 	if err != nil {
-		return servers.Plan{}, &web.Fault{
-			Status: http.StatusServiceUnavailable, Code: client.CodeNova,
-			Message: fmt.Sprintf("Nova did not list the instances (%s): check Nova and openstack.nova", web.Cut(err.Error())),
-		}
+		return servers.Plan{}, novaFault("list the instances", err)
 	}
 	return p, nil
 }

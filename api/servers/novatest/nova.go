@@ -187,6 +187,13 @@ func (n *Nova) ForceDown(ctx context.Context, down servers.Host) error {
 	return ctx.Err()
 }
 
+// MarkUp implements [servers.Compute].
+func (n *Nova) MarkUp(ctx context.Context, up servers.Host) error {
+	defer n.enter()()
+	n.host(up.Name).forced = time.Time{}
+	return ctx.Err()
+}
+
 func (n *Nova) newID() string {
 	n.serial++
 	return fmt.Sprintf("nova-%d", n.serial)

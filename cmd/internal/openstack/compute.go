@@ -203,6 +203,15 @@ func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
 
 // ForceDown implements [servers.Compute].
 func (n *Nova) ForceDown(ctx context.Context, host servers.Host) error {
-	path, body := "/os-services/"+url.PathEscape(host.ID), map[string]bool{"forced_down": true}
+	return n.updateService(ctx, host, map[string]bool{"forced_down": true})
+}
+
+// MarkUp implements [servers.Compute].
+func (n *Nova) MarkUp(ctx context.Context, host servers.Host) error {
+	return n.updateService(ctx, host, map[string]bool{"forced_down": false})
+}
+
+func (n *Nova) updateService(ctx context.Context, host servers.Host, body map[string]bool) error {
+	path := "/os-services/" + url.PathEscape(host.ID)
 	return classify(n.service.ask(ctx, request{method: http.MethodPut, path: path, microversion: computeVersion, json: body}, nil))
 }

@@ -1,0 +1,80 @@
+package v1
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
+)
+
+// forcedDownHosts asks Nova, and sorts the hosts by name.
+func (h *Handlers) forcedDownHosts(ctx context.Context) ([]servers.Host, error) {
+	if h.Compute == nil {
+		return nil, noNova()
+	}
+	hosts, err := h.Compute.Hosts(ctx)
+	if err != nil {
+		return nil, novaFault("list the compute hosts", err)
+	}
+	hosts = slices.DeleteFunc(hosts, func(host servers.Host) bool { return !host.ForcedDown })
+	slices.SortFunc(hosts, func(a, b servers.Host) int { return strings.Compare(a.Name, b.Name) })
+	return hosts, nil
+}
+
+// listForcedDownHosts answers GET /v1/forced-down-hosts.
+func (h *Handlers) listForcedDownHosts(x *web.Exchange) error {
+	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
+	defer cancel()
+	hosts, err := h.forcedDownHosts(ctx)
+	if err != nil {
+		return err
+	}
+	views := []client.ForcedDownHost{}
+	for _, host := range hosts {
+		views = append(views, client.ForcedDownHost{Name: host.Name, Reporting: host.IsReporting()})
+	}
+	return x.JSON(http.StatusOK, map[string]any{"hosts": views})
+}
+
+// markHostUp answers DELETE /v1/forced-down-hosts/{host}.
+func (h *Handlers) markHostUp(x *web.Exchange) error {
+	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
+	defer cancel()
+	hosts, err := h.forcedDownHosts(ctx)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(hosts, func(host servers.Host) bool { return host.Name == x.Param("host") })
+	if i < 0 {
+		x.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+
+	host := hosts[i]
+	if !host.IsReporting() {
+		return web.NewFault(http.StatusConflict, "compute host %s sends no heartbeats: start nova-compute there, and try again", host.Name)
+	}
+	err = h.Compute.MarkUp(ctx, host)
+	switch {
+	case errors.Is(err, servers.ErrRefused): // each start of nova-compute completes one evacuation record per instance
+		return web.NewFault(http.StatusConflict, "Nova keeps compute host %s forced down (%s): restart nova-compute there, and try again",
+			host.Name, web.Cut(err.Error()))
+	case err != nil:
+		return novaFault("mark compute host "+host.Name+" as up", err)
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+func novaFault(action string, cause error) error {
+	return &web.Fault{
+		Status: http.StatusServiceUnavailable, Code: client.CodeNova,
+		Message: fmt.Sprintf("Nova did not %s (%s): check Nova and openstack.nova", action, web.Cut(cause.Error())),
+	}
+}

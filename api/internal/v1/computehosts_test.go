@@ -1,0 +1,55 @@
+package v1_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+)
+
+// novaWithEvacuations refuses to mark one host as up.
+type novaWithEvacuations struct{ *novatest.Nova }
+
+func (n novaWithEvacuations) MarkUp(ctx context.Context, host servers.Host) error {
+	if host.Name == "unclean" {
+		return fmt.Errorf("%w: evacuation records remain", servers.ErrRefused)
+	}
+	return n.Nova.MarkUp(ctx, host)
+}
+
+func TestOnlyAHostThatIsBackIsMarkedUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nova := novatest.New(nil, "unclean", "dead", "back", "healthy")
+		nova.Kill("dead")
+		for _, name := range []string{"unclean", "dead", "back"} {
+			if err := nova.ForceDown(t.Context(), servers.Host{Name: name}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(2 * time.Minute)
+		c := goClient(t, apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) { cfg.Compute = novaWithEvacuations{nova} }))
+
+		want := []client.ForcedDownHost{{Name: "back", Reporting: true}, {Name: "dead"}, {Name: "unclean", Reporting: true}}
+		if got := must(c.ForcedDownHosts(t.Context())); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		for host, says := range map[string]string{"back": "<nil>", "healthy": "<nil>", "dead": "no heartbeats", "unclean": "restart nova-compute"} {
+			if err := c.MarkHostUp(t.Context(), host); !strings.Contains(fmt.Sprint(err), says) {
+				t.Errorf("%s: got %v, want %q", host, err, says)
+			}
+		}
+		if got := must(c.ForcedDownHosts(t.Context())); !slices.Equal(got, want[1:]) {
+			t.Errorf("afterwards: got %v, want %v", got, want[1:])
+		}
+	})
+}
