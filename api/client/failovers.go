@@ -265,6 +265,17 @@ type Check struct {
 	MeasuredAt time.Time `json:"measured_at,omitzero"` // zero if the replicated state says so
 }
 
+// Label returns the name of the check for people, in the words of the commands.
+func (c Check) Label() string {
+	switch c.Name {
+	case "promise":
+		return "rpo"
+	case "servers":
+		return "instances"
+	}
+	return c.Name
+}
+
 // Strands reports whether the check has found volumes that stay at the old site.
 func (c Check) Strands() bool { return c.Name == "volumes" && c.Result == "warning" }
 

@@ -72,7 +72,7 @@ func (n *nodes) settlesASwitch(a, b *rados.IOContext, one []driverhost.Volume) {
 // rescue returns a new volume with what a returned site has of another.
 func (n *nodes) rescue(v driverhost.Volume) []driverhost.Volume {
 	n.Helper()
-	n.shows(2*time.Minute, v.ID, "lost-writes", "list", clusterName)
+	n.shows(2*time.Minute, v.ID[:8], "lost-writes", "list", clusterName)
 	var made struct{ ID string }
 	if err := json.Unmarshal([]byte(n.succeeds("lost-writes", "rescue", clusterName, v.ID, "--wait", "-o", "json")), &made); err != nil {
 		n.Fatal(err)

@@ -61,7 +61,7 @@ func scenarios() map[string]scenario {
 			setup: setup{sites: []string{"default", "site-b", witness}, driver: exampleDriver()},
 			parts: []part{
 				{happens: (*deployment).loseTheFirstSite, before: truth{lost: true, next: "lockstep failover prod@files site-b"}, after: moved},
-				{happens: (*deployment).findTheFirstSite, before: moved, after: undrilled},
+				{happens: (*deployment).findTheFirstSite, before: moved},
 			},
 			ends: (*deployment).worksAsBefore,
 		},

@@ -18,7 +18,8 @@ import (
 )
 
 // The operator knows no runbook, and only ever does what the first step of the status says. The
-// first loss ends with a promise, so the second one happens under it.
+// first loss ends with a promise, so the second one happens under it. Only then does the operator
+// choose the guided failback over the single commands.
 func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 	d := found(t)
 	d.lockstep("type create mirrored --replicated")
@@ -26,9 +27,12 @@ func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 	db := d.fileOf("volume create --size 1 --type mirrored --name db --wait")
 	d.lockstep("volume create --size 1 --type local --name scratch --wait")
 	d.await("db has a replica", func() error { _, err := d.output("drill " + d.Name + " --yes --wait"); return err })
-	const home = "failover, cluster enable, the site returns, lost-writes list, lost-writes rescue, reprotect, failback"
-	for round, want := range []string{home + ", drill, rpo set", home} {
-		o := operator{deployment: d, back: d.away("default"), write: fmt.Sprint("the last write ", round)}
+	const loss = "failover, the site returns, "
+	for round, want := range []string{
+		loss + "lost-writes list, lost-writes rescue, reprotect, failback, rpo set",
+		loss + "failback, interrupted, lost-writes rescue, failback",
+	} {
+		o := operator{deployment: d, back: d.away("default"), write: fmt.Sprint("the last write ", round), prefersGuide: round > 0}
 		f, err := os.OpenFile(filepath.Join(d.Sites["default"]+".away", db), os.O_WRONLY, 0)
 		if err == nil {
 			_, err = f.WriteString(o.write)
@@ -49,6 +53,23 @@ func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 		}
 	}
 	d.provesItsDrills()
+}
+
+func TestAForcedFailoverFromAHealthySiteOffersASwitchover(t *testing.T) {
+	d := found(t)
+	d.await("a switchover is possible", func() error { _, err := d.output("switchover " + d.Name + " site-b --dry-run"); return err })
+	d.await("site-b replicates", func() error { return expect(d.lockstep("cluster show "+d.Name), "following") })
+	for command, offer := range map[string]string{"site-b": d.Name + " site-b", "--site default --to site-b": "--site default --to site-b"} {
+		d.screen.enter("lockstep failover " + command)
+		d.await("the command asks", func() error {
+			text := d.screen.text()
+			return errors.Join(expect(text, "Site default is healthy"), expect(text, "lockstep switchover "+offer), expect(text, "to continue:"))
+		})
+		d.screen.tmux("send-keys", "C-c")
+		d.await("the command ends", func() error { return expect(d.screen.text(), "nothing was done") })
+	}
+	d.screen.enter("lockstep failover typo@files")
+	d.await("an unknown name needs no confirmation", func() error { return expect(d.screen.text(), "shows the valid names") })
 }
 
 // provesItsDrills exports all drills, and compares them with the audit files of a node.
@@ -78,6 +99,8 @@ type operator struct {
 	back  func() // nil once the site is back
 	write string // only the lost site has it
 	did   []string
+
+	prefersGuide bool
 }
 
 var advisedCommand = regexp.MustCompile(`(?m)^next: .*?(lockstep ([a-z -]+) [^,\n]+)`)
@@ -116,6 +139,14 @@ func (o *operator) follow() bool {
 	if commands == nil {
 		o.Fatal("the first step has no command")
 	}
+	if last := len(commands) - 1; last > 0 && strings.HasSuffix(commands[last][1], "--guided") {
+		if o.prefersGuide {
+			o.interruptsToRescue(commands[last][1])
+			commands = commands[last:]
+		} else {
+			commands = commands[:last]
+		}
+	}
 	for _, found := range commands {
 		o.types(found[1], found[2])
 	}
@@ -130,19 +161,37 @@ func (o *operator) waits(step string) bool {
 // types runs a command at the terminal, and confirms it. Of lost writes, it rescues db as the list advises.
 func (o *operator) types(command, name string) {
 	o.did = append(o.did, name)
-	end, asked := fmt.Sprintf("%s, command %d: code ", o.write, len(o.did)), false
+	end, answered := fmt.Sprintf("%s, command %d: code ", o.write, len(o.did)), ""
 	o.screen.enter(command + "; echo " + end + "$?")
 	o.await(command+" ends", func() error {
 		text := o.screen.text()
-		if !asked && strings.HasSuffix(text, "continue:") {
-			o.screen.answer(o.Name)
-			asked = true
+		for question, answer := range map[string]string{"continue:": o.Name, "[y/N]:": "y"} {
+			if text != answered && strings.HasSuffix(text, question) {
+				o.screen.answer(answer)
+				answered = text
+			}
 		}
 		return expect(text, end+"0")
 	})
-	if name != "lost-writes list" {
-		return
+	o.Logf("the screen shows:\n%s", o.screen.text())
+	if name == "lost-writes list" {
+		o.rescues()
 	}
+}
+
+// interruptsToRescue leaves a guided failback at its question about unreplicated writes.
+func (o *operator) interruptsToRescue(command string) {
+	o.screen.enter(command)
+	o.await("the guide asks", func() error { return expect(o.screen.text(), "Type "+o.Name+" to continue:") })
+	o.screen.tmux("send-keys", "C-c")
+	o.await("the guide ends", func() error { return expect(o.screen.text(), "to continue with step 2, repeat this command") })
+	o.Logf("the screen shows:\n%s", o.screen.text())
+	o.did = append(o.did, "failback", "interrupted")
+	o.rescues()
+}
+
+// rescues saves db as the screen advises, and checks that the new volume has the lost write.
+func (o *operator) rescues() {
 	rescue := strings.NewReplacer("lockstep ", "", "NAME", "db").Replace(o.screen.advised("next:"))
 	f, err := os.Open(filepath.Join(o.Sites["site-b"], o.fileOf(rescue)))
 	start, errRead := io.ReadAll(io.LimitReader(f, int64(len(o.write))))

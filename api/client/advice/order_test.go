@@ -64,13 +64,13 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 		"failover y site-b --instances --enable --wait | " + leave + " | drill a site-b --wait [drill]": {home, lostAtHome("y"), lostAtHome("z")},
 		leave + " | instances recover a --wait [servers] | cluster enable a [enable]":                   {fresh, lostAtHome("z")},
 		returns: {away, failedOver("b", client.SiteAway, "")},
-		"stop the instances that write at default | " + leave:                               {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
-		"lost-writes list a default [lost-writes] | reprotect a default --wait [reprotect]": {closed},
-		"bring site-b back, because no other site can take over now | ":                     {twiceLost},
-		"wait for the copy":                                                 {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
-		"failback a --instances --dry-run [failback]":                       {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
-		"config validate CONFIG | failback a --instances --wait [failback]": {fenceless},
-		"failback --site site-b --instances --wait [failback]":              {ready, failedOver("b", client.SiteFollowing, "")},
+		"stop the instances that write at default | " + leave:                                                     {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
+		"lost-writes list a default [lost-writes] | reprotect a default --wait [reprotect] | failback a --guided": {closed},
+		"bring site-b back, because no other site can take over now | ":                                           {twiceLost},
+		"wait for the copy":                                       {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
+		"failback a --instances --dry-run [failback]":             {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
+		"config validate CONFIG | failback a --guided [failback]": {fenceless},
+		"failback --site site-b --guided [failback]":              {ready, failedOver("b", client.SiteFollowing, "")},
 	} {
 		if got := remedies(advice.Quorum{}.Next(clusters...)); got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
@@ -93,7 +93,7 @@ func TestANodeAtALostSiteSharesItsStep(t *testing.T) {
 
 func TestACertificateComesBeforeTheFailbackOnlyInItsLastDays(t *testing.T) {
 	t.Parallel()
-	const leave, renew, back = "failover z site-b --instances --enable --wait", " | security tls renew DIR", " | failback a --instances --wait [failback]"
+	const leave, renew, back = "failover z site-b --instances --enable --wait", " | security tls renew DIR", " | failback a --guided [failback]"
 	for days, want := range map[int]string{20: leave + back + renew, 1: leave + renew + back} {
 		node := voting("n1", 9)
 		node.Upkeep = &client.Upkeep{Certificates: []client.Certificate{{Use: "node", DaysLeft: days}}}

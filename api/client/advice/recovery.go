@@ -124,7 +124,10 @@ func reprotectSteps(cl client.Cluster, site, problem string) []Step {
 	discard := followUp("then discard what only "+site+" has", fmt.Sprintf("lockstep reprotect %s %s --wait",
 		cl.Name, site))
 	discard.Task = Task{Kind: TaskReprotect, Cluster: cl.Name, Site: site}
-	return []Step{rescue, discard}
+	if site != fsm.DefaultBackendID || site == cl.ActiveBackendID {
+		return []Step{rescue, discard}
+	}
+	return []Step{rescue, discard, followUp("or be guided through both, and through the failback", GuidedFailbackCommand(cl.Name))}
 }
 
 // quarantineNeeds returns a need for each site with quarantined copies.
@@ -180,20 +183,20 @@ func failbackStep(cl client.Cluster) Step {
 	if cl.OutOfReach > 0 { // otherwise it does no harm to stay
 		step.Level = Warn
 	}
-	if cl.Nova {
-		step.Command += " --instances"
-	}
 
 	if !primary.isReadyForSwitchover() {
 		unknown := "no member can tell whether " + primary.Name + " is replicating"
 		step.Problem += ": " + cmp.Or(primary.outlook(cl).Planned.WhyNot, unknown)
 		step.Action = "see whether it can fail back"
+		if cl.Nova {
+			step.Command += " --instances"
+		}
 		step.Command += " --dry-run"
 		return step
 	}
 
 	step.Problem += ", and " + primary.Name + " is replicating again"
-	step.Command += " --wait"
+	step.Command = GuidedFailbackCommand(cl.Name)
 	step.Action = "fail back, without loss"
 	if cl.Nova {
 		step.Action = "fail back when its instances may restart"

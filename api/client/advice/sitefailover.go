@@ -130,16 +130,12 @@ func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
 		names = append(names, cl.Name)
 	}
 	command := siteFailoverCommand(site, target, clusters...)
-	flags := " --enable --wait"
-	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.Nova }) {
-		flags = " --instances" + flags
-	}
 
 	steps := []Step{{
 		Level:   Bad,
 		Problem: fmt.Sprintf("%s are down: site %s is lost", joinFirstFew(names, ", "), site),
 		Action:  fmt.Sprintf("bring %s back, or fail over", site),
-		Command: command + flags,
+		Command: command + workingCloudFlags(clusters...),
 		Task:    Task{Kind: TaskSiteFailover, Site: site},
 	}}
 	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.SiteHosts }) {
@@ -174,7 +170,7 @@ func combineFailbacks(needs []need, site string, clusters []client.Cluster) []ne
 			continue
 		}
 		if n.rank == rankFailback {
-			n.steps[0].Command = "lockstep failback --site " + site + " --instances --wait"
+			n.steps[0].Command = "lockstep failback --site " + site + " --guided"
 			n.steps[0].Task = Task{Kind: TaskFailback, Site: site}
 		}
 		needs[i] = n.rank.effectOf(siteFailbackCause(site), n.steps...)

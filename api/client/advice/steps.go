@@ -185,15 +185,12 @@ func failoverStep(cl client.Cluster) Step {
 		}
 		return s
 	}
-	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name)
-	if cl.Nova {
-		s.Command += " --instances --enable --wait"
-	}
+	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name) + workingCloudFlags(cl)
 	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
 	switch {
 	case to.Mode == client.Planned:
-		s.Action = remedy + ", or fail over without loss"
-		s.Command += " --mode planned"
+		s.Action = remedy + ", or switch over without loss"
+		s.Command = fmt.Sprintf("lockstep switchover %s %s", cl.Name, to.Name)
 	case isActiveSiteLost(cl):
 		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.ActiveBackendID)
 	default:
@@ -246,7 +243,7 @@ func strandedGroupSteps(cl client.Cluster) (steps []Step) {
 			Level:   Bad,
 			Problem: fmt.Sprintf("group %s of %s works at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, g.Site),
 			Action:  "if it is lost, type",
-			Command: "lockstep failover --site " + g.Site,
+			Command: "lockstep failover --site " + g.Site + " --wait",
 			Task:    Task{Kind: TaskSiteFailover, Site: g.Site},
 		})
 	}

@@ -31,7 +31,7 @@ func outlook(states ...string) (all []client.Outlook) {
 func TestWhatAClusterNeedsNext(t *testing.T) {
 	t.Parallel()
 	const down, lost = "c is down: none of its 2 members works at default", "c is down: site default is lost\n"
-	const maybeLost = down + "\nfix what the members report or, if default is lost: lockstep failover c site-b"
+	const maybeLost = down + "\nfix what the members report or, if default is lost: lockstep failover c site-b --enable --wait"
 	const held = "c is held: a failed failover may have promoted another site, so no member serves\n" +
 		"lockstep failover c SITE, with the site whose data you want to keep, such as "
 	working, failing := members(client.StateCurrent), members(client.StateError, client.StateError)
@@ -45,7 +45,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		"no leader has answered": {is: client.Cluster{Members: []client.ClusterMember{{State: client.StateUnknown}}}},
 		"lost, and the second target has the better copy": {
 			client.Cluster{Members: failing, Disabled: true, Outlook: outlook(client.SiteLost, client.SiteBehind, client.SiteStandby)},
-			lost + "bring default back, or fail over: lockstep failover c site-c", "site-c forced",
+			lost + "bring default back, or fail over: lockstep failover c site-c --wait", "site-c forced",
 		},
 		"lost with its target": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteLost, client.SiteAway)},
@@ -65,7 +65,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		},
 		"full": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
-			down + "\nfix what the members report, or fail over without loss: lockstep failover c site-b --mode planned", "site-b planned",
+			down + "\nfix what the members report, or switch over without loss: lockstep switchover c site-b", "site-b planned",
 		},
 		"down, at an earlier release": {client.Cluster{Members: failing}, maybeLost, "site-b forced"},
 		"down, at an earlier release, without a way out": {

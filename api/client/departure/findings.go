@@ -98,7 +98,7 @@ func (m *Move) findings() (all []advice.Sentence) {
 		case c.Result == checkFailed:
 			all = append(all, finding(advice.Bad, "it would be refused: %s", c.Message))
 		case c.Result != checkPassed || showsLoss:
-			all = append(all, finding(advice.Warn, "%s: %s", c.Name, c.Message))
+			all = append(all, finding(advice.Warn, "%s: %s", c.Label(), c.Message))
 		}
 	}
 	return all

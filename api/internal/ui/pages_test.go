@@ -243,7 +243,7 @@ func TestFailoverFromThePage(t *testing.T) {
 	key := regexp.MustCompile(`name="key" value="([^"]+)"`).FindSubmatch(b.open(form, nil).Body)[1]
 	asked := url.Values{"key": {string(key)}, "target": {"site-b"}, "mode": {"forced"}, "reason": {"fire"}}
 
-	wantText(t, b.open(form+"?target=site-c&mode=forced", nil), "default → site-c", "<b>quorum</b>", "<b>attachments</b>")
+	wantText(t, b.open(form+"?target=site-c&mode=forced", nil), "default → site-c", "<b>quorum</b>", "<b>attachments</b>", `name="enable" checked`)
 
 	before := n.Count()
 	for _, confirm := range []string{"", "mycluster"} {

@@ -53,11 +53,12 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	}
 	r.card = l.card(cl)
 	r.preselect()
-	if cl.Nova && status == http.StatusOK && !x.Query.Has("chosen") { // as the advised command has them
-		r.Asked.Servers, r.Asked.Enable = true, true
+	if status == http.StatusOK && !x.Query.Has("chosen") { // as the advised command has them
+		needed := advice.WorkingCloud(cl)
+		r.Asked.Servers, r.Asked.Enable = needed.Servers, needed.Enable
 	}
 	r.Plan, err = h.plan(x, l, r.Asked)
-	if err != nil && r.Asked.Servers { // a slow Nova must not hide the checks of the storage
+	if err != nil && (r.Asked.Servers || r.Asked.Enable) { // a slow Nova or an old log format must not hide the checks of the storage
 		r.Plan, err = h.plan(x, l, client.RunRequest{FailoverRequest: r.Asked.FailoverRequest})
 	}
 	if err != nil && r.Problem == "" {

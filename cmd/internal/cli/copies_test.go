@@ -51,7 +51,7 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) {
 	if must(err, rescued.Close()); string(start) != "by hand" {
 		t.Errorf("the new volume begins with %q", start)
 	}
-	says("db-rescued\nEach of these copies is rescued", "lost-writes list prod@files")
+	says("db-rescued  admin\n\nEach of these copies is rescued", "lost-writes list prod@files")
 	says("lockstep reprotect prod@files site-b --wait", "lost-writes list prod@files")
 	says("has discarded", "reprotect prod@files --yes --wait")
 	says("no copy has unreplicated writes", "lost-writes list prod@files")
@@ -63,7 +63,7 @@ func untilItSays(t *testing.T, want, line string) (stdout string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var stderr string
-	err := term.AwaitStatus(ctx, line, "false", func() (string, error) {
+	err := term.AwaitStatus(ctx, line, "false", "lockstep status", func() (string, error) {
 		var code int
 		code, stdout, stderr = runs(t, strings.Fields(line)...)
 		return strconv.FormatBool(code == 0 && strings.Contains(stdout, want)), nil

@@ -85,7 +85,7 @@ func TestPossibleDamageIsShownUntilTheFormerPrimaryIsOverwritten(t *testing.T) {
 			"may have damaged up to 6 volumes": 1, "2026-11-22 12:00:00 UTC": 1, "rescue the volumes that you doubt": 1,
 		})
 	}
-	s.expect("lost-writes list c default", term.ExitDone, map[string]int{"CREATED OR WRITTEN": 1})
+	s.expect("lost-writes list c default", term.ExitDone, map[string]int{"LAST WRITE": 1})
 }
 
 func TestStatusNamesDamagedSnapshotsAndAFullTargetOnce(t *testing.T) {

@@ -59,7 +59,7 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 func awaitReopening(ctx context.Context, c *client.Client, cl client.Cluster) client.Cluster {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	_ = term.AwaitStatus(ctx, cl.Name, client.StateBehind, func() (string, error) { // the last answer counts
+	_ = term.AwaitStatus(ctx, cl.Name, client.StateBehind, "lockstep status", func() (string, error) { // the last answer counts
 		if cl.Held || !slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateBehind }) {
 			return "", nil
 		}

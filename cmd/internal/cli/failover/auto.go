@@ -160,7 +160,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	}
 	printAutoChecks(w, "AS FOUND AT "+term.Clock(p.JudgedAt), p.Checks)
 	if len(p.History) > 0 {
-		past := term.Table{Header: []string{"SITE SILENT AT", "VERDICT", "WHY"}}
+		past := term.Table{Header: []string{"SITE UNREACHABLE AT", "RESULT", "WHY"}}
 		for _, v := range p.History {
 			past.Add(term.Clock(v.JudgedAt), v.State, v.Why)
 		}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -69,7 +70,11 @@ func (f *failoverFlags) registerTarget(cmd *cobra.Command) {
 
 // readArguments returns the cluster or member in the arguments, and takes the target from them.
 func (f *failoverFlags) readArguments(a *term.App, cmd *cobra.Command, args []string) (string, error) {
+	typed := len(args)
 	args, err := a.WithCluster(cmd, args)
+	if err == nil && typed == 1 && len(args) == 2 && f.group == "" {
+		err = refuseActiveSite(a, cmd, args[0], args[1])
+	}
 	switch {
 	case err != nil:
 		return "", err
@@ -79,4 +84,16 @@ func (f *failoverFlags) readArguments(a *term.App, cmd *cobra.Command, args []st
 		f.target = args[1]
 	}
 	return args[0], nil
+}
+
+// refuseActiveSite refuses a command that names the site to leave in place of the target.
+func refuseActiveSite(a *term.App, cmd *cobra.Command, cluster, site string) error {
+	clusters, err := readClusters(a, cmd, func(cl client.Cluster) bool {
+		return cl.Name == cluster && cl.ActiveBackendID == site && !cl.Held && len(cl.Pending) == 0
+	})
+	if err != nil || len(clusters) == 0 {
+		return err
+	}
+	return term.Exit(term.ExitRefused, fmt.Errorf("%s is already active at %s: name the site to switch to, or leave this one with '%s --site %[2]s'",
+		cluster, site, cmd.CommandPath()))
 }

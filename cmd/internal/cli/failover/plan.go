@@ -49,20 +49,45 @@ func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags
 		fmt.Sprintf("A forced failover of %s to %s presumes the active site lost:", subject, cmp.Or(f.target, "its replication target")),
 		"what has not been replicated yet stays behind.",
 	}
-	p := stakes(a, cmd, name, f)
+	p, err := stakes(a, cmd, name, f)
+	if err != nil {
+		return err
+	}
 	showStakes(a, p)
 	if p.Completes {
 		warning = []string{fmt.Sprintf("This promotes the pending volumes of %s at %s:", subject, p.Target), warning[1]}
 	} else if p.Version != "" && p.From == p.Target { // the cluster is held
 		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
 	}
-	return a.Confirm(f.consent, subject, "a forced failover", append(advice.ServerStakes(f.run), warning...)...)
+	return a.Confirm(f.consent, subject, "a forced failover", slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run), warning)...)
+}
+
+// switchoverOffer is empty unless a switchover could replace the forced failover of a plan.
+func switchoverOffer(a *term.App, cmd *cobra.Command, p client.Plan) []string {
+	if p.Version == "" || p.Completes || p.Group != "" {
+		return nil
+	}
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return nil
+	}
+	defer cancel()
+	ctx, stop := context.WithTimeout(ctx, term.Probe) // advice must not delay an emergency
+	defer stop()
+	cl, err := c.Cluster(ctx, p.Cluster)
+	if err != nil || !advice.CanSwitchOver(cl, p.Target) {
+		return nil
+	}
+	return advice.SwitchoverOffer(p.From, cl.Name+" "+p.Target)
 }
 
 // confirmPlanned does the same for a planned failover, but only if volumes stay behind or
 // servers stop. Programs are not asked, because no data is lost unless they name a server to leave.
 func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
-	p := stakes(a, cmd, name, f)
+	p, err := stakes(a, cmd, name, f)
+	if err != nil {
+		return err
+	}
 	warning := advice.ServerStakes(f.run)
 	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
 		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
@@ -79,21 +104,22 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 }
 
 // stakes returns the plan of a failover for a user who will be asked. If the nodes do not
-// answer, the plan is empty, and the request will say so.
-func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) client.Plan {
+// answer, the plan is empty, and the request will say so. An unknown name is an error, so that
+// the user need not confirm it.
+func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) (client.Plan, error) {
 	if !f.asks(a) {
-		return client.Plan{}
+		return client.Plan{}, nil
 	}
 	c, ctx, cancel, err := a.ClientFor(cmd, f.callLimit())
 	if err != nil {
-		return client.Plan{}
+		return client.Plan{}, err
 	}
 	defer cancel()
 	p, err := planOf(ctx, c, name, f)
-	if err != nil {
-		return client.Plan{}
+	if term.Missing(err) {
+		return client.Plan{}, err
 	}
-	return p
+	return p, nil
 }
 
 func showStakes(a *term.App, p client.Plan) {
@@ -116,7 +142,7 @@ func printPlan(w *term.Screen, p client.Plan) {
 		if !c.MeasuredAt.IsZero() {
 			found += " (measured " + since(p.MadeAt.Sub(c.MeasuredAt)) + ")"
 		}
-		t.Add(c.Name, c.Result, found)
+		t.Add(c.Label(), c.Result, found)
 	}
 	w.Table(t)
 	if p.Servers != nil {

@@ -28,7 +28,9 @@ lost-writes'. The site is demoted automatically beforehand. Volumes that did not
 over are kept.
 
 The file driver resumes replication automatically, and quarantines unreplicated writes.
-This command deletes the quarantined copies.`,
+This command deletes the quarantined copies.
+
+'lockstep failback --guided' includes this step.`,
 		Example: "  lockstep reprotect prod@files default --wait",
 		Args:    term.Arguments("[CLUSTER]", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,7 +53,7 @@ This command deletes the quarantined copies.`,
 				return err
 			}
 			if discard.Aside != nil {
-				return discardAside(a, cmd, cl.Name, site, *discard.Aside)
+				return discardAside(a, cmd, cl.Name, site, *discard.Aside, wait)
 			}
 			return requestResync(a, cmd, args[0], site, wait)
 		},
@@ -108,8 +110,9 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 }
 
 // discardAside has a site delete what it has set aside.
-func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside) error {
-	wait, _ := cmd.Flags().GetBool("wait") // the command has the flag
+//
+//nolint:revive // wait is the flag
+func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside, wait bool) error {
 	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
 	if err != nil {
 		return err
@@ -122,7 +125,7 @@ func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside c
 		return a.Done("site %s of %s discards its quarantined data; to see when that is done, type: lockstep cluster show %s", site, cluster, cluster)
 	}
 	const discarding = "discarding"
-	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, func() (string, error) {
+	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		if aside = advice.AsideAt(cl, site); aside.Discarding {
 			return discarding, err
@@ -170,7 +173,7 @@ func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait b
 func awaitResync(ctx context.Context, a *term.App, c *client.Client, cluster, site string) (active string, err error) {
 	begin := time.Now()
 	var old client.OldSite
-	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, client.OldSiteResyncing, func() (string, error) {
+	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, client.OldSiteResyncing, "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		if err != nil {
 			return "", err

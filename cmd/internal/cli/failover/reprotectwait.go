@@ -15,7 +15,7 @@ import (
 // awaitSite waits until nothing is pending for a cluster, and says each thing that it waits for.
 func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster string, pending func(client.Cluster) string) error {
 	var said string
-	err := term.AwaitStatus(ctx, cluster, "pending", func() (string, error) {
+	err := term.AwaitStatus(ctx, cluster, "pending", "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		now := pending(cl)
 		if err != nil || now == "" {

@@ -136,7 +136,7 @@ func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, rec
 	return cmp.Or(runVerdict(j.run), verdict(j.failover))
 }
 
-// outOfSight is the error for a run or a drill that was accepted, and that this command no longer follows.
+// outOfSight is the error for a failover, run or drill that was accepted, and that this command no longer follows.
 func outOfSight(ctx context.Context, kind, watch, id string, cause error) error {
 	// If the command itself has ended, the cause would blame the node that was asked last.
 	switch {

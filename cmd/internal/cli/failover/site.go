@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -143,7 +144,23 @@ func confirmMoves(a *term.App, o departure.Order, moves departure.Moves, f failo
 	if f.consent == (term.Consent{}) && (!needed || !slices.ContainsFunc(moves, (*departure.Move).Due)) {
 		return nil
 	}
-	return a.Confirm(f.consent, o.Site, "a "+o.Mode+" failover", o.Stakes(moves)...)
+	return a.Confirm(f.consent, o.Site, "a "+o.Mode+" failover", append(siteSwitchoverOffer(o, moves), o.Stakes(moves)...)...)
+}
+
+// siteSwitchoverOffer is empty unless a switchover could replace every forced failover.
+func siteSwitchoverOffer(o departure.Order, moves departure.Moves) []string {
+	needsForce := func(m *departure.Move) bool { return m.Group != "" || !advice.CanSwitchOver(m.Before, m.To) }
+	if o.Mode != client.Forced || slices.ContainsFunc(moves, needsForce) {
+		return nil
+	}
+	arguments := "--site " + o.Site
+	if o.Target != "" {
+		arguments += " --to " + o.Target
+	}
+	if len(o.Except) > 0 {
+		arguments += " --except " + strings.Join(o.Except, ",")
+	}
+	return advice.SwitchoverOffer(o.Site, arguments)
 }
 
 // carryOut requests the failovers and, with --wait, follows them to their end. All are
@@ -183,6 +200,7 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 }
 
 // showAlarms names the clusters whose old site is still writable, or whose servers have not followed.
+// It also counts the stale attachments.
 func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*move) {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if ctx.Err() != nil {
@@ -199,6 +217,7 @@ func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*mov
 			health.PrintSteps(a.Err, advice.Following(cl))
 		}
 	}
+	showStaleAttachments(ctx, a, c)
 }
 
 // phases prints a line for each phase of one failover among others, but none for its

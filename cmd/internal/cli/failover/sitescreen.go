@@ -65,6 +65,17 @@ func printResults(w *term.Screen, moves []*move) {
 	printSiteOutcome(w, moves)
 	w.Table(t)
 	printCauses(w, causes)
+	printLosses(w, moves)
+}
+
+// printLosses says what each forced failover has left behind.
+func printLosses(w *term.Screen, moves []*move) {
+	for _, m := range moves {
+		if m.Begun.Phase == client.PhaseDone && leavesWrites(m.Begun) {
+			w.Line("", m.Subject()+":")
+			printLoss(w, m.Begun)
+		}
+	}
 }
 
 func printCauses(w *term.Screen, causes departure.Causes) {

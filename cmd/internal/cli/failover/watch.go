@@ -27,6 +27,9 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 		stopped = len(reason) > 0
 		p.warn(reason, time.Since(begin))
 	}, func() { last, err = follow(ctx, c, f, p) })
+	if last.Phase == "" && ctx.Err() != nil && f.Phase != "" { // the node has accepted it
+		return outOfSight(ctx, "failover", "history failovers watch", f.ID, err)
+	}
 	if last.Phase == "" { // the first request failed, and no record of the failover is known
 		return err
 	}
@@ -87,7 +90,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 func printLoss(w *term.Screen, f client.Failover) {
 	lag, measuredAt := f.LostWrites()
 	switch {
-	case f.Mode != client.Forced || f.From == f.Target:
+	case !leavesWrites(f):
 	case lag == "":
 		w.Printf("lost: the writes that %s had not replicated; the amount is unknown\n", f.From)
 	default:
@@ -96,7 +99,12 @@ func printLoss(w *term.Screen, f client.Failover) {
 	for _, note := range advice.RecoveryNotes(f) {
 		w.Say(note)
 	}
+	if leavesWrites(f) {
+		w.Printf("once %s is back, list the affected volumes with: lockstep lost-writes list %s\n", f.From, cmp.Or(f.Cluster, f.Host))
+	}
 }
+
+func leavesWrites(f client.Failover) bool { return f.Mode == client.Forced && f.From != f.Target }
 
 // verdict returns an error for a failover that ended anything but completely.
 func verdict(f client.Failover) error {

@@ -43,11 +43,18 @@ func releaseCommand(a *term.App) *cobra.Command {
 	}.command(a)
 }
 
-func readmitCommand(a *term.App) *cobra.Command {
+func readmitCommand(a *term.App) *cobra.Command { return readmission().command(a) }
+
+// Readmit lets fenced hosts run guests again, and waits until their guards have confirmed that.
+func Readmit(ctx context.Context, a *term.App, c *client.Client, hosts []string) error {
+	return readmission().carryOut(ctx, a, c, hosts)
+}
+
+func readmission() modeChange {
 	return modeChange{
 		verb: "readmit", short: "Let fenced hosts run guests again", send: (*client.Client).ReadmitGuard,
 		from: []fsm.GuardMode{fsm.GuardFenced}, to: fsm.GuardEnforce, order: "readmission",
-	}.command(a)
+	}
 }
 
 func (m modeChange) command(a *term.App) *cobra.Command {
@@ -76,27 +83,31 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		if len(hosts) == 0 {
 			return a.End(term.Outcome{Message: "no guard to " + m.verb})
 		}
-
-		// One dead host must not keep the order from the others.
-		var errs []error
-		for _, host := range hosts {
-			errs = append(errs, m.send(c, ctx, host))
-		}
-		if err := cmp.Or(errs...); err != nil {
-			return err
-		}
-		a.Err.Printf("waiting up to %v for %s to confirm\n", confirmTimeout, explain.Count(len(hosts), "guard"))
-		list, err = m.awaitGuards(ctx, c, hosts)
-		if err != nil {
-			return err
-		}
-		if m.to == fsm.GuardEnforce && len(list.Unguarded) > 0 {
-			a.Err.Say("warning: guards cannot fence every cluster yet: run 'lockstep guard list' to see which hosts they miss")
-		}
-		return a.Done("%s confirmed the %s", explain.Count(len(hosts), "guard"), m.order)
+		return m.carryOut(ctx, a, c, hosts)
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "every guard to which the command applies")
 	return a.TakesReason(cmd)
+}
+
+// carryOut sends the order to hosts, and waits for their confirmations.
+func (m modeChange) carryOut(ctx context.Context, a *term.App, c *client.Client, hosts []string) error {
+	// One dead host must not keep the order from the others.
+	var errs []error
+	for _, host := range hosts {
+		errs = append(errs, m.send(c, ctx, host))
+	}
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+	a.Err.Printf("waiting up to %v for %s to confirm\n", confirmTimeout, explain.Count(len(hosts), "guard"))
+	list, err := m.awaitGuards(ctx, c, hosts)
+	if err != nil {
+		return err
+	}
+	if m.to == fsm.GuardEnforce && len(list.Unguarded) > 0 {
+		a.Err.Say("warning: guards cannot fence every cluster yet: run 'lockstep guard list' to see which hosts they miss")
+	}
+	return a.Done("%s confirmed the %s", explain.Count(len(hosts), "guard"), m.order)
 }
 
 // choose returns the hosts that get the order: the named ones, or without names all to which it applies.

@@ -76,7 +76,7 @@ func PrintPromise(w *term.Screen, p *client.Promise) {
 	if p == nil {
 		return
 	}
-	w.Say("objectives: " + advice.Terms(p.Terms))
+	w.Say("rpo: " + advice.Terms(p.Terms))
 	for _, site := range p.Sites {
 		said := advice.Drilled(site)
 		w.Say(site.BackendID + ": " + term.WithReason(said.Text, said.More))

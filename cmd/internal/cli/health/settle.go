@@ -78,7 +78,7 @@ func (s *settling) run(ctx context.Context, c *client.Client, cluster string) er
 	}
 	var failure error
 	shown := 0
-	err := term.AwaitStatus(ctx, cluster, "settling", func() (string, error) {
+	err := term.AwaitStatus(ctx, cluster, "settling", "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		var left int
 		if left, failure = s.left(cl.Strays); left == 0 {

@@ -151,7 +151,7 @@ func (w *jobWatch) await(ctx context.Context, noun, id, passing string, look fun
 		_, err := look()
 		return err
 	}
-	return term.AwaitStatus(ctx, noun+" "+id, passing, func() (string, error) {
+	return term.AwaitStatus(ctx, noun+" "+id, passing, "lockstep volume job list", func() (string, error) {
 		w.sayProgress(ctx, id)
 		return look()
 	})

@@ -22,10 +22,11 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 			Use: "list [CLUSTER] [SITE]", Short: "List the copies that may contain unreplicated writes", Args: term.Arguments("[CLUSTER]", "[SITE]"),
 			RunE: a.ReadingLong(func(ctx context.Context, c *client.Client, args []string) error {
 				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
+				cl, _ := c.Cluster(ctx, args[0]) // only for advice
+				err = explainUnreachable(err, cl, strings.Join(args[1:], ""))
 				if err != nil && len(all) == 0 {
 					return err
 				}
-				cl, _ := c.Cluster(ctx, args[0]) // only for advice
 				if cl.Name = args[0]; cl.OutOfReach > 0 {
 					a.Err.Say(advice.StayedWhole(cl))
 				}
@@ -54,26 +55,66 @@ func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		w.Say("no copy has unreplicated writes")
 		return
 	}
-	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "CREATED OR WRITTEN", "RESCUED AS"}}
-	var sites []string
-	for _, c := range all {
-		t.Add(c.BackendID, cmp.Or(c.Kind, "no record"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt),
-			cmp.Or(c.RescuedName, c.RescuedID))
-		sites = append(sites, c.BackendID)
-	}
-	w.Table(t)
-	sites = slices.Compact(sites)
-	for _, site := range sites {
+	PrintLostCopies(w, cl, all)
+	printWayOn(w, cl, sitesOf(all)...)
+}
+
+// PrintLostCopies prints a table for each site, with the latest write first, and says how to rescue a copy.
+func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
+	latestFirst := slices.Clone(all)
+	slices.SortStableFunc(latestFirst, func(a, b client.LostCopy) int { return b.WrittenAt.Compare(a.WrittenAt) })
+	for _, site := range sitesOf(all) {
+		t := term.Table{Header: []string{"ID", "NAME", "KIND", "GIB", "LAST WRITE", "RESCUED AS", "PROJECT"}}
+		for _, c := range latestFirst {
+			if c.BackendID == site {
+				t.Add(shortID(c), c.Name, cmp.Or(c.Kind, "no record"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt),
+					cmp.Or(c.RescuedName, c.RescuedID), cmp.Or(c.ProjectID, "unknown"))
+			}
+		}
+		w.Printf("Site %s has these copies, which may contain writes that no other site has:\n", site)
+		w.Table(t)
 		if warning := advice.DamageWarning(cl, site); warning != "" {
 			w.Say(warning)
 		}
+		w.Blank()
 	}
 	if slices.ContainsFunc(all, func(c client.LostCopy) bool { return c.RescuedID == "" }) {
+		w.Line("A rescue saves a copy as a new volume, and leaves the volume in use unchanged.")
 		w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cl.Name)
 	} else {
 		w.Line("Each of these copies is rescued.")
 	}
-	printWayOn(w, cl, sites...)
+}
+
+// shortID keeps a row within a terminal. A copy without a record has only its id, so that stays whole.
+func shortID(c client.LostCopy) string {
+	if c.Kind == "" {
+		return c.ID
+	}
+	return c.ID[:min(len(c.ID), term.ToChange)]
+}
+
+// sitesOf returns the sites of copies, which are listed site by site.
+func sitesOf(all []client.LostCopy) (sites []string) {
+	for _, c := range all {
+		sites = append(sites, c.BackendID)
+	}
+	return slices.Compact(sites)
+}
+
+// explainUnreachable puts an explanation before the driver's error for a site that is known to be unreachable,
+// as it is after most forced failovers.
+func explainUnreachable(err error, cl client.Cluster, only string) error {
+	for _, site := range advice.Sites(cl) {
+		if err != nil && site.State == client.SiteAway && (only == "" || only == site.Name) {
+			return errors.Join(
+				fmt.Errorf("site %s is unreachable, and only that site knows its unreplicated writes: repeat this command when it is back", site.Name),
+				errors.New("until then, see the time span that was lost with: lockstep history failovers show "+cmp.Or(cl.LastFailover, "latest")),
+				err,
+			)
+		}
+	}
+	return err
 }
 
 // printWayOn says what follows the rescues at some sites.
@@ -149,7 +190,7 @@ is not modified. The new volume counts toward the project's quota, and may excee
 func findLost(ctx context.Context, c *client.Client, cluster, site, name string) (client.LostCopy, error) {
 	all, err := lostCopies(ctx, c, cluster, site)
 	all = slices.DeleteFunc(all, func(c client.LostCopy) bool {
-		return name == "" || c.Reference != name && c.ID != name && c.Name != name
+		return name == "" || c.Reference != name && c.ID != name && shortID(c) != name && c.Name != name
 	})
 	switch len(all) {
 	case 0:

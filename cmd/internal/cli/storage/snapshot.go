@@ -35,7 +35,7 @@ func snapshotCreateCommand(a *term.App) *cobra.Command {
 		RunE: onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
 			s, err := c.CreateSnapshot(ctx, v.ID, name)
 			if err == nil && wait {
-				err = term.AwaitStatus(ctx, "snapshot "+s.ID, "creating", func() (string, error) {
+				err = term.AwaitStatus(ctx, "snapshot "+s.ID, "creating", "lockstep volume snapshot list", func() (string, error) {
 					next, err := c.Snapshot(ctx, s.ID)
 					if err == nil {
 						s = next

@@ -154,7 +154,7 @@ func (s *verificationStart) run(ctx context.Context, c *client.Client, args []st
 func (s *verificationStart) await(ctx context.Context, c *client.Client, cluster, volume string) (v client.Verification, err error) {
 	const running = "being verified"
 	var shown string
-	err = term.AwaitStatus(ctx, cmp.Or(volume, cluster), running, func() (string, error) {
+	err = term.AwaitStatus(ctx, cmp.Or(volume, cluster), running, "lockstep cluster verification show "+cluster, func() (string, error) {
 		if v, err = c.Verification(ctx, cluster, volume); err != nil || v.Requested == 0 {
 			return "", err
 		}

@@ -259,7 +259,7 @@ func printVolume(w *term.Screen, v client.Volume, reason string) {
 
 // awaitVolume waits until a volume leaves a transitional status such as creating.
 func awaitVolume(ctx context.Context, c *client.Client, v client.Volume, passing string) (client.Volume, error) {
-	err := term.AwaitStatus(ctx, "volume "+v.ID, passing, func() (string, error) {
+	err := term.AwaitStatus(ctx, "volume "+v.ID, passing, "lockstep volume show "+v.ID, func() (string, error) {
 		next, err := c.Volume(ctx, v.ID)
 		if err == nil {
 			v = next

@@ -123,3 +123,6 @@ func (a *App) TakesReason(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().StringVar(&a.reason, "reason", "", "reason to record")
 	return cmd
 }
+
+// GiveReason does the same for a command that has its own flag --reason.
+func (a *App) GiveReason(reason string) { a.reason = reason }

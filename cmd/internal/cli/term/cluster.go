@@ -2,6 +2,7 @@ package term
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -32,8 +33,7 @@ func (a *App) WithCluster(cmd *cobra.Command, args []string) ([]string, error) {
 		name, err := a.OnlyCluster(cmd)
 		return []string{name}, err
 	}
-	takesSite := strings.HasSuffix(cmd.Use, " [SITE]")
-	if len(args) > 1 || !takesSite || strings.Contains(args[0], "@") {
+	if len(args) > 1 || strings.Contains(args[0], "@") {
 		return args, nil
 	}
 
@@ -41,8 +41,31 @@ func (a *App) WithCluster(cmd *cobra.Command, args []string) ([]string, error) {
 	if err != nil || !isOnlyASite(args[0], clusters) {
 		return args, nil //nolint:nilerr // the command's own request reports the error
 	}
-	name, err := onlyClusterOf(clusters)
-	return []string{name, args[0]}, err
+	if len(clusters) > 1 || !strings.HasSuffix(cmd.Use, " [SITE]") {
+		return nil, siteForCluster(cmd, args[0], clusters)
+	}
+	return []string{clusters[0].Name, args[0]}, nil
+}
+
+// siteForCluster returns the error for the name of a site where that of a cluster is needed.
+func siteForCluster(cmd *cobra.Command, site string, clusters []client.Cluster) error {
+	usage := cmd.CommandPath() + " CLUSTER"
+	if strings.HasSuffix(cmd.Use, " [SITE]") {
+		usage += " " + site
+	}
+	text := fmt.Sprintf("%q is a site, not a cluster: type '%s', with one of %s", site, usage, strings.Join(NamesOf(clusters), ", "))
+	if cmd.Flags().Lookup("except") != nil { // the command can move a whole site
+		text += "; for all clusters, name the site that they leave with --site"
+	}
+	return Exit(ExitRefused, errors.New(text))
+}
+
+// NamesOf returns the names of clusters.
+func NamesOf(clusters []client.Cluster) (names []string) {
+	for _, cl := range clusters {
+		names = append(names, cl.Name)
+	}
+	return names
 }
 
 // OnlyCluster returns the name of the deployment's cluster. It is an error if there are several.
@@ -68,10 +91,7 @@ func (a *App) knownClusters(cmd *cobra.Command) ([]client.Cluster, error) {
 }
 
 func onlyClusterOf(clusters []client.Cluster) (string, error) {
-	var names []string
-	for _, cl := range clusters {
-		names = append(names, cl.Name)
-	}
+	names := NamesOf(clusters)
 	switch len(names) {
 	case 0:
 		return "", Exit(ExitRefused, errors.New("there is no cluster yet: start a node with a backend in its configuration"))

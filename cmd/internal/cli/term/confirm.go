@@ -50,18 +50,34 @@ var errUnconfirmed = errors.New("not confirmed: nothing was done")
 func askName(in io.Reader, out *Screen, name string, warning []string) error {
 	out.write(joinLines(warning))
 	out.Printf(" Type %s to continue: ", name)
+	answer, err := readAnswer(in, out)
+	if err == nil && answer != name {
+		return Exit(ExitUsage, errUnconfirmed)
+	}
+	return err
+}
+
+// Offer asks whether to do an optional step that destroys nothing. --yes accepts it. Without a
+// terminal, it is declined.
+func (a *App) Offer(c Consent, question string) (accepted bool, err error) {
+	if c.Yes || !a.CanAsk() {
+		return c.Yes, nil
+	}
+	a.Err.Printf("%s [y/N]: ", question)
+	answer, err := readAnswer(untilInterrupted{a.In, a.interrupted}, a.Err)
+	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), err
+}
+
+func readAnswer(in io.Reader, out *Screen) (string, error) {
 	answer, err := bufio.NewReader(in).ReadString('\n')
 	if errors.Is(err, errUnconfirmed) {
 		out.Blank()
-		return Exit(ExitUsage, err)
+		return "", Exit(ExitUsage, err)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("read the confirmation: %w", err)
+		return "", fmt.Errorf("read the confirmation: %w", err)
 	}
-	if strings.TrimSpace(answer) != name {
-		return Exit(ExitUsage, errUnconfirmed)
-	}
-	return nil
+	return strings.TrimSpace(answer), nil
 }
 
 // untilInterrupted is an input that ends with an interrupt, so that one Ctrl-C answers no.

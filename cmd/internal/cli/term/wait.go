@@ -12,8 +12,9 @@ import (
 const LookEvery = 100 * time.Millisecond
 
 // AwaitStatus polls a status until it differs from passing. A node has answered this
-// command before, so it retries while no node answers.
-func AwaitStatus(ctx context.Context, what, passing string, look func() (string, error)) error {
+// command before, so it retries while no node answers. If the command ends first, the error names
+// follow as the command that shows the progress.
+func AwaitStatus(ctx context.Context, what, passing, follow string, look func() (string, error)) error {
 	ticker := time.NewTicker(LookEvery)
 	defer ticker.Stop()
 	for {
@@ -28,7 +29,8 @@ func AwaitStatus(ctx context.Context, what, passing string, look func() (string,
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return Exit(ExitRunning, fmt.Errorf("%s was %s when this command ended; the operation continues", what, passing))
+			return Exit(ExitRunning, fmt.Errorf("%s was %s when this command ended; the operation continues, and to follow it, type: %s",
+				what, passing, follow))
 		}
 	}
 }

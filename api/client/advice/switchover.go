@@ -1,0 +1,37 @@
+package advice
+
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// CanSwitchOver reports whether the active site of a cluster works, so that a switchover to a target would
+// spare the writes that a forced failover loses.
+func CanSwitchOver(cl client.Cluster, target string) bool {
+	works := slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.InUse && o.State == client.SiteWorking })
+	site, _ := find(Sites(cl), func(s Site) bool { return s.Name == target })
+	return works && !cl.Held && site.Mode == client.Planned
+}
+
+// SwitchoverOffer returns the lines that precede the confirmation of a forced failover from a healthy site.
+// The arguments are those of the switchover.
+func SwitchoverOffer(site, arguments string) []string {
+	return []string{
+		"Site " + site + " is healthy, by the members' last report. A switchover would lose no data.",
+		"To switch over instead, press Ctrl-C and type: lockstep switchover " + arguments,
+		"",
+	}
+}
+
+// workingCloudFlags spells [WorkingCloud] for a failover command that waits, with a leading space.
+func workingCloudFlags(clusters ...client.Cluster) string {
+	needed, flags := WorkingCloud(clusters...), ""
+	if needed.Servers {
+		flags += " --instances"
+	}
+	if needed.Enable {
+		flags += " --enable"
+	}
+	return flags + " --wait"
+}

@@ -1,0 +1,146 @@
+package failover
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/storage"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// awaitPrimary waits until the primary site is back and demoted. Only then are its unreplicated writes final.
+func (g *guidedFailback) awaitPrimary(cl client.Cluster) error {
+	if err := g.watchUnfinished(cl); err != nil {
+		return err
+	}
+	cl, err := g.await(cl.Name, advice.AwaitedReturn)
+	if err != nil {
+		return err
+	}
+	if err := refuseUnlessServing(cl); err != nil {
+		return err
+	}
+	g.Err.Printf("site %s of %s is reachable\n", primary, cl.Name)
+	return nil
+}
+
+// refuseUnlessServing protects the primary site's data while they may be the best that is left.
+func refuseUnlessServing(cl client.Cluster) error {
+	if advice.MayDiscard(cl) {
+		return nil
+	}
+	return term.Exit(term.ExitRefused, fmt.Errorf("%s does not serve volumes at %s, so a failback without loss is impossible: "+
+		"type 'lockstep status' for the next step", cl.Name, cl.ActiveBackendID))
+}
+
+// reprotect makes the primary site replicate from the active site, and waits until it has caught up.
+func (g *guidedFailback) reprotect(cl client.Cluster) error {
+	if isAtPrimary(cl) {
+		g.Err.Printf("nothing to do for %s\n", cl.Name)
+		return nil
+	}
+	if err := g.discardUnreplicated(cl); err != nil {
+		return err
+	}
+	cl, err := g.await(cl.Name, func(cl client.Cluster) string { return advice.AwaitedSync(cl, primary) })
+	if err != nil {
+		return err
+	}
+	g.Err.Printf("site %s of %s needs no further reprotection\n", primary, cl.Name)
+	return nil
+}
+
+// discardUnreplicated shows the writes that only the primary site has, and discards them with the user's consent.
+func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
+	if advice.IsDiscarding(cl, primary) { // an earlier command had the consent
+		return g.watchResync(cl.Name)
+	}
+	isDue := func(cl client.Cluster) bool { return slices.Contains(advice.DueSites(cl), primary) }
+	copies, err := g.lostCopies(cl.Name)
+	switch {
+	case g.cmd.Context().Err() != nil:
+		return term.Exit(term.ExitRefused, errInterruptedBeforeDiscard)
+	case err != nil:
+		g.Err.Say("warning: the unreplicated writes are unknown: " + err.Error())
+	case len(copies) == 0:
+		g.Err.Printf("site %s of %s has no unreplicated writes\n", primary, cl.Name)
+	case !isDue(cl): // a member reports quarantined copies a moment after the driver lists them
+		if cl, err = g.await(cl.Name, func(cl client.Cluster) string {
+			if isDue(cl) {
+				return ""
+			}
+			return "no member has reported the quarantined copies yet"
+		}); err != nil {
+			return err
+		}
+		return g.discardUnreplicated(cl)
+	default:
+		storage.PrintLostCopies(g.Err, cl, copies)
+	}
+	if !isDue(cl) {
+		return nil
+	}
+
+	discard := advice.DiscardAt(cl, primary)
+	if err := g.confirmDiscard(cl.Name, discard, copies); err != nil {
+		return err
+	}
+	// The question may have been open for long.
+	now, err := g.cluster(cl.Name)
+	if err != nil {
+		return err
+	}
+	if err := refuseUnlessServing(now); err != nil {
+		return err
+	}
+	if now.Epoch != cl.Epoch {
+		return term.Exit(term.ExitRefused, fmt.Errorf("%s has switched sites in the meantime, and nothing was discarded", cl.Name))
+	}
+	if discard.Aside != nil {
+		return discardAside(g.App, g.cmd, cl.Name, primary, *discard.Aside, true)
+	}
+	return requestResync(g.App, g.cmd, cl.Name, primary, true)
+}
+
+// watchResync shows the progress of a resync, if there is one.
+func (g *guidedFailback) watchResync(cluster string) error {
+	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	_, err = awaitResync(ctx, g.App, c, cluster, primary)
+	return err
+}
+
+var errInterruptedBeforeDiscard = errors.New("interrupted, and nothing was discarded")
+
+func (g *guidedFailback) lostCopies(cluster string) ([]client.LostCopy, error) {
+	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	defer g.IfSlow("waiting: the driver is looking for unreplicated writes")()
+	return c.LostWrites(ctx, cluster, primary)
+}
+
+// confirmDiscard ignores --yes, with which a failback has never destroyed data.
+func (g *guidedFailback) confirmDiscard(cluster string, discard advice.Discard, copies []client.LostCopy) error {
+	if g.discard {
+		return nil
+	}
+	if !g.CanAsk() {
+		return term.Usage("reprotecting %s discards the unreplicated writes of site %s: rescue what you need, then add --discard-unreplicated",
+			cluster, primary)
+	}
+	warning := discard.Stakes
+	if len(copies) > 0 {
+		warning = append(warning, advice.Rescued(copies), "To rescue more first, press Ctrl-C.")
+	}
+	g.Err.Blank()
+	return g.Confirm(term.Consent{}, cluster, "discarding unreplicated writes", warning...)
+}
