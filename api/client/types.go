@@ -28,7 +28,7 @@ const (
 	SpecYes        = "<is> True"
 )
 
-// SpecUnprotected, with the value [SpecYes], makes a type's unreplicated volumes [ProtectionExempt].
+// SpecUnprotected makes a type's unreplicated volumes [ProtectionExempt], if its value is [SpecYes].
 const SpecUnprotected = "lockstep:unprotected"
 
 // CreateVolumeType creates a volume type.

@@ -50,9 +50,11 @@ type period struct {
 func lastHour() period {
 	return period{"last hour", "1 h ago", "30 min ago", 60, time.Minute, "minute"}
 }
+
 func lastDay() period {
 	return period{"last day", "24 h ago", "12 h ago", 24 * 60, time.Minute, "minute"}
 }
+
 func lastMonth() period {
 	return period{"last 30 days", "30 days ago", "15 days ago", 30 * 24, time.Hour, "hour"}
 }

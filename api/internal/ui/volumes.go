@@ -36,7 +36,9 @@ func columnsOf(asked client.ProtectionQuery) []column {
 	}
 	return []column{
 		sortable("Volume", client.SortByName), sortable("Protection", client.SortByRisk), sortable("Lag", client.SortByLag),
-		sortable("Size", client.SortBySize), {Title: "Cluster"}, {Title: "Note"},
+		sortable("Size", client.SortBySize),
+		{Title: "Cluster"},
+		{Title: "Note"},
 	}
 }
 

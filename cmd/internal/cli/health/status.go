@@ -52,7 +52,7 @@ The next steps come last, the most urgent first.`,
 			}
 			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 				if watch {
-					return watchStatus(cmd.Context(), a, c, layout)
+					return watchStatus(cmd.Context(), a, c, layout) //nolint:contextcheck // ctx has the timeout of one request
 				}
 				return showStatus(ctx, a, c, layout)
 			})(cmd, args)
