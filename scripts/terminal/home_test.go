@@ -69,7 +69,7 @@ func TestAForcedFailoverFromAHealthySiteOffersASwitchover(t *testing.T) {
 		d.await("the command ends", func() error { return expect(d.screen.text(), "nothing was done") })
 	}
 	d.screen.enter("lockstep failover typo@files")
-	d.await("an unknown name needs no confirmation", func() error { return expect(d.screen.text(), "shows the valid names") })
+	d.await("an unknown name needs no confirmation", func() error { return expect(d.screen.text(), "could not be found") })
 }
 
 // provesItsDrills exports all drills, and compares them with the audit files of a node.
