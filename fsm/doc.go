@@ -23,6 +23,17 @@
 //	failover_switch.go     FailoverCompleted switches the site, and each member reports
 //	failover_todo.go       what each member owes meanwhile
 //
+// A failover that does not reach its switch ends in failover_failure.go. All these files use these terms:
+//
+//   - A member is a service of a cluster. It runs a storage driver while it holds a lease from the leader.
+//   - A member's gate admits its driver calls. To drain is to let the admitted calls end.
+//   - The executor is the member that promotes the replicas. Each assignment to one is an attempt.
+//   - A claim is the log entry that the executor commits before it calls its driver.
+//   - The switch is the log entry that makes the target the active site. It increments the cluster's epoch.
+//   - The executor stages the results of the volumes ([StageResults]). The switch makes them visible.
+//   - A cluster is held if a failover has failed, but may have promoted something. Its gates stay closed.
+//   - The storage is ahead if it has seen a fencing token that this log has not issued ([State.Ahead]).
+//
 // Comments and the names of tests cite the guarantees G1 to G24, and the defects of Cinder D1 to D8.
 // docs/design.md defines both, in its section "Guarantees".
 //
@@ -36,6 +47,11 @@
 //	run_step.go       a member claims the step, and reports its result
 //	run_retry.go      when a step is retried
 //	run_commands.go   an operator retries, skips or cancels
+//
+// # Conventions
+//
+// A stored record never changes. A command copies it, as in next := new(*f), and stores the copy.
+// [State.has] tells whether the format of the log has a rule, so that an older log replays as it first did.
 //
 // # Layers
 //

@@ -54,6 +54,8 @@ func (f *Failover) awaitsAttempt(o Observation) bool {
 	if !f.Unknown || f.LeaseLost {
 		return false // no backoff follows attempts that changed nothing, or a lost lease
 	}
+
+	// The outcome is unknown, so a backoff follows. Attempts that only lost their lease do not lengthen it.
 	age := o.stepAge(f)
 	return age >= 0 && age < o.Limits.backoff(f.Attempt-f.Lapsed)
 }
@@ -92,7 +94,7 @@ func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
 		return nil
 	}
 
-	// Failed attempts and unclaimed attempts are limited separately (G5).
+	// Failed attempts and unclaimed attempts are limited separately (G5). Lapsed attempts only lost their lease.
 	leaseLost := s.isExemptLeaseLoss(f, o)
 	claimed := f.Attempt - f.Unclaimed
 	if !leaseLost && claimed-f.Lapsed >= o.Limits.Attempts { //mutant:attempts-without-end

@@ -104,7 +104,10 @@ func (c Assign) apply(s *State, m Meta) error {
 
 // Claim announces that the executor is about to call the driver. It goes through the log
 // because only the log can tell whether the executor was replaced while it was
-// unreachable. The log index of the claim is the second half of the call's fencing token.
+// unreachable. The call's fencing token consists of the next epoch and the log index of the claim.
+//
+// If the call succeeds, the executor commits [StageResults] and then [FailoverCompleted].
+// Otherwise its report is one of the commands in failover_failure.go.
 type Claim struct {
 	Failover string `cbor:"1,keyasint"`
 	Attempt  uint64 `cbor:"2,keyasint"`

@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+// This file corrects the records by what a member finds on the storage. [Survey] says when that is due.
+
 // Awaits reports whether the return of a site makes another survey due.
 func (sv Survey) Awaits(site string) bool {
 	return slices.Contains(strings.Split(sv.Unseen, "\n"), site)
@@ -183,7 +185,9 @@ func (c ReportFound) correctedGroup(s *State, cl *Cluster, found GroupFound, m M
 	if site == recorded {
 		return nil, false
 	}
-	if !cl.Survey.Moved && slices.Contains(c.Unreached, recorded) { // the site that answers may have been left open
+
+	// Unless a failover has happened, a silent site keeps its group. The site that answers may have been left open.
+	if !cl.Survey.Moved && slices.Contains(c.Unreached, recorded) {
 		return nil, false
 	}
 	g.Switch = GroupSwitch{BackendID: intern(site), Epoch: cl.Epoch, At: m.At, Own: true}
@@ -247,6 +251,8 @@ func (v *Volume) applyFinding(found VolumeFound, active string) {
 	if found.Replicated != nil {
 		v.Replicated = *found.Replicated
 	}
+
+	// BackendID names the only site with the newest data. It is empty if the volume follows its cluster.
 	v.BackendID = intern(found.Site)
 	if v.Replicated && found.Site == active && !found.Closed {
 		v.BackendID = ""

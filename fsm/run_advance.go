@@ -73,7 +73,8 @@ func (r *Run) firstStep(kind StepKind) *Step {
 	return nil
 }
 
-// needsStep reports whether the run still needs a step.
+// needsStep reports whether the run still needs a step. It does not if an operator has skipped the step,
+// or if the run's outcome is decided. But servers that were stopped in vain must still be started.
 func (r *Run) needsStep(st *Step) bool {
 	if r.Drill != nil {
 		return r.drillNeedsStep(st)

@@ -58,7 +58,7 @@ var stepTransitions = [...]stepTransition{
 
 	// A step that repeats until it is done never fails. It pauses after a failure, and waits for a member for ever.
 	{StepDue, repeatsAfterNewFailure, startStepTimer},
-	{StepDue, repeatsAfterBackoff, leaveStep},
+	{StepDue, isInRepeatBackoff, leaveStep},
 	{StepDue, repeatsWithoutMember, leaveStep},
 
 	// Begin the next attempt.
@@ -151,8 +151,8 @@ func waitsForOtherDrill(p *plannedStep) bool { return p.state.awaitsOtherDrill(p
 // repeatsAfterNewFailure holds between the report of a failure and the start of the backoff, which clears the error.
 func repeatsAfterNewFailure(p *plannedStep) bool { return p.Kind.repeatsUntilDone() && p.Error != nil }
 
-// repeatsAfterBackoff holds while the last attempt has failed too recently for the next.
-func repeatsAfterBackoff(p *plannedStep) bool {
+// isInRepeatBackoff holds while the last attempt has failed too recently for the next.
+func isInRepeatBackoff(p *plannedStep) bool {
 	lastAttemptFailed := len(p.Attempts) > 0 && p.Attempts[len(p.Attempts)-1].End == StepEndFailed
 	backoff := min(time.Second<<min(p.Tries, 9), maxRepeatBackoff)
 	return p.Kind.repeatsUntilDone() && lastAttemptFailed && !hasNoTimer(p) && p.waited() < backoff

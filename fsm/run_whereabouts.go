@@ -16,9 +16,14 @@ func (s *State) PreviousSite(cluster string) string {
 func (s *State) Homes(cluster string) map[string]string {
 	homes := map[string]string{}
 	left, ok := s.departure(cluster, DefaultBackendID)
-	for r := range s.Runs(0) { // the oldest has the last word
+	if !ok {
+		return homes
+	}
+
+	// The newest run comes first. So the oldest run that has touched a server decides its home.
+	for r := range s.Runs(0) {
 		beforeDeparture := r.Failover != left.ID && r.Index < left.ClaimIndex
-		if !ok || r.Cluster != cluster || r.Target != left.Target || beforeDeparture {
+		if r.Cluster != cluster || r.Target != left.Target || beforeDeparture {
 			continue
 		}
 		for _, v := range r.Servers {
@@ -49,7 +54,8 @@ func (s *State) ShownZone(v *Volume) string {
 			continue
 		}
 		for _, a := range s.Attachments(v.ID) {
-			if server, _ := r.Server(strings.ToLower(a.Instance)); server.LostZone != "" && !server.State.Terminal() {
+			server, _ := r.Server(strings.ToLower(a.Instance))
+			if server.LostZone != "" && !server.State.Terminal() {
 				return server.LostZone
 			}
 		}
