@@ -41,7 +41,7 @@ const (
 // Keystone authenticates callers by asking a Keystone server (API v3).
 type Keystone struct {
 	cfg  KeystoneConfig
-	asks *turnstile
+	asks *checkLimiter
 
 	mu         sync.Mutex
 	service    *gophercloud.ServiceClient // nil until the service account has logged in
@@ -76,7 +76,7 @@ func NewKeystone(cfg KeystoneConfig) (*Keystone, error) {
 		return nil, err
 	}
 	return &Keystone{
-		cfg: cfg, asks: newTurnstile(keystoneAtOnce, keystoneOfOne, keystoneQueue, keystoneMost, keystoneTimeout),
+		cfg: cfg, asks: newCheckLimiter(keystoneAtOnce, keystoneOfOne, keystoneQueue, keystoneMost, keystoneTimeout),
 		cache: make(map[[sha256.Size]byte]answer),
 	}, nil
 }
@@ -104,7 +104,7 @@ func (k *Keystone) check(ctx context.Context, q question) answer {
 		return answer{err: err}
 	}
 	// The question outlasts a request that gives up, so that its repeat finds the answer. Otherwise
-	// a slow Keystone would never let that caller in. The turnstile owns the goroutine.
+	// a slow Keystone would never let that caller in. The limiter owns the goroutine.
 	answered := make(chan answer, 1)
 	go func() {
 		defer leave()

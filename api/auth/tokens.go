@@ -146,7 +146,7 @@ type Tokens struct {
 	path    string
 	read    ReadFile
 	current atomic.Pointer[tokenSet]
-	checks  *turnstile // bounds concurrent hashes, which are expensive in memory and CPU time
+	checks  *checkLimiter // bounds concurrent hashes, which are expensive in memory and CPU time
 }
 
 type tokenSet struct {
@@ -160,7 +160,7 @@ var _ Authenticator = (*Tokens)(nil)
 
 // OpenTokens reads a file of tokens. Each [Tokens.Load] reads it again.
 func OpenTokens(path string, read ReadFile) (*Tokens, error) {
-	t := &Tokens{path: path, read: read, checks: newTurnstile(hashesAtOnce, 1, checksOfOne, checksWaiting, checkPatience)}
+	t := &Tokens{path: path, read: read, checks: newCheckLimiter(hashesAtOnce, 1, checksOfOne, checksWaiting, checkPatience)}
 	return t, t.Load()
 }
 

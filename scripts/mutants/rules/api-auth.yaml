@@ -7,7 +7,7 @@
 - name: token-checks-of-one-address
   guarantee: limits
   rule: invented tokens from one address leave room for the tokens of others
-  new: 'case address != "" && t.from[address] >= t.most:'
+  new: 'case address != "" && l.waitingByAddress[address] >= l.maxWaiting:'
   tests: [./api InventedTokens]
 
 - name: token-checks-in-one-queue
@@ -19,8 +19,8 @@
 - name: token-checks-without-bound
   guarantee: limits
   rule: only a few checks of the same token may wait
-  new: 'case ok && own.present >= 1000*t.queue:'
-  tests: [./api/auth Turnstile]
+  new: 'case ok && ofKey.count >= 1000*l.maxWaitingPerKey:'
+  tests: [./api/auth CheckLimiter]
 
 - name: invented-tokens-evict
   guarantee: D

@@ -12,7 +12,7 @@ import (
 
 // A flood of checks for one token delays only the checks of that token, and the queue
 // stays bounded.
-func TestTurnstile(t *testing.T) {
+func TestCheckLimiter(t *testing.T) {
 	t.Parallel()
 	const atOnce, each, queue, most = 2, 1, 4, 10
 	const patience, check = 5 * time.Second, 3 * time.Second
@@ -43,7 +43,7 @@ func TestTurnstile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				s := newTurnstile(atOnce, each, queue, most, patience)
+				s := newCheckLimiter(atOnce, each, queue, most, patience)
 				var mu sync.Mutex
 				answered, last, begin := map[string]int{}, time.Duration(0), time.Now()
 				var all sync.WaitGroup
@@ -69,8 +69,8 @@ func TestTurnstile(t *testing.T) {
 				if test.answered != nil && (fmt.Sprint(answered) != fmt.Sprint(test.answered) || last != test.last) {
 					t.Errorf("answered %v, the last after %v; want %v, %v", answered, last, test.answered, test.last)
 				}
-				if s.waiting != 0 || len(s.keys)+len(s.from) != 0 || len(s.slots) != 0 {
-					t.Errorf("%d wait, %d keys, %d addresses, %d slots are left", s.waiting, len(s.keys), len(s.from), len(s.slots))
+				if s.waiting != 0 || len(s.keys)+len(s.waitingByAddress) != 0 || len(s.slots) != 0 {
+					t.Errorf("%d wait, %d keys, %d addresses, %d slots are left", s.waiting, len(s.keys), len(s.waitingByAddress), len(s.slots))
 				}
 			})
 		})
@@ -78,10 +78,10 @@ func TestTurnstile(t *testing.T) {
 }
 
 // A check that finds the queue full fails at once.
-func TestTurnstileRefusesAtOnce(t *testing.T) {
+func TestCheckLimiterRefusesAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newTurnstile(1, 1, 2, 3, time.Minute)
+		s := newCheckLimiter(1, 1, 2, 3, time.Minute)
 		ctx, end := context.WithCancel(t.Context())
 		leave, err := s.enter(ctx, "a")
 		if err != nil {
