@@ -19,28 +19,41 @@ func blockingRead(path string, after uint64, wait time.Duration) request {
 	return r
 }
 
-// longestWait is the wait of one blocking read. A member that is lost changes the record, but
-// ends no wait.
+// longestWait limits one blocking read. The loss of a member changes the record without a log
+// entry, so only the next read shows it.
 const longestWait = 2 * time.Second
 
-// follow yields each new version of a record, until progress reports the last one.
+// follow yields each new version of a record, until progress reports the last one. If it gives up,
+// it yields the error together with the newest version that it has seen.
 func follow[T any](ctx context.Context, c *Client, path string, progress func(T) (index uint64, last bool)) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var seen T
-		var after uint64
-		var wait time.Duration // the first read returns at once
+		var seenIndex uint64
+		var wait time.Duration // zero until the first version has arrived, so that its read returns at once
 		for {
-			record, err := ask[T](ctx, c, blockingRead(path, after, wait))
-			switch index, last := progress(record); {
-			case err == nil && (last || index >= after && !reflect.DeepEqual(record, seen)):
-				seen, after, wait = record, index, longestWait
-				if !yield(record, nil) || last {
-					return
+			record, err := ask[T](ctx, c, blockingRead(path, seenIndex, wait))
+			if err != nil {
+				// Read again after a fault that may end, but only if the token or the nodes have worked before.
+				keystoneMayReturn := IdentityUnavailable(err) && wait > 0
+				nodesMayReturn := Passing(err) && c.answered.Load() //mutant:following-ends-with-the-node
+				if (keystoneMayReturn || nodesMayReturn) && pause(ctx, networkPause) == nil {
+					continue
 				}
-			case wait > 0 && IdentityUnavailable(err) && pause(ctx, networkPause) == nil:
-				// The token has worked, and the record keeps changing without Keystone.
-			case err != nil && (!Passing(err) || !c.answered.Load() || pause(ctx, networkPause) != nil): //mutant:following-ends-with-the-node
 				yield(seen, err)
+				return
+			}
+
+			// Skip a version that is unchanged, or that comes from a node that lags behind.
+			index, last := progress(record)
+			isNew := index >= seenIndex && !reflect.DeepEqual(record, seen)
+			if !isNew && !last {
+				continue
+			}
+
+			seen = record
+			seenIndex = index
+			wait = longestWait
+			if !yield(record, nil) || last {
 				return
 			}
 		}

@@ -1,7 +1,7 @@
 - name: following-ends-with-the-node
   guarantee: CLI
   rule: the command line follows a failover through a restart of all known nodes
-  new: 'case err != nil && (true || !c.answered.Load() || pause(ctx, networkPause) != nil):'
+  new: 'nodesMayReturn := false'
   tests: [./api/client Following]
 
 - name: lost-answer-is-the-end
