@@ -139,6 +139,7 @@ func listSet(dirs ...string) (map[string]struct{}, error) {
 	return set, nil
 }
 
+// closeCreated takes the results of a call that opens a file. If that has succeeded, it syncs and closes f.
 func (d disk) closeCreated(f *os.File, err error) error {
 	if err != nil {
 		return err

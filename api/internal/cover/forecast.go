@@ -20,7 +20,7 @@ type forecast struct {
 	missing    client.Cause // why there is no forecast
 }
 
-// trip is the way of one server to a target of a cluster.
+// trip identifies the move of one server in the failover of a cluster to a target.
 type trip struct{ server, cluster, target string }
 
 func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
@@ -30,13 +30,15 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 	f, err := c.ask(ctx, nova)
 	if err != nil {
 		f = forecast{missing: doubt(client.CauseNovaSilent, "Nova did not list the instances")}
-		if f.missing.Detail = fmt.Sprintf("%.400v", err); ctx.Err() != nil {
+		f.missing.Detail = fmt.Sprintf("%.400v", err)
+		if ctx.Err() != nil {
 			f.missing.Detail = "its answer did not arrive in time"
 		}
 	}
 	return f
 }
 
+// doubt returns a cause that leaves the protection unknown.
 func doubt(code, message string) client.Cause {
 	return client.Cause{Code: code, Verdict: client.ProtectionUnknown, Message: message}
 }
@@ -65,12 +67,15 @@ func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error
 	return f, nil
 }
 
+// add records the verdicts of a plan, and those of its warnings that are new and concern a server.
 func (f *forecast) add(cluster, target string, plan servers.Plan) {
 	for i, v := range plan.Servers {
 		f.verdicts[trip{v.ID, cluster, target}] = &plan.Servers[i]
 	}
 	for _, w := range plan.Warnings {
-		if text := cluster + ": " + w.Message; len(plan.Servers) > 0 && w.Code != client.CauseNoVolumes && !slices.Contains(f.warnings, text) {
+		text := cluster + ": " + w.Message
+		concernsServers := len(plan.Servers) > 0 && w.Code != client.CauseNoVolumes
+		if concernsServers && !slices.Contains(f.warnings, text) {
 			f.warnings = append(f.warnings, text)
 		}
 	}
@@ -82,8 +87,8 @@ func (c *Census) targets(cluster string) []string {
 	return slices.DeleteFunc(c.State.BackendIDs(cluster), func(id string) bool { return id == cl.ActiveBackendID })
 }
 
-// causes returns the obstacles and doubts of a trip. It leaves those that are about a volume to the
-// judgement of that volume, if that has found one that stays.
+// causes returns the obstacles and doubts of a trip. It omits obstacles about a volume if ofVolumes,
+// the causes of the server's volumes, already make the server unprotected.
 func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause) {
 	v := f.verdicts[t]
 	switch {

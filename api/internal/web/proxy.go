@@ -28,7 +28,7 @@ const maxForwarded = 255
 
 // origin is a request as it was in front of all proxies.
 type origin struct {
-	client               netip.Addr // invalid if the connection is not one of IP
+	client               netip.Addr // invalid if the connection does not use IP
 	scheme, host, prefix string
 }
 
@@ -42,13 +42,15 @@ func (m *Middleware) originOf(r *http.Request) origin {
 		return o
 	}
 	o.readURL(r.Header)
-	// Each proxy appends whom it heard. All before the last stranger is that stranger's claim.
+
+	// Each proxy appends the address of its own client. Read the list from its end, and stop at the first
+	// address that is not a configured proxy: that client may have forged all earlier entries.
 	for _, hop := range slices.Backward(listIn(r.Header, headerFor)) {
-		before := addressIn(strings.TrimSpace(hop))
-		if !before.IsValid() || !m.isProxy(o.client) { //mutant:client-chooses-its-address
+		previous := addressIn(strings.TrimSpace(hop))
+		if !previous.IsValid() || !m.isProxy(o.client) { //mutant:client-chooses-its-address
 			break
 		}
-		o.client = before
+		o.client = previous
 	}
 	return o
 }
@@ -116,5 +118,5 @@ func (x *Exchange) Forward(h http.Header) {
 }
 
 // Relayed takes the URL for links from the node that has passed the request on. That node is
-// demoted, so its word on the client's address does not count.
+// demoted, so the client address that it forwards is not trusted.
 func (x *Exchange) Relayed() { x.origin.readURL(x.Request.Header) }

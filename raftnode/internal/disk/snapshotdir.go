@@ -16,7 +16,7 @@ import (
 // snapshotDir is a store of snapshots in files that cleans up after itself. When
 // hashicorp's store cannot create a snapshot, for example on a full disk, it leaves a
 // directory behind. Repeated attempts would use up the space that is left. On a full
-// disk, each snapshot uses the space and the inodes that are held for it.
+// disk, each snapshot uses the space and the inodes that are reserved for it.
 type snapshotDir struct {
 	raft.SnapshotStore
 	path  string // where the store keeps its snapshots
@@ -44,6 +44,8 @@ func (d snapshotDir) Create(
 	if err == nil {
 		return &spareSink{sink, ended}, nil
 	}
+
+	// Remove the directory that this attempt has left behind.
 	for _, name := range d.unfinished(index, term) {
 		if !slices.Contains(before, name) { //mutant:failed-snapshot-left
 			err = errors.Join(err, os.RemoveAll(filepath.Join(d.path, name)))
@@ -53,7 +55,7 @@ func (d snapshotDir) Create(
 	return nil, err
 }
 
-// unfinished returns the names of the unfinished snapshots up to an entry.
+// unfinished returns the names of the unfinished snapshots that end at exactly this log entry.
 func (d snapshotDir) unfinished(index, term uint64) (names []string) {
 	entries, _ := os.ReadDir(d.path) // if it cannot be read, nothing can be removed either
 	for _, entry := range entries {
@@ -65,7 +67,7 @@ func (d snapshotDir) unfinished(index, term uint64) (names []string) {
 	return names
 }
 
-// spareSink is a snapshot that uses the held space. When it ends, the store has removed
+// spareSink is a snapshot that uses the reserved space. When it ends, the store has removed
 // the oldest snapshot or this one.
 type spareSink struct {
 	raft.SnapshotSink

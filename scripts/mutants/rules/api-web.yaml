@@ -127,7 +127,7 @@
 - name: client-chooses-its-address
   guarantee: security
   rule: a client behind a proxy cannot choose its address in the audit
-  new: 'if !before.IsValid() {'
+  new: 'if !previous.IsValid() {'
   tests: [./api TestForwardedHeaders]
 
 - name: unproven-service-counts
