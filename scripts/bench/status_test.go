@@ -22,9 +22,10 @@ func BenchmarkStatus(b *testing.B) {
 	for _, attached := range []int{volumes / 2, 0} {
 		b.Run(fmt.Sprint("attached=", attached), func(b *testing.B) {
 			now, before := start(b, setup{}), start(b, setup{program: *previous})
-			backup, _ := before.backupWith(b, volumes, attached) // the earlier release cannot read a later one's
-			now.restoreBackup(b, backup)
-			before.restoreBackup(b, backup)
+			for _, d := range []*deployment{now, before} {
+				backup, _ := d.backupWith(b, volumes, attached)
+				d.restoreBackup(b, backup)
+			}
 			compareScreens(b, fmt.Sprintf(" of %d protected", volumes), now, before)
 		})
 	}
