@@ -163,7 +163,7 @@ func (sc *verificationSchedule) track(id replicaID, status fsm.VerificationStatu
 		r = newTrackedReplica(id, status)
 		sc.replicas[id] = r
 	}
-	if status.RequestedIn != r.status.RequestedIn || status.Faulty && !r.status.Faulty {
+	if status.RequestedIn != r.status.RequestedIn || (status.Faulty && !r.status.Faulty) {
 		r.full.notBefore = time.Time{}
 	}
 	if r.full.pass.BeganIn < status.RequestedIn { // only a later pass answers the request

@@ -45,7 +45,9 @@ func TestSpaceOfAMajority(t *testing.T) {
 		for short := range voters {
 			for away := range voters - short {
 				lead := newLeadership(&Node{cfg: Config{ID: "a", Clock: BootTime}, logger: hclog.NewNullLogger()})
-				lead.space.voters, lead.space.withSpace, lead.space.short = voters, voters-1-short-away, map[string]spaceResponse{}
+				lead.space.voters = voters
+				lead.space.withSpace = voters - 1 - short - away
+				lead.space.short = map[string]spaceResponse{}
 				for i := range short {
 					lead.space.short[fmt.Sprint(i)] = spaceResponse{Need: 1}
 				}

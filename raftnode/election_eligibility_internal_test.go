@@ -92,7 +92,10 @@ func TestNewPeerTakesNothingBeforeItIsOne(t *testing.T) {
 // it claims that the new node is its peer.
 func TestNewPeerTakesNothingFromAFormerNode(t *testing.T) {
 	t.Parallel()
-	denies, confirms, behind, isNew := membershipAnswer{Index: 9}, membershipAnswer{Confirmed: true, Index: 9}, membershipAnswer{Confirmed: true, Index: 2}, membershipAnswer{}
+	denies := membershipAnswer{Index: 9}
+	confirms := membershipAnswer{Confirmed: true, Index: 9}
+	behind := membershipAnswer{Confirmed: true, Index: 2}
+	isNew := membershipAnswer{}
 	for _, test := range []struct {
 		name    string
 		answers []membershipAnswer // of the other nodes, about the sender
@@ -143,7 +146,7 @@ func TestCommittedPeer(t *testing.T) {
 			{"a stranger", membershipRequest{Node: "z"}, fsm.ErrConflict},
 			{"a peer with another directory", membershipRequest{Node: other.id, Directory: "other"}, fsm.ErrConflict},
 		} {
-			if err := leader.checkMembershipCommitted(t.Context(), test.q); test.want == nil && err != nil || !errors.Is(err, test.want) {
+			if err := leader.checkMembershipCommitted(t.Context(), test.q); (test.want == nil && err != nil) || !errors.Is(err, test.want) {
 				t.Errorf("%s: %v, want %v", test.name, err, test.want)
 			}
 		}

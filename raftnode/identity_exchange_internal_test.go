@@ -183,7 +183,10 @@ func TestAnswersThatProveNothing(t *testing.T) {
 		}, Start: 1}
 	}
 	of := func(change func(*roster.Identity)) func(roster.Identity) roster.Identity {
-		return func(i roster.Identity) roster.Identity { change(&i); return i }
+		return func(i roster.Identity) roster.Identity {
+			change(&i)
+			return i
+		}
 	}
 	for name, test := range map[string]struct {
 		impostor func(roster.Identity) roster.Identity
@@ -228,7 +231,7 @@ func TestAnswersThatProveNothing(t *testing.T) {
 			if address, _ := f.leader().addressOf(id); address != id+":80" {
 				t.Errorf("the node is asked at %s", address)
 			}
-			if alive, _, why := f.leader().roster.Reachability(id); alive == test.silent || test.silent && why == "" {
+			if alive, _, why := f.leader().roster.Reachability(id); alive == test.silent || (test.silent && why == "") {
 				t.Errorf("it answers: %v, %q", alive, why)
 			}
 		})

@@ -27,7 +27,9 @@ func TestG7_RepeatIsNotRefusedForWhatHappenedSince(t *testing.T) {
 			synctest.Wait() // the next measurement comes only when time passes
 			lead.space.mu.Lock()
 			defer lead.space.mu.Unlock()
-			lead.space.short, lead.space.withSpace, lead.space.voters = map[string]spaceResponse{n.id: {}}, 0, 3
+			lead.space.short = map[string]spaceResponse{n.id: {}}
+			lead.space.withSpace = 0
+			lead.space.voters = 3
 		},
 	} {
 		story(t, name, 3, 3, func(t *testing.T, f *fleet) {

@@ -128,7 +128,10 @@ func TestAwaitGivesUpWithItsContext(t *testing.T) {
 		}
 		closed := make(chan struct{})
 		n.raftCalls.close(time.Second) // close gives up on the call that Raft does not answer
-		go func() { n.raftCalls.close(time.Hour); close(closed) }()
+		go func() {
+			n.raftCalls.close(time.Hour)
+			close(closed)
+		}()
 		synctest.Wait()
 		select {
 		case <-closed:

@@ -208,6 +208,8 @@ func lie(answer []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(answer, &a); err != nil {
 		return nil, err
 	}
-	a.Rejection, a.IsLeader, a.Meta.Incarnation = "you are not a member", true, 9
+	a.Rejection = "you are not a member"
+	a.IsLeader = true
+	a.Meta.Incarnation = 9
 	return cbor.Marshal(a)
 }

@@ -137,7 +137,7 @@ func (p *planner) failoverEffect(v *fsm.Volume) (changes, stays bool) {
 	}
 	away := v.Site != r.to
 	completed := p.Forced && v.PendingAt == r.to
-	return away, away && (lost && !completed || !v.Replicated)
+	return away, away && ((lost && !completed) || !v.Replicated)
 }
 
 // isFailingOver reports whether a failover of a cluster is under way, or its run prepares one.

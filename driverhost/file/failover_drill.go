@@ -141,7 +141,8 @@ func (o *drilling) examine(ctx context.Context, f *os.File, sums blockMap) error
 	if err != nil {
 		return err
 	}
-	o.Equal, o.Compared = found.differing == 0, sums.Size //mutant:damaged-replica-passes
+	o.Equal = found.differing == 0 //mutant:damaged-replica-passes
+	o.Compared = sums.Size
 	err = o.target.rewriteStart(f)
 	if o.Writable = err == nil; !o.Equal {
 		return errDamaged

@@ -104,7 +104,8 @@ func TestVerificationFindsAndRepairsADifference(t *testing.T) {
 			if total, _ := verifyPass(t, d, req); total.Problem != "" || total.Repaired == 0 {
 				t.Errorf("the repair has %+v", total)
 			}
-			got, want := readBlock(t, replica, damage.offset/block), readBlock(t, b.volume(primary, "a"), damage.offset/block)
+			got := readBlock(t, replica, damage.offset/block)
+			want := readBlock(t, b.volume(primary, "a"), damage.offset/block)
 			if string(got) != string(want) {
 				t.Error("the replica still differs")
 			}

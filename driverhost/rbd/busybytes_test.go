@@ -37,7 +37,8 @@ var objectBuffers = sync.Pool{New: func() any { return new([2][objectSize]byte) 
 func eachObject(image *ceph.Image, model volumeModel, stored []int64, do func(object int64, got, want []byte) error) error {
 	buffers, _ := objectBuffers.Get().(*[2][objectSize]byte)
 	defer objectBuffers.Put(buffers)
-	got, want := buffers[0][:], buffers[1][:]
+	got := buffers[0][:]
+	want := buffers[1][:]
 
 	objects := append(model.objects(), stored...)
 	slices.Sort(objects)

@@ -71,7 +71,8 @@ func changeBefore(seed uint64, n int) change {
 	// librbd removes a whole object, truncates one whose end is zeroed, and otherwise punches a hole.
 	switch random.IntN(12) {
 	case 0:
-		c.start, c.end = window, window+objectSize
+		c.start = window
+		c.end = window + objectSize
 	case 1:
 		c.end = window + objectSize
 	case 2:
@@ -83,7 +84,8 @@ func changeBefore(seed uint64, n int) change {
 
 // within returns which bytes of an object the change sets to its fill, as offsets in that object.
 func (c change) within(object int64) (from, to int64) {
-	start, end := c.start, c.end
+	start := c.start
+	end := c.end
 	if c.kind == changeDiscard {
 		start = (start + discardGranularity - 1) / discardGranularity * discardGranularity
 		end = end / discardGranularity * discardGranularity
@@ -147,7 +149,8 @@ func (m volumeModel) check(object int64, got, want []byte) (stale int, err error
 	inFlight := m.inFlight(object)
 	inFlightFrom, inFlightTo := inFlight.within(object)
 	if isBulkObject(object) && inFlight.fill == bulkByte {
-		inFlightFrom, inFlightTo = 0, bulkSize
+		inFlightFrom = 0
+		inFlightTo = bulkSize
 	}
 	isStale := m.staleBytes(object, got)
 	for i := range int64(len(got)) {
@@ -207,14 +210,16 @@ func TestVolumeModelDetectsDamage(t *testing.T) {
 	var hole, next int64
 	for found := false; !found; {
 		exact.newest++
-		last, inFlight := changeBefore(exact.seed, exact.newest), changeBefore(exact.seed, exact.newest+1)
+		last := changeBefore(exact.seed, exact.newest)
+		inFlight := changeBefore(exact.seed, exact.newest+1)
 		var holeEnd, nextEnd int64
 		hole, holeEnd = last.within(object)
 		next, nextEnd = inFlight.within(object)
 		found = last.kind != changeWrite && hole < holeEnd && inFlight.fill != 0 && next < nextEnd && nextEnd <= hole &&
 			contentOf(exact, exact.newest-1)[hole] != 0 && contentOf(exact, exact.newest)[next] != 0
 	}
-	unverified, verified := exact, exact
+	unverified := exact
+	verified := exact
 	unverified.staleFrom = exact.newest
 	verified.staleFrom = exact.newest + 1
 	withByte := func(at int64, value byte) []byte {

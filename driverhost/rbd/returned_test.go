@@ -17,7 +17,8 @@ func TestG17_ADeletedSnapshotThatReturnsInAFailoverIsDeletedAgain(t *testing.T) 
 		n := newLab(t).startDeployment("lockstep", driver, 1)
 		n.stopRetaining()
 		all := n.create(2)
-		deleted, kept := all[0], all[1]
+		deleted := all[0]
+		kept := all[1]
 		n.tool("rbd", "snap", "create", "volumes/volume-"+kept.ID+"@by-hand")
 		var snapshots []string
 		for _, v := range all {
@@ -27,7 +28,8 @@ func TestG17_ADeletedSnapshotThatReturnsInAFailoverIsDeletedAgain(t *testing.T) 
 			}
 			snapshots = append(snapshots, snapshot.ID)
 		}
-		a, b := n.client("a"), n.client("b")
+		a := n.client("a")
+		b := n.client("b")
 		n.eventually(time.Minute, "the snapshots are available", func() error { return n.wantSnapshots(2) })
 		n.writeAll(a, all, "after the snapshots")
 		n.replicated(b, all, n.sums(a, all))

@@ -125,8 +125,12 @@ func TestG17_RollbackCostsWhatHasChangedAndSurvivesBadObjectMaps(t *testing.T) {
 		const thinGiB = 64
 		d := newDrilled(t, driver)
 		all := volumes(4)
-		all[0].SizeGiB, all[1].SizeGiB = thinGiB, thinGiB
-		thin, snapshotted, mapless, flagged := all[0], all[1], all[2], all[3]
+		all[0].SizeGiB = thinGiB
+		all[1].SizeGiB = thinGiB
+		thin := all[0]
+		snapshotted := all[1]
+		mapless := all[2]
+		flagged := all[3]
 		d.createForSlowCopies(all)
 		d.replicate(all, "AA..")
 		d.replicate(all, "B.B.")

@@ -166,7 +166,10 @@ func (w *widePool) sicken(part string, candidates, spared []driverhost.Volume) (
 // deactivate moves a placement group of site b to an OSD that is down.
 func (w *widePool) deactivate(group string) (heal func()) {
 	w.Helper()
-	do := func(command object) { w.Helper(); w.monCommand(w.mon, command, nil) }
+	do := func(command object) {
+		w.Helper()
+		w.monCommand(w.mon, command, nil)
+	}
 	do(object{"prefix": "osd set-require-min-compat-client", "version": "luminous", "yes_i_really_mean_it": true})
 	do(object{"prefix": "osd crush reweight", "name": "osd.0", "weight": 100.5})
 	var dead struct {
@@ -218,7 +221,9 @@ func isPrimary(io *rados.IOContext, v driverhost.Volume) (primary bool, err erro
 // forceToB makes a forced failover, and returns the results by volume.
 func (w *widePool) forceToB(d *rbd.Driver, req driverhost.FailoverRequest) map[string]driverhost.VolumeResult {
 	w.Helper()
-	req.Token, req.ID, req.Target = w.token(), uuid.NewString(), target
+	req.Token = w.token()
+	req.ID = uuid.NewString()
+	req.Target = target
 	began := time.Now()
 	result, err := d.Failover(w.Context(), req)
 	w.must(err)
@@ -234,7 +239,8 @@ func (w *widePool) forceToB(d *rbd.Driver, req driverhost.FailoverRequest) map[s
 }
 
 func missedAtA(v driverhost.Volume) driverhost.Volume {
-	v.Missed, v.Site = true, rbd.Primary
+	v.Missed = true
+	v.Site = rbd.Primary
 	return v
 }
 
@@ -272,7 +278,8 @@ func withoutVolume(all []driverhost.Volume, omitted driverhost.Volume) (rest []d
 func (w *widePool) failsAlone(d *rbd.Driver, healthy, sick driverhost.Volume, heal func()) {
 	w.Helper()
 	group := uuid.NewString()
-	healthy.Group, sick.Group = group, group
+	healthy.Group = group
+	sick.Group = group
 	want := w.sums(w.a, []driverhost.Volume{healthy, sick})
 	results := w.forceToB(d, driverhost.FailoverRequest{
 		From: rbd.Primary, Volumes: []driverhost.Volume{healthy, sick},

@@ -88,7 +88,9 @@ func TestDeletionsWorkInAFullPool(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := newDrilled(t, tc.program)
 			all := d.filled(3)
-			doomed, kept, attached := all[0], all[1], all[2]
+			doomed := all[0]
+			kept := all[1]
+			attached := all[2]
 			plain := driverhost.Volume{ID: uuid.NewString(), SizeGiB: 1}
 			d.create(d.driverWith("default", ""), d.token(), []driverhost.Volume{plain})
 			token := d.serveAtPrimary()

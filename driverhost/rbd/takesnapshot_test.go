@@ -126,7 +126,10 @@ func TestG17_SnapshotBeforeADiscardDestroysNoDataAtTheReplica(t *testing.T) {
 			s.onSource(fillRange('t', fileOffset, 512))
 			snapshot, err := s.takeSnapshot()
 			s.check(err)
-			s.onSource(func(i *ceph.Image) error { _, err := i.Discard(fileOffset, fileSize); return err })
+			s.onSource(func(i *ceph.Image) error {
+				_, err := i.Discard(fileOffset, fileSize)
+				return err
+			})
 			for range backlog {
 				s.onSource(takeMirrorSnapshot)
 			}

@@ -59,19 +59,28 @@ func (g *guest) do(action func(*ceph.Image) error) {
 
 func (g *guest) write(offset int64, data []byte) {
 	g.Helper()
-	g.do(func(i *ceph.Image) error { _, err := i.WriteAt(data, offset); return err })
+	g.do(func(i *ceph.Image) error {
+		_, err := i.WriteAt(data, offset)
+		return err
+	})
 }
 
 func (g *guest) discard(offset, length uint64) {
 	g.Helper()
-	g.do(func(i *ceph.Image) error { _, err := i.Discard(offset, length); return err })
+	g.do(func(i *ceph.Image) error {
+		_, err := i.Discard(offset, length)
+		return err
+	})
 }
 
 // snapshot takes a tenant's snapshot as the rbd command would, without the driver's precautions.
 func (g *guest) snapshot() (id string) {
 	g.Helper()
 	id = uuid.NewString()
-	g.do(func(i *ceph.Image) error { _, err := i.CreateSnapshot("snapshot-" + id); return err })
+	g.do(func(i *ceph.Image) error {
+		_, err := i.CreateSnapshot("snapshot-" + id)
+		return err
+	})
 	return id
 }
 

@@ -89,7 +89,8 @@ func BenchmarkWriterDuringVerification(b *testing.B) {
 	l := newBusyLab(b, "lockstep", busyProgram(b), 1)
 	l.succeeds("verification", "set", clusterName, "--off")
 	l.createTracked(2)
-	full, written := l.tracked[0], l.tracked[1]
+	full := l.tracked[0]
+	written := l.tracked[1]
 	l.fillWithData(full.imageName())
 	l.awaitFirstCopies()
 	image, err := ceph.OpenImage(l.pools[l.active], written.imageName(), ceph.NoSnapshot)

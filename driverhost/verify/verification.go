@@ -53,7 +53,7 @@ func fullPass(ctx context.Context, verifier driverhost.Verifier, req driverhost.
 	for ctx.Err() == nil {
 		var result driverhost.VerifyResult
 		result, err = verifier.VerifyReplica(ctx, req)
-		if err != nil || result.Incomplete && result.Problem == "" {
+		if err != nil || (result.Incomplete && result.Problem == "") {
 			_ = sleep.For(ctx, 200*time.Millisecond)
 			continue
 		}

@@ -21,7 +21,8 @@ func BenchmarkStatus(b *testing.B) {
 	}
 	for _, attached := range []int{volumes / 2, 0} {
 		b.Run(fmt.Sprint("attached=", attached), func(b *testing.B) {
-			now, before := start(b, setup{}), start(b, setup{program: *previous})
+			now := start(b, setup{})
+			before := start(b, setup{program: *previous})
 			for _, d := range []*deployment{now, before} {
 				backup, _ := d.backupWith(b, volumes, attached)
 				d.restoreBackup(b, backup)
@@ -47,7 +48,8 @@ func compareScreens(b *testing.B, counted string, now, before *deployment) {
 		return nil
 	})
 
-	took, baseline := map[string][]time.Duration{}, map[string][]time.Duration{}
+	took := map[string][]time.Duration{}
+	baseline := map[string][]time.Duration{}
 	for b.Loop() {
 		for name, show := range screens {
 			began := time.Now()

@@ -80,7 +80,10 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 		_, out := d.Try(n, strings.Fields(line)...) // without a leader it fails, after it has shown what it knows
 		return view{name: "lockstep " + line, text: out}
 	}
-	status, quorum, show, sites := typed("status --verbose"), typed("quorum show"), typed("cluster show "+cluster), typed("site list")
+	status := typed("status --verbose")
+	quorum := typed("quorum show")
+	show := typed("cluster show " + cluster)
+	sites := typed("site list")
 	status.facts = facts{
 		votes: status.find(canVote), siteInUse: status.find(`^` + cluster + ` on (\S+), epoch`),
 		held: yes(status.has(`, epoch .*, held$`)), failingOver: yes(status.has(`^failovers +1 unfinished`)),

@@ -11,13 +11,15 @@ import (
 // again then tries the same events.
 func TestASeedNamesItsEvents(t *testing.T) {
 	t.Parallel()
-	count, length := int64(4), *events
+	count := int64(4)
+	length := *events
 	if testing.Short() {
 		count = 1
 		length = shortHistory
 	}
 	for seed := range count {
-		once, again := eventsOf(t, seed, length), eventsOf(t, seed, length)
+		once := eventsOf(t, seed, length)
+		again := eventsOf(t, seed, length)
 		if len(once) == 0 || !slices.Equal(once, again) {
 			i := 0
 			for i < min(len(once), len(again)) && once[i] == again[i] {

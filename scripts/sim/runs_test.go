@@ -65,7 +65,8 @@ func (r *runStory) run() {
 	r.c.Eventually("a backup", func() bool { r.backUp(r.c.Leader()); return r.backup != nil })
 	r.c.net.setWeather(weathers[r.seed%2])
 	r.setLuck(chance(^r.seed, 0))
-	hostDies, restores := r.rnd.IntN(2)*r.rnd.IntN(r.events+1), r.rnd.IntN(r.events+1)
+	hostDies := r.rnd.IntN(2) * r.rnd.IntN(r.events+1)
+	restores := r.rnd.IntN(r.events + 1)
 	for n := range r.events {
 		r.rnd = chance(r.seed, n)
 		<-time.After(time.Duration(r.rnd.Int64N(int64(1500 * time.Millisecond))))

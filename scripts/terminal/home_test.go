@@ -57,7 +57,10 @@ func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 
 func TestAForcedFailoverFromAHealthySiteOffersASwitchover(t *testing.T) {
 	d := found(t)
-	d.await("a switchover is possible", func() error { _, err := d.output("switchover " + d.Name + " site-b --dry-run"); return err })
+	d.await("a switchover is possible", func() error {
+		_, err := d.output("switchover " + d.Name + " site-b --dry-run")
+		return err
+	})
 	d.await("site-b replicates", func() error { return expect(d.lockstep("cluster show "+d.Name), "following") })
 	for command, offer := range map[string]string{"site-b": d.Name + " site-b", "--site default --to site-b": "--site default --to site-b"} {
 		d.screen.enter("lockstep failover " + command)
@@ -116,7 +119,7 @@ func (o *operator) follow() bool {
 				steps = append(steps, paragraph)
 			}
 		}
-		if strings.Contains(status, "\nfailover of ") || len(steps) > 0 && o.waits(steps[0]) {
+		if strings.Contains(status, "\nfailover of ") || (len(steps) > 0 && o.waits(steps[0])) {
 			return errors.New(status)
 		}
 		return nil
@@ -155,13 +158,14 @@ func (o *operator) follow() bool {
 
 // waits reports whether a step asks only to wait or to watch, or for what the operator has just done.
 func (o *operator) waits(step string) bool {
-	return regexp.MustCompile(`next: (wait |lockstep history drills watch |see whether )`).MatchString(step) || o.back == nil && strings.Contains(step, "reachable again")
+	return regexp.MustCompile(`next: (wait |lockstep history drills watch |see whether )`).MatchString(step) || (o.back == nil && strings.Contains(step, "reachable again"))
 }
 
 // types runs a command at the terminal, and confirms it. Of lost writes, it rescues db as the list advises.
 func (o *operator) types(command, name string) {
 	o.did = append(o.did, name)
-	end, answered := fmt.Sprintf("%s, command %d: code ", o.write, len(o.did)), ""
+	end := fmt.Sprintf("%s, command %d: code ", o.write, len(o.did))
+	answered := ""
 	o.screen.enter(command + "; echo " + end + "$?")
 	o.await(command+" ends", func() error {
 		text := o.screen.text()

@@ -86,7 +86,8 @@ func targetsOf(cl client.Cluster) []Site {
 
 // withProtectedVolumes adds to a sentence about clusters without concerns how many volumes are protected.
 func withProtectedVolumes(s Sentence, clusters ...client.Cluster) Sentence {
-	protected, others := 0, 0
+	protected := 0
+	others := 0
 	for _, cl := range clusters {
 		if c := cl.Coverage; c != nil {
 			protected += c.Volumes.Protected

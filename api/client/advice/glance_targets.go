@@ -15,7 +15,8 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 	if len(targets) == 0 {
 		return Fact{Name: FactLag, Sentence: Sentence{Text: "no replication target"}}
 	}
-	best, maxLoss := targets[0], objectivesOf(cl).MaxLoss
+	best := targets[0]
+	maxLoss := objectivesOf(cl).MaxLoss
 	fact := Fact{Name: FactLag, Sentence: Sentence{Text: lagWords(best), More: "the RPO target is " + maxLoss}}
 	lag, unmeasured := time.ParseDuration(best.Lag)
 	switch {

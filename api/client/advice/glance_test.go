@@ -47,7 +47,10 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 			"good: c works on default, and 4 volumes are protected.", "volumes good: 4 of 4 protected; 1 exempt",
 		},
 		"a new volume": {
-			func(c *client.Cluster) { c.Coverage.Volumes.Unknown, c.Coverage.Unsynced = 1, 1 },
+			func(c *client.Cluster) {
+				c.Coverage.Volumes.Unknown = 1
+				c.Coverage.Unsynced = 1
+			},
 			"good: c works on default, and 4 volumes are protected.", "volumes : 4 of 5 protected; 1 not synced yet",
 		},
 		"a silent driver": {
@@ -74,7 +77,10 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		"no drill": {func(c *client.Cluster) { c.Promise.Sites[0].Passed = "" }, allProtected, "last drill : none;"},
 		"a sample": {func(c *client.Cluster) { c.Coverage.Drills[0].Tested = 1 }, allProtected, "last drill : 1 of 4 volumes tested;"},
 		"an outdated drill": {
-			func(c *client.Cluster) { c.Coverage.Drills[0].Tested, c.Coverage.Drills[0].Newer = 1, 3 },
+			func(c *client.Cluster) {
+				c.Coverage.Drills[0].Tested = 1
+				c.Coverage.Drills[0].Newer = 3
+			},
 			"warn: c works on default, but most volumes are newer than the last drill.", "last drill warn: 1 of 4 volumes tested, 3 created since",
 		},
 		"a failed drill": {
@@ -82,7 +88,10 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 			"bad: c works on default, but a drill of b has failed.", "last drill bad: failed at b",
 		},
 		"a past loss": {func(c *client.Cluster) { c.LastFinished = &forced }, allProtected, "last failover : lost up to 600ms of writes;"},
-		"no leader":   {func(c *client.Cluster) { c.Members[0].Up, c.Coverage = nil, nil }, "", "lag : b is 2s behind"},
+		"no leader": {func(c *client.Cluster) {
+			c.Members[0].Up = nil
+			c.Coverage = nil
+		}, "", "lag : b is 2s behind"},
 	} {
 		cl := protectedCluster()
 		try.change(&cl)

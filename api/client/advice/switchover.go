@@ -26,7 +26,8 @@ func SwitchoverOffer(site, arguments string) []string {
 
 // workingCloudFlags spells [WorkingCloud] for a failover command that waits, with a leading space.
 func workingCloudFlags(clusters ...client.Cluster) string {
-	needed, flags := WorkingCloud(clusters...), ""
+	needed := WorkingCloud(clusters...)
+	flags := ""
 	if needed.Servers {
 		flags += " --instances"
 	}

@@ -28,7 +28,8 @@ func (c *Census) Volumes(marker uint64) client.VolumeProtections {
 			page.NextVolumes = strconv.FormatUint(marker, 10)
 			break
 		}
-		page.Volumes, marker = append(page.Volumes, c.row(v, e)), v.Index
+		page.Volumes = append(page.Volumes, c.row(v, e))
+		marker = v.Index
 	}
 	return page
 }

@@ -225,7 +225,10 @@ func (p lagPlot) words(lags []time.Duration) string {
 	peakAt := p.end.Add(time.Duration(slices.Index(lags, peak)-p.Steps) * p.step)
 	text := fmt.Sprintf("was up to %s behind, in the %s from %s", advice.Duration(peak), p.unit, peakAt.UTC().Format(minuteLayout))
 
-	measured, over, gaps, sinceLast := 0, 0, 0, 0
+	measured := 0
+	over := 0
+	gaps := 0
+	sinceLast := 0
 	for _, lag := range lags {
 		if lag < 0 {
 			sinceLast++
@@ -234,7 +237,8 @@ func (p lagPlot) words(lags []time.Duration) string {
 		if measured > 0 {
 			gaps += sinceLast
 		}
-		measured, sinceLast = measured+1, 0
+		measured++
+		sinceLast = 0
 		if lag > p.target {
 			over++
 		}

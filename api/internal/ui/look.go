@@ -65,7 +65,10 @@ func (h *Handlers) look(x *web.Exchange) (*look, error) {
 	if l.led {
 		h.lastGood.Store(&goodView{at: l.at, clusters: l.clusters})
 	} else if last := h.lastGood.Load(); l.mayShow(last) {
-		l.clusters, l.at, l.led, l.slow = last.clusters, last.at, true, true
+		l.clusters = last.clusters
+		l.at = last.at
+		l.led = true
+		l.slow = true
 	}
 	if err := l.lookAtFailovers(x); err != nil {
 		return nil, err

@@ -75,7 +75,8 @@ func (l *look) mapOf(cl client.Cluster) siteMap {
 	for _, s := range advice.Sites(cl) {
 		p := placeOf(cl, s)
 		if location := locationOf(cl, s.Name); location != "" {
-			p.Title, p.Nodes = location, nodes[location]
+			p.Title = location
+			p.Nodes = nodes[location]
 			delete(nodes, location)
 		}
 		if p.Title != p.Name {
@@ -195,7 +196,9 @@ func (p *place) during(f client.Failover) {
 		}
 	}
 	if p.Name == f.Target {
-		p.Lag, p.Details, p.Error = "switching", nil, ""
+		p.Lag = "switching"
+		p.Details = nil
+		p.Error = ""
 	}
 }
 

@@ -68,7 +68,8 @@ func TestTheChartOf30DaysKeepsOneHoursPeakAndGap(t *testing.T) {
 		n.Finish(t, fsm.OldSiteClosed)
 		<-time.After(15 * 24 * time.Hour)
 		hours := slices.Repeat([]time.Duration{3 * time.Second}, 30*24)
-		hours[100], hours[200] = 3*time.Minute, -1
+		hours[100] = 3 * time.Minute
+		hours[200] = -1
 		b := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) {
 			c.HourlyLags = func(string, time.Time) map[string][]time.Duration { return map[string][]time.Duration{"site-b": hours} }
 		}).Handler())

@@ -55,7 +55,8 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	r.preselect()
 	if status == http.StatusOK && !x.Query.Has("chosen") { // as the advised command has them
 		needed := advice.WorkingCloud(cl)
-		r.Asked.Servers, r.Asked.Enable = needed.Servers, needed.Enable
+		r.Asked.Servers = needed.Servers
+		r.Asked.Enable = needed.Enable
 	}
 	r.Plan, err = h.plan(x, l, r.Asked)
 	if err != nil && (r.Asked.Servers || r.Asked.Enable) { // a slow Nova or an old log format must not hide the checks of the storage

@@ -20,8 +20,10 @@ type column struct {
 func columnsOf(asked client.ProtectionQuery) []column {
 	current, reversed := strings.CutPrefix(asked.Sort, "-")
 	sortable := func(title, order string) column {
-		c, query := column{Title: title}, asked
-		query.Marker, query.Sort = "", order
+		c := column{Title: title}
+		query := asked
+		query.Marker = ""
+		query.Sort = order
 		if order == current {
 			c.Sorted = "descending"
 			if (order == client.SortByName) != reversed {

@@ -118,7 +118,8 @@ func (h *Handlers) countInBackground(ctx context.Context) time.Duration {
 		return 0 // without a leader, no request uses a count
 	}
 
-	state, live := h.Node.Clone(), web.Live(up)
+	state := h.Node.Clone()
+	live := web.Live(up)
 	next := &lastCount{at: time.Now(), conditions: map[string]string{}}
 	for cl := range state.Clusters() {
 		e := h.evidence(cl.Name, live)

@@ -61,7 +61,8 @@ func TestATypeInUseCanOptOutOfProtection(t *testing.T) {
 	}
 	want(client.Unprotected, client.ProtectionCount{Unprotected: 1})
 
-	cinder, specs := apitest.NewClient(t, s), "/v3/types/"+scratch.ID+"/extra_specs"
+	cinder := apitest.NewClient(t, s)
+	specs := "/v3/types/" + scratch.ID + "/extra_specs"
 	set := func(asked map[string]any) apitest.Answer {
 		return cinder.Do(http.MethodPost, specs, map[string]any{"extra_specs": asked})
 	}

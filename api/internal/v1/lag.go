@@ -17,11 +17,15 @@ const maxLagDrills = 1000
 // showLag answers GET /v1/clusters/{name}/lag.
 func (h *Handlers) showLag(x *web.Exchange) (any, error) {
 	const day = 24 * time.Hour
-	read, step, period := h.Lags, time.Minute, day
+	read := h.Lags
+	step := time.Minute
+	period := day
 	switch asked := cmp.Or(x.Query.Get("step"), "1m"); asked {
 	case "1m":
 	case "1h":
-		read, step, period = h.HourlyLags, time.Hour, 30*day
+		read = h.HourlyLags
+		step = time.Hour
+		period = 30 * day
 	default:
 		return nil, web.FieldFault("step", asked, fmt.Sprintf("step %q must be 1m, for the last day, or 1h, for the last 30 days", web.Cut(asked)), "1m", "1h")
 	}

@@ -22,7 +22,8 @@ func pendingOf(state *fsm.State, cl *fsm.Cluster) (all []client.PendingVolumes) 
 			i = len(all)
 			all = append(all, client.PendingVolumes{Site: v.PendingAt, Group: group})
 		}
-		if all[i].Count++; all[i].Count <= maxNamedPending {
+		all[i].Count++
+		if all[i].Count <= maxNamedPending {
 			all[i].Volumes = append(all[i].Volumes, client.FailedVolume{ID: v.ID, Reason: v.ReplicationExtendedStatus})
 		}
 	}

@@ -86,7 +86,7 @@ func question(x *web.Exchange) (servers.Question, error) {
 	removed, errRemoved := x.Flag("old_disks_removed")
 	o := fsm.RunOptions{LostHosts: x.Query["lost_hosts"], Leave: x.Query["leave"], HostsOff: off, OldDisksRemoved: removed}
 	q := following(asked.Cluster, o)
-	if err := cmp.Or(errOff, errRemoved, knownCluster(x, q.Cluster)); err != nil || asked.Target == "" && asked.Mode == "" {
+	if err := cmp.Or(errOff, errRemoved, knownCluster(x, q.Cluster)); err != nil || (asked.Target == "" && asked.Mode == "") {
 		return q, err
 	}
 	cmd, err := asked.command(x)

@@ -112,7 +112,8 @@ func (n *Nova) finish(g *Guest) {
 
 // shelve leaves a local root disk on its host until it is asked again. A failure keeps the state, without a guest.
 func (n *Nova) shelve(g *Guest) {
-	if g.PoweredOn = false; g.Flavor.EphemeralGB > 0 && !g.disposable() {
+	g.PoweredOn = false
+	if g.Flavor.EphemeralGB > 0 && !g.disposable() {
 		g.Harm = append(g.Harm, "shelved with an ephemeral disk")
 	}
 	if g.localDisk() && g.State != servers.Shelved {

@@ -32,7 +32,10 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 		{fsm.AutoRefused, "has answered a@first", func(w *world) { w.elect(w.b); w.unlinked, w.b.noHome, w.b.cut[0] = true, true, true }},
 		{fsm.AutoRefused, "has received a replication heartbeat", func(w *world) { w.a.noHome, w.b.noHome = true, true }},
 		{fsm.AutoRefused, "reaches the storage", func(w *world) { w.b.noTarget = true; w.loseSite() }},
-		{fsm.AutoRefused, "is full", func(w *world) { w.targetFull = true; w.loseSite() }},
+		{fsm.AutoRefused, "is full", func(w *world) {
+			w.targetFull = true
+			w.loseSite()
+		}},
 		{fsm.AutoRefused, "Nova", func(w *world) { w.noNova = true; w.loseSite() }},
 		{fsm.AutoUnready, "no drill", func(w *world) { w.do(fsm.SetPromise{Cluster: first, Promise: fsm.Promise{MaxLoss: time.Hour}}) }},
 		{fsm.AutoReady, "", func(w *world) { w.refuses, w.unlinked = true, true }},

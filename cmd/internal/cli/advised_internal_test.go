@@ -137,13 +137,15 @@ func commandsIn(text string) (lines []string) {
 
 // checkAdvised checks the names of a command and of its flags. Other words may be arguments or prose.
 func checkAdvised(root *cobra.Command, line string) error {
-	cmd, words := root, strings.Fields(line)
+	cmd := root
+	words := strings.Fields(line)
 	for len(words) > 0 && cmd.HasSubCommands() && regexp.MustCompile(`^[a-z][a-z-]*$`).MatchString(words[0]) {
 		child := childNamed(cmd, words[0])
 		if child == nil {
 			return fmt.Errorf("%s has no command %s", cmd.CommandPath(), words[0])
 		}
-		cmd, words = child, words[1:]
+		cmd = child
+		words = words[1:]
 	}
 	if isFormer(cmd) {
 		return errors.New("this is a former name")

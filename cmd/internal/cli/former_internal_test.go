@@ -36,7 +36,8 @@ func TestAFormerNameIsHiddenAndHasTheSameFlags(t *testing.T) {
 		return cmd
 	}
 	for former, now := range formerNames() {
-		alias, current := find(former), find(now)
+		alias := find(former)
+		current := find(now)
 		if !alias.Hidden || isFormer(current) {
 			t.Errorf("%s must be hidden, and %s must not", former, now)
 		}

@@ -75,7 +75,8 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusConflict)
 		answer = refusalBody(http.StatusConflict, "conflict", "restart nova-compute")
 	case "POST /v1/guards/back/readmit":
-		s.guards[0].Mode, s.guards[0].Enforcing = "enforce", true
+		s.guards[0].Mode = "enforce"
+		s.guards[0].Enforcing = true
 	case "POST /v1/failovers":
 		s.cluster.ActiveBackendID = "default"
 	case "POST /v1/auto/berlin/arm":

@@ -28,7 +28,10 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 		{func(b *burning) { delete(b.ends, "b") }, "--mode planned", "map[]", `nothing was stopped: instance "db" uses a, and also b`, term.ExitRefused},
 		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--site default --to site-b --instances --hosts-off --dry-run", term.ExitRefused},
 		{left("default", stopped), "--hosts-off -y", both, "only its instances are recovered", 0},
-		{func(b *burning) { b.servers.Target, b.servers.AssumedLost = "site-b", []string{"c1"} }, "--dry-run", "map[]", "assumes the loss of 1 compute host", 0},
+		{func(b *burning) {
+			b.servers.Target = "site-b"
+			b.servers.AssumedLost = []string{"c1"}
+		}, "--dry-run", "map[]", "assumes the loss of 1 compute host", 0},
 		{func(b *burning) { b.clusters[0].Targets = []string{"x", "y"} }, "--except b --mode planned", "map[]", "--site default --except b --to SITE --mode planned", term.ExitRefused},
 		{left("site-c", stopped), "--hosts-off -y", alone, "", 0},
 		{left("default", runOf("done", "failover:done move:done", "followed")), "--hosts-off -y", alone, "", 0},

@@ -55,7 +55,8 @@ type watcher struct {
 }
 
 func (s *watcher) Write(p []byte) (int, error) {
-	if s.left -= strings.Count(string(p), "Ctrl-C ends the watch"); s.left == 0 {
+	s.left -= strings.Count(string(p), "Ctrl-C ends the watch")
+	if s.left == 0 {
 		s.stop()
 	}
 	return s.Builder.Write(p)

@@ -35,22 +35,27 @@ func (r lagRing) numberOf(t time.Time) uint32 { return uint32(t.Unix() / int64(r
 // merge adds lags that are some time apart, the last one at until. A negative one is unknown. Repeating it
 // changes nothing.
 func (r lagRing) merge(until time.Time, apart time.Duration, lags []time.Duration) {
-	newest, size := r.numberOf(until), uint32(len(r.slots))
+	newest := r.numberOf(until)
+	size := uint32(len(r.slots))
 	for age := range lags {
-		lag, number := lags[len(lags)-1-age], r.numberOf(until.Add(-time.Duration(age)*apart))
+		lag := lags[len(lags)-1-age]
+		number := r.numberOf(until.Add(-time.Duration(age) * apart))
 		if newest-number >= size {
 			return
 		}
-		slot, ms := &r.slots[number%size], uint32(min(lag.Milliseconds(), math.MaxUint32))
+		slot := &r.slots[number%size]
+		ms := uint32(min(lag.Milliseconds(), math.MaxUint32))
 		if lag >= 0 && (slot.number != number || slot.ms < ms) {
-			slot.number, slot.ms = number, ms
+			slot.number = number
+			slot.ms = ms
 		}
 	}
 }
 
 // read is the inverse of merge. It begins with the first known step.
 func (r lagRing) read(until time.Time) (lags []time.Duration) {
-	newest, size := r.numberOf(until), uint32(len(r.slots))
+	newest := r.numberOf(until)
+	size := uint32(len(r.slots))
 	for i := range size {
 		number := newest - size + 1 + i
 		if slot := r.slots[number%size]; slot.number == number {

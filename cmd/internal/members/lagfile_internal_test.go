@@ -101,7 +101,7 @@ func TestNoFileOfLagsStopsANode(t *testing.T) {
 					t.Errorf("got the log %q, want %q", log, try.warning)
 				}
 				after, err := os.ReadFile(path)
-				if err != nil || try.isKept && string(after) != try.content || !try.isKept && !strings.Contains(string(after), `"now":"2000-`) {
+				if err != nil || (try.isKept && string(after) != try.content) || (!try.isKept && !strings.Contains(string(after), `"now":"2000-`)) {
 					t.Errorf("afterwards, the file has %q, %v", after, err)
 				}
 			})

@@ -301,13 +301,19 @@ func TestDamagedSnapshots(t *testing.T) {
 	}{
 		"none": {damage: func(*testing.T, string) {}, keep: false, refused: false, says: ""},
 		"its state, and the log does not reach back": {
-			damage:  func(t *testing.T, at string) { t.Helper(); flip(t, at+"/state.bin") },
+			damage: func(t *testing.T, at string) {
+				t.Helper()
+				flip(t, at+"/state.bin")
+			},
 			keep:    false,
 			refused: true,
 			says:    "",
 		},
 		"its state, and the log reaches back": {
-			damage:  func(t *testing.T, at string) { t.Helper(); flip(t, at+"/state.bin") },
+			damage: func(t *testing.T, at string) {
+				t.Helper()
+				flip(t, at+"/state.bin")
+			},
 			keep:    true,
 			refused: false,
 			says:    "using an older one and the log",

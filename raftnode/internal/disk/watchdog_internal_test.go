@@ -172,7 +172,7 @@ func TestAnswersOfTheDisk(t *testing.T) {
 			t.Parallel()
 			w := newWatched()
 			w.endProbe(1<<30, 0, test.err)
-			if w.Unusable() != test.dead || !test.dead && w.Status().Free != test.free {
+			if w.Unusable() != test.dead || (!test.dead && w.Status().Free != test.free) {
 				t.Errorf("dead %v, %+v", w.Unusable(), w.Status())
 			}
 		})

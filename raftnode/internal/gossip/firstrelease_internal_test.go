@@ -53,7 +53,10 @@ func TestOnlyTheFirstReleaseIsTakenForIt(t *testing.T) {
 func TestAWaryNodeStaysUnknownToTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	old := startFirst(t, nil)
-	g, _ := start(t, "new", func(c *Config) { c.Seeds, c.CheckFirstRelease = []string{old.LocalNode().Address()}, true })
+	g, _ := start(t, "new", func(c *Config) {
+		c.Seeds = []string{old.LocalNode().Address()}
+		c.CheckFirstRelease = true
+	})
 	testkit.Eventually(t, func() bool { return g.Problem() != "" })
 	if !strings.Contains(g.Problem(), "all nodes must stop") {
 		t.Errorf("the problem is %q", g.Problem())

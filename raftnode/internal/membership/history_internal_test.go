@@ -46,7 +46,9 @@ func newHistory(seed uint64) *history {
 
 // look sets what the leader sees after some time without an event.
 func (h *history) look(passed time.Duration) Input {
-	h.in.Peers, h.in.CaughtUpFor, h.in.Unreachable = nil, map[raft.ServerID]time.Duration{}, map[raft.ServerID]time.Duration{}
+	h.in.Peers = nil
+	h.in.CaughtUpFor = map[raft.ServerID]time.Duration{}
+	h.in.Unreachable = map[raft.ServerID]time.Duration{}
 	for _, s := range h.in.Servers {
 		if _, down := h.down[s.ID]; down {
 			h.down[s.ID] += passed

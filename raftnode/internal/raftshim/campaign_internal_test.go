@@ -6,7 +6,9 @@ import "testing"
 // pre-vote at the same moment. The pre-vote must stay, in whichever order they arrive.
 func TestRequestOfAnEarlierRoundEndsNoLaterOne(t *testing.T) {
 	t.Parallel()
-	vote, pre, next := &voteRequest{term: 3}, &voteRequest{term: 3, preVote: true}, &voteRequest{term: 4}
+	vote := &voteRequest{term: 3}
+	pre := &voteRequest{term: 3, preVote: true}
+	next := &voteRequest{term: 4}
 	var c campaign
 	if !c.beginRequest("b", pre) || c.beginRequest("b", vote) || !c.isLatest("b", pre) {
 		t.Error("a late request for a vote has replaced the next pre-vote")

@@ -267,7 +267,7 @@ func TestSnapshotsThatRaftWouldReadForNothing(t *testing.T) {
 		"too large":      {raft.InstallSnapshotRequest{Term: 7, Size: maxSnapshot + 1}, "bytes"},
 		"of no size":     {raft.InstallSnapshotRequest{Term: 7, Size: -1}, "bytes"},
 	} {
-		if err := checkSnapshotRequest(&tc.m, 7); (err == nil) != (tc.says == "") || err != nil && !strings.Contains(err.Error(), tc.says) {
+		if err := checkSnapshotRequest(&tc.m, 7); (err == nil) != (tc.says == "") || (err != nil && !strings.Contains(err.Error(), tc.says)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -56,7 +56,8 @@ func TestRaftDialsTheProvenAddress(t *testing.T) {
 	grantVotes(t, other)
 	proven := string(b.LocalAddr())
 	a := startTransport(t, func(c *Config) {
-		c.Node, c.VerifiedAddress = "a", func(string) (string, bool) { return proven, true }
+		c.Node = "a"
+		c.VerifiedAddress = func(string) (string, bool) { return proven, true }
 	})
 	if err := askForVote(a, "b", other.LocalAddr()); err != nil {
 		t.Error(err)

@@ -117,7 +117,11 @@ func TestRaftIsForNodesWithTheirOwnCertificate(t *testing.T) {
 	ours, theirs := newAuthority(t), newAuthority(t)
 	hour := time.Now().Add(time.Hour)
 	start := func(name, deployment string, peers Certificates) *Transport {
-		return startTransport(t, func(c *Config) { c.Node, c.Deployment, c.Certificates = name, deployment, peers })
+		return startTransport(t, func(c *Config) {
+			c.Node = name
+			c.Deployment = deployment
+			c.Certificates = peers
+		})
 	}
 	a := start("node1", "east", ours.of("node1", hour))
 	b := start("node2", "east", ours.of("node2", hour))
@@ -175,7 +179,10 @@ func TestAConnectionDoesNotOutliveItsCertificate(t *testing.T) {
 	hour := time.Now().Add(time.Hour)
 	papers := map[string]*passports{"node1": ours.of("node1", hour), "node2": ours.of("node2", hour)}
 	start := func(name string) *Transport {
-		return startTransport(t, func(c *Config) { c.Node, c.Certificates = name, papers[name] })
+		return startTransport(t, func(c *Config) {
+			c.Node = name
+			c.Certificates = papers[name]
+		})
 	}
 	a, b := start("node1"), start("node2")
 	grantVotes(t, a)

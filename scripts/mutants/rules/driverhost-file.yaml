@@ -392,7 +392,7 @@
 - name: damaged-replica-passes
   guarantee: G19
   rule: a drill compares each block of a copy
-  new: 'o.Equal, o.Compared = found.differing >= 0, sums.Size'
+  new: 'o.Equal = found.differing >= 0'
   tests: [./driverhost/file DrillNamesAFaultyReplica]
 
 - name: writer-taken-for-rest

@@ -18,7 +18,7 @@ import (
 // left the cluster held, it says so, because no member serves then.
 func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
 	failed := f.Phase == client.PhaseFailed
-	if !failed && (f.Phase != client.PhaseDone || f.Group != "" && f.Results.Failed == 0) {
+	if !failed && (f.Phase != client.PhaseDone || (f.Group != "" && f.Results.Failed == 0)) {
 		return
 	}
 	name := cmp.Or(f.Cluster, f.Host)

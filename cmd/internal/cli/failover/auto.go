@@ -93,8 +93,8 @@ func keepingTerms(cmd *cobra.Command, t, was client.AutoTerms) client.AutoTerms 
 		t.Clusters = was.Clusters
 	}
 	t.Target, t.Mode, t.After = cmp.Or(t.Target, was.Target), cmp.Or(t.Mode, was.Mode), cmp.Or(t.After, was.After)
-	t.Servers = t.Servers || was.Servers && !cmd.Flags().Changed("instances")
-	t.Enable = t.Enable || was.Enable && !cmd.Flags().Changed("enable")
+	t.Servers = t.Servers || (was.Servers && !cmd.Flags().Changed("instances"))
+	t.Enable = t.Enable || (was.Enable && !cmd.Flags().Changed("enable"))
 	return t
 }
 

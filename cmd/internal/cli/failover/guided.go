@@ -91,7 +91,7 @@ func (g *guidedFailback) clusters() ([]client.Cluster, error) {
 			return term.Names(g.name, cl)
 		}
 		mayHaveReturned := isAtPrimary(cl) && cl.LastFailover != "" && slices.Contains(cl.Targets, g.site.site)
-		return g.site.selects(cl) || mayHaveReturned && !slices.Contains(g.site.except, cl.Name)
+		return g.site.selects(cl) || (mayHaveReturned && !slices.Contains(g.site.except, cl.Name))
 	})
 	switch {
 	case err != nil:
@@ -161,7 +161,7 @@ func (g *guidedFailback) failBack(clusters []client.Cluster) error {
 // checkInstances keeps a repeated command from calling a failback complete that has left work undone.
 func (g *guidedFailback) checkInstances(cl client.Cluster) error {
 	hasOpenRun := cl.Run != nil && !cl.Run.Finished()
-	if hasOpenRun || g.flags.run.Servers && advice.ServersWait(cl) {
+	if hasOpenRun || (g.flags.run.Servers && advice.ServersWait(cl)) {
 		health.PrintSteps(g.Err, advice.Following(cl))
 		return term.Exit(term.ExitPartly, fmt.Errorf("%s is active at its primary site, but instances or hooks need attention", cl.Name))
 	}

@@ -75,7 +75,10 @@ func (m *move) settle() {
 	}
 	switch {
 	case m.Run != nil && runVerdict(*m.Run) != nil:
-		m.Result, m.Why, m.Next, m.code = client.PhaseFailed, cmp.Or(m.Run.Error, advice.Run(*m.Run).Text), "lockstep history runs show "+f.Run, term.ExitCode(runVerdict(*m.Run))
+		m.Result = client.PhaseFailed
+		m.Why = cmp.Or(m.Run.Error, advice.Run(*m.Run).Text)
+		m.Next = "lockstep history runs show " + f.Run
+		m.code = term.ExitCode(runVerdict(*m.Run))
 		if f.Phase == client.PhaseDone {
 			m.Result = resultPartly
 		}
@@ -84,7 +87,9 @@ func (m *move) settle() {
 	case !f.Finished():
 		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), watchCommand(f), term.ExitRunning
 	case f.Partial():
-		m.Result, m.Why, m.Next = resultPartly, laggards(f, firstFailed(f)), "lockstep history failovers show "+f.ID
+		m.Result = resultPartly
+		m.Why = laggards(f, firstFailed(f))
+		m.Next = "lockstep history failovers show " + f.ID
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
 	case m.Run != nil && m.Run.Asked.Enable:

@@ -190,7 +190,7 @@ is not modified. The new volume counts toward the project's quota, and may excee
 func findLost(ctx context.Context, c *client.Client, cluster, site, name string) (client.LostCopy, error) {
 	all, err := lostCopies(ctx, c, cluster, site)
 	all = slices.DeleteFunc(all, func(c client.LostCopy) bool {
-		return name == "" || c.Reference != name && c.ID != name && shortID(c) != name && c.Name != name
+		return name == "" || (c.Reference != name && c.ID != name && shortID(c) != name && c.Name != name)
 	})
 	switch len(all) {
 	case 0:

@@ -181,9 +181,13 @@ func TestARehearsalNamesWhatWouldGoWrong(t *testing.T) {
 		meanwhile func(*scene)
 		wantStops int
 	}{
-		"no current attachment":   {func(s *scene) { s.evacuated = []string{"db"} }, 0},
-		"check libvirt":           {func(s *scene) { s.libvirtDown = true }, 0},
-		"has not begun":           {func(s *scene) { s.killGuard(); s.run(16); s.startGuard() }, 0},
+		"no current attachment": {func(s *scene) { s.evacuated = []string{"db"} }, 0},
+		"check libvirt":         {func(s *scene) { s.libvirtDown = true }, 0},
+		"has not begun": {func(s *scene) {
+			s.killGuard()
+			s.run(16)
+			s.startGuard()
+		}, 0},
 		"an outage would kill it": {func(s *scene) { s.guest("db").writeHangs = true }, 1},
 	} {
 		s := newScene(t, lease.Observe)

@@ -83,8 +83,14 @@ func TestAGuestWhoseWriteIsOnlySlowSurvives(t *testing.T) {
 func TestG24_AHostWithoutEvidenceIsReset(t *testing.T) {
 	for name, fail := range map[string]func(*scene){
 		"a process survives SIGKILL": func(s *scene) { s.guest("db").unkillable = true },
-		"the scan fails":             func(s *scene) { s.runCutOff(38); s.scanFails = true },
-		"the processes are hidden":   func(s *scene) { s.processesHidden = true; s.run(60) },
+		"the scan fails": func(s *scene) {
+			s.runCutOff(38)
+			s.scanFails = true
+		},
+		"the processes are hidden": func(s *scene) {
+			s.processesHidden = true
+			s.run(60)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, lease.Enforce)
@@ -234,12 +240,15 @@ func TestG24_AGuardThatEndsDisarmsOnlyAnEmptyHost(t *testing.T) {
 		prepare   func(*scene)
 		wantReset bool
 	}{
-		"empty":                         {func(*scene) {}, false},
-		"empty, libvirt is down":        {func(s *scene) { s.libvirtDown = true }, false},
-		"a guest that is lost":          {func(s *scene) { s.addProcess("lost").lost = true }, true},
-		"a guest without process":       {func(s *scene) { s.starting = []string{"new"} }, true},
-		"libvirt hangs after a start":   {func(s *scene) { s.libvirtHangs = true }, true},
-		"libvirt hangs on an idle host": {func(s *scene) { s.run(61); s.libvirtHangs = true }, false},
+		"empty":                       {func(*scene) {}, false},
+		"empty, libvirt is down":      {func(s *scene) { s.libvirtDown = true }, false},
+		"a guest that is lost":        {func(s *scene) { s.addProcess("lost").lost = true }, true},
+		"a guest without process":     {func(s *scene) { s.starting = []string{"new"} }, true},
+		"libvirt hangs after a start": {func(s *scene) { s.libvirtHangs = true }, true},
+		"libvirt hangs on an idle host": {func(s *scene) {
+			s.run(61)
+			s.libvirtHangs = true
+		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, lease.Enforce)
