@@ -2,8 +2,9 @@
 // strings in Go code.
 //
 // It rejects phrases that made earlier texts hard to follow, sentences of more than 40
-// words outside strings, and links that lead nowhere. It prints one line for each finding
-// and exits with 1 if there are any. It skips testdata: a text that is data belongs there.
+// words outside strings, and links that lead nowhere. In new and changed lines of Go it also
+// rejects packed statements, see packed.go. It prints one line for each finding and exits
+// with 1 if there are any. It skips testdata: a text that is data belongs there.
 //
 //	go run ./scripts/prose [FILE|DIRECTORY]...
 package main
@@ -27,9 +28,14 @@ func main() {
 	if len(roots) == 0 {
 		roots = []string{"."}
 	}
+	exempt, err := goLinesOf(exemptCommit)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "prose:", err)
+		os.Exit(2)
+	}
 	var findings []finding
 	for _, root := range roots {
-		found, err := walk(root)
+		found, err := walk(root, exempt)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "prose:", err)
 			os.Exit(2)
@@ -55,7 +61,7 @@ type finding struct {
 func (f finding) String() string { return fmt.Sprintf("%s:%d: %s", f.file, f.line, f.problem) }
 
 // walk checks a file, or all files below a directory.
-func walk(root string) (findings []finding, err error) {
+func walk(root string, exempt lineSet) (findings []finding, err error) {
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -66,7 +72,7 @@ func walk(root string) (findings []finding, err error) {
 			}
 			return nil
 		}
-		found, err := check(path)
+		found, err := check(path, exempt)
 		findings = append(findings, found...)
 		return err
 	})
@@ -74,7 +80,7 @@ func walk(root string) (findings []finding, err error) {
 }
 
 // check checks one file, if it contains prose.
-func check(path string) ([]finding, error) {
+func check(path string, exempt lineSet) ([]finding, error) {
 	var paragraphs []paragraph
 	content, err := os.ReadFile(path) //nolint:gosec // the caller names the files
 	if err != nil {
@@ -84,6 +90,9 @@ func check(path string) ([]finding, error) {
 	switch filepath.Ext(path) {
 	case ".go":
 		if paragraphs, err = source(path, content); err != nil {
+			return nil, err
+		}
+		if findings, err = packedStatements(path, content, exempt); err != nil {
 			return nil, err
 		}
 	case ".md":

@@ -2,7 +2,10 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"os/exec"
+	"strings"
 	"testing"
 )
 
@@ -13,7 +16,7 @@ func TestFindings(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir("testdata")
-	found, err := walk(".")
+	found, err := walk(".", lineSet{"old, kept := 1, 2": true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,5 +26,43 @@ func TestFindings(t *testing.T) {
 	}
 	if got != string(want) {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestOnlyCommittedLinesOfGoAreExempt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	git := func(args ...string) {
+		t.Helper()
+		if output, err := exec.CommandContext(t.Context(), "git", args...).CombinedOutput(); err != nil {
+			t.Fatalf("git %v: %v: %s", args, err, output)
+		}
+	}
+	write := func(name, content string) {
+		t.Helper()
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	git("init")
+	git("config", "grep.lineNumber", "true")
+	write("a.go", "\ta, b = 1, 2    // aligned\n")
+	write("a.txt", "c, d = 1, 2\n")
+	git("add", ".")
+	git("-c", "user.name=Test", "-c", "user.email=test@example.org", "-c", "commit.gpgSign=false", "commit", "-m", "first")
+	write("a.go", "a, b = 3, 4\n")
+
+	// The folder in which the check runs does not matter.
+	if err := os.Mkdir("below", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir("below")
+	got, err := goLinesOf("HEAD")
+	if want := (lineSet{"a, b = 1, 2 // aligned": true}); err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+
+	// A shallow clone must not pass unchecked.
+	if _, err := goLinesOf(exemptCommit); err == nil || !strings.Contains(err.Error(), "git fetch --unshallow") {
+		t.Errorf("got %v, want the advice to fetch the history", err)
 	}
 }
