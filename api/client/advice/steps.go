@@ -134,18 +134,19 @@ func outageSteps(cl client.Cluster) []Step {
 // operator knows which data to keep.
 func heldClusterStep(cl client.Cluster) Step {
 	site := cl.ActiveBackendID
-	var ofGroup, groupFlag string
+	ofGroup := ""
+	flags := workingCloudFlags(cl)
 	if g := cl.HeldGroup; g.ID != "" {
 		site = g.Site
 		ofGroup = " of a group"
-		groupFlag = " --group " + g.ID
+		flags = " --group " + g.ID + " --wait"
 	}
 	site = siteForHeldCluster(cl, site)
 	return Step{
 		Level: Bad,
 		Problem: fmt.Sprintf("%s is held: a failed failover%s may have promoted another site, so no member serves",
 			cl.Name, ofGroup),
-		Command:  fmt.Sprintf("lockstep failover %s SITE%s", cl.Name, groupFlag),
+		Command:  fmt.Sprintf("lockstep failover %s SITE%s", cl.Name, flags),
 		Note:     "with the site whose data you want to keep, such as " + site,
 		Failover: &client.FailoverRequest{Cluster: cl.Name, Group: cl.HeldGroup.ID, BackendID: site, Mode: client.Forced},
 	}

@@ -33,7 +33,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 	const down, lost = "c is down: none of its 2 members works at default", "c is down: site default is lost\n"
 	const maybeLost = down + "\nfix what the members report or, if default is lost: lockstep failover c site-b --enable --wait"
 	const held = "c is held: a failed failover may have promoted another site, so no member serves\n" +
-		"lockstep failover c SITE, with the site whose data you want to keep, such as "
+		"lockstep failover c SITE --enable --wait, with the site whose data you want to keep, such as "
 	working, failing := members(client.StateCurrent), members(client.StateError, client.StateError)
 	for name, tc := range map[string]struct {
 		is       client.Cluster
@@ -91,7 +91,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		"held by a group": {
 			client.Cluster{Members: working, Held: true, HeldGroup: client.GroupSite{ID: "g", Site: "site-b"}},
 			"c is held: a failed failover of a group may have promoted another site, so no member serves\n" +
-				"lockstep failover c SITE --group g, with the site whose data you want to keep, such as site-b", "site-b forced",
+				"lockstep failover c SITE --group g --wait, with the site whose data you want to keep, such as site-b", "site-b forced",
 		},
 		"stuck": {
 			client.Cluster{Members: members(client.StateStuck, client.StateCurrent)},
