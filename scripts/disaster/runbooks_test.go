@@ -61,7 +61,7 @@ func scenarios() map[string]scenario {
 			setup: setup{sites: []string{"default", "site-b", witness}, driver: exampleDriver()},
 			parts: []part{
 				{happens: (*deployment).loseTheFirstSite, before: truth{lost: true, next: "lockstep failover prod@files site-b"}, after: moved},
-				{happens: (*deployment).findTheFirstSite, before: moved},
+				{happens: (*deployment).findTheFirstSite, before: moved, after: truth{next: "lockstep volume attachment list --stale"}},
 			},
 			ends: (*deployment).worksAsBefore,
 		},
