@@ -79,6 +79,11 @@ is 0 only if the drill passes.`,
 }
 
 func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f failoverFlags) error {
+	if f.asks(a) && asked.Group == "" {
+		if err := checkTargetSite(a, cmd, asked.Cluster, asked.BackendID); err != nil {
+			return err
+		}
+	}
 	shown := asked
 	shown.BackendID = cmp.Or(asked.BackendID, "the site that is not in use")
 	if err := a.Confirm(f.consent, asked.Cluster, "a drill", advice.DrillStakes(shown)...); err != nil {

@@ -104,8 +104,8 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 }
 
 // stakes returns the plan of a failover for a user who will be asked. If the nodes do not
-// answer, the plan is empty, and the request will say so. An unknown name is an error, so that
-// the user need not confirm it.
+// answer, the plan is empty, and the request will say so. An unknown name or a missing site is an
+// error, so that the user need not confirm it.
 func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) (client.Plan, error) {
 	if !f.asks(a) {
 		return client.Plan{}, nil
@@ -118,6 +118,9 @@ func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) (clie
 	p, err := planOf(ctx, c, name, f)
 	if term.Missing(err) {
 		return client.Plan{}, err
+	}
+	if p.Version != "" && !p.Possible && f.group == "" {
+		return p, checkTargetSite(a, cmd, p.Cluster, p.Target)
 	}
 	return p, nil
 }
