@@ -172,7 +172,7 @@ func lostWrites(f client.FailoverSummary) string {
 	case f.Lag == "":
 		return "lost an unknown amount of writes"
 	case f.MayLoseMore:
-		return "lost up to " + shownLag(f.Lag) + " of writes, or more on some volumes"
+		return "lost up to " + ShownLag(f.Lag) + " of writes, or more on some volumes"
 	}
-	return "lost up to " + shownLag(f.Lag) + " of writes"
+	return "lost up to " + ShownLag(f.Lag) + " of writes"
 }

@@ -45,17 +45,17 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 func lagWords(s Site) string {
 	switch {
 	case s.State == client.SiteStandby && s.Lag != "":
-		return s.Name + " was " + shownLag(s.Lag) + " behind"
+		return s.Name + " was " + ShownLag(s.Lag) + " behind"
 	case s.State == client.SiteFollowing && s.Lag != "":
-		return s.Name + " is " + shownLag(s.Lag) + " behind"
+		return s.Name + " is " + ShownLag(s.Lag) + " behind"
 	case s.Level == Warn || s.Level == Bad:
 		return s.Name + " is not replicating"
 	}
 	return "unknown for " + s.Name
 }
 
-// shownLag replaces a lag that was rounded to nothing, which would promise too much.
-func shownLag(lag string) string {
+// ShownLag replaces a lag that was rounded to nothing, which would promise too much.
+func ShownLag(lag string) string {
 	if lag == "0s" {
 		return explain.LagBound(0)
 	}

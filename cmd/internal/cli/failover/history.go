@@ -85,7 +85,7 @@ func failoverEntry(f client.Failover) historyEntry {
 		entry.Result = "partly done"
 	}
 	if lag, _ := f.LostWrites(); f.Phase == client.PhaseDone && f.Mode == client.Forced && lag != "" {
-		entry.Result += ", lost up to " + lag
+		entry.Result += ", lost up to " + advice.ShownLag(lag)
 	}
 	return entry
 }

@@ -161,6 +161,20 @@ func TestTheEndOfAForcedFailoverNamesTheLoss(t *testing.T) {
 	}
 }
 
+func TestALossThatWasRoundedToNothingIsShownAsInTheStatus(t *testing.T) {
+	t.Parallel()
+	f := client.Failover{
+		From: "default", Target: "site-b", Mode: client.Forced, Phase: client.PhaseDone, Attempt: 1, Epoch: 2, Contact: client.Contact{Lag: "0s"},
+	}
+	var out bytes.Buffer
+	printEnd(term.NewScreen(&out), f)
+	for _, got := range []string{out.String(), failoverEntry(f).Result} {
+		if !strings.Contains(got, "up to 100ms") {
+			t.Errorf("got %q, want a loss of up to 100ms", got)
+		}
+	}
+}
+
 func TestProgressTellsInstancesOfOneNameApart(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer

@@ -94,7 +94,7 @@ func printLoss(w *term.Screen, f client.Failover) {
 	case lag == "":
 		w.Printf("lost: the writes that %s had not replicated; the amount is unknown\n", f.From)
 	default:
-		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", lag, term.Clock(measuredAt), f.From)
+		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", advice.ShownLag(lag), term.Clock(measuredAt), f.From)
 	}
 	for _, note := range advice.RecoveryNotes(f) {
 		w.Say(note)
