@@ -136,7 +136,7 @@ func volumeRemedy(c client.Cause) Step {
 			"or move each with `lockstep volume retype --migrate`"},
 		preflight.Unreplicated: {
 			Action:  "unless their type should opt out with " + client.SpecUnprotected + "='" + client.SpecYes + "', give each volume a replicated type",
-			Command: "openstack volume set --type TYPE --retype-policy on-demand VOLUME",
+			Command: "lockstep volume retype VOLUME TYPE --migrate --wait",
 		},
 		preflight.LeftBehind: {
 			Action: "fail over to " + c.Site + " when it works, or restore backups with `lockstep volume backup rescue " +

@@ -36,7 +36,7 @@ func TestThePageLeadsFromACauseToEachOfItsVolumes(t *testing.T) {
 		return b.open(string(found[1]), nil)
 	}
 	page := click(b.open("/ui", nil), "Protection")
-	wantText(t, page, "52 volumes are not protected.", "1 volume is protected. No instance was checked", "openstack volume set --type", "disk-52")
+	wantText(t, page, "52 volumes are not protected.", "1 volume is protected. No instance was checked", "lockstep volume retype", "disk-52")
 	if last := click(click(page, "Show them"), "More volumes"); bytes.Count(last.Body, []byte(">disk-")) != 2 {
 		t.Errorf("want the last 2 volumes: %s", last.Body)
 	}
@@ -53,7 +53,7 @@ func TestThePageLeadsFromACauseToEachOfItsVolumes(t *testing.T) {
 		t.Errorf("by risk, reversed, by name, reversed and by size, the first volumes are %v, want %v", got, want)
 	}
 	wantText(t, click(byName, "disk-0<"), "Volume disk-0 is protected by site-b.", "not tested", "the replica has every write from before")
-	wantText(t, click(byName, "disk-1<"), "Volume disk-1 is not protected.", "--retype-policy on-demand disk-1", ">p1<")
+	wantText(t, click(byName, "disk-1<"), "Volume disk-1 is not protected.", "lockstep volume retype disk-1 TYPE --migrate", ">p1<")
 	wantText(t, b.open("/ui/volumes/typo", nil), "There is no volume typo")
 	wantText(t, b.open("/ui/volumes?sort=colour", nil), "must be one of risk, lag, name, size")
 }

@@ -88,7 +88,7 @@ func TestProtectionJoinsTheVerdictsOnVolumesAndServers(t *testing.T) {
 	if got := advice.Protection(p); got != want || len(p.Volumes) != 5 {
 		t.Errorf("got %+v and %d volumes, want %+v and 5", got, len(p.Volumes), want)
 	}
-	if first := p.Causes[0]; first.Volumes != 1 || first.Servers != 1 || !strings.Contains(first.Remedy, "--type") || p.Causes[1].Code != "no_target" {
+	if first := p.Causes[0]; first.Volumes != 1 || first.Servers != 1 || !strings.Contains(first.Remedy, "volume retype") || p.Causes[1].Code != "no_target" {
 		t.Errorf("got the causes %+v", p.Causes)
 	}
 
