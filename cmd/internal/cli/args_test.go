@@ -202,3 +202,13 @@ func TestVerifyAsksBeforeItUsesTheStorageOfAnAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestASurplusArgumentIsNotCalledACommand(t *testing.T) {
+	t.Parallel()
+	addr := node(t)
+	for _, line := range []string{"status dev@files", "volume create db --size 1"} {
+		if code, _, stderr := run(t, addr, strings.Fields(line)...); code != term.ExitUsage || !strings.Contains(stderr, "unexpected argument") {
+			t.Errorf("%s: got exit code %d and %q", line, code, stderr)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 func TestAnRPOTargetThatTheStorageMayMissGetsAWarning(t *testing.T) {
@@ -24,6 +25,16 @@ func TestAnRPOTargetThatTheStorageMayMissGetsAWarning(t *testing.T) {
 		s.Close()
 		if strings.Contains(stderr, "cannot meet") != wantsNote || !strings.Contains(stdout, "snapshots are too rare") {
 			t.Errorf("--rpo %s: got %s%s", target, stdout, stderr)
+		}
+	}
+}
+
+func TestAMistypedRPOTargetIsNamed(t *testing.T) {
+	t.Parallel()
+	addr := node(t)
+	for typed, want := range map[string]string{"5": `RPO "5": must be`, "5min": `RPO "5min": must be`, "dev@files": "give an RPO target"} {
+		if code, _, stderr := run(t, addr, "rpo", "set", typed); code != term.ExitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("%s: got exit code %d and %q, want %q", typed, code, stderr, want)
 		}
 	}
 }

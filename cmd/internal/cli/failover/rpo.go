@@ -47,6 +47,9 @@ status, dry runs, metrics and webhooks.`,
 			asked.MaxLoss = cmp.Or(rpo, asked.MaxLoss)
 			sampled := cmd.Flags().Changed("sample")
 			if asked == (client.Terms{}) && !sampled {
+				if len(args) == 1 && !strings.Contains(args[0], "@") {
+					return term.Usage("RPO %q: must be a duration such as 30s, 5m or 1h", args[0])
+				}
 				return term.Usage("give an RPO target such as 5m, --drill-every or --sample")
 			}
 			args, err := a.WithCluster(cmd, args)

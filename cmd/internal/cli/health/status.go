@@ -40,7 +40,7 @@ const watchEvery = 2 * time.Second
 func statusCommand(a *term.App) *cobra.Command {
 	var watch, verbose bool
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show whether the volumes are protected, and what to do next", Args: cobra.NoArgs,
+		Use: "status", Short: "Show whether the volumes are protected, and what to do next", Args: term.Arguments(),
 		Long: `Show a verdict, and for each cluster its protected volumes and instances, its lag, its last
 drill, its auto-failover policy and its last failover. A line is "ok" only if it was checked.
 The next steps come last, the most urgent first.`,

@@ -44,7 +44,7 @@ func volumeCreateCommand(a *term.App) *cobra.Command {
 	var r client.VolumeRequest
 	var wait bool
 	cmd := &cobra.Command{
-		Use: "create --size GIB", Short: "Create a volume", Args: cobra.NoArgs,
+		Use: "create --size GIB", Short: "Create a volume", Args: term.Arguments(),
 		Example: "  lockstep volume create --size 1 --type replicated --name db --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.Size < 1 {

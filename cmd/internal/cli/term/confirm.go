@@ -51,10 +51,17 @@ func askName(in io.Reader, out *Screen, name string, warning []string) error {
 	out.write(joinLines(warning))
 	out.Printf(" Type %s to continue: ", name)
 	answer, err := readAnswer(in, out)
-	if err == nil && answer != name {
-		return Exit(ExitUsage, errUnconfirmed)
+	switch {
+	case err != nil || answer == name:
+		return err
+	case isYes(answer):
+		return Exit(ExitUsage, fmt.Errorf("%w; repeat the command, and type %s instead of %q", errUnconfirmed, name, answer))
 	}
-	return err
+	return Exit(ExitUsage, errUnconfirmed)
+}
+
+func isYes(answer string) bool {
+	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes")
 }
 
 // Offer asks whether to do an optional step that destroys nothing. --yes accepts it. Without a
@@ -65,7 +72,7 @@ func (a *App) Offer(c Consent, question string) (accepted bool, err error) {
 	}
 	a.Err.Printf("%s [y/N]: ", question)
 	answer, err := readAnswer(untilInterrupted{a.In, a.interrupted}, a.Err)
-	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), err
+	return isYes(answer), err
 }
 
 func readAnswer(in io.Reader, out *Screen) (string, error) {

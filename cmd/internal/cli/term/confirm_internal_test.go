@@ -27,6 +27,16 @@ func TestAskName(t *testing.T) {
 	}
 }
 
+func TestOnlyAUserWhoAnswersYesIsToldToTypeTheName(t *testing.T) {
+	t.Parallel()
+	for answer, want := range map[string]bool{"y": true, "Yes": true, "n": false, "": false} {
+		err := askName(strings.NewReader(answer), NewScreen(io.Discard), "dev@files", nil)
+		if !errors.Is(err, errUnconfirmed) || strings.Contains(err.Error(), "type dev@files") != want {
+			t.Errorf("%q: got %v", answer, err)
+		}
+	}
+}
+
 func TestAnInterruptAnswersNo(t *testing.T) {
 	t.Parallel()
 	in, keyboard := io.Pipe()
