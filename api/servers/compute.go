@@ -25,10 +25,14 @@ type Compute interface {
 	Hosts(ctx context.Context) ([]Host, error)
 	// ForceDown tells Nova that a host is down.
 	ForceDown(ctx context.Context, host Host) error
-	// MarkUp undoes ForceDown. Nova refuses until the host has removed its evacuated servers.
-	MarkUp(ctx context.Context, host Host) error
 	// Act begins an action. After an error other than ErrRefused and ErrNotNow, it may still begin.
 	Act(ctx context.Context, server string, action Action) error
+}
+
+// HostMarker is a [Compute] that can return a repaired host to service.
+type HostMarker interface {
+	// MarkUp undoes ForceDown. Nova refuses until the host has removed its evacuated servers.
+	MarkUp(ctx context.Context, host Host) error
 }
 
 // Placer is a [Compute] that reports capacity, and accepts a destination. Without one, sites

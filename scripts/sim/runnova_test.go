@@ -66,11 +66,6 @@ func (l novaLink) ForceDown(ctx context.Context, host servers.Host) error {
 	return err
 }
 
-func (l novaLink) MarkUp(_ context.Context, host servers.Host) error {
-	l.r.t.Errorf("runs: %s marks %s as up, which only an operator may", l.p.node, host.Name)
-	return nil
-}
-
 func (l novaLink) Act(ctx context.Context, id string, action servers.Action) error {
 	_, err := over(ctx, l, func() (bool, error) { return true, l.send(context.WithoutCancel(ctx), id, action) })
 	return err

@@ -60,7 +60,11 @@ func (h *Handlers) markHostUp(x *web.Exchange) error {
 	if !host.IsReporting() {
 		return web.NewFault(http.StatusConflict, "compute host %s sends no heartbeats: start nova-compute there, and try again", host.Name)
 	}
-	err = h.Compute.MarkUp(ctx, host)
+	marker, canMark := h.Compute.(servers.HostMarker)
+	if !canMark {
+		return web.NewFault(http.StatusConflict, "this node cannot mark compute host %s as up: do that with OpenStack's client", host.Name)
+	}
+	err = marker.MarkUp(ctx, host)
 	switch {
 	case errors.Is(err, servers.ErrRefused): // each start of nova-compute completes one evacuation record per instance
 		return web.NewFault(http.StatusConflict, "Nova keeps compute host %s forced down (%s): restart nova-compute there, and try again",

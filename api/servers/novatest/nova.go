@@ -187,7 +187,7 @@ func (n *Nova) ForceDown(ctx context.Context, down servers.Host) error {
 	return ctx.Err()
 }
 
-// MarkUp implements [servers.Compute].
+// MarkUp implements [servers.HostMarker].
 func (n *Nova) MarkUp(ctx context.Context, up servers.Host) error {
 	defer n.enter()()
 	n.host(up.Name).forced = time.Time{}

@@ -206,7 +206,9 @@ func (n *Nova) ForceDown(ctx context.Context, host servers.Host) error {
 	return n.updateService(ctx, host, map[string]bool{"forced_down": true})
 }
 
-// MarkUp implements [servers.Compute].
+var _ servers.HostMarker = (*Nova)(nil)
+
+// MarkUp implements [servers.HostMarker].
 func (n *Nova) MarkUp(ctx context.Context, host servers.Host) error {
 	return n.updateService(ctx, host, map[string]bool{"forced_down": false})
 }
