@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -43,7 +44,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 			Name: store.Name, Site: store.Site, For: append([]string{}, store.For...), Location: store.Location,
 			Owner:   x.State.StoreStatus(store.Name).Marker.Deployment,
 			Foreign: x.State.IsForeignStore(store.Name),
-			Outages: currentOutages(x.State, store.Name),
+			Outages: cover.CurrentOutages(x.State, store.Name),
 		})
 	}
 	for b := range x.State.VolumeBackups(0) {
@@ -64,30 +65,6 @@ func listBackupStores(x *web.Exchange) (any, error) {
 func isAtVolumeSite(state *fsm.State, b *fsm.VolumeBackup, store fsm.BackupStore) bool {
 	v, exists := state.Volume(b.VolumeID)
 	return exists && v.Site == store.Site
-}
-
-// currentOutages omits the outages that no member will take back: those of a member that was removed, has
-// missed a failover, or no longer has the store.
-func currentOutages(state *fsm.State, store string) []client.StoreOutage {
-	current := []client.StoreOutage{}
-	for _, outage := range state.StoreStatus(store).Outages {
-		svc, _ := state.Service(outage.Host)
-		cl, _ := state.Cluster(svc.ClusterName())
-		if svc.HasStore(store) && svc.Reported.Epoch == cl.Epoch {
-			current = append(current, client.StoreOutage{Member: svc.Host, Error: outage.Error, Since: outage.Since.Time()})
-		}
-	}
-	return current
-}
-
-// unavailableStores returns the names of the backup stores that some member cannot use.
-func unavailableStores(state *fsm.State) (names []string) {
-	for _, store := range state.BackupStores() {
-		if len(currentOutages(state, store.Name)) > 0 {
-			names = append(names, store.Name)
-		}
-	}
-	return names
 }
 
 // describeStore names a store with its location, which only operators may see.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -38,7 +39,7 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 		"not_started": st.NotStarted, "clusters": clusters, "services": services, "volumes": state.VolumeCount(), "unfinished_failovers": unfinished,
 		"stalled_jobs": stalledJobs(state), "auto": autoSummaries(state, st.Leader),
 	}
-	if stores := unavailableStores(state); len(stores) > 0 {
+	if stores := cover.UnavailableStores(state); len(stores) > 0 {
 		answer["unavailable_stores"] = stores
 	}
 	if retention := retentionStatus(state); retention != (client.RetentionStatus{}) {

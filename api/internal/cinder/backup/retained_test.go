@@ -80,3 +80,13 @@ func TestHealthNamesOnSiteBackupsAndVolumesThatLeftTheirSchedule(t *testing.T) {
 		{"the report afterwards", c.admin.Do(get, "/v1/protection", nil), 200, "no longer selects 1 volume"},
 	})
 }
+
+func TestProtectionNamesAnUnavailableStore(t *testing.T) {
+	t.Parallel()
+	c := withScheduledBackup(t)
+	c.n.Report(t, apitest.ClusterAA, fsm.Abilities{Blocks: true, Stores: []fsm.BackupStore{{Name: "backups", Site: "elsewhere"}}})
+	c.n.Do(t, fsm.ReportBackupStore{Store: "backups", Host: "vol2@aa", Error: "the directory does not exist"})
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"the report", c.admin.Do(get, "/v1/protection", nil), 200, "Backup store backups is unavailable"},
+	})
+}
