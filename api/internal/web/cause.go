@@ -49,16 +49,19 @@ func subjectOfRefusal(r *fsm.Refusal) string {
 	}
 	missingKinds := map[fsm.Reason]string{
 		fsm.AutoNotFound:         client.SubjectAutoPolicy,
+		fsm.BackupNotRetained:    client.SubjectDeleted,
 		fsm.BackupStoreNotFound:  client.SubjectBackupStore,
 		fsm.FailoverNotFound:     client.SubjectFailover,
 		fsm.GroupNotFound:        client.SubjectGroup,
 		fsm.GuardNotFound:        client.SubjectGuard,
 		fsm.JobNotFound:          client.SubjectJob,
 		fsm.RunNotFound:          client.SubjectRun,
+		fsm.ScheduleNotFound:     client.SubjectSchedule,
 		fsm.SiteNotBound:         client.SubjectSite,
 		fsm.SnapshotNotFound:     client.SubjectSnapshot,
 		fsm.VolumeBackupNotFound: client.SubjectBackup,
 		fsm.VolumeNotFound:       client.SubjectVolume,
+		fsm.VolumeNotRetained:    client.SubjectDeleted,
 		fsm.VolumeTypeNotFound:   client.SubjectVolumeType,
 	}
 	return missingKinds[r.Reason]

@@ -21,7 +21,7 @@ func backupCommand(a *term.App) *cobra.Command {
 		a.MayBeStale(&cobra.Command{
 			Use: "show BACKUP", Short: "Show a backup, and why it is in error", Args: term.Arguments("BACKUP"),
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
-				b, err := findBackup(ctx, c, args[0], term.ToRead)
+				b, err := findBackupToUse(ctx, a, c, args[0], term.ToRead)
 				if err != nil {
 					return err
 				}
@@ -98,7 +98,7 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 			return a.Confirm(ok, into.VolumeID, "overwriting a volume", fmt.Sprintf("This overwrites the data of the volume %s.", into.VolumeID))
 		},
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
-		id, err := beginRestore(ctx, w.Client, args[0], volumeType, into)
+		id, err := beginRestore(ctx, a, w.Client, args[0], volumeType, into)
 		if err != nil {
 			return err
 		}
@@ -133,8 +133,8 @@ func checkOverwritten(ctx context.Context, c *client.Client, volume string) erro
 }
 
 // beginRestore is [client.Client.RestoreVolume] for names as a person types them.
-func beginRestore(ctx context.Context, c *client.Client, backup, volumeType string, into client.VolumeRestore) (volume string, err error) {
-	b, err := findBackup(ctx, c, backup, term.ToChange)
+func beginRestore(ctx context.Context, a *term.App, c *client.Client, backup, volumeType string, into client.VolumeRestore) (volume string, err error) {
+	b, err := findBackupToUse(ctx, a, c, backup, term.ToChange)
 	if err == nil && into.VolumeID != "" {
 		var v client.Volume
 		v, err = findVolume(ctx, c, into.VolumeID, term.ToChange)

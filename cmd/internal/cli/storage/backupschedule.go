@@ -165,10 +165,8 @@ func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string
 		}
 		settings.VolumeID = v.ID
 	}
-	if err := c.SetBackupSchedule(ctx, name, settings); err != nil {
-		return err
-	}
-	if err := noteDelay(ctx, a, c, fsm.ChangeSetSchedule, name); err != nil {
+	request := func() error { return c.SetBackupSchedule(ctx, name, settings) }
+	if err := changeSettings(ctx, a, c, fsm.ChangeSetSchedule, name, request); err != nil {
 		return err
 	}
 	schedule, err := findSchedule(ctx, c, name)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -72,6 +73,20 @@ func noteRetainedBackup(ctx context.Context, a *term.App, c *client.Client, id s
 	if slices.ContainsFunc(backups, func(b client.DeletedBackup) bool { return b.ID == id }) {
 		a.Err.Say("note: the backup stays in its store until it expires; to free the space, type: lockstep volume backup deleted purge " + id)
 	}
+}
+
+// findBackupToUse is [findBackup], and also says how to get back a backup that a user has deleted.
+func findBackupToUse(ctx context.Context, a *term.App, c *client.Client, typed string, least int) (client.VolumeBackup, error) {
+	b, err := findBackup(ctx, c, typed, least)
+	if a.Output == term.FormatTable && (term.Missing(err) || term.ExitCode(err) == term.ExitRefused) {
+		deleted, _ := c.DeletedBackups(ctx) // only operators may ask
+		for _, d := range deleted {
+			if len(typed) >= least && strings.HasPrefix(d.ID, typed) && d.Status != "deleting" {
+				a.Err.Say("note: the backup was deleted, but is still in its store; to get it back, type: lockstep volume backup undelete " + d.ID)
+			}
+		}
+	}
+	return b, err
 }
 
 func printDeletedBackups(w *term.Screen, backups []client.DeletedBackup) {

@@ -137,6 +137,9 @@ func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, er
 	case len(list) > 0:
 		return list, nil
 	case r.all:
+		if r.volume != "" {
+			noteRetained(ctx, r.app, r.Client, r.project, r.volume)
+		}
 		return nil, fmt.Errorf("no volume matches; to see the volumes, type: lockstep protection %s --all", r.cluster)
 	case r.volume != "", r.project != "", r.request.Into != "":
 		return nil, errors.New("no matching volume was left behind by a failover: to take other volumes, add --all")

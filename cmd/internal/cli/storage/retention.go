@@ -39,11 +39,12 @@ retention or lift the lock takes effect only after the delay. Until then it can 
 		Example: "  lockstep volume retention set --scope all --period 72h\n  lockstep volume retention set --lock 3d",
 	}
 	set := a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
-		policy, err := c.SetRetention(ctx, change)
-		if err != nil {
+		var policy client.Retention
+		err := changeSettings(ctx, a, c, fsm.ChangeSetRetention, "", func() (err error) {
+			policy, err = c.SetRetention(ctx, change)
 			return err
-		}
-		if err := noteDelay(ctx, a, c, fsm.ChangeSetRetention, ""); err != nil {
+		})
+		if err != nil {
 			return err
 		}
 		return showRetention(a, policy)

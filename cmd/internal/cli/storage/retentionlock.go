@@ -60,29 +60,48 @@ func retentionCancelCommand(a *term.App) *cobra.Command {
 	})
 }
 
-// delayOf says that the retention lock delays a change that was just accepted. It returns "" if the change is made.
-func delayOf(ctx context.Context, c *client.Client, kind fsm.ChangeKind, subject string) (string, error) {
+// changesAfterRequest returns the waiting changes after a request that the node has accepted.
+func changesAfterRequest(ctx context.Context, c *client.Client) ([]client.DelayedChange, error) {
 	changes, err := c.DelayedChanges(ctx)
 	if err != nil && !hidesClusters(err) { // a node before 0.6.0 has no lock
-		return "", fmt.Errorf("the request was accepted, but may wait for the retention lock: %w", err)
+		return nil, fmt.Errorf("the request was accepted, but may wait for the retention lock: %w", err)
 	}
+	return changes, nil
+}
+
+// delayOf says that the retention lock delays a change that was just accepted. It returns "" if the change is made.
+func delayOf(changes []client.DelayedChange, kind fsm.ChangeKind, subject string) string {
 	i := slices.IndexFunc(changes, func(change client.DelayedChange) bool {
 		return change.Kind == string(kind) && change.Subject == subject
 	})
 	if i < 0 {
-		return "", nil
+		return ""
 	}
 	return "the retention lock delays this change until " + term.Clock(changes[i].DueAt) +
-		"; to review it, type: lockstep volume retention changes", nil
+		"; to review it, type: lockstep volume retention changes"
 }
 
-// noteDelay is [delayOf] for a command that then shows the settings in force.
-func noteDelay(ctx context.Context, a *term.App, c *client.Client, kind fsm.ChangeKind, subject string) error {
-	delay, err := delayOf(ctx, c, kind, subject)
-	if delay != "" {
+// changeSettings makes a request about the policy or a schedule. It says if the retention lock delays the
+// request, and if the request has displaced a waiting change, because a subject has at most one.
+func changeSettings(ctx context.Context, a *term.App, c *client.Client, kind fsm.ChangeKind, subject string, request func() error) error {
+	before, _ := c.DelayedChanges(ctx) // the second reading reports an error
+	if err := request(); err != nil {
+		return err
+	}
+	after, err := changesAfterRequest(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, earlier := range before {
+		isSame := func(change client.DelayedChange) bool { return change.Description == earlier.Description }
+		if earlier.Subject == subject && !slices.ContainsFunc(after, isSame) {
+			a.Err.Say("note: this request cancels the waiting change to " + earlier.Description)
+		}
+	}
+	if delay := delayOf(after, kind, subject); delay != "" {
 		a.Err.Say("note: " + delay)
 	}
-	return err
+	return nil
 }
 
 // delayableRemoval is a command that needs consent, and that the retention lock can delay.
@@ -103,11 +122,11 @@ func (r delayableRemoval) complete(a *term.App, cmd *cobra.Command) *cobra.Comma
 		if err != nil {
 			return err
 		}
-		delay, err := delayOf(ctx, c, r.kind, subject)
+		changes, err := changesAfterRequest(ctx, c)
 		if err != nil {
 			return err
 		}
-		return a.Report(cmp.Or(delay, done))
+		return a.Report(cmp.Or(delayOf(changes, r.kind, subject), done))
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := a.Confirm(consent, args[0], r.action, fmt.Sprintf(r.warning, args[0])); err != nil {

@@ -172,10 +172,10 @@ func adviceOnMissing(kind string) string {
 	if list, ok := listCommands[kind]; ok {
 		return fmt.Sprintf("'%s' shows the valid ids", list)
 	}
-	if kind == client.SubjectBackupStore || kind == client.SubjectGuard {
+	switch kind {
+	case client.SubjectBackupStore, client.SubjectDeleted, client.SubjectGuard, client.SubjectSchedule:
 		return "" // the message has the next step
-	}
-	if kind == client.SubjectSite {
+	case client.SubjectSite:
 		return "'lockstep cluster site list' shows the valid names"
 	}
 	return "'lockstep cluster list' and 'lockstep node member list' show the valid names"
