@@ -92,8 +92,6 @@ func fitScalar(node ast.Node, into reflect.Type) (ast.Node, error) {
 		return ast.String(typed), nil //mutant:name-read-as-a-number
 	case zero.CanInt() || zero.CanUint() || zero.CanFloat():
 		return fitNumber(typed, into)
-	case into.Kind() == reflect.Slice && into.Elem().Kind() == reflect.String:
-		return nil, mistake(typed, "this value must be a list, as in [first, second]")
 	}
 	return node, nil
 }

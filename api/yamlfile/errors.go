@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
 )
 
@@ -19,6 +20,9 @@ func Message(err error) string {
 	known, ok := errors.AsType[yaml.Error](err)
 	if !ok {
 		return err.Error()
+	}
+	if wrong, ok := errors.AsType[*yaml.UnexpectedNodeTypeError](err); ok && wrong.Expected == ast.SequenceType {
+		return "a list is needed here, as in [a, b]"
 	}
 	message := known.GetMessage()
 	before, text, quotes := strings.Cut(message, `"`)

@@ -160,7 +160,7 @@ func located(path string, root ast.Node, err error) error {
 		return newError(path, keyBefore(wrong.Token)+"keys and values are needed here, as in 'lockstep config example'", wrong.Token)
 	}
 	if wrong, ok := errors.AsType[*yaml.UnexpectedNodeTypeError](err); ok && wrong.Expected == ast.SequenceType && wrong.Token != nil {
-		return newError(path, keyBefore(wrong.Token)+"a list is needed here, as in [a, b]", wrong.Token)
+		return newError(path, keyBefore(wrong.Token)+yamlfile.Message(wrong), wrong.Token)
 	}
 	if unknown, ok := errors.AsType[*yaml.UnknownFieldError](err); ok {
 		return newError(path, unknownKey(root, unknown), unknown.Token)

@@ -169,7 +169,7 @@ func TestBadConfigurationsNameTheirField(t *testing.T) {
 		named + "nodes: ['a:1']\nca: ca.pem":   "absolute",
 		named + "nodes: ['a:1']\nwatchdog: /missing":   "watchdog: ",
 		named + "nodes: ['a:1']\non_fence: [true now]": "separate items",
-		named + "on_fence: true now":                   "must be a list",
+		named + "on_fence: true now":                   "a list is needed",
 		named + "mode: enforce":                        "mode",
 	} {
 		path := filepath.Join(t.TempDir(), "guard.yaml")
