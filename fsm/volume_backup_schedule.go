@@ -40,6 +40,13 @@ func (sc *BackupSchedule) Shortens(old *BackupSchedule) bool {
 	return sc.Keep < old.Keep || sc.History() < old.History() || (sc.ExpireOrphaned && !old.ExpireOrphaned)
 }
 
+// omitsBackupsOf reports whether the schedule may not make a backup that its old settings would make.
+func (sc *BackupSchedule) omitsBackupsOf(old *BackupSchedule) bool {
+	narrows := func(filter, oldFilter string) bool { return filter != "" && filter != oldFilter }
+	dropsVolumes := narrows(sc.VolumeID, old.VolumeID) || narrows(sc.ProjectID, old.ProjectID) || narrows(sc.TypeID, old.TypeID)
+	return dropsVolumes || sc.Every > old.Every
+}
+
 // The bounds of backup schedules.
 const (
 	maxBackupSchedules  = 1000
@@ -159,7 +166,8 @@ func (c SetBackupSchedule) apply(s *State, m Meta) error {
 	}
 
 	deletesBackups := takesOverBackups || (exists && schedule.Shortens(&old))
-	if s.isRetentionLocked() && deletesBackups { //mutant:locked-schedule-shortened
+	weakensProtection := deletesBackups || (exists && schedule.omitsBackupsOf(&old))
+	if s.isRetentionLocked() && weakensProtection { //mutant:locked-schedule-shortened
 		s.delayChange(DelayedChange{Kind: ChangeSetSchedule, Subject: schedule.Name, Schedule: schedule}, m)
 		return nil
 	}

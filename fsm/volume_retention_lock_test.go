@@ -65,10 +65,16 @@ func TestG17_TheRetentionLockDelaysEachDestructiveRequest(t *testing.T) {
 	purgesOfVolumes := func(l *log) string { return fmt.Sprint(l.purgesAfter(0), l.vol("deleted").Status) }
 	hourly := nightly(2, 2)
 	hourly.Schedule.Every = time.Hour
+	monthly := nightly(2, 2)
+	monthly.Schedule.Every = 30 * 24 * time.Hour
+	ofNobody := nightly(2, 2)
+	ofNobody.Schedule.ProjectID = "nobody"
 	for name, tc := range map[string]struct {
 		requests []fsm.Command
 		observe  func(*log) string
 	}{
+		"rarer backups":   {[]fsm.Command{monthly}, schedule},
+		"fewer volumes":   {[]fsm.Command{ofNobody}, schedule},
 		"unlock":          {[]fsm.Command{lockFor(0)}, policy},
 		"shorter delay":   {[]fsm.Command{lockFor(time.Hour)}, policy},
 		"narrower scope":  {[]fsm.Command{fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainZoneChanged}}}, policy},

@@ -24,6 +24,7 @@ func DelayedChange(c fsm.DelayedChange) string {
 		return "set the retention policy to " + retentionSettings(c.Policy)
 	case fsm.ChangeSetSchedule:
 		text := fmt.Sprintf("make schedule %s keep %s, one every %s", c.Subject, Count(c.Schedule.Keep, "backup"), Span(c.Schedule.Every))
+		text += selectionOf(c.Schedule)
 		if c.Schedule.ExpireOrphaned {
 			text += ", and expire those of deleted volumes"
 		}
@@ -61,4 +62,19 @@ func zoneChangeWords(z preflight.ZoneChange) Words {
 		"which delete and recreate volumes and servers that name %s. %s. "+
 		"One zone across both sites avoids this: see docs/sites.md", z.From, z.To, z.From, recovery)
 	return Words{Value: z.To, Threshold: z.From, Message: message}
+}
+
+// selectionOf returns a clause for each filter of a schedule.
+func selectionOf(schedule fsm.BackupSchedule) string {
+	text := ""
+	if schedule.VolumeID != "" {
+		text += ", for volume " + schedule.VolumeID
+	}
+	if schedule.ProjectID != "" {
+		text += ", for project " + schedule.ProjectID
+	}
+	if schedule.TypeID != "" {
+		text += ", for type " + schedule.TypeID
+	}
+	return text
 }

@@ -1798,7 +1798,7 @@
 - name: locked-schedule-shortened
   guarantee: G17
   rule: the lock delays a shorter history
-  new: 'if deletesBackups && false {'
+  new: 'if weakensProtection && false {'
   tests: [./fsm TheRetentionLockDelaysEach]
 
 - name: locked-volume-purged
