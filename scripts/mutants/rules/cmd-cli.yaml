@@ -37,7 +37,7 @@
 - name: export-proved-by-its-name
   guarantee: trust
   rule: an exported failover is proved only by the hash that a node recorded at its end
-  new: 'm.Node, m.Number, m.Genuine = r.Node, r.Number, true'
+  new: 'm.Genuine = true'
   tests: [./cmd/internal/cli AnExportIsChecked]
 
 - name: first-of-two-flags-dropped

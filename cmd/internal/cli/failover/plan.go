@@ -95,8 +95,12 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 	if f.alwaysAsk {
 		warning = append(warning, fmt.Sprintf("This switches %s to %s, and loses no data.", cmp.Or(f.group, name), cmp.Or(p.Target, f.target, "its replication target")))
 	}
-	refused := p.Version != "" && !p.Possible // the request will say why
-	if f.consent == (term.Consent{}) && (!a.CanAsk() && !f.run.HostsOff || refused || len(warning) == 0) {
+	hasPlan := p.Version != ""
+	willBeRefused := hasPlan && !p.Possible // the request will say why
+	isExemptProgram := !a.CanAsk() && !f.run.HostsOff
+	needsConsent := len(warning) > 0 && !willBeRefused && !isExemptProgram
+	hasConsentFlag := f.consent != (term.Consent{})
+	if !needsConsent && !hasConsentFlag {
 		return nil
 	}
 	showStakes(a, p)

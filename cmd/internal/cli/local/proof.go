@@ -52,10 +52,12 @@ func prove(dir, export string) (*proof, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := claimed(text)
+	p, err := parseExport(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", export, err)
 	}
+
+	// Compare the failover, if the export has one.
 	ends, err := audit.Ends(dir)
 	if err != nil {
 		return nil, err
@@ -66,49 +68,64 @@ func prove(dir, export string) (*proof, error) {
 		}
 	}
 	if p.SHA256 != "" {
-		p.problem = p.doubt(dir, export, "failover", p.Failover)
+		p.problem = p.whyNotProved(dir, export, "failover", p.Failover)
 	}
-	if ends, err = audit.RunEnds(dir); err != nil {
+
+	// Compare the runs.
+	runEnds, err := audit.RunEnds(dir)
+	if err != nil {
 		return nil, err
 	}
-	p.compareRuns(ends)
+	p.compareRuns(runEnds)
 	for _, run := range p.Runs {
-		p.problem = cmp.Or(p.problem, run.doubt(dir, export, "run", run.Run))
+		p.problem = cmp.Or(p.problem, run.whyNotProved(dir, export, "run", run.Run))
 	}
 	p.Genuine = p.problem == nil
 	return p, nil
 }
 
-// claimed returns what an export says, with nothing proved yet.
-func claimed(text []byte) (*proof, error) {
-	runs, err := postmortem.RunRecords(text)
+// parseExport returns what an export says, with nothing proved yet.
+func parseExport(text []byte) (*proof, error) {
+	runRecords, err := postmortem.RunRecords(text)
 	if err != nil {
 		return nil, err
 	}
-	var f client.Failover
+
+	// An export may have runs without a failover: a drill has none, and a run may end before its own begins.
+	var failover client.Failover
 	p := &proof{}
-	record, missing := postmortem.Record(text)
-	if missing == nil {
-		p.match, err = decodeRecord(record, api.RecordedFailover, &f)
-	} else if !errors.Is(missing, postmortem.ErrNoRecord) || len(runs) == 0 { // a drill has no failover, and a run may end before its own begins
-		err = missing
+	failoverRecord, errFailover := postmortem.Record(text)
+	hasOnlyRuns := errors.Is(errFailover, postmortem.ErrNoRecord) && len(runRecords) > 0
+	if !hasOnlyRuns {
+		if errFailover != nil {
+			return nil, errFailover
+		}
+		p.match, err = decodeRecord(failoverRecord, api.RecordedFailover, &failover)
+		if err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	for _, record := range runs {
+
+	// Each run must belong to the failover. Without one, the export is a single run, or drills.
+	for _, record := range runRecords {
 		var run client.Run
 		m, err := decodeRecord(record, api.RecordedRun, &run)
 		if err != nil {
 			return nil, err
 		}
-		if run.Failover != f.ID || missing != nil && len(runs) > 1 && run.Drill == nil {
-			return nil, cmp.Or(missing, fmt.Errorf("run %q is not of failover %q: export the failover again", run.ID, f.ID))
+		needsFailover := run.Failover != "" || (len(runRecords) > 1 && run.Drill == nil)
+		if hasOnlyRuns && needsFailover {
+			return nil, errFailover
 		}
-		f.Runs, p.Runs = append(f.Runs, run), append(p.Runs, runProof{run.ID, m})
+		if run.Failover != failover.ID {
+			return nil, fmt.Errorf("run %q is not of failover %q: export the failover again", run.ID, failover.ID)
+		}
+		failover.Runs = append(failover.Runs, run)
+		p.Runs = append(p.Runs, runProof{Run: run.ID, match: m})
 	}
-	slices.SortStableFunc(f.Runs, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
-	p.Failover, p.Summary = f.ID, p.summaryOf(f)
+	slices.SortStableFunc(failover.Runs, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
+	p.Failover = failover.ID
+	p.Summary = p.summaryOf(failover)
 	return p, nil
 }
 
@@ -147,14 +164,18 @@ func (p *proof) compareRuns(ends []audit.Record) {
 	}
 }
 
+// compare notes an audit record with the same ID, unless an earlier one has had the same hash.
 func (m *match) compare(r audit.Record, hash string) {
-	if !m.Genuine {
-		m.Node, m.Number, m.Genuine = r.Node, r.Number, hash == m.SHA256 //mutant:export-proved-by-its-name
+	if m.Genuine {
+		return
 	}
+	m.Node = r.Node
+	m.Number = r.Number
+	m.Genuine = hash == m.SHA256 //mutant:export-proved-by-its-name
 }
 
-// doubt returns why the record of a failover or a run is not proved, or nil.
-func (m *match) doubt(dir, export, kind, id string) error {
+// whyNotProved returns why the record of a failover or a run is not proved, or nil.
+func (m *match) whyNotProved(dir, export, kind, id string) error {
 	switch {
 	case m.Genuine:
 		return nil
