@@ -18,6 +18,11 @@ func (d *Driver) ReplicateGroups(ctx context.Context, to string) error {
 	return d.replicateGroups(ctx, d.sites[to], map[string]*memory{})
 }
 
+// ReplicateTo makes one round of the background replication, and records how it ended.
+func (d *Driver) ReplicateTo(ctx context.Context, to string) {
+	d.noteRound(ctx, d.sites[to], d.replicateOnce(ctx, d.sites[to], newMemory()))
+}
+
 // MakeDir creates a directory in a site.
 func (d *Driver) MakeDir(site, dir string) error { return d.sites[site].makeDir(dir) }
 

@@ -33,6 +33,9 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	d.jobs.ForgetBefore(req.Token)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if req.ActiveBackendID != d.told.ActiveBackendID {
+		d.faults.forget() // they are about rounds from the former site
+	}
 	d.told = req
 	return nil
 }

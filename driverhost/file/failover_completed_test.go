@@ -107,3 +107,35 @@ func TestToldSiteFencesOlderTokens(t *testing.T) {
 		t.Errorf("FailoverCompleted under the old token: %v", err)
 	}
 }
+
+func TestAThirdSiteDoesNotReportTheLossOfTheFormerPrimary(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary, third)
+	d := b.quiet()
+	v := replicated("v1")
+	create(t, d, epoch(1), v)
+	must(t, d.Round(t.Context(), primary, secondary, epoch(1)))
+	must(t, d.LookAt(t.Context(), primary, third))
+	wantError := func(want string) {
+		t.Helper()
+		stats, err := d.Stats(t.Context())
+		must(t, err)
+		errorAt := map[string]string{}
+		for _, target := range stats.Targets {
+			errorAt[target.BackendID] = target.Error
+		}
+		if got, listed := errorAt[third]; !listed || got != want {
+			t.Errorf("got the errors %q, want %q at %s", errorAt, want, third)
+		}
+	}
+
+	defer b.vanish(primary)()
+	d.ReplicateTo(t.Context(), third)
+	res, err := failover(t.Context(), d, epoch(2), secondary, v)
+	noneFailed(t, res, err)
+	use(t, secondary, epoch(2), d)
+	wantError("no complete copy yet")
+
+	d.ReplicateTo(t.Context(), third)
+	wantError("")
+}

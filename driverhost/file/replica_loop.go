@@ -32,6 +32,12 @@ func (f *faults) set(target string, err error) bool {
 	return news
 }
 
+func (f *faults) forget() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	clear(f.text)
+}
+
 func (f *faults) get(target string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
