@@ -100,10 +100,19 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 		fact.concern = "a drill of " + site.Name + " is overdue"
 	}
 	canDrill := site.State == client.SiteFollowing && site.outlook(cl).Drillable && isStable(cl)
-	if canDrill && (standing.Passed == "" || fact.Level == Warn) {
+	switch {
+	case fact.concern == concernDrillCaveat && hasUnprotected(cl): // another drill would have the same caveat
+		fact.Command = "lockstep protection " + cl.Name
+	case canDrill && (standing.Passed == "" || fact.Level == Warn):
 		fact.Command = Step{}.withDrillCommand(cl, site.Name).Command
 	}
 	return fact
+}
+
+const concernDrillCaveat = "the last drill has passed with a warning"
+
+func hasUnprotected(cl client.Cluster) bool {
+	return cl.Coverage != nil && cl.Coverage.Volumes.Unprotected+cl.Coverage.Servers.Unprotected > 0
 }
 
 func (f *Fact) addPassedDrill(cl client.Cluster, standing client.Standing) {
@@ -123,6 +132,6 @@ func (f *Fact) addPassedDrill(cl client.Cluster, standing client.Standing) {
 	if standing.Caveat != "" {
 		f.Level = Warn
 		f.More += ", but " + standing.Caveat
-		f.concern = cmp.Or(f.concern, "the last drill has passed with a warning")
+		f.concern = cmp.Or(f.concern, concernDrillCaveat)
 	}
 }

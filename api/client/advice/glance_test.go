@@ -118,3 +118,20 @@ func TestAStaleAttachmentNeedsAttentionWithoutNova(t *testing.T) {
 		t.Errorf("got %+v", steps)
 	}
 }
+
+func TestADrillIsRepeatedOnlyOnceThatCanClearItsWarning(t *testing.T) {
+	t.Parallel()
+	for unprotected, want := range map[int]string{1: "lockstep protection c", 0: "lockstep drill c b --wait"} {
+		cl := protectedCluster()
+		cl.Outlook[1].Drillable = true
+		cl.Promise.Sites[0].Caveat = "1 volume would stay behind"
+		cl.Coverage.Volumes.Unprotected = unprotected
+		commands := map[string]string{}
+		for _, fact := range advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts {
+			commands[fact.Name] = fact.Command
+		}
+		if got := commands[advice.FactDrill]; got != want {
+			t.Errorf("%d unprotected: got %q, want %q", unprotected, got, want)
+		}
+	}
+}
