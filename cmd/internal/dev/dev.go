@@ -245,5 +245,7 @@ func (p *plan) greet(w io.Writer, took time.Duration) {
 	if len(p.options.Targets) > 0 {
 		fmt.Fprintf(w, "  %[1]s failover %[2]s %[3]s --wait\n  %[1]s failback %[2]s --wait\n", program, p.Cluster, p.options.Targets[0])
 	}
+	fmt.Fprintf(w, "\nThe volumes are files in %s. Write to one with 'dd conv=notrunc'.\n", filepath.Join(p.Sites[Primary], "volumes"))
+	fmt.Fprintf(w, "To lose a site, rename its directory, such as %s. To bring it back, restore the name.\n", p.Sites[Primary])
 	fmt.Fprintf(w, "\nEverything is in %s. Interrupt to end all nodes.\n", p.options.Dir)
 }

@@ -175,6 +175,10 @@ func TestClusterComesUpAndEndsAsAWhole(t *testing.T) { //nolint:paralleltest // 
 		t.Errorf("dev.json\n got %v\nwant %v", shape, want)
 	}
 	await(t, "the greeting", func() bool { return strings.Contains(out.String(), "LOCKSTEP_ADDR="+at(0)+","+at(10)) })
+	await(t, "how to write data and lose a site", func() bool {
+		primary := filepath.Join(o.Dir, "sites/default")
+		return strings.Contains(out.String(), "files in "+primary+"/volumes.") && strings.Contains(out.String(), "rename its directory, such as "+primary)
+	})
 
 	pid := f.Nodes[1].PID
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {

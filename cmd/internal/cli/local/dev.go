@@ -18,6 +18,9 @@ func devCommand(a *term.App) *cobra.Command {
 All files are in DIR, which --dir sets. The sites are directories under DIR/sites, and a
 later run can use the same DIR.
 
+A volume is the file DIR/sites/SITE/volumes/volume-ID at the active site. Write to it with
+'dd conv=notrunc'. To lose a site, rename its directory. To bring it back, restore the name.
+
 A node that dies stays down. DIR/dev.json, written when the cluster is ready, has the
 command that restarts it.`,
 		Args: cobra.NoArgs,
