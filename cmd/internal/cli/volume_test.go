@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -62,6 +63,23 @@ func TestVolumeListSaysWhenItCannotLookForStrays(t *testing.T) {
 		code, out, errs := run(t, s.URL, "volume", "list")
 		if code != term.ExitDone || !strings.Contains(out, "ledger") || strings.Contains(out, "lockstep cluster show prod@files") != tc.warns {
 			t.Errorf("%+v: exit code %d, %s%s", tc, code, out, errs)
+		}
+	}
+}
+
+func TestVolumeListSaysThatTheActiveSiteIsLost(t *testing.T) {
+	t.Parallel()
+	for state, warns := range map[string]bool{client.SiteLost: true, client.SiteWorking: false} {
+		mux := cannedAPI{http.NewServeMux()}
+		mux.says("GET /", http.StatusOK, jsonObject{"leader": "node1", "volumes": []jsonObject{{"id": "v1", "cluster_name": "prod@files"}}})
+		mux.says("GET /v1/clusters/prod@files", http.StatusOK, client.Cluster{
+			Name: "prod@files", ActiveBackendID: "default", Outlook: []client.Outlook{{BackendID: "default", InUse: true, State: state}},
+		})
+		s := httptest.NewServer(mux)
+		code, out, errs := run(t, s.URL, "volume", "list")
+		s.Close()
+		if code != term.ExitDone || strings.Contains(out, "site default is lost") != warns || strings.Contains(out, "lockstep status") != warns {
+			t.Errorf("%s: exit code %d, %s%s", state, code, out, errs)
 		}
 	}
 }

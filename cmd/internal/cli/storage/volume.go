@@ -203,12 +203,13 @@ func volumeList(ctx context.Context, a *term.App, c *client.Client, filter clien
 		if i := slices.IndexFunc(list, func(v client.Volume) bool { return inError(v.Status) }); i >= 0 {
 			w.Say(fmt.Sprintf("To see why a volume is in error: lockstep volume show %s", list[i].ID))
 		}
-		printStrays(ctx, w, c, list)
+		printClusterProblems(ctx, w, c, list)
 	})
 }
 
-// printStrays says what was switched at the storage of some volumes. Their status does not show it.
-func printStrays(ctx context.Context, w *term.Screen, c *client.Client, list []client.Volume) {
+// printClusterProblems says what the status of volumes does not show: their site is lost, or they were
+// switched at the storage.
+func printClusterProblems(ctx context.Context, w *term.Screen, c *client.Client, list []client.Volume) {
 	asked := map[string]bool{"": true}
 	for _, v := range list {
 		name, _, _ := strings.Cut(cmp.Or(v.ClusterName, v.Host), "#")
@@ -218,11 +219,22 @@ func printStrays(ctx context.Context, w *term.Screen, c *client.Client, list []c
 		asked[name] = true
 		switch cl, err := c.Cluster(ctx, name); {
 		case err == nil:
-			health.PrintSteps(w, advice.Strays(cl))
+			health.PrintSteps(w, append(lostSiteSteps(cl), advice.Strays(cl)...))
 		case !hidesClusters(err):
 			w.Say(fmt.Sprintf("Cannot tell whether volumes of %[1]s were switched at the storage: %[2]v. To look again: lockstep cluster show %[1]s", name, err))
 		}
 	}
+}
+
+func lostSiteSteps(cl client.Cluster) []advice.Step {
+	if !slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost }) {
+		return nil
+	}
+	return []advice.Step{{
+		Problem: fmt.Sprintf("site %s is lost, so the volumes of %s do not work, whatever their status", cl.ActiveBackendID, cl.Name),
+		Action:  "see how to recover",
+		Command: "lockstep status",
+	}}
 }
 
 // hidesClusters reports whether the user may not see clusters, or the node lacks the route. The

@@ -152,6 +152,9 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 	case client.CodeNotFound:
 		return adviceOnMissing(refused.Subject)
 	}
+	if strings.Contains(refused.Message, "has no service that is up and enabled") { // this refusal has no cause
+		return "'lockstep status' says why no member serves, and what to do"
+	}
 	return ""
 }
 
