@@ -111,7 +111,7 @@ func TestAGuidedFailbackDoesEachStepOnceAndDiscardsOnlyWithConsent(t *testing.T)
 			"clusters/c@x/reprotect forced-down-hosts/back forced-down-hosts/unclean guards/back/readmit failovers auto/berlin/arm",
 			[]string{"stay out of service: dead", "warning: restart nova-compute", "cannot be drilled now", "the failback is complete"},
 		},
-		{"--yes", term.ExitDone, "forced-down-hosts/unclean", []string{"is active at its primary site", "no auto-failover policy is disarmed"}},
+		{"--yes", term.ExitDone, "forced-down-hosts/unclean", []string{"is active at its primary site", "there is no auto-failover policy to arm"}},
 	} {
 		code, stdout, stderr := run(t, addr, strings.Fields("failback c@x --guided "+tt.flags)...)
 		if got := site.takeChanges(); code != tt.code || !slices.Equal(got, strings.Fields(tt.changes)) {

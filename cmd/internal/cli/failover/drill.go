@@ -100,7 +100,8 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 	defer cancel()
 	r, err := c.RequestDrill(ctx, asked, f.key)
 	if err != nil {
-		return err
+		f.target = asked.BackendID
+		return f.explainRefusal(a, cmd, err, asked.Cluster)
 	}
 	if !f.wait {
 		return showAccepted(a, r)

@@ -110,7 +110,7 @@ func (g *guidedFailback) armPolicies(clusters []client.Cluster) error {
 		return !covers || fsm.AutoState(p.State) != fsm.AutoDisarmed
 	})
 	if len(policies) == 0 {
-		g.Err.Line("no auto-failover policy is disarmed")
+		g.Err.Line("there is no auto-failover policy to arm")
 	}
 	for _, p := range policies {
 		if err := g.armPolicy(p); err != nil {

@@ -23,13 +23,14 @@ func planFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags)
 	defer cancel()
 	p, err := planOf(ctx, c, name, f)
 	if err != nil {
-		return err
+		return f.explainRefusal(a, cmd, err, name)
 	}
 	if err := a.Show(p, func(w *term.Screen) { printPlan(w, p) }); err != nil {
 		return err
 	}
 	if !p.Possible {
-		return term.Exit(term.ExitRefused, fmt.Errorf("this failover of %s would be refused", cmp.Or(p.Group, p.Cluster)))
+		refusal := fmt.Errorf("this failover of %s would be refused", cmp.Or(p.Group, p.Cluster))
+		return f.explainRefusal(a, cmd, term.Exit(term.ExitRefused, refusal), name)
 	}
 	return nil
 }
@@ -54,12 +55,21 @@ func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags
 		return err
 	}
 	showStakes(a, p)
-	if p.Completes {
+	switch {
+	case p.Completes:
 		warning = []string{fmt.Sprintf("This promotes the pending volumes of %s at %s:", subject, p.Target), warning[1]}
-	} else if p.Version != "" && p.From == p.Target { // the cluster is held
+	case switchesNothing(p):
+		warning = []string{fmt.Sprintf("%s is already active at %s, so no volume changes its site.", subject, p.Target)}
+	case p.Version != "" && p.From == p.Target: // the cluster is held
 		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
 	}
 	return a.Confirm(f.consent, subject, "a forced failover", slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run), warning)...)
+}
+
+// switchesNothing reports whether a plan starts no failover. Only such a plan omits the check of the quorum.
+func switchesNothing(p client.Plan) bool {
+	checksQuorum := slices.ContainsFunc(p.Checks, func(c client.Check) bool { return c.Name == "quorum" })
+	return p.Possible && p.From == p.Target && !checksQuorum
 }
 
 // switchoverOffer is empty unless a switchover could replace the forced failover of a plan.
@@ -121,7 +131,7 @@ func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) (clie
 	defer cancel()
 	p, err := planOf(ctx, c, name, f)
 	if term.Missing(err) {
-		return client.Plan{}, err
+		return client.Plan{}, f.explainRefusal(a, cmd, err, name)
 	}
 	if p.Version != "" && !p.Possible && f.group == "" {
 		return p, checkTargetSite(a, cmd, p.Cluster, p.Target)

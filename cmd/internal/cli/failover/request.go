@@ -137,12 +137,20 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 	defer cancel()
 	record, err := f.send(ctx, a, c, name)
 	if err != nil {
-		return err
+		return f.explainRefusal(a, cmd, err, name)
 	}
 	if f.wait {
 		a.Err.Printf("failover %s of %s to %s is accepted\n", record.ID, record.Subject(), record.Target)
 	}
 	return f.report(ctx, a, c, record)
+}
+
+// explainRefusal is [withSiteChoices], except for a group, whose active site may differ from its cluster's.
+func (f *failoverFlags) explainRefusal(a *term.App, cmd *cobra.Command, refusal error, name string) error {
+	if f.group != "" {
+		return refusal
+	}
+	return withSiteChoices(a, cmd, refusal, name, f.target)
 }
 
 // report shows a failover that was accepted, or its run.

@@ -2,12 +2,14 @@ package failover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
@@ -27,14 +29,43 @@ func checkTargetSite(a *term.App, cmd *cobra.Command, cluster, site string) erro
 		return nil // the command's own request reports the error
 	}
 
-	sites := advice.SiteNames(cl)
-	inactive := slices.DeleteFunc(slices.Clone(sites), func(name string) bool { return name == cl.ActiveBackendID })
+	inactive := inactiveSites(cl)
 	choices := strings.Join(inactive, " or ")
 	switch {
 	case site == "" && len(inactive) > 1:
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has several standby sites: add %s to the command", cluster, choices))
-	case site != "" && len(inactive) > 0 && !slices.Contains(sites, site):
+	case site != "" && len(inactive) > 0 && !slices.Contains(advice.SiteNames(cl), site):
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name %s", cluster, site, choices))
 	}
 	return nil
+}
+
+func inactiveSites(cl client.Cluster) []string {
+	return slices.DeleteFunc(advice.SiteNames(cl), func(name string) bool { return name == cl.ActiveBackendID })
+}
+
+// withSiteChoices adds the valid sites to a refusal, if the user has omitted or mistyped the site.
+func withSiteChoices(a *term.App, cmd *cobra.Command, refusal error, name, site string) error {
+	if term.ExitCode(refusal) != term.ExitRefused {
+		return refusal
+	}
+	var choices error
+	if term.Missing(refusal) && site == "" && !strings.Contains(name, "@") {
+		choices = checkLoneName(a, cmd, name)
+	} else {
+		choices = checkTargetSite(a, cmd, name, site)
+	}
+	if choices == nil {
+		return refusal
+	}
+	return term.Exit(term.ExitRefused, errors.Join(refusal, choices))
+}
+
+// checkLoneName treats an unknown name as a mistyped site if the command needs no cluster.
+func checkLoneName(a *term.App, cmd *cobra.Command, name string) error {
+	clusters, err := readClusters(a, cmd, func(client.Cluster) bool { return true })
+	if err != nil || len(clusters) != 1 || term.Names(name, clusters[0]) {
+		return nil //nolint:nilerr // the refusal is reported without the choices
+	}
+	return checkTargetSite(a, cmd, clusters[0].Name, name)
 }

@@ -108,7 +108,7 @@ func noteRetained(ctx context.Context, a *term.App, c *client.Client, project, t
 		until = term.Clock(v.ExpiresAt)
 	}
 	a.Err.Say("note: the data of the deleted volume is retained until " + until)
-	a.Err.Say("hint: to restore it, type: lockstep volume undelete " + v.ID)
+	a.Err.Line("hint: to restore it, type: lockstep volume undelete " + v.ID)
 }
 
 func undeleteCommand(a *term.App) *cobra.Command {
