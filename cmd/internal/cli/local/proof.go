@@ -91,7 +91,7 @@ func parseExport(text []byte) (*proof, error) {
 		return nil, err
 	}
 
-	// An export may have runs without a failover: a drill has none, and a run may end before its own begins.
+	// An export may have runs without a failover: drills, or a run that ended before its failover began.
 	var failover client.Failover
 	p := &proof{}
 	failoverRecord, errFailover := postmortem.Record(text)
