@@ -138,7 +138,7 @@ func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	case r.Lag >= preflight.LongLag:
 		w.Message = fmt.Sprintf("the target is replicating, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
 	case mode == fsm.Forced:
-		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", lag)
+		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", Lag(max(r.Lag, leastLoss)))
 	default:
 		w.Message = fmt.Sprintf("the target is replicating, %s behind; nothing is lost", lag)
 	}

@@ -64,13 +64,14 @@ func oldest(d *client.Drill) string {
 			most = max(most, age)
 		}
 	}
-	switch {
-	case most < 0:
+	if most < 0 {
 		return ""
-	case d.MaxLoss != "":
-		return fmt.Sprintf("The replicas were at most %s behind, and the RPO target is %s.", most, d.MaxLoss)
 	}
-	return fmt.Sprintf("The replicas were at most %s behind.", most)
+	lag := advice.ShownLag(most.String())
+	if d.MaxLoss != "" {
+		return fmt.Sprintf("The replicas were at most %s behind, and the RPO target is %s.", lag, d.MaxLoss)
+	}
+	return fmt.Sprintf("The replicas were at most %s behind.", lag)
 }
 
 func forecast(r client.Run) string {

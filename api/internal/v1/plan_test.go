@@ -34,6 +34,11 @@ func TestPlanOfAFailover(t *testing.T) {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, target: follows, possible: true,
 			says: map[string]string{"replication": "ok: the writes of the last 1.2s may be lost"},
 		},
+		"a forced one with a lag that rounds to nothing": {
+			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
+			target: api.Replication{BackendID: "site-b", Reachable: true, Healthy: true, Lag: 20 * time.Millisecond},
+			says:   map[string]string{"replication": "ok: the writes of the last 100ms may be lost"},
+		},
 		"with a driver that cannot tell": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
 			target: api.Replication{BackendID: "site-b", Reachable: true, Untold: true, Lag: -1},
