@@ -187,7 +187,7 @@ func (d *Driver) resendDeletions(ctx context.Context, s *site, token driverhost.
 		}
 		stillFull := space.blocksData() != nil
 		if stillFull {
-			return nil
+			return nil //nolint:nilerr // a later call resends them
 		}
 		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err

@@ -155,13 +155,12 @@ func (o *poolPromotion) checkTarget(ctx context.Context) error {
 	if o.req.Planned {
 		return nil
 	}
-	begun := stored.Token.Epoch == o.req.Token.Epoch
-	return o.checkForcedPreconditions(ctx, begun)
+	return o.checkForcedPreconditions(ctx, stored.Token)
 }
 
 // checkForcedPreconditions returns why a forced failover must not begin. One that has begun may have
 // promoted images, so outdated data no longer stop it.
-func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, begun bool) error {
+func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, admitted driverhost.Token) error {
 	images, err := o.existingImages()
 	if err != nil {
 		return err
@@ -171,6 +170,7 @@ func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, begun bool
 	if wholeBackend && len(o.req.Volumes) > 0 && len(images) == 0 {
 		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
 	}
+	begun := admitted.Epoch == o.req.Token.Epoch
 	if begun {
 		return nil
 	}
