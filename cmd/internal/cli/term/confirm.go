@@ -73,7 +73,7 @@ func (a *App) Offer(c Consent, question string) (accepted bool, err error) {
 	a.Err.Printf("%s [y/N]: ", question)
 	answer, err := readAnswer(untilInterrupted{a.In, a.interrupted}, a.Err)
 	if errors.Is(err, errUnconfirmed) { // earlier steps may have done something
-		return false, Exit(ExitUsage, errors.New("interrupted: repeat the command to continue with this step"))
+		return false, Exit(ExitUsage, errors.New("interrupted"))
 	}
 	return isYes(answer), err
 }
