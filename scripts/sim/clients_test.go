@@ -196,7 +196,7 @@ func (s *story) read(m *Member, cluster string) {
 // seen returns what a reader sees in a state.
 func seen(st *fsm.State, r history.Request) history.Answer {
 	if r.Kind == history.ReadVolume {
-		if v, ok := st.Volume(r.ID); ok {
+		if v, ok := st.VisibleVolume(r.ID); ok {
 			return history.Answer{Status: string(v.Status), Size: v.Size}
 		}
 	}
