@@ -7,11 +7,11 @@ import "github.com/lockstep-storage/lockstep/fsm"
 func (o object) in(s *fsm.State, name string) state {
 	switch o {
 	case aVolume:
-		if v, ok := s.Volume(name); ok {
+		if v, ok := s.VisibleVolume(name); ok {
 			return volumeIn(s, v)
 		}
 	case aSnapshot:
-		if snapshot, ok := s.Snapshot(name); ok {
+		if snapshot, ok := s.VisibleSnapshot(name); ok {
 			return volume{status: snapshot.Status}
 		}
 	case aFailover:
