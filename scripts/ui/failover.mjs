@@ -42,6 +42,7 @@ export async function abort() {
   await page.getByRole("radio", { name: /^Forced/ }).check();
   await page.getByLabel("to confirm").fill(cluster);
   await page.getByRole("button", { name: "Fail over" }).click();
+  await page.getByRole("link", { name: "Show the failover" }).click();
   await page.getByText(`It waits for ${nodes[2].name}@`).waitFor();
   await page.getByRole("button", { name: "Abort" }).click();
   await headline(page, `The failover was aborted: ${cluster} stayed on default`);
@@ -85,6 +86,8 @@ export async function lost() {
   await page.getByLabel("to confirm").fill(cluster);
   await page.getByLabel("Reason").fill("fire \u202e in hall 2");
   await page.getByRole("button", { name: "Fail over" }).click();
+  await headline(page, `The run of ${cluster} is done`);
+  await page.getByRole("link", { name: "Show the failover" }).click();
   await headline(page, named(`${cluster} switched to site-c in`));
   await fact("more", "fire \\u202e in hall 2");
   await look(state, `${home}/ui`, "lost-4-after");
@@ -136,6 +139,7 @@ export async function failover() {
   await page.getByLabel("to confirm").fill(cluster);
   await page.getByLabel("Reason").fill("storage is down");
   await page.getByRole("button", { name: "Fail over" }).click();
+  await page.getByRole("link", { name: "Show the failover" }).click();
   await headline(page, named("switching to site-b: .* makes site-b writable"));
   await page.evaluate(() => { globalThis.same = true; });
   say("The operator has confirmed a forced failover, and its promotion has begun.");
