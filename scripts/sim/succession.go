@@ -10,26 +10,50 @@ import (
 // switch is committed. The same entry ends the old failover, which then lists the members
 // that have not reported.
 func (o *oracle) b1EndsTheOneBefore(s *step) {
-	cmd, ok := s.cmd.(fsm.RequestFailover)
+	cmd, isRequest := s.cmd.(fsm.RequestFailover)
+	if !isRequest {
+		o.b1RunEndsTheOneBefore(s)
+		return
+	}
 	old, unfinished := s.before.Unfinished(cmd.Cluster)
-	if _, known := s.before.Failover(cmd.ID); !ok || !unfinished || known {
+	_, knowsFailover := s.before.Failover(cmd.ID)
+	_, knowsRun := s.before.Run(cmd.ID)
+	if !unfinished || knowsFailover || knowsRun {
 		return
 	}
 	o.stats.Add(fmt.Sprintf("failover: requested while the previous one is %s", old.Phase), 1)
 	if s.refused != nil {
 		return
 	}
-	if old.Phase != fsm.Switching {
-		o.violate("B1: entry %d takes failover %s while %s is %s", s.index, cmd.ID, old.ID, old.Phase)
+	o.b1Replaces(s, old, cmd.ID)
+}
+
+// b1RunEndsTheOneBefore checks a failover that its run begins after the steps that precede it.
+func (o *oracle) b1RunEndsTheOneBefore(s *step) {
+	for cl := range s.before.Clusters() {
+		old, wasUnfinished := s.before.Unfinished(cl.Name)
+		next, isUnfinished := s.after.Unfinished(cl.Name)
+		_, hasRun := s.before.Run(next.ID)
+		if wasUnfinished && isUnfinished && next.ID != old.ID && hasRun {
+			o.b1Replaces(s, old, next.ID)
+		}
 	}
-	if next, _ := s.after.Failover(cmd.ID); next.Phase.Terminal() {
-		return // there was nothing to do
+}
+
+// b1Replaces checks an entry that accepts the failover with an ID while an old one is unfinished.
+func (o *oracle) b1Replaces(s *step, old fsm.Failover, id string) {
+	if old.Phase != fsm.Switching {
+		o.violate("B1: entry %d takes failover %s while %s is %s", s.index, id, old.ID, old.Phase)
+	}
+	next, hasBegun := s.after.Failover(id)
+	if !hasBegun || next.Phase.Terminal() {
+		return // its run begins it later, or there was nothing to do
 	}
 	was, _ := s.after.Failover(old.ID)
 	if was.Phase != fsm.Done || was.Epoch != old.Epoch {
-		o.violate("B1: entry %d takes failover %s and leaves %s %s in epoch %d", s.index, cmd.ID, old.ID, was.Phase, was.Epoch)
+		o.violate("B1: entry %d takes failover %s and leaves %s %s in epoch %d", s.index, id, old.ID, was.Phase, was.Epoch)
 	}
-	for svc := range s.after.Members(cmd.Cluster) {
+	for svc := range s.after.Members(old.Cluster) {
 		if svc.Reported.Epoch != old.Epoch && !listed(was, svc.Host) {
 			o.violate("B1: entry %d ends failover %s and does not list %s, which has not reported epoch %d: %+v", s.index, old.ID, svc.Host, old.Epoch, was.Members)
 		}
