@@ -28,6 +28,9 @@ func (s *story) do(m *Member, r history.Request, cmd fsm.Command, accepted func(
 		pending, request := p.in.History.Begin(client, r), uuid.NewString()
 		err := s.c.ask(p, within, request, cmd)
 		answer := answerOf(err)
+		if !answer.Unknown {
+			p.peer.View(func(st *fsm.State) { answer = answerOf(refusalForUser(st, cmd, err)) })
+		}
 		pending.End(answer)
 		if answer.Unknown {
 			s.mu.Lock()

@@ -179,11 +179,27 @@ func (o *oracle) expiries() []history.Operation {
 
 // effectAt returns when a step that is learned now was committed. The caller holds o.mu.
 func (o *oracle) effectAt(s *step) effect {
-	e := effect{index: s.index, by: o.now(), refusal: s.refused}
+	e := effect{index: s.index, by: o.now(), refusal: refusalForUser(s.before, s.cmd, s.refused)}
 	if s.index > o.shown {
 		e.from = e.by - time.Microsecond // the first process shows it at this very moment
 	}
 	return e
+}
+
+// refusalForUser returns what the API answers for a refused command. The API does not find a retained
+// volume, whereas the state machine may first name another reason, such as a failover.
+func refusalForUser(s *fsm.State, cmd fsm.Command, refusal error) error {
+	var id string
+	switch c := cmd.(type) {
+	case fsm.ExtendVolume:
+		id = c.ID
+	case fsm.DeleteVolume:
+		id = c.ID
+	}
+	if v, _ := s.Volume(id); refusal != nil && v.Retained() {
+		return &fsm.Refusal{Code: fsm.ErrNotFound}
+	}
+	return refusal
 }
 
 // promise records that a client was told that its request is committed at index.
