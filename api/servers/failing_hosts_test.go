@@ -102,6 +102,18 @@ func TestAConfirmationWhoseSourceIsDownEndsTheRunAndALaterOneCompletesIt(t *test
 	})
 }
 
+func TestASecondFailoverResetsAMigrationWhoseSourceIsLost(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.loseOnlyTheStorage(func(time.Duration) {})
+		s.log.want("first-off", "blocked resized [migrate confirmResize]", "compute host a1 is down")
+
+		options := &fsm.RunOptions{Servers: true, LostHosts: []string{"a1"}}
+		s.log.do(fsm.RequestFailover{ID: "back", Cluster: cluster, Target: fsm.DefaultBackendID, Mode: fsm.Forced, Run: options})
+		s.play(nil)
+		s.begins("first-off", "followed stopped")
+	})
+}
+
 func TestHostsThatAreDeclaredLostForOneClusterCountForItsSite(t *testing.T) {
 	for _, amended := range []string{"1", "2"} {
 		atTwoSites(t, func(_ *testing.T, s *twoSites) {

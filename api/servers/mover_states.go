@@ -55,7 +55,7 @@ func restartTransitions() []transition {
 }
 
 // moveTransitions makes Nova replace the attachments of a server, by the method that the planner chose.
-func moveTransitions() []transition {
+func (w *stepWorker) moveTransitions() []transition {
 	return []transition{
 		{anyState, methodIs(fsm.WayDelete), perform(Delete)},
 		{anyState, evacuatesAfterReset, perform(Reset)},
@@ -64,6 +64,8 @@ func moveTransitions() []transition {
 		{Offloaded, shelvedByOwner, finishAs(fsm.ServerCurrent)},
 		{Offloaded, always, perform(Unshelve)},
 		{Shelved, always, perform(Offload)},
+		{Resized, w.sourceIsLost, perform(Reset)},
+		{Resized, w.sourceIsDown, w.blockConfirmation},
 		{Resized, always, perform(Confirm)},
 
 		// Begin the method.
@@ -74,18 +76,20 @@ func moveTransitions() []transition {
 	}
 }
 
+// sourceIsLost and sourceIsDown hold for a migration that cannot be confirmed, because only its source can do that.
+func (w *stepWorker) sourceIsLost(t *trackedServer) bool {
+	return t.awaitsConfirmation() && w.hostLost(t.Host) && !w.hosts.alive[t.Host]
+}
+
+func (w *stepWorker) sourceIsDown(t *trackedServer) bool {
+	return t.awaitsConfirmation() && w.hostDown(t.Host) && !w.hosts.inOutage()
+}
+
 // reconnectedTransitions restores the original power state of a server that has its new attachments.
 func (w *stepWorker) reconnectedTransitions() []transition {
-	// Only the source of a migration can confirm it.
-	sourceLost := func(t *trackedServer) bool {
-		return t.awaitsConfirmation() && w.hostLost(t.Host) && !w.hosts.alive[t.Host]
-	}
-	sourceDown := func(t *trackedServer) bool {
-		return t.awaitsConfirmation() && w.hostDown(t.Host) && !w.hosts.inOutage()
-	}
 	return []transition{
-		{Resized, sourceLost, perform(Reset)},
-		{Resized, sourceDown, w.blockConfirmation},
+		{Resized, w.sourceIsLost, perform(Reset)},
+		{Resized, w.sourceIsDown, w.blockConfirmation},
 		{Resized, migratedByRun, perform(Confirm)},
 		{Broken, always, perform(Stop)}, // clears the error
 		{Active, bootedByMove, perform(Stop)},

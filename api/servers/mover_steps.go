@@ -118,7 +118,7 @@ func (w *stepWorker) nextMoveAction(t *trackedServer) Action {
 		return noAction
 	}
 
-	action := applyTransition(moveTransitions(), t)
+	action := applyTransition(w.moveTransitions(), t)
 	if action.choosesHost() && w.destinationMayBeDead(t) {
 		return noAction
 	}
