@@ -112,21 +112,21 @@ func reachWords(r preflight.Reach) Words {
 }
 
 func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
-	lag := Lag(r.Lag)
-	w := Words{Value: cmp.Or(lag, "unknown"), Threshold: fmt.Sprint("replicating, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
+	lag := ShownLag(r.Lag)
+	w := Words{Value: cmp.Or(Lag(r.Lag), "unknown"), Threshold: fmt.Sprint("replicating, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
 	lacks, _ := r.Lacks()
 	switch {
 	case (r.Health == preflight.Unmeasured || r.Health == preflight.Stale) && r.Contact.LagKnown:
 		w.MeasuredAt = r.Contact.At.Time()
 		w.Message = fmt.Sprintf("no member has a recent measurement; the target was up to %s behind at the last contact: a forced failover may lose those writes, and any since",
-			Lag(time.Duration(r.Contact.LagMS)*time.Millisecond))
+			ShownLag(time.Duration(r.Contact.LagMS)*time.Millisecond))
 	case r.Health == preflight.Unmeasured:
 		w.Message = "no member has measured the target yet, so it is unknown what would be lost"
 	case r.Health == preflight.Stale:
 		w.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", r.Age.Round(time.Second))
 	case r.SourceLost && r.Reachable && lacks >= 0 && (r.Contact.LagKnown || r.Replicas.Excluded() > 0):
 		w.Value = Lag(lacks)
-		w.Message = fmt.Sprintf("the target was %s behind when the active site last worked: a forced failover loses those writes, and any that instances have made there since", w.Value)
+		w.Message = fmt.Sprintf("the target was %s behind when the active site last worked: a forced failover loses those writes, and any that instances have made there since", ShownLag(lacks))
 	case r.Health == preflight.Untold:
 		w.Message = "the driver cannot tell whether the target is replicating: check the storage to see what would be lost"
 	case r.Health == preflight.Broken && r.Lag < 0:
@@ -138,7 +138,7 @@ func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	case r.Lag >= preflight.LongLag:
 		w.Message = fmt.Sprintf("the target is replicating, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
 	case mode == fsm.Forced:
-		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", Lag(max(r.Lag, leastLoss)))
+		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", lag)
 	default:
 		w.Message = fmt.Sprintf("the target is replicating, %s behind; nothing is lost", lag)
 	}
@@ -157,14 +157,6 @@ func excludedNote(r *preflight.ReplicaReport) string {
 }
 
 func whyBroken(m preflight.Measurement) string { return cmp.Or(m.Error, "the site is unreachable") }
-
-// Lag returns a replication lag as people see it, or "" if it is negative and so unknown.
-func Lag(lag time.Duration) string {
-	if lag < 0 {
-		return ""
-	}
-	return lag.Round(100 * time.Millisecond).String()
-}
 
 func membersWords(m preflight.Members) Words {
 	follow := m.All - len(m.Absent)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -51,14 +50,11 @@ func Unready(err error, target preflight.Measurement) string {
 	return Error(err)
 }
 
-// leastLoss is the shortest span that is shown as a loss, because "0s" would promise too much.
-const leastLoss = 100 * time.Millisecond
-
 // Loss returns the words that follow "a forced failover loses".
 func Loss(l preflight.Loss) string {
 	parts := []string{"an unknown amount of writes"}
 	if l.Writes >= 0 {
-		parts[0] = "the writes of the last " + Lag(max(l.Writes, leastLoss))
+		parts[0] = "the writes of the last " + ShownLag(l.Writes)
 	}
 	if l.Writes >= 0 && l.SourceLost {
 		parts[0] += " before contact was lost, and any since"

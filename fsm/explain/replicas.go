@@ -14,11 +14,6 @@ import (
 // maxReplicas bounds how many replicas a finding names.
 const maxReplicas = 5
 
-// LagBound is like [Lag] for a known lag, but rounds up, so that it never understates a loss.
-func LagBound(lag time.Duration) string {
-	return (max(lag, 1) + leastLoss - 1).Truncate(leastLoss).String()
-}
-
 // Replica names a volume that may lose more than the others, with the cause and its recovery point.
 func Replica(volumeID string, cause fsm.RecoveryCause, recoveryPoint time.Time) string {
 	point := "unknown"

@@ -54,12 +54,13 @@ func lagWords(s Site) string {
 	return "unknown for " + s.Name
 }
 
-// ShownLag replaces a lag that was rounded to nothing, which would promise too much.
+// ShownLag is [explain.ShownLag] for a lag from the API. A text that is no duration stays as it is.
 func ShownLag(lag string) string {
-	if lag == "0s" {
-		return explain.LagBound(0)
+	parsed, err := time.ParseDuration(lag)
+	if err != nil {
+		return lag
 	}
-	return lag
+	return explain.ShownLag(parsed)
 }
 
 func standingOf(cl client.Cluster, site string) client.Standing {

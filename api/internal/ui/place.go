@@ -165,7 +165,7 @@ func arrowBetween(primary, target, active place) arrow {
 
 func placeOf(cl client.Cluster, s advice.Site) place {
 	p := place{Site: s, Title: s.Name, Lag: "lag unknown"}
-	if lag, err := time.ParseDuration(s.Lag); err == nil {
+	if lag, err := time.ParseDuration(advice.ShownLag(s.Lag)); err == nil {
 		p.Lag = rounded(lag) + " behind"
 		if s.State == client.SiteStandby {
 			p.Lag = "was " + p.Lag
