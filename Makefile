@@ -145,7 +145,7 @@ INTO ?= .
 UI ?=
 #: Flags for terminal, such as TERMINAL='-short -v'
 TERMINAL ?=
-#: Flags for monitoring, such as MONITORING=-update
+#: Flags for monitoring, such as MONITORING=-v
 MONITORING ?=
 #: Which mutants to judge, and how; see scripts/mutants
 MUTANTS ?=
@@ -222,9 +222,9 @@ PROTOGEN := go run ./scripts/protogen
 PROTO    := driverhost/process/driverpb/driver.proto
 
 .PHONY: generate
-generate: ## Generated code and the command-line reference
+generate: ## Generated code, and the references of commands, configuration, metrics and states
 	$(PROTOGEN) $(PROTO) driverhost/python/lockstep_driver
-	go run ./cmd/internal/manual -markdown >docs/reference/cli.md
+	go run ./cmd/internal/manual -references
 
 .PHONY: demo
 demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute

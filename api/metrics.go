@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/metric"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -217,19 +218,24 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, cl *fsm.Cluste
 		if !r.By(c.node) {
 			continue // its own node exports it
 		}
-		send := func(name, help string, value float64) {
-			gauge(out, "lockstep_replication_"+name, help, value, "cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID)
-		}
-		send("target_ready", "1 if a forced failover to the target can work, the target is replicating without a broken replica, and the cluster is not held.", oneIf(ready[r.BackendID]))
-		send("healthy", "1 while replication from the active site to the target is healthy.", oneIf(r.Healthy))
-		send("measured_timestamp_seconds", "Unix time at which the storage last reported the target's replication status.", float64(r.ObservedAt.UnixMilli())/1000)
+		labels := []string{"cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID}
+		gauge(out, "lockstep_replication_target_ready", "1 if a forced failover to the target can work, the target is replicating without a broken replica, and the cluster is not held.",
+			oneIf(ready[r.BackendID]), labels...)
+		gauge(out, "lockstep_replication_healthy", "1 while replication from the active site to the target is healthy.",
+			oneIf(r.Healthy), labels...)
+		gauge(out, "lockstep_replication_measured_timestamp_seconds", "Unix time at which the storage last reported the target's replication status.",
+			float64(r.ObservedAt.UnixMilli())/1000, labels...)
 		if r.Lag >= 0 {
-			send("lag_seconds", "Age of the oldest write that the target may lack; absent if unknown.", r.Lag.Seconds())
+			gauge(out, "lockstep_replication_lag_seconds", "Age of the oldest write that the target may lack; absent if unknown.",
+				r.Lag.Seconds(), labels...)
 		}
 		report := cmp.Or(r.Replicas, &preflight.ReplicaReport{})
-		send("replicating_volumes", "Volumes whose replica receives writes. Like the syncing and the broken ones, 0 unless the driver measures single volumes.", float64(report.Replicating))
-		send("syncing_volumes", "Volumes whose replica is being copied, or is not measured yet. The lag does not cover them.", float64(report.Syncing))
-		send("broken_volumes", "Volumes whose replica receives no writes. The lag does not cover them.", float64(report.Broken))
+		gauge(out, "lockstep_replication_replicating_volumes", "Volumes whose replica receives writes. Like the syncing and the broken ones, 0 unless the driver measures single volumes.",
+			float64(report.Replicating), labels...)
+		gauge(out, "lockstep_replication_syncing_volumes", "Volumes whose replica is being copied, or is not measured yet. The lag does not cover them.",
+			float64(report.Syncing), labels...)
+		gauge(out, "lockstep_replication_broken_volumes", "Volumes whose replica receives no writes. The lag does not cover them.",
+			float64(report.Broken), labels...)
 	}
 }
 
@@ -315,16 +321,7 @@ func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.Sta
 
 // gauge sends one value. Labels alternate between names and values.
 func gauge(out chan<- prometheus.Metric, name, help string, value float64, labels ...string) {
-	var names, values []string
-	for i := 0; i+1 < len(labels); i += 2 {
-		names, values = append(names, labels[i]), append(values, labels[i+1])
-	}
-	desc := prometheus.NewDesc(name, help, names, nil)
-	metric, err := prometheus.NewConstMetric(desc, prometheus.GaugeValue, value, values...)
-	if err != nil {
-		metric = prometheus.NewInvalidMetric(desc, err)
-	}
-	out <- metric
+	out <- metric.Sample(name, help, value, labels...)
 }
 
 func oneIf(yes bool) float64 { //nolint:revive // it is what the flag looks like in a metric

@@ -40,14 +40,14 @@ const (
 
 // States of a site in an [Outlook].
 const (
-	SiteWorking   = "working"   // in use, and a member works with it
-	SiteFailing   = "failing"   // in use and not known to be lost, but unusable, as when it is full
-	SiteLost      = "lost"      // in use, and no member reaches it
-	SiteFollowing = "following" // it follows the site in use
-	SiteStandby   = "standby"   // it answers, and the site that it would follow is lost
-	SiteBehind    = "behind"    // it answers, but does not follow the site in use
-	SiteAway      = "away"      // not in use, and does not answer
-	SiteUnknown   = "unknown"   // no member can tell
+	SiteWorking   = "working"   // the name in the API and in metrics for an active site that is `in use`
+	SiteFailing   = "failing"   // the active site responds with errors, for example because it is full
+	SiteLost      = "lost"      // the active site is unreachable
+	SiteFollowing = "following" // replication to this target is healthy
+	SiteBehind    = "behind"    // the target is reachable, but replication is not healthy: run `lockstep cluster show CLUSTER` to see why
+	SiteStandby   = "standby"   // the target is reachable, and the active site is lost, so you can fail over to this target
+	SiteAway      = "away"      // the target is unreachable
+	SiteUnknown   = "unknown"   // no member has a measurement
 )
 
 // Prospect says whether a failover in one mode can work now.

@@ -55,20 +55,22 @@ type Cause struct {
 	Group   string `json:"group,omitempty"`  // as in [PendingVolumes]
 }
 
-// Causes that only servers have, besides the obstacles and doubts of a [PlannedServer].
+// Causes for which an instance is not protected, besides the obstacles of a [PlannedServer].
 const (
-	CauseNoNova        = "no_nova"
-	CauseNovaSilent    = "nova_silent"
-	CauseNotInNova     = "not_in_nova"
-	CauseNoVolumes     = "no_volumes"
-	CauseOldConnection = "old_connection"
-	CauseNoForecast    = "no_forecast"
-
-	CauseComputeHostDown = "compute_host_down"
+	CauseOldConnection   = "old_connection"    // the instance is still connected to the former primary
+	CauseComputeHostDown = "compute_host_down" // Nova reports the instance's compute host down, which alone starts no failover
+	CauseDeleted         = "deleted"           // recovery would delete the instance to release its volumes
+	CauseNoVolumes       = "no_volumes"        // the instance has no Lockstep volume
 )
 
-// CauseEmptyProject says that the project of a query has neither a volume nor a server.
-const CauseEmptyProject = "empty_project"
+// Causes for which the protection of instances is unknown, besides the doubts of a [PlannedServer].
+const (
+	CauseNoNova       = "no_nova"       // Nova is not configured on the node
+	CauseNovaSilent   = "nova_silent"   // Nova did not respond within 20 s (`--nova-wait`); the web UI waits 3 s, and then offers to wait longer
+	CauseNotInNova    = "not_in_nova"   // an attachment refers to an instance that Nova does not know
+	CauseEmptyProject = "empty_project" // `--project` matched no volume or instance; the flag takes an ID, not a name
+	CauseNoForecast   = "no_forecast"   // the instance uses a group that is active at a different site from its cluster
+)
 
 // SharedCause counts the volumes and servers that have a cause. Its words are those for the first one.
 type SharedCause struct {

@@ -8,40 +8,57 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Cause is why a volume does not count as protected. The API shows these values.
+// Cause is why a volume does not count as protected. The API shows these values, and
+// docs/reference/states.md is generated from the comments of the next two lists.
 type Cause string
 
 // With these causes, a volume is not protected.
 const (
-	NoTarget         Cause = "no_target"
-	Unreplicated     Cause = "unreplicated"
-	LeftBehind       Cause = "left_behind"
-	FailoverPending  Cause = "failover_pending"
-	Switched         Cause = "switched"
-	NotReprotected   Cause = "not_reprotected"
-	TargetLost       Cause = "target_lost"
-	NoFailover       Cause = "no_failover"
-	ReplicaFaulty    Cause = "replica_faulty"  // by a drill
-	ReplicaDiffers   Cause = "replica_differs" // by the background verification
-	ReplicaError     Cause = "replica_error"   // by the driver
-	Misconfigured    Cause = "setup_fault"
-	NeverCopied      Cause = "never_copied"
-	GroupElsewhere   Cause = "group_elsewhere"
-	NotFollowing     Cause = "not_following"
-	Lagging          Cause = "lag"
-	SourceLost       Cause = "source_lost"        // only its replica is left
-	SourceLostUnsure Cause = "source_lost_unsure" // nor is it known whether it has one
+	NoTarget         Cause = "no_target"          // the backend has only one site
+	Unreplicated     Cause = "unreplicated"       // the volume's type is not replicated, or its driver has created no replica
+	FailoverPending  Cause = "failover_pending"   // a forced failover could not read the replica
+	LeftBehind       Cause = "left_behind"        // a failover left the volume at another site
+	Switched         Cause = "switched"           // the volume was promoted or demoted manually
+	NotReprotected   Cause = "not_reprotected"    // replication to the former primary has not resumed
+	TargetLost       Cause = "target_lost"        // the target is unreachable
+	NoFailover       Cause = "no_failover"        // a failover is impossible, for example because no member is running
+	Misconfigured    Cause = "setup_fault"        // replication is misconfigured, for example because a mirroring peer is missing
+	ReplicaFaulty    Cause = "replica_faulty"     // a drill found the replica missing or damaged
+	ReplicaDiffers   Cause = "replica_differs"    // verification found that the replica differs, and has not repaired it
+	ReplicaError     Cause = "replica_error"      // the driver reports a replication error for this volume
+	NotFollowing     Cause = "not_following"      // the driver reports that replication to the target is not working
+	GroupElsewhere   Cause = "group_elsewhere"    // the volume's group is active at another site, and is not replicating to the target
+	Lagging          Cause = "lag"                // the replication lag exceeds the RPO target
+	SourceLost       Cause = "source_lost"        // the active site is lost, and the volume has a replica
+	SourceLostUnsure Cause = "source_lost_unsure" // the active site is lost, and the volume may or may not have a replica
+	NeverCopied      Cause = "never_copied"       // the active site has failed, and the volume was created after the last sync
 )
 
 // With these causes, it is unknown whether a volume is protected.
 const (
-	NoLeader        Cause = "no_leader"
-	NotMeasured     Cause = "not_measured"
-	DriverSilent    Cause = "driver_silent"
-	SomeReplicas    Cause = "some_replicas"    // the driver counts faulty replicas, and names only the first
-	ReplicasMissing Cause = "replicas_missing" // the driver counts fewer than the log
-	Unsynced        Cause = "unsynced"
-	Syncing         Cause = "syncing" // the replica is incomplete, or not measured yet
+	// The volume was created, or its record changed, after the last sync. This clears by itself, but
+	// a busy cloud always has a few such volumes.
+	Unsynced Cause = "unsynced"
+
+	// The replica is being copied, or has not been measured yet.
+	Syncing Cause = "syncing"
+
+	// The driver does not report replication lag. This applies to all Cinder drivers except RBDDriver
+	// with `rbddriver.py`, unless a `replication_probe` is configured and succeeds.
+	DriverSilent Cause = "driver_silent"
+
+	// The driver counts faulty replicas, but names only the first and reports no lag for the rest.
+	// A drill tests each replica.
+	SomeReplicas Cause = "some_replicas"
+
+	// The driver counts fewer replicated volumes than Lockstep does. A drill identifies the missing ones.
+	ReplicasMissing Cause = "replicas_missing"
+
+	// No member has measured replication in the last 30 s.
+	NotMeasured Cause = "not_measured"
+
+	// The node cannot reach a leader.
+	NoLeader Cause = "no_leader"
 )
 
 // NoData is the cause of a volume that is not on the storage yet, or never was.

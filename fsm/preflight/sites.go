@@ -10,16 +10,16 @@ import (
 // SiteState is the condition of a site of a cluster.
 type SiteState string
 
-// Values of SiteState.
+// Values of SiteState. Package client has the same values, and explains each.
 const (
-	SiteWorking   SiteState = "working"   // in use, and a member works with it
-	SiteFailing   SiteState = "failing"   // in use and not known to be lost, but no member can work with it
-	SiteLost      SiteState = "lost"      // in use, and no member reaches it
-	SiteFollowing SiteState = "following" // it follows the active site
-	SiteStandby   SiteState = "standby"   // it answers, and the site that it would follow is lost
-	SiteBehind    SiteState = "behind"    // it answers, but does not follow the active site
-	SiteAway      SiteState = "away"      // not in use, and does not answer
-	SiteUnknown   SiteState = "unknown"   // no member can tell
+	SiteWorking   SiteState = "working"
+	SiteFailing   SiteState = "failing"
+	SiteLost      SiteState = "lost"
+	SiteFollowing SiteState = "following"
+	SiteStandby   SiteState = "standby"
+	SiteBehind    SiteState = "behind"
+	SiteAway      SiteState = "away"
+	SiteUnknown   SiteState = "unknown"
 )
 
 // Site is a site of a cluster, as the members last saw it.

@@ -6,12 +6,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,8 +19,6 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
 )
-
-var update = flag.Bool("update", false, "write the table of docs/reference/metrics.md")
 
 // prometheus is a real server that watches a deployment as docs/monitoring.md says.
 type prometheus struct {
@@ -211,13 +207,7 @@ func comparePage(t *testing.T, exported string) {
 	table := "| metric | type | labels | means |\n|---|---|---|---|\n" + strings.Join(slices.Compact(rows), "")
 	page := read(t, metricsPage)
 	want := tableInDoc.ReplaceAllLiteralString(page, table)
-	if *update {
-		if err := os.WriteFile(metricsPage, []byte(want), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
 	if page != want {
-		t.Errorf("%s differs from what a node exports; 'make monitoring MONITORING=-update' writes:\n%s", metricsPage, table)
+		t.Errorf("%s differs from what a node exports:\n%s", metricsPage, table)
 	}
 }

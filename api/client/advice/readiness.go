@@ -11,6 +11,15 @@ import (
 // The node decides whether a target is ready. This file only words the node's answer, whose code may
 // be newer than this client.
 
+// Entries of the READY column.
+const (
+	readyYes         = "yes"            // a failover can work in either mode
+	readyAfterSync   = "after a sync"   // the target is not replicating or has no recent measurement, so a planned failover may have to copy data first
+	readyAfterRepair = "after a repair" // another readiness condition holds, such as a broken replica
+	readyForcedOnly  = "forced only"    // a planned failover is impossible; the status also shows what a forced failover would lose
+	readyNo          = "no"             // no failover can work
+)
+
 // ReadyWord returns a site's entry in the READY column. Scripts wait for "yes" before a forced
 // failover, so "yes" also means that the site fully protects the cluster.
 func ReadyWord(cl client.Cluster, s Site) string {
@@ -21,13 +30,13 @@ func ReadyWord(cl client.Cluster, s Site) string {
 	needsSync := []string{preflight.CodeNotReplicating, preflight.CodeNotReprotected, preflight.CodeHeld}
 	switch {
 	case s.Mode != client.Planned:
-		return "no"
+		return readyNo
 	case readiness.State == client.TargetReady:
-		return "yes"
+		return readyYes
 	case readiness.State == client.TargetUnknown, slices.Contains(needsSync, readiness.Code):
-		return "after a sync"
+		return readyAfterSync
 	}
-	return "after a repair"
+	return readyAfterRepair
 }
 
 // readiness returns the node's assessment of a target.

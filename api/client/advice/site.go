@@ -13,7 +13,7 @@ type Site struct {
 	InUse bool
 	Lost  bool // it is the active site, and no member reaches it
 	Level Level
-	State string // "in use", "closed", "not demoted", or the state of its [client.Outlook] or [client.OldSite]
+	State string // one of the words below, or the state of its [client.Outlook] or [client.OldSite]
 
 	// Mode is the mode in which a failover to the site can work: planned if both can, and empty
 	// if neither can.
@@ -31,9 +31,17 @@ type Site struct {
 	Measured *client.Replication // nil if the answering node knows no measurement
 }
 
-// siteNotDemoted is the state of a former primary that answers, although the log has it as unreachable.
-// It stays so for as long as its storage cannot read one of the volumes.
-const siteNotDemoted = "not demoted"
+// Words for the state of a site that the API does not have.
+const (
+	// This is the active site, and it is working.
+	siteInUse = "in use"
+
+	// On the active site: the cluster is held to prevent split brain. On a former primary: the site is demoted.
+	siteClosed = "closed"
+
+	// The former primary responds, but is not demoted yet. It stays so while its storage cannot read one of the volumes.
+	siteNotDemoted = "not demoted"
+)
 
 // Sites returns the sites of a cluster, the primary first.
 func Sites(cl client.Cluster) (sites []Site) {
@@ -103,9 +111,9 @@ func (s Site) condition(cl client.Cluster, state string) (Level, string) {
 	case state == client.SiteLost || state == client.SiteFailing || state == client.SiteAway:
 		return Bad, state
 	case s.InUse && cl.Held:
-		return Bad, "closed"
+		return Bad, siteClosed
 	case state == client.SiteWorking:
-		return Good, "in use"
+		return Good, siteInUse
 	case former.State == client.OldSiteUnreachable && state == client.SiteBehind:
 		return Warn, siteNotDemoted
 	case wasPrimary:
@@ -137,7 +145,7 @@ func (s Site) asTarget(o client.Outlook) Site {
 		s.Ready = say(level, "ready")
 	case o.Forced.Possible:
 		s.Mode = client.Forced
-		s.Ready = say(level, "forced only")
+		s.Ready = say(level, readyForcedOnly)
 	default:
 		s.Ready = say(Warn, "not ready")
 		s.WhyNot = o.Forced.WhyNot

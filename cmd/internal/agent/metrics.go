@@ -3,6 +3,7 @@ package agent
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockstep-storage/lockstep/api/metric"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -12,10 +13,6 @@ type driverCollector struct{ hosts *driverhost.Host }
 
 var _ prometheus.Collector = (*driverCollector)(nil)
 
-func describe(name, help string) *prometheus.Desc {
-	return prometheus.NewDesc("lockstep_"+name, help, []string{"host"}, nil)
-}
-
 // Describe implements [prometheus.Collector].
 func (c *driverCollector) Describe(ch chan<- *prometheus.Desc) {
 	prometheus.DescribeByCollect(c, ch)
@@ -23,24 +20,20 @@ func (c *driverCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements [prometheus.Collector].
 func (c *driverCollector) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64, host string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, host)
-	}
 	for host, driver := range c.hosts.Drivers() {
-		ch <- prometheus.MustNewConstMetric(describe("driver_opened_total", "Drivers that were started."),
-			prometheus.CounterValue, float64(driver.Opened), host)
+		ch <- metric.Sample("lockstep_driver_opened_total", "Drivers that were started.", float64(driver.Opened), "host", host)
 		stuck := 0.0
 		if driver.Stuck {
 			stuck = 1
 		}
-		gauge(describe("driver_stuck", "1 while processes of the driver cannot be ended: power the node off."), stuck, host)
+		ch <- metric.Sample("lockstep_driver_stuck", "1 while processes of the driver cannot be ended: power the node off.", stuck, "host", host)
 	}
 	for host, stats := range c.hosts.Stats() {
-		gauge(describe("backend_capacity_gib", "Capacity of the active site."), stats.TotalCapacityGiB, host)
-		gauge(describe("backend_free_gib", "Free capacity of the active site."), stats.FreeCapacityGiB, host)
+		ch <- metric.Sample("lockstep_backend_capacity_gib", "Capacity of the active site.", stats.TotalCapacityGiB, "host", host)
+		ch <- metric.Sample("lockstep_backend_free_gib", "Free capacity of the active site.", stats.FreeCapacityGiB, "host", host)
 		at := float64(stats.At.UnixMilli()) / 1000
-		gauge(describe("backend_measured_timestamp_seconds", "Unix time of the last measurement of the backend."), at, host)
-		gauge(describe("backend_measured_seconds", "Earlier name of lockstep_backend_measured_timestamp_seconds."), at, host)
+		ch <- metric.Sample("lockstep_backend_measured_timestamp_seconds", "Unix time of the last measurement of the backend.", at, "host", host)
+		ch <- metric.Sample("lockstep_backend_measured_seconds", "Earlier name of lockstep_backend_measured_timestamp_seconds.", at, "host", host)
 	}
 }
 

@@ -254,9 +254,8 @@ func (s *security) Collect(ch chan<- prometheus.Metric) {
 }
 
 func expiryDescs() []*prometheus.Desc {
-	const name = "lockstep_tls_not_after_timestamp_seconds"
 	return []*prometheus.Desc{
-		prometheus.NewDesc(name, "Unix time at which the certificate in use expires: ca, node or api.", []string{"use"}, nil),
-		prometheus.NewDesc("lockstep_tls_not_after_seconds", "Earlier name of "+name+".", []string{"use"}, nil),
+		prometheus.NewDesc("lockstep_tls_not_after_timestamp_seconds", "Unix time at which the certificate in use expires: ca, node or api.", []string{"use"}, nil),
+		prometheus.NewDesc("lockstep_tls_not_after_seconds", "Earlier name of lockstep_tls_not_after_timestamp_seconds.", []string{"use"}, nil),
 	}
 }

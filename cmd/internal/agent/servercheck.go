@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockstep-storage/lockstep/api/metric"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -96,11 +97,10 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 }
 
 func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, error), state *fsm.State, q servers.Question) (servers.Plan, []prometheus.Metric) {
-	gauge := func(name, help string, value int) prometheus.Metric {
-		desc := prometheus.NewDesc("lockstep_servers_"+name, help, []string{"cluster", "backend_id"}, nil)
-		return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), q.Cluster, q.Target)
+	labels := []string{"cluster", q.Cluster, "backend_id", q.Target}
+	checkFailed := func(value float64) prometheus.Metric {
+		return metric.Sample("lockstep_servers_check_failed", "1 if the last check got no answer from Nova.", value, labels...)
 	}
-	const failed = "1 if the last check got no answer from Nova."
 	var plan servers.Plan
 	survey, err := ask()
 	if err == nil {
@@ -108,12 +108,15 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, er
 	}
 	if err != nil {
 		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
-		return servers.Plan{}, []prometheus.Metric{gauge("check_failed", failed, 1)}
+		return servers.Plan{}, []prometheus.Metric{checkFailed(1)}
 	}
 	return plan, []prometheus.Metric{
-		gauge("check_failed", failed, 0),
-		gauge("checked", "Servers of Nova that use volumes of the cluster.", len(plan.Servers)),
-		gauge("blocked", "Instances that could not be recovered after a forced failover to the site.", plan.Count(servers.Blocked)),
-		gauge("unknown", "Instances for which it is unknown whether they could be recovered.", plan.Count(servers.Unknown)),
+		checkFailed(0),
+		metric.Sample("lockstep_servers_checked", "Servers of Nova that use volumes of the cluster.",
+			float64(len(plan.Servers)), labels...),
+		metric.Sample("lockstep_servers_blocked", "Instances that could not be recovered after a forced failover to the site.",
+			float64(plan.Count(servers.Blocked)), labels...),
+		metric.Sample("lockstep_servers_unknown", "Instances for which it is unknown whether they could be recovered.",
+			float64(plan.Count(servers.Unknown)), labels...),
 	}
 }

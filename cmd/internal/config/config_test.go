@@ -257,17 +257,6 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestDocsShowTheExample(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../../docs/reference/configuration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(page), "```yaml\n"+config.Example()+"```\n") {
-		t.Error("docs/reference/configuration.md differs from 'lockstep config example'")
-	}
-}
-
 // A relative data directory does not depend on the directory in which the agent starts.
 func TestRelativeDataDirIsBesideTheFile(t *testing.T) {
 	t.Parallel()

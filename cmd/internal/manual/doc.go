@@ -3,6 +3,8 @@
 //
 //	go run ./cmd/internal/manual DIR VERSION DATE
 //
-// Each command that 'lockstep --help' lists has a page, with its subcommands. With the single
-// argument -markdown, manual prints docs/reference/cli.md instead.
+// Each command that 'lockstep --help' lists has a page, with its subcommands.
+//
+// With the single argument -references, at the root of the repository, manual updates the generated
+// pages of docs/reference instead: see references.go.
 package main

@@ -12,12 +12,15 @@ import (
 )
 
 func main() {
-	if len(os.Args) == 2 && os.Args[1] == "-markdown" {
-		fmt.Fprint(os.Stdout, reference(cli.Commands()))
+	if len(os.Args) == 2 && os.Args[1] == "-references" {
+		if err := writeReferences("."); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
 		return
 	}
 	if len(os.Args) != 4 {
-		fmt.Fprintln(os.Stderr, "usage: manual DIR VERSION DATE, or manual -markdown")
+		fmt.Fprintln(os.Stderr, "usage: manual DIR VERSION DATE, or manual -references")
 		os.Exit(2)
 	}
 	for name, text := range pages(cli.Commands(), os.Args[2], os.Args[3]) {

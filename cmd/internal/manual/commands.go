@@ -17,8 +17,8 @@ This page has the same text as ` + "`lockstep help COMMAND`" + `. See also [Usin
 // referenceWidth is the column at which the reference wraps the descriptions of flags.
 const referenceWidth = 100
 
-// reference returns the command-line reference as one Markdown page.
-func reference(root *cobra.Command) string {
+// commandsPage returns the command-line reference as one Markdown page.
+func commandsPage(root *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString(referenceIntroduction)
 
