@@ -354,7 +354,7 @@ previous-program:
 		cd "$$source"; $(subst version=,version=previous-,$(GOBUILD)) -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep
 
 .PHONY: disaster
-disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
+disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md and docs/failover.md; upgrade and roll back
 	$(INSTALL) $(NEEDS_disaster)
 	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
 

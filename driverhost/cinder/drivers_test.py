@@ -1,4 +1,4 @@
-"""Loads every active/active driver of Cinder, and compares what happens with the table in docs/cinder-drivers.md."""
+"""Loads every active/active driver of Cinder, and compares what happens with the table in docs/reference/cinder-drivers.md."""
 import contextlib
 import importlib.metadata
 import os
@@ -16,7 +16,7 @@ objects.register_all()
 
 from cinder.interface import util
 
-PAGE = pathlib.Path(__file__).resolve().parent.parent.parent / "docs/cinder-drivers.md"
+PAGE = pathlib.Path(__file__).resolve().parent.parent.parent / "docs/reference/cinder-drivers.md"
 NEEDED = {"powermax_array": "000197800123", "powermax_srp": "SRP_1", "powermax_port_groups": "[a]", "lightos_api_address": "127.0.0.1", "lightos_jwt": "x",
           "netapp_login": "login", "netapp_password": "password", "netapp_server_hostname": "127.0.0.1", "netapp_vserver": "v",
           "pool_name": "p", "host_group": "g", "export_ports": "p00"}  # without them, drivers stop before they ask their arrays

@@ -1,4 +1,4 @@
-"""Destroys all nodes, their state and both sites, and types docs/backup-recovery.md in a new deployment.
+"""Destroys all nodes, their state and both sites, and types the recovery of docs/backups.md in a new deployment.
 
 Only Keystone, Barbican and the store survive. The store is Swift behind Keystone, and then radosgw's S3 over TLS.
 """
@@ -17,7 +17,7 @@ from lab import HERE, Lab, expect, say, until
 from typist import Typist, commands
 from user import User, answers
 
-MANUAL = HERE.parents[1] / "docs/backup-recovery.md"
+MANUAL = HERE.parents[1] / "docs/backups.md"
 DATA_SIZE = 1 << 20
 JOB_TIMEOUT = 600  # seconds
 SCHEDULE = "lockstep volume backup schedule set nightly --type replicated --every 8784h --keep 1"

@@ -20,6 +20,12 @@ import (
 // "..." stands for anything in a line.
 const runbooksPage = "../../docs/runbooks.md"
 
+// siteLossPage is one runbook in the same format, with a section for each stage.
+const siteLossPage = "../../docs/failover.md"
+
+// siteLoss is the title of that page.
+const siteLoss = "Recover from a site loss"
+
 // runbook is one section of the page.
 type runbook struct {
 	title  string
@@ -35,10 +41,17 @@ type step struct {
 
 var prompt = regexp.MustCompile(`^(node\d|all)?\$ (.+)$`)
 
-// readRunbooks reads the page.
+// readRunbooks reads both pages. It leaves the rescue of unreplicated writes to
+// scripts/packages/test, which types that section.
 func readRunbooks(t *testing.T) []*runbook {
 	t.Helper()
-	return readSections(t, runbooksPage)
+	recovery := &runbook{title: siteLoss}
+	for _, stage := range readSections(t, siteLossPage) {
+		if stage.title != "Rescue unreplicated writes" {
+			recovery.blocks = append(recovery.blocks, stage.blocks...)
+		}
+	}
+	return append(readSections(t, runbooksPage), recovery)
 }
 
 // readSections reads any page that shows terminal sessions in the format of the runbooks.

@@ -57,7 +57,7 @@ func scenarios() map[string]scenario {
 			},
 			ends: (*deployment).worksAsBefore,
 		},
-		"A site is gone": {
+		siteLoss: {
 			setup: setup{sites: []string{"default", "site-b", witness}, driver: exampleDriver()},
 			parts: []part{
 				{happens: (*deployment).loseTheFirstSite, before: truth{lost: true, next: "lockstep failover prod@files site-b"}, after: moved},

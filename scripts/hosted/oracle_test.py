@@ -85,7 +85,7 @@ def differences(cinder, lockstep):
 
 def excused():
     """Return the patterns of the known differences, from their table in the manual."""
-    table = (CHECKOUT / "docs/cinder-drivers.md").read_text().partition("## What differs from Cinder")[2].partition("\n#")[0]
+    table = (CHECKOUT / "docs/reference/cinder-drivers.md").read_text().partition("## What differs from Cinder")[2].partition("\n#")[0]
     return [pattern for row in re.findall(r"^\| (`.*?) \|", table, re.M) for pattern in re.findall(r"`(.*?)`", row)]
 
 

@@ -46,7 +46,7 @@ func TestTheOpenStackGuideWorksAsWritten(t *testing.T) {
 	r.checkOutage()
 
 	// The zone settings are valid within a backend, which is the last entry of the file.
-	zones := regexp.MustCompile(`(?m)^\b`).ReplaceAllString(r.snippet("openstack.md", "Availability zones"), "    ")
+	zones := regexp.MustCompile(`(?m)^\b`).ReplaceAllString(r.snippet("sites.md", "A zone per site"), "    ")
 	r.Write("zones.yaml", r.read(r.Nodes[0].Config)+zones)
 	r.shell("lockstep config validate zones.yaml")
 

@@ -77,7 +77,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.cluster }} is down: its active site is lost, or no member works. lockstep status says what to do."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-site-is-gone
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#recover-from-a-site-loss
       - alert: LockstepClusterHeld
         expr: max by (job, cluster) (lockstep_cluster_held) == 1
         labels: {severity: critical}
@@ -377,28 +377,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The newest backup of some volumes in {{ $labels.job }} has failed or is not restorable."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
       - alert: LockstepVolumeBackupOverdue
         expr: max by (job, schedule) (lockstep_backup_schedule_overdue_volumes) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Backup schedule {{ $labels.schedule }} has not backed up some volumes for two periods."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
       - alert: LockstepVolumeBackupOnSiteOnly
         expr: max by (job, schedule) (lockstep_backup_schedule_on_site_only_volumes) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Backup schedule {{ $labels.schedule }} has no recent off-site backup of some volumes."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
       - alert: LockstepVolumeLeftBackupSchedule
         expr: max by (job, schedule) (lockstep_backup_schedule_unscheduled_volumes) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Some volumes have left backup schedule {{ $labels.schedule }}, and get no backups."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
       - alert: LockstepRetentionChangePending
         expr: max by (job) (lockstep_retention_delayed_changes) > 0
         labels: {severity: critical}
@@ -454,11 +454,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} could not write all audit records."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#rotation-and-missing-records
       - alert: LockstepLoginsRejected
         expr: 'sum by (job) (rate(lockstep_http_request_duration_seconds_count{code="401"}[5m])) > 0.5'
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The nodes reject {{ $value | humanize }} logins per second."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#rotation-and-missing-records

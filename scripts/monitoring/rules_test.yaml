@@ -124,7 +124,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
             exp_annotations:
               summary: "Cluster prod@files is down: its active site is lost, or no member works. lockstep status says what to do."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-site-is-gone
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#recover-from-a-site-loss
   - name: LockstepClusterDown with a lost site
     interval: 1m
     input_series:
@@ -138,7 +138,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
             exp_annotations:
               summary: "Cluster prod@files is down: its active site is lost, or no member works. lockstep status says what to do."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-site-is-gone
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#recover-from-a-site-loss
   - name: LockstepClusterHeld
     interval: 1m
     input_series:
@@ -379,7 +379,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "The newest backup of some volumes in lockstep has failed or is not restorable."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
   - name: LockstepVolumeBackupOverdue
     interval: 1m
     input_series:
@@ -392,7 +392,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, schedule: nightly}
             exp_annotations:
               summary: "Backup schedule nightly has not backed up some volumes for two periods."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
   - name: LockstepVolumeBackupOnSiteOnly
     interval: 1m
     input_series:
@@ -405,7 +405,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, schedule: nightly}
             exp_annotations:
               summary: "Backup schedule nightly has no recent off-site backup of some volumes."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
   - name: LockstepVolumeLeftBackupSchedule
     interval: 1m
     input_series:
@@ -418,7 +418,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, schedule: nightly}
             exp_annotations:
               summary: "Some volumes have left backup schedule nightly, and get no backups."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backup-schedules.md#monitor-backups
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/backups.md#monitor-backups
   - name: LockstepRetentionChangePending
     interval: 1m
     input_series:
@@ -527,7 +527,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 could not write all audit records."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#rotation-and-missing-records
   - name: LockstepLoginsRejected
     interval: 1m
     input_series:
@@ -540,7 +540,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep}
             exp_annotations:
               summary: "The nodes reject 1 logins per second."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/audit.md#rotation-and-missing-records
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#rotation-and-missing-records
   - name: LockstepRunStopped
     interval: 1m
     input_series:

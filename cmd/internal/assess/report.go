@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// Report is the result of an assessment. Scripts read its JSON, which docs/assess.md describes.
+// Report is the result of an assessment. Scripts read its JSON, which docs/reference/assess.md describes.
 type Report struct {
 	Verdict        string    `json:"verdict"` // the worst one of a volume or a server
 	At             time.Time `json:"assessed_at"`

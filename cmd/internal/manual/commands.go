@@ -11,7 +11,7 @@ const referenceIntroduction = `# Command-line reference
 
 <!-- Generated from the help texts by "make generate". Do not edit. -->
 
-This page has the same text as ` + "`lockstep help COMMAND`" + `. See also [Using the command line](../command-line.md) and [Exit codes](exit-codes.md).
+This page has the same text as ` + "`lockstep help COMMAND`" + `. See also [how to connect](../monitoring.md#command-line-and-web-ui) and [Exit codes](exit-codes.md).
 `
 
 // referenceWidth is the column at which the reference wraps the descriptions of flags.
