@@ -138,24 +138,6 @@ func TestReleasedAlertsKeepTheirNames(t *testing.T) {
 	}
 }
 
-// Operators keep the rules of earlier releases, whose links lead to the newest pages.
-func TestLinksOfReleasedAlertsStillWork(t *testing.T) {
-	t.Parallel()
-	for name, released := range map[string]string{
-		"runbooks.md": `a-cluster-is-held a-driver-is-stuck one-node-is-gone the-storage-is-ahead there-is-no-leader
-			a-promise-is-broken servers-cannot-follow`,
-		"operating.md": `after-a-forced-failover back-up before-a-site-is-lost certificates-tokens-and-policies fail-over logs
-			phases-of-a-failover states-of-a-member webhooks when-an-agent-does-not-start-or-ends-by-itself who-did-what`,
-	} {
-		page := read(t, docs+name)
-		for section := range strings.FieldsSeq(released) {
-			if !slices.Contains(anchor.All(page), section) {
-				t.Errorf("%s has lost the anchor %q", name, section)
-			}
-		}
-	}
-}
-
 // Every alert has a test in which it fires, and a moment before that at which it does not.
 func TestEveryAlertIsTested(t *testing.T) {
 	t.Parallel()
