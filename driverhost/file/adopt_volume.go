@@ -297,7 +297,7 @@ func (s *site) release(ctx context.Context, name, as string) error {
 			return err
 		}
 	}
-	if err := remove(place+tmpSuffix, s.file(sealsDir, name), s.blockMap(name), s.blockMap(name)+tmpSuffix, meta, meta+tmpSuffix); err != nil {
+	if err := remove(place+tmpSuffix, s.file(sealsDir, name), s.file(sealsDir, name+tmpSuffix), s.blockMap(name), s.blockMap(name)+tmpSuffix, meta, meta+tmpSuffix); err != nil {
 		return err
 	}
 	return s.syncDir(s.file("meta"))

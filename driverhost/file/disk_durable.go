@@ -22,6 +22,14 @@ type disk struct{ sync func(f *os.File) error }
 // loss. The caller holds the lock that orders the writers of path. If the error is an
 // [unchanged], path is as it was.
 func (d disk) replaceFile(path string, data []byte) error {
+	if err := d.swapFile(path, data); err != nil {
+		return err
+	}
+	return d.syncDir(filepath.Dir(path))
+}
+
+// swapFile is like replaceFile, but the former content may return after a power loss.
+func (d disk) swapFile(path string, data []byte) error {
 	tmp := path + tmpSuffix
 	err := d.writeSynced(tmp, data)
 	if err == nil {
@@ -31,7 +39,7 @@ func (d disk) replaceFile(path string, data []byte) error {
 		_ = remove(tmp) // it may have taken the last free space
 		return unchanged{err}
 	}
-	return d.syncDir(filepath.Dir(path))
+	return nil
 }
 
 // unchanged is the error of a change that had no effect.

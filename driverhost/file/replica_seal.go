@@ -83,12 +83,13 @@ func (s *site) commitSeal(name string, l seal) error {
 	return s.syncDir(s.file(sealsDir))
 }
 
+// storeSeal replaces the file by a rename, because rounds and verifications read it without the site's lock.
 func (s *site) storeSeal(d disk, name string, l seal) error {
 	data, err := json.Marshal(l)
 	if err := errors.Join(err, s.makeDir(s.file(sealsDir))); err != nil {
 		return err
 	}
-	return d.writeSynced(s.file(sealsDir, name), append(data, '\n'))
+	return d.swapFile(s.file(sealsDir, name), append(data, '\n'))
 }
 
 // breakSeal removes a seal for good. Its file then descends from no other copy.
@@ -121,7 +122,7 @@ func (s *site) dropSeal(name, done string) error {
 			return nil
 		}
 	}
-	return remove(s.file(sealsDir, name))
+	return remove(s.file(sealsDir, name), s.file(sealsDir, name+tmpSuffix))
 }
 
 // doubt makes the next round read a replica, and mend it. The caller holds the site's lock.

@@ -242,23 +242,10 @@ func (v *verification) read(ctx context.Context, name string, offset int64) (map
 func (v *verification) awaitRepair(ctx context.Context, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, repairWait)
 	defer cancel()
-	for v.isDoubted(ctx, name) {
+	for v.holder.readSeal(name).Doubted {
 		if sleep.For(ctx, 50*time.Millisecond) != nil {
 			return false
 		}
 	}
 	return true
-}
-
-// isDoubted confirms the end of a doubt under the site's lock, because a seal is empty while a round writes it.
-func (v *verification) isDoubted(ctx context.Context, name string) bool {
-	if v.holder.readSeal(name).Doubted {
-		return true
-	}
-	doubted := true
-	err := v.holder.exclusive(ctx, func(siteState) error {
-		doubted = v.holder.readSeal(name).Doubted
-		return nil
-	})
-	return doubted || err != nil
 }
