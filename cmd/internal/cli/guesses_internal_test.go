@@ -62,3 +62,24 @@ func TestATypoNeverLeadsToADestructiveCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestAMistypedFlagGetsASuggestion(t *testing.T) {
+	t.Parallel()
+	for typo, want := range map[string]string{
+		"volume create --szie 1": "unknown flag: --szie: did you mean --size?",
+		"status --verbos":        "unknown flag: --verbos: did you mean --verbose?",
+		"status --ouptut=json":   "unknown flag: --ouptut: did you mean --output?",
+		"switchover --dryrun":    "unknown flag: --dryrun: did you mean --dry-run?",
+		"switchover --dry":       "unknown flag: --dry: did you mean --dry-run?",
+		"switchover --test":      "unknown flag: --test",
+		"status --bogus":         "unknown flag: --bogus",
+		"status -Z":              "unknown shorthand flag: 'Z' in -Z",
+	} {
+		var out strings.Builder
+		code := Main(t.Context(), Process{Args: strings.Fields(typo), Out: &out, Err: &out})
+		message, _, _ := strings.Cut(out.String(), "\n")
+		if code != term.ExitUsage || !strings.HasSuffix(message, want) {
+			t.Errorf("%s: exit code %d, message %q, want %q", typo, code, message, want)
+		}
+	}
+}

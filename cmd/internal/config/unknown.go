@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/spelling"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 )
 
@@ -29,9 +30,7 @@ func unknownKey(root ast.Node, err *yaml.UnknownFieldError) string {
 	if len(allowed) == 0 {
 		return err.Message
 	}
-	is = strings.ToLower(is)
-	near := slices.MinFunc(allowed, func(x, y string) int { return edits(is, x) - edits(is, y) })
-	if edits(is, near) <= 1+len(is)/5 {
+	if near := spelling.Nearest(strings.ToLower(is), allowed); near != "" {
 		return fmt.Sprintf("%s: did you mean %q?", err.Message, near)
 	}
 	return fmt.Sprintf("%s: must be one of %s", err.Message, strings.Join(allowed, ", "))
@@ -68,25 +67,4 @@ func keysOf(section reflect.Type) map[string]reflect.Type {
 		}
 	}
 	return keys
-}
-
-// edits returns how many characters must be added, removed or replaced to make y of x.
-func edits(x, y string) int {
-	row := make([]int, len(y)+1) // distances of the part of x so far to each part of y
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(x) {
-		before := row[0]
-		row[0]++
-		for j := range len(y) {
-			replaced := before
-			if x[i] != y[j] {
-				replaced++
-			}
-			before = row[j+1]
-			row[j+1] = min(replaced, before+1, row[j]+1)
-		}
-	}
-	return row[len(y)]
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/spelling"
 )
 
 // Arguments checks positional arguments by name. A name in brackets is optional. An empty
@@ -112,12 +114,17 @@ func (s *single) Set(text string) error {
 }
 
 // flagError rewrites pflag's error for an invalid value to name the flag, the value and
-// what is allowed.
+// what is allowed. For a mistyped flag, it suggests the right one.
 func flagError(cmd *cobra.Command, err error) error {
 	// After an unknown subcommand, all its flags are unknown too. Report the subcommand.
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
 			return err
+		}
+	}
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		if meant := flagLike(cmd, unknown.GetSpecifiedName()); meant != "" {
+			return fmt.Errorf("%w: did you mean --%s?", err, meant)
 		}
 	}
 	wrong, ok := errors.AsType[*pflag.InvalidValueError](err)
@@ -136,6 +143,27 @@ func flagError(cmd *cobra.Command, err error) error {
 		allowed = fmt.Sprintf("in hours: type %dh", days*24)
 	}
 	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)
+}
+
+// flagLike returns the listed flag of cmd that is spelled like typed, or else begins with it, or "".
+func flagLike(cmd *cobra.Command, typed string) string {
+	const shortest = 3 // fewer letters are like too many flags
+	if len(typed) < shortest {
+		return ""
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
+	if near := spelling.Nearest(typed, names); near != "" {
+		return near
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, typed) }); i >= 0 {
+		return names[i]
+	}
+	return ""
 }
 
 // MustHave makes flags required. It sets cobra's annotation itself, because
