@@ -120,11 +120,25 @@ func listDelayedChanges(x *web.Exchange) (any, error) {
 	for c := range x.State.DelayedChanges() {
 		views = append(views, client.DelayedChange{
 			Kind: string(c.Kind), Subject: c.Subject, Description: explain.DelayedChange(c),
-			RequestedAt: c.RequestedAt.Time(), DueAt: now.Add(max(c.Due-x.State.RetentionClock(), 0)),
+			RequestedAt: c.RequestedAt.Time(), DueAt: dueAt(x.State, c, now),
 		})
 	}
 	slices.SortStableFunc(views, func(a, b client.DelayedChange) int { return a.DueAt.Compare(b.DueAt) })
 	return map[string]any{"changes": views}, nil
+}
+
+// dueAt estimates when a delayed change takes effect. A volume that expires earlier is purged then.
+func dueAt(state *fsm.State, c fsm.DelayedChange, now time.Time) time.Time {
+	due := now.Add(max(c.Due-state.RetentionClock(), 0))
+	v, known := state.Volume(c.Subject)
+	if c.Kind != fsm.ChangePurgeVolume || !known {
+		return due
+	}
+	expiry := state.ExpiryOf(&v, fsm.TimeOf(now)).Time()
+	if !expiry.IsZero() && expiry.Before(due) {
+		return expiry
+	}
+	return due
 }
 
 // cancelDelayedChanges answers DELETE /v1/retention/changes.

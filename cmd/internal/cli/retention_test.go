@@ -2,9 +2,14 @@ package cli_test
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -89,4 +94,51 @@ func TestAnUnknownScheduleOrDeletedBackupGetsNoHintAboutClusters(t *testing.T) {
 			t.Errorf("%s says %q", line, said)
 		}
 	}
+}
+
+func TestTheDeletionOfARetainedVolumeIsReportedAsDoneBeforeItsNote(t *testing.T) {
+	t.Parallel()
+	n := startVaultNode(t)
+	for _, flags := range []string{"", " --wait"} {
+		volume := n.create("volume create --size 1")
+		var screen strings.Builder
+		args := strings.Fields("volume delete " + volume + flags + " --addr " + n.addr)
+		cli.Main(t.Context(), cli.Process{Args: args, Out: &screen, Err: &screen})
+		if want := "deleted " + volume + "\nnote: the data"; !strings.HasPrefix(screen.String(), want) {
+			t.Errorf("got %q, want it to begin with %q", screen.String(), want)
+		}
+	}
+}
+
+func TestALockedPurgeIsDueNoLaterThanTheVolumeExpires(t *testing.T) {
+	t.Parallel()
+	n := startVaultNode(t)
+	n.expect("volume retention set --period 1h", term.ExitDone)
+	volume := n.create("volume create --size 1")
+	n.expect("volume delete "+volume, term.ExitDone)
+	n.expect("volume retention set --lock 2d", term.ExitDone)
+	n.expect("volume deleted purge "+volume+" --yes", term.ExitDone, "delays")
+
+	var changes []client.DelayedChange
+	n.must(json.Unmarshal([]byte(n.expect("volume retention changes -o json", term.ExitDone)), &changes))
+	if len(changes) != 1 {
+		t.Fatalf("got the changes %+v, want one", changes)
+	}
+	if wait := changes[0].DueAt.Sub(changes[0].RequestedAt); wait.Round(time.Hour) != time.Hour {
+		t.Errorf("the purge is due after %s, but the volume expires after an hour", wait)
+	}
+}
+
+func TestForgetTakesTheShortIDOfABackupOfAnotherProject(t *testing.T) {
+	t.Parallel()
+	n := startVaultNode(t)
+	token := filepath.Join(n.dir, "token")
+	n.write(token, os.O_CREATE, "owner:shop")
+	n.create("volume create --size 1 --name db --token-file " + token)
+	backup := n.create("volume backup create db --name monday --token-file " + token)
+
+	n.expect("volume backup forget monday --yes", term.ExitRefused, "in your project")
+	n.expect("volume backup forget "+backup[:4]+" --yes", term.ExitRefused, "too short")
+	n.expect("volume backup forget "+backup[:8]+" --yes", term.ExitDone, "removed")
+	n.expect("volume backup show "+backup, term.ExitRefused)
 }

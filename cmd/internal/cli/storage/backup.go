@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/google/uuid"
@@ -39,14 +40,41 @@ func backupForgetCommand(a *term.App) *cobra.Command {
 		kind: fsm.ChangeForgetBackup, action: "forgetting a backup",
 		warning: "This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.",
 		remove: func(ctx context.Context, c *client.Client, typed string) (id, done string, err error) {
-			b, err := findBackup(ctx, c, typed, term.ToChange)
-			if err != nil && uuid.Validate(typed) != nil { // a whole id may be that of a deleted backup
+			id, err = findBackupToForget(ctx, c, typed)
+			if err != nil {
 				return "", "", err
 			}
-			id = cmp.Or(b.ID, typed)
 			return id, "removed " + typed, c.ForgetVolumeBackup(ctx, id)
 		},
 	}.complete(a, &cobra.Command{Use: "forget BACKUP", Short: "Forget a backup whose store will not come back", Args: term.Arguments("BACKUP")})
+}
+
+// findBackupToForget also takes the id of a deleted backup, or of one in another project. A name
+// counts only in the user's own project, because tenants choose names.
+func findBackupToForget(ctx context.Context, c *client.Client, typed string) (string, error) {
+	if uuid.Validate(typed) == nil {
+		return typed, nil
+	}
+	own, notOwn := findBackup(ctx, c, typed, term.ToChange)
+	if term.ExitCode(notOwn) != term.ExitRefused {
+		return own.ID, notOwn
+	}
+
+	// Not every user may read these lists. The refusal then asks for the whole id.
+	live, _ := term.Collect(c.VolumeBackups(ctx, client.VolumeBackupFilter{AllProjects: true}))
+	deleted, _ := c.DeletedBackups(ctx)
+	var ids []string
+	for _, b := range live {
+		ids = append(ids, b.ID)
+	}
+	for _, b := range deleted {
+		ids = append(ids, b.ID)
+	}
+	id, err := term.FullID("volume backup", typed, term.ToChange, ids)
+	if err == nil && !slices.Contains(ids, id) {
+		return "", notOwn
+	}
+	return id, err
 }
 
 func backupCreateCommand(a *term.App) *cobra.Command {

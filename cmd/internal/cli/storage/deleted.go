@@ -94,15 +94,24 @@ func findDeleted(ctx context.Context, c *client.Client, project, typed string) (
 	return client.DeletedVolume{}, term.Exit(term.ExitRefused, err)
 }
 
-// noteRetained says if a deleted volume can be restored. It ignores errors, because only operators may ask.
-func noteRetained(ctx context.Context, a *term.App, c *client.Client, project, typed string) {
+// findRetained finds a deleted volume that can be restored, if the output has room for a note about it.
+// It ignores errors, because only operators may ask.
+func findRetained(ctx context.Context, a *term.App, c *client.Client, project, typed string) (client.DeletedVolume, bool) {
 	if a.Output != term.FormatTable {
-		return
+		return client.DeletedVolume{}, false
 	}
 	v, err := findDeleted(ctx, c, project, typed)
-	if err != nil || v.State != "retained" {
-		return
+	return v, err == nil && v.State == "retained"
+}
+
+// noteRetained says if a deleted volume can be restored.
+func noteRetained(ctx context.Context, a *term.App, c *client.Client, project, typed string) {
+	if v, ok := findRetained(ctx, a, c, project, typed); ok {
+		sayHowToUndelete(a, v)
 	}
+}
+
+func sayHowToUndelete(a *term.App, v client.DeletedVolume) {
 	until := "it is purged"
 	if !v.ExpiresAt.IsZero() {
 		until = term.Clock(v.ExpiresAt)

@@ -85,7 +85,11 @@ func volumeDeleteCommand(a *term.App) *cobra.Command {
 			if err := c.DeleteVolume(ctx, v.ID); err != nil {
 				return err
 			}
-			noteRetained(ctx, a, c, v.Project, v.ID)
+			if retained, ok := findRetained(ctx, a, c, v.Project, v.ID); ok {
+				err := a.Done("deleted %s", v.ID) // no driver is called, so there is nothing to wait for
+				sayHowToUndelete(a, retained)
+				return err
+			}
 			if wait {
 				_, err := awaitVolume(ctx, c, v, "deleting")
 				if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeNotFound {
