@@ -2,12 +2,14 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
@@ -54,4 +56,16 @@ func (m *computeHostMonitor) downHosts() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.down
+}
+
+// ComputeHosts asks Nova for its compute hosts, with the account that the agent would use.
+func ComputeHosts(ctx context.Context, cfg config.Config) ([]servers.Host, error) {
+	u, err := openUsers(cfg, hclog.NewNullLogger())
+	if err != nil {
+		return nil, err
+	}
+	if u.cloud.nova == nil {
+		return nil, errors.New("the node has no Nova")
+	}
+	return u.cloud.nova.Hosts(ctx)
 }

@@ -32,9 +32,9 @@ func doctorCommand(a *term.App) *cobra.Command {
 		Use: "doctor CONFIG", Short: "Diagnose problems with a node", Args: term.Arguments("CONFIG"),
 		Long: `Diagnose a node. Run this on the node's machine, as the agent's user. The checks cover the
 configuration and its files, certificates, directories, state backups, disk, clock, ports,
-connectivity to other nodes, the deployment, its storage sites and its endpoints in Keystone's
-catalog. The node's key replaces a token, and the agent may be stopped. The exit code is 1 if a
-check fails.
+connectivity to other nodes, the deployment, its storage sites, its endpoints in Keystone's
+catalog, and access to Nova. The node's key replaces a token, and the agent may be stopped. The
+exit code is 1 if a check fails.
 
 With --bundle, also write a support archive. The archive contains no driver option values,
 keys, tokens or passwords.`,
@@ -64,6 +64,7 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		}
 		findings = append(findings, backupsAndSites(cfg, seen)...)
 		findings = append(findings, catalogFindings(cfg, seen)...)
+		findings = append(findings, doctor.Nova(cmd.Context(), cfg)...)
 	}
 	if bundle != "" {
 		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
