@@ -107,7 +107,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 		"version",
 		"volume attachment list", "volume backup deleted list", "volume backup list", "volume backup schedule list", "volume backup show",
 		"volume backup store list", "volume cache list", "volume deleted list", "volume job list",
-		"volume list", "volume quota show", "volume retention changes", "volume retention show", "volume show",
+		"volume list", "volume manageable", "volume quota show", "volume retention changes", "volume retention show", "volume show",
 		"volume snapshot list", "volume type list",
 	}
 	slices.Sort(without)
