@@ -20,7 +20,7 @@ func (s *State) DamageRiskOf(f *Failover) DamageRisk {
 	}
 	for v := range s.PromotedVolumes(f.Cluster, f.Group) {
 		stored, _ := deref(s.verifications.Get(v.ID))
-		if stored.NotAtRisk || v.Role != "" || v.Site == f.Target || !s.Promotes(f, &v) {
+		if stored.NotAtRisk || !v.HasTenantData() || v.Site == f.Target || !s.Promotes(f, &v) {
 			continue
 		}
 		verifiedAt := stored.lastVerifiedAt(f.Target)

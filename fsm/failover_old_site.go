@@ -59,6 +59,14 @@ func (s *State) OldSites(cluster string) iter.Seq[OldSite] {
 	}
 }
 
+// IsReprotected reports whether every site that a cluster has left follows the active one again.
+func (s *State) IsReprotected(cluster string) bool {
+	for range s.OldSites(cluster) {
+		return false
+	}
+	return true
+}
+
 func (s *State) oldSite(cluster, backendID string) (*OldSite, bool) {
 	return s.oldSites.Get(childKey(cluster, backendID))
 }

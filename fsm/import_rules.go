@@ -107,7 +107,7 @@ func (v *Volume) checkImported() error {
 	switch {
 	case v.busy() || v.Status == "":
 		return invalidField("status", v.Status)
-	case v.Role != "":
+	case v.Role != "", v.Disk != nil:
 		return invalidField("role", v.Role)
 	case v.ReplicationStatus != "":
 		return invalidField("replication_status", v.ReplicationStatus)

@@ -488,6 +488,11 @@ const (
 	ReplicaDiffers    Reason = "replica_differs"
 	SnapshotChanged   Reason = "snapshot_changed"
 
+	// The disks that Nova keeps itself.
+	CannotReplicateDisks Reason = "cannot_replicate_disks"
+	DisksNeedSiteHosts   Reason = "disks_need_site_hosts"
+	ExportOfDisks        Reason = "export_of_disks"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

@@ -40,6 +40,7 @@ type Abilities struct {
 	ReportsReplicas bool `cbor:"17,keyasint,omitempty" json:",omitempty" since:"5"` // its driver says whether a new volume has a replica
 
 	Verify bool `cbor:"18,keyasint,omitempty" json:",omitempty" since:"6"` // its driver compares replicas in the background
+	Disks  bool `cbor:"19,keyasint,omitempty" json:",omitempty" since:"6"` // its driver replicates the disks that Nova keeps itself
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -79,7 +80,8 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
-		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify
+		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify &&
+		a.Disks == b.Disks
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -130,6 +132,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 // narrow keeps the optional calls that another member has too.
 func (a *Abilities) narrow(other *Abilities) {
 	a.Testify = a.Testify && other.Testify
+	a.Disks = a.Disks && other.Disks
 	a.ReportsReplicas = a.ReportsReplicas && other.ReportsReplicas
 	a.Images, a.Revert, a.NameID = a.Images && other.Images, a.Revert && other.Revert, a.NameID && other.NameID
 	a.ManageSnapshots, a.GroupSnapshots = a.ManageSnapshots && other.ManageSnapshots, a.GroupSnapshots && other.GroupSnapshots

@@ -78,6 +78,9 @@ type Cluster struct {
 
 	Promise  Promise `cbor:"26,keyasint,omitzero" json:",omitzero" since:"3"`
 	Breaches string  `cbor:"27,keyasint,omitempty" json:",omitempty" since:"3"` // breach/site, one a line, see [ReportPromise]
+
+	// Disks is nil until an operator has selected instances, or has chosen to select none.
+	Disks *DiskSelection `cbor:"28,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 type clusterTable struct {

@@ -215,6 +215,7 @@ func (s *State) restoreClusters(from *State, m Meta) {
 		if saved, ok := from.clusters.Get(cl.Name); ok {
 			cl.Disabled = saved.Disabled
 			cl.DisabledReason = saved.DisabledReason
+			cl.Disks = cmp.Or(cl.Disks, saved.Disks) // an older selection would stop the replication of newer instances
 			if cl.Frozen != saved.Frozen {
 				cl.Frozen = saved.Frozen
 				cl.FreezeOwner = s.memberOr(cl.Name, cl.FreezeOwner)

@@ -29,6 +29,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 		s.dropOperation(&op)
 	}
 	r.dropInternalVolumes()
+	r.dropOutdatedDisks()
 
 	// Correct each record by what the present state knows about the storage.
 	r.updateRetained()
@@ -44,6 +45,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 
 	// Carry over the present records that a restore must not lose or roll back.
 	r.keepInternalVolumes()
+	r.keepDisks()
 	r.keepRetained()
 	r.reconcileRetainedGroups()
 	r.keepGroupSnapshots()

@@ -166,8 +166,8 @@ func drillsNewestFirst(drills tree[string, *Run], cluster string) (all []*Run) {
 func (s *State) DrillScope(cluster, target string, o DrillOptions) (replicated, staying []string) {
 	isSelected := func(v *Volume) bool {
 		// Only a drill can clear the finding about a volume that was deleted and retained since.
-		isSubject := v.Role == "" || (v.Retained() && len(s.SuspectsOf(v.ID)) > 0)
-		inProject := o.Project == "" || v.ProjectID == o.Project
+		isSubject := v.Role == "" || v.hasDiskReplica() || (v.Retained() && len(s.SuspectsOf(v.ID)) > 0)
+		inProject := o.Project == "" || v.OwningProject() == o.Project
 		inGroup := o.Group == "" || v.GroupID == o.Group
 		return !v.unmade() && isSubject && inProject && inGroup
 	}

@@ -210,6 +210,9 @@ var commands = [...]declaration{
 	187: bounded(aUser[CancelDelayedChanges]).since(6),
 	188: bounded(aUser[UndeleteBackup]).since(6),
 	189: bounded(aUser[PurgeBackup]).since(6),
+	190: bounded(aUser[SelectDisks]).since(6),
+	191: grows(theService[RecordDisks]).since(6),
+	192: bounded(theService[LocateDisks]).since(6),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

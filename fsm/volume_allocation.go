@@ -59,7 +59,7 @@ func (s *State) portionOf(r *record) portion {
 		return portion{}
 	}
 	more := r.coldest()
-	if more.uncreated {
+	if more.uncreated || more.role == RoleDisk { // Nova has a pool of its own
 		return portion{}
 	}
 	growth, _ := s.growing.Get(r.id)

@@ -121,6 +121,7 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
 	v.NameID, v.Origin, v.Role, v.Cached = "", VolumeOrigin{}, "", ""
 	v.RescuedFrom = ""
+	v.Disk = nil
 	v.Retention = VolumeRetention{}
 	v.MessagesAfter = 0
 	s.recordZones(v, cl)

@@ -18,12 +18,15 @@ const (
 
 	// RoleRetained marks a deleted volume that is still recoverable. Unlike the others, it keeps its project.
 	RoleRetained VolumeRole = "retained"
+
+	// RoleDisk marks a disk that Nova keeps itself, see [InstanceDisk]. Unlike the others, it counts among the losses.
+	RoleDisk VolumeRole = "disk"
 )
 
 // retryDiscard is the pause after a driver has failed to delete remains.
 const retryDiscard = Time(time.Minute / time.Microsecond)
 
-// InternalVolumes yields the volumes that have a role, by id, except [State.RetainedVolumes].
+// InternalVolumes yields the volumes that have a role, by id, except [State.RetainedVolumes] and [State.Disks].
 func (s *State) InternalVolumes() iter.Seq[Volume] {
 	return func(yield func(Volume) bool) {
 		s.internal.Scan(func(id string, _ struct{}) bool {
@@ -100,6 +103,8 @@ func (s *State) refuseInternalVolumes() error {
 		return v.Role != RoleCopy && (lost || s.ownerFor(&v, "") == "")
 	})
 	switch {
+	case s.disks.Len() > 0:
+		return refuse(ErrConflict, ExportOfDisks)
 	case slices.ContainsFunc(left, func(v Volume) bool { return v.Role == RoleCache }):
 		return refuse(ErrConflict, ExportOfACache)
 	case len(left) > 0:

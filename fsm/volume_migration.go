@@ -98,7 +98,7 @@ func (s *State) dropMigration(volume string) {
 
 // refuseMigrating rejects work on a volume that is about to leave its storage, or that is internal.
 func (s *State) refuseMigrating(v *Volume) error {
-	if v.Retained() {
+	if v.Retained() || v.Disk != nil {
 		return noVolume(v.ID)
 	}
 	if mg, ok := s.migrations.Get(v.ID); (ok && !mg.Switched) || v.Role != "" { //mutant:volume-changed-while-it-migrates

@@ -47,17 +47,18 @@ type coldestFields struct {
 	copying, partial           bool
 }
 
-// lifecycleFields holds the fields that a volume gets only from a failover, a backup or its deletion.
+// lifecycleFields holds the fields that a volume gets only from a failover, a backup or its deletion, or as a disk of Nova.
 type lifecycleFields struct {
 	createdZone, requestedZone string
 	retention                  VolumeRetention
 	messagesAfter              Time
 	initialStatus              VolumeStatus
 	pendingAt                  string
+	disk                       *InstanceDisk
 }
 
 func packLifecycle(v *Volume) *lifecycleFields {
-	fields := lifecycleFields{v.CreatedZone, v.RequestedZone, v.Retention, v.MessagesAfter, v.InitialStatus, v.PendingAt}
+	fields := lifecycleFields{v.CreatedZone, v.RequestedZone, v.Retention, v.MessagesAfter, v.InitialStatus, v.PendingAt, v.Disk}
 	if fields == (lifecycleFields{}) {
 		return nil
 	}
@@ -74,6 +75,7 @@ func (f *lifecycleFields) unpackInto(v *Volume) {
 	v.MessagesAfter = f.messagesAfter
 	v.InitialStatus = f.initialStatus
 	v.PendingAt = f.pendingAt
+	v.Disk = f.disk
 }
 
 // packColdest returns the coldest part of v, or nil if all its fields are empty.

@@ -124,6 +124,8 @@ type Volume struct {
 	// PendingAt is the active site, if the volume has missed the failover to it only because its replica
 	// could not be read. See [State.PendingVolumes].
 	PendingAt string `cbor:"65,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	Disk *InstanceDisk `cbor:"66,keyasint,omitempty" json:",omitempty" since:"6"` // with [RoleDisk], and only then
 }
 
 // VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
@@ -221,7 +223,9 @@ func (s *State) Volumes(before uint64) iter.Seq[Volume] {
 }
 
 // VolumeCount returns the number of the volumes of users.
-func (s *State) VolumeCount() int { return s.volumes.Len() - s.internal.Len() - s.retained.Len() }
+func (s *State) VolumeCount() int {
+	return s.volumes.Len() - s.internal.Len() - s.retained.Len() - s.disks.Len()
+}
 
 // ReplicatedVolumes yields the volumes of a cluster that a failover promotes, by
 // id.
@@ -270,9 +274,12 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	if v.NameID != "" {
 		s.renamed.Set(childKey(v.NameID, v.ID), v.ID)
 	}
-	if v.Retained() {
+	switch {
+	case v.Retained():
 		s.retained.Set(v.expiryKey(), v.ID)
-	} else if v.Role != "" {
+	case v.Disk != nil:
+		s.disks.Set(v.diskKey(), v.ID)
+	case v.Role != "":
 		s.internal.Set(v.ID, struct{}{})
 	}
 	add(s.volumesIn, v.clusterName(), 1)
@@ -334,6 +341,9 @@ func (s *State) removeVolume(v *Volume) {
 	s.internal.Delete(v.ID)
 	if v.Retained() {
 		s.retained.Delete(v.expiryKey())
+	}
+	if v.Disk != nil {
+		s.disks.Delete(v.diskKey())
 	}
 	add(s.volumesIn, v.clusterName(), -1)
 }

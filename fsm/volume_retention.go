@@ -54,7 +54,11 @@ func (s *State) VisibleVolume(id string) (Volume, bool) {
 	if s.isRetained(id) { //mutant:deleted-volume-still-served
 		return Volume{}, false
 	}
-	return s.Volume(id)
+	v, ok := s.Volume(id)
+	if v.Disk != nil {
+		return Volume{}, false
+	}
+	return v, ok
 }
 
 // VisibleSnapshot is [State.Snapshot] without the snapshots of retained volumes.

@@ -120,7 +120,7 @@ func (s *State) ClusterVerifications(cluster string) iter.Seq2[*Volume, []Verifi
 func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[VerificationStatus] {
 	return func(yield func(VerificationStatus) bool) {
 		cl, placed := s.clusters.Get(v.clusterName())
-		isUsers := v.Role == "" || v.Retained()
+		isUsers := v.HasTenantData() || v.Retained()
 		if !placed || !v.Follows() || !isUsers {
 			return
 		}

@@ -366,6 +366,13 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.FenceRepeated:     "the fence may be more than {1} minutes old, so it must run again before the failover",
 	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRunHistory + "{3}",
 
+	// The disks that Nova keeps itself.
+	fsm.CannotReplicateDisks: "a driver of cluster {value} cannot replicate Nova's own disks. Only Lockstep's Ceph driver can: " +
+		"set nova_pool for both of its sites on every node",
+	fsm.DisksNeedSiteHosts: "the sites of cluster {value} have no compute hosts of their own, so no host could use Nova's disks at the other site: " +
+		"set compute_hosts of the backend",
+	fsm.ExportOfDisks: "Cinder would not fail over the replicated disks of instances. Stop their replication with: lockstep instances protect CLUSTER --none",
+
 	// Copies.
 	fsm.VolumeNotSurveyed: "the record of volume {value} has yet to be compared with the storage: try again soon, or ask an operator",
 	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle CLUSTER",

@@ -73,7 +73,7 @@ func Replicates(state *fsm.State, cluster string) bool { return ReplicatesTo(sta
 // ReplicatesTo is like [Replicates], for a drill of one site.
 func ReplicatesTo(state *fsm.State, cluster, site string) bool {
 	for v := range state.ReplicatedVolumes(cluster) {
-		if v.Site != site && v.Role == "" {
+		if v.Site != site && v.HasTenantData() {
 			return true
 		}
 	}

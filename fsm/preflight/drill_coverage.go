@@ -13,7 +13,7 @@ type DrillCoverage struct {
 func CoverageOf(state *fsm.State, drill *fsm.Run) DrillCoverage {
 	var c DrillCoverage
 	for v := range state.ReplicatedVolumes(drill.Cluster) {
-		if v.Role != "" || v.Site == drill.Target {
+		if !v.HasTenantData() || v.Site == drill.Target {
 			continue
 		}
 		c.Replicated++

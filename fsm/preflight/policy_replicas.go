@@ -124,7 +124,7 @@ func (c *policyCluster) tolerance() int {
 	terms := &c.policy.Terms
 	var volumes, tolerated int
 	for v := range c.state.ReplicatedVolumes(c.cluster.Name) {
-		if v.Role != "" {
+		if !v.HasTenantData() {
 			continue // deleted and internal volumes are never late, so they must not raise the tolerance
 		}
 		volumes++

@@ -63,7 +63,7 @@ func (s subject) countVolumes() Volumes {
 	}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {
-		case v.Role != "": // an internal volume
+		case !v.HasTenantData(): // an internal volume
 		case s.Completes && !v.Missed(): // it is open already
 		case s.missed(&v):
 			found.Missed++
