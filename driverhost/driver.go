@@ -179,6 +179,7 @@ type Capabilities struct {
 	Testify         bool // [SiteReport].Silent and Pulse, for automatic failovers
 	ReportsReplicas bool // [VolumeUpdate].HasReplica
 	Verify          bool // [Verifier]
+	Disks           bool // [DiskReplicator]
 	DeleteByID      bool // DeleteSnapshot needs no provider fields of the snapshot; the agent repeats it for one that a failover may have brought back
 }
 

@@ -68,6 +68,8 @@ const (
 	SetupPoolFull       SetupFaultCode = "pool_full"        // the site accepts no writes, so no failover can lead there
 	SetupPoolNearlyFull SetupFaultCode = "pool_nearly_full" // only a warning
 	SetupUnreadable     SetupFaultCode = "unreadable"       // the site cannot read some replicas, and [Stats].Replicas cannot say so
+
+	SetupNovaPool SetupFaultCode = "nova_pool" // the disks of instances cannot be replicated, or not safely
 )
 
 // JournalStats is the space that replication journals take at one site. A journal keeps each write

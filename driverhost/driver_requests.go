@@ -58,6 +58,9 @@ type Volume struct {
 	// Pool is the one of [Stats].Pools in which it was placed. If it is empty, the driver chooses, or
 	// knows it from an earlier call.
 	Pool string
+	// Disk says that it is no volume, but the disk of an instance that Nova keeps under Name. The driver must
+	// not change its name or size. Nova may have deleted or replaced it. Only a [DiskReplicator] gets one.
+	Disk bool
 
 	// Requests about many volumes omit the following fields.
 

@@ -168,7 +168,7 @@ func (rp *reprotector) callForOldSite(
 ) (fsm.Command, error) {
 	ctx, cancel := WithProgressTimeout(ctx, oldSiteTimeout)
 	defer cancel()
-	req := rp.siteRequest(task, token)
+	req, uncheckedDisks := rp.siteRequest(task, token)
 	if task.AskedIn == 0 {
 		if err := driver.CloseSite(ctx, req); err != nil {
 			return nil, fmt.Errorf("close: %w", err)
@@ -179,6 +179,10 @@ func (rp *reprotector) callForOldSite(
 	is, err := driver.ResyncSite(ctx, req)
 	if err != nil {
 		return nil, fmt.Errorf("resync: %w", err)
+	}
+	if uncheckedDisks > 0 {
+		is.Left += uncheckedDisks
+		is.Note = "some disks of instances have yet to be compared with Nova: check that Nova answers"
 	}
 	report := fsm.SiteResynced{
 		Host:      rp.svc.Host,
@@ -197,23 +201,30 @@ func (rp *reprotector) callForOldSite(
 	return report, nil
 }
 
-func (rp *reprotector) siteRequest(task fsm.SiteTask, token Token) SiteRequest {
+// siteRequest also counts the disks that the old site must keep for now, see [fsm.State.AwaitsCheck].
+func (rp *reprotector) siteRequest(task fsm.SiteTask, token Token) (req SiteRequest, uncheckedDisks uint64) {
 	s := rp.cfg.State.Applied()
 	cl, _ := s.Cluster(task.Cluster)
-	req := SiteRequest{
+	req = SiteRequest{
 		Token:           token,
 		BackendID:       task.BackendID,
 		ActiveBackendID: cl.ActiveBackendID,
 		Identity:        rp.boundIdentity(task.BackendID),
 	}
+	var unchecked []Volume
 	for v := range s.ReplicatedVolumes(task.Cluster) {
-		req.Volumes = append(req.Volumes, listed(s, v))
+		if s.AwaitsCheck(&v) { //mutant:unchecked-disk-resynchronised
+			unchecked = append(unchecked, volumeOf(v))
+		} else {
+			req.Volumes = append(req.Volumes, listed(s, v))
+		}
 	}
 	req.Volumes, req.Others = following(req.Volumes) //mutant:missed-volume-resynchronised
 	for v := range s.UnreplicatedVolumes(task.Cluster) {
 		req.Others = append(req.Others, volumeOf(v))
 	}
-	return req
+	req.Others = append(req.Others, unchecked...)
+	return req, uint64(len(unchecked))
 }
 
 // oldSite returns the state of the site that a promotion has left. Without the capability,

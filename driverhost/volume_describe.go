@@ -14,7 +14,7 @@ func volumeOf(v fsm.Volume) Volume {
 		ID: v.ID, Name: v.Name, SizeGiB: v.Size, Replicated: v.Replicated, ProviderID: v.ProviderID,
 		ProviderLocation: v.ProviderLocation, ReplicationDriverData: v.ReplicationDriverData,
 		Group: v.ReplicaGroup, Site: v.Site, Rewriting: v.Copying && v.Partial, NameID: v.NameID, Pool: v.Pool,
-		Deleting: v.Status == fsm.StatusDeleting,
+		Deleting: v.Status == fsm.StatusDeleting, Disk: v.Disk != nil,
 	}
 }
 

@@ -197,7 +197,7 @@ func (w *worker) runDriver(ctx context.Context, role fsm.Role, lease Deadline) e
 	}
 
 	// Reject a driver that does not fit the configuration or the existing volumes.
-	err = errors.Join(w.checkCapabilities(has), w.checkNames(has), w.checkTargets(driver.About().Targets))
+	err = errors.Join(w.checkCapabilities(has), w.checkNames(has), w.checkDisks(has), w.checkTargets(driver.About().Targets))
 	if err != nil {
 		w.status.noteProblem(err.Error())
 		if closeErr := driver.Close(); closeErr != nil {

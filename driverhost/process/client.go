@@ -290,6 +290,7 @@ type services struct {
 	driverpb.RecordsClient
 	driverpb.BlocksClient
 	driverpb.VerificationClient
+	driverpb.DisksClient
 
 	conn *grpc.ClientConn
 }

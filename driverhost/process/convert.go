@@ -148,8 +148,8 @@ func fillVolume(wire *driverpb.Volume, v driverhost.Volume) {
 		Id: utf8Of(v.ID), Name: utf8Of(v.Name), SizeGib: v.SizeGiB, Replicated: v.Replicated, ProviderId: utf8Of(v.ProviderID),
 		ProviderLocation: utf8Of(v.ProviderLocation), ReplicationDriverData: utf8Of(v.ReplicationDriverData),
 		Group: utf8Of(v.Group), Site: utf8Of(v.Site), Missed: v.Missed, Rewriting: v.Rewriting, Suspect: v.Suspect, NameId: utf8Of(v.NameID), Pool: utf8Of(v.Pool),
-		Deleting: v.Deleting,
-		Type:     typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status, Details: detailsToWire(v.Details),
+		Deleting: v.Deleting, Disk: v.Disk,
+		Type: typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status, Details: detailsToWire(v.Details),
 	}
 }
 
@@ -177,8 +177,8 @@ func volumeOf(v *driverpb.Volume) driverhost.Volume {
 		ID: v.GetId(), Name: v.GetName(), SizeGiB: v.GetSizeGib(), Replicated: v.GetReplicated(), ProviderID: v.GetProviderId(),
 		ProviderLocation: v.GetProviderLocation(), ReplicationDriverData: v.GetReplicationDriverData(),
 		Group: v.GetGroup(), Site: v.GetSite(), Missed: v.GetMissed(), Rewriting: v.GetRewriting(), Suspect: v.GetSuspect(), NameID: v.GetNameId(), Pool: v.GetPool(),
-		Deleting: v.GetDeleting(),
-		Type:     typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(), Details: detailsOf(v.GetDetails()),
+		Deleting: v.GetDeleting(), Disk: v.GetDisk(),
+		Type: typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(), Details: detailsOf(v.GetDetails()),
 	}
 }
 
@@ -347,7 +347,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
 		Prepare: c.Prepare, Idles: c.Idles, Ancestry: c.Ancestry, Settle: c.Settle, Rescue: c.Rescue, Owners: c.Owners, Blocks: c.Blocks, Drafts: c.Drafts,
-		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas, Verify: c.Verify, DeleteById: c.DeleteByID,
+		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas, Verify: c.Verify, DeleteById: c.DeleteByID, Disks: c.Disks,
 	}
 }
 
@@ -360,7 +360,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
 		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
 		Ancestry: c.GetAncestry(), Settle: c.GetSettle(), Rescue: c.GetRescue(), Owners: c.GetOwners(), Blocks: c.GetBlocks(), Drafts: c.GetDrafts(),
-		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(), Verify: c.GetVerify(), DeleteByID: c.GetDeleteById(),
+		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(), Verify: c.GetVerify(), DeleteByID: c.GetDeleteById(), Disks: c.GetDisks(),
 	}
 }
 

@@ -130,6 +130,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterImportsServer(s, p.server)
 	driverpb.RegisterDrillsServer(s, p.server)
 	driverpb.RegisterVerificationServer(s, p.server)
+	driverpb.RegisterDisksServer(s, p.server)
 	driverpb.RegisterCopiesServer(s, p.server)
 	driverpb.RegisterPreviewsServer(s, p.server)
 	driverpb.RegisterBlocksServer(s, p.server)
@@ -142,6 +143,6 @@ func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *g
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
 		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
 		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), driverpb.NewPreviewsClient(conn), driverpb.NewRecordsClient(conn),
-		driverpb.NewBlocksClient(conn), driverpb.NewVerificationClient(conn), conn,
+		driverpb.NewBlocksClient(conn), driverpb.NewVerificationClient(conn), driverpb.NewDisksClient(conn), conn,
 	}, nil
 }

@@ -27,6 +27,7 @@ type server struct {
 	driverpb.UnimplementedImportsServer
 	driverpb.UnimplementedDrillsServer
 	driverpb.UnimplementedVerificationServer
+	driverpb.UnimplementedDisksServer
 	driverpb.UnimplementedCopiesServer
 	driverpb.UnimplementedPreviewsServer
 	driverpb.UnimplementedBlocksServer

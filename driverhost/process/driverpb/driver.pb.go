@@ -1798,6 +1798,275 @@ func (x *ConnectDrillResponse) GetConnections() [][]byte {
 	return nil
 }
 
+type DisksRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Instance      string                 `protobuf:"bytes,2,opt,name=instance,proto3" json:"instance,omitempty"`                                 // UUID; empty for ListDisks
+	Names         []string               `protobuf:"bytes,3,rep,name=names,proto3" json:"names,omitempty"`                                       // one for FlattenDisk, and all of the instance for ReplicateDisks
+	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`                                       // for ReplicateDisks: a replica that has it also has all earlier writes
+	Rollback      string                 `protobuf:"bytes,5,opt,name=rollback,proto3" json:"rollback,omitempty"`                                 // for ReplicateDisks: changes whenever Nova has rolled the root disk back
+	TargetFollows bool                   `protobuf:"varint,6,opt,name=target_follows,json=targetFollows,proto3" json:"target_follows,omitempty"` // the other site needs no resync, so the driver may check and change it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DisksRequest) Reset() {
+	*x = DisksRequest{}
+	mi := &file_driver_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DisksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DisksRequest) ProtoMessage() {}
+
+func (x *DisksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DisksRequest.ProtoReflect.Descriptor instead.
+func (*DisksRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *DisksRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *DisksRequest) GetInstance() string {
+	if x != nil {
+		return x.Instance
+	}
+	return ""
+}
+
+func (x *DisksRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *DisksRequest) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *DisksRequest) GetRollback() string {
+	if x != nil {
+		return x.Rollback
+	}
+	return ""
+}
+
+func (x *DisksRequest) GetTargetFollows() bool {
+	if x != nil {
+		return x.TargetFollows
+	}
+	return false
+}
+
+type DisksResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`
+	Disks         []*Disk                `protobuf:"bytes,2,rep,name=disks,proto3" json:"disks,omitempty"`
+	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`          // why no further disk should be replicated, with the remedy
+	Recoverable   bool                   `protobuf:"varint,4,opt,name=recoverable,proto3" json:"recoverable,omitempty"` // a disk that Nova deletes can be restored
+	Arrived       bool                   `protobuf:"varint,5,opt,name=arrived,proto3" json:"arrived,omitempty"`         // the replicas have what the call has changed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DisksResponse) Reset() {
+	*x = DisksResponse{}
+	mi := &file_driver_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DisksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DisksResponse) ProtoMessage() {}
+
+func (x *DisksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DisksResponse.ProtoReflect.Descriptor instead.
+func (*DisksResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *DisksResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *DisksResponse) GetDisks() []*Disk {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
+func (x *DisksResponse) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *DisksResponse) GetRecoverable() bool {
+	if x != nil {
+		return x.Recoverable
+	}
+	return false
+}
+
+func (x *DisksResponse) GetArrived() bool {
+	if x != nil {
+		return x.Arrived
+	}
+	return false
+}
+
+// Disk is a disk of an instance.
+type Disk struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // a UUID that depends only on the name
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Instance      string                 `protobuf:"bytes,3,opt,name=instance,proto3" json:"instance,omitempty"`
+	Replicated    bool                   `protobuf:"varint,4,opt,name=replicated,proto3" json:"replicated,omitempty"`
+	Writable      bool                   `protobuf:"varint,5,opt,name=writable,proto3" json:"writable,omitempty"`
+	Label         string                 `protobuf:"bytes,6,opt,name=label,proto3" json:"label,omitempty"`
+	Size          int64                  `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"`                                  // bytes
+	UsedBytes     int64                  `protobuf:"varint,8,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`       // only if it is not replicated: what its replica would take
+	SharedBytes   int64                  `protobuf:"varint,9,opt,name=shared_bytes,json=sharedBytes,proto3" json:"shared_bytes,omitempty"` // what FlattenDisk must copy; at least 1 if that call is needed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Disk) Reset() {
+	*x = Disk{}
+	mi := &file_driver_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Disk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Disk) ProtoMessage() {}
+
+func (x *Disk) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Disk.ProtoReflect.Descriptor instead.
+func (*Disk) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Disk) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Disk) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Disk) GetInstance() string {
+	if x != nil {
+		return x.Instance
+	}
+	return ""
+}
+
+func (x *Disk) GetReplicated() bool {
+	if x != nil {
+		return x.Replicated
+	}
+	return false
+}
+
+func (x *Disk) GetWritable() bool {
+	if x != nil {
+		return x.Writable
+	}
+	return false
+}
+
+func (x *Disk) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *Disk) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Disk) GetUsedBytes() int64 {
+	if x != nil {
+		return x.UsedBytes
+	}
+	return 0
+}
+
+func (x *Disk) GetSharedBytes() int64 {
+	if x != nil {
+		return x.SharedBytes
+	}
+	return 0
+}
+
 type VerifyRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Call      *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
@@ -1821,7 +2090,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1833,7 +2102,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1846,7 +2115,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *VerifyRequest) GetCall() *Call {
@@ -1930,7 +2199,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1942,7 +2211,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1955,7 +2224,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *VerifyResponse) GetFailure() *Failure {
@@ -2039,7 +2308,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2051,7 +2320,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2064,7 +2333,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Owner) GetProjectId() string {
@@ -2099,7 +2368,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2380,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2393,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *OwnerRequest) GetCall() *Call {
@@ -2161,7 +2430,7 @@ type Stray struct {
 
 func (x *Stray) Reset() {
 	*x = Stray{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2173,7 +2442,7 @@ func (x *Stray) String() string {
 func (*Stray) ProtoMessage() {}
 
 func (x *Stray) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2455,7 @@ func (x *Stray) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stray.ProtoReflect.Descriptor instead.
 func (*Stray) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Stray) GetStorageId() string {
@@ -2223,7 +2492,7 @@ type LostWritesRequest struct {
 
 func (x *LostWritesRequest) Reset() {
 	*x = LostWritesRequest{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2235,7 +2504,7 @@ func (x *LostWritesRequest) String() string {
 func (*LostWritesRequest) ProtoMessage() {}
 
 func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2248,7 +2517,7 @@ func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesRequest.ProtoReflect.Descriptor instead.
 func (*LostWritesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LostWritesRequest) GetCall() *Call {
@@ -2289,7 +2558,7 @@ type LostWritesResponse struct {
 
 func (x *LostWritesResponse) Reset() {
 	*x = LostWritesResponse{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2570,7 @@ func (x *LostWritesResponse) String() string {
 func (*LostWritesResponse) ProtoMessage() {}
 
 func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2583,7 @@ func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesResponse.ProtoReflect.Descriptor instead.
 func (*LostWritesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LostWritesResponse) GetFailure() *Failure {
@@ -2344,7 +2613,7 @@ type LostCopy struct {
 
 func (x *LostCopy) Reset() {
 	*x = LostCopy{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2356,7 +2625,7 @@ func (x *LostCopy) String() string {
 func (*LostCopy) ProtoMessage() {}
 
 func (x *LostCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2369,7 +2638,7 @@ func (x *LostCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostCopy.ProtoReflect.Descriptor instead.
 func (*LostCopy) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LostCopy) GetReference() string {
@@ -2412,7 +2681,7 @@ type RescueRequest struct {
 
 func (x *RescueRequest) Reset() {
 	*x = RescueRequest{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2424,7 +2693,7 @@ func (x *RescueRequest) String() string {
 func (*RescueRequest) ProtoMessage() {}
 
 func (x *RescueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2437,7 +2706,7 @@ func (x *RescueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescueRequest.ProtoReflect.Descriptor instead.
 func (*RescueRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RescueRequest) GetCall() *Call {
@@ -2482,7 +2751,7 @@ type NextSaveRequest struct {
 
 func (x *NextSaveRequest) Reset() {
 	*x = NextSaveRequest{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2763,7 @@ func (x *NextSaveRequest) String() string {
 func (*NextSaveRequest) ProtoMessage() {}
 
 func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2776,7 @@ func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextSaveRequest.ProtoReflect.Descriptor instead.
 func (*NextSaveRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *NextSaveRequest) GetId() uint64 {
@@ -2572,7 +2841,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2584,7 +2853,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2597,7 +2866,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Save) GetId() uint64 {
@@ -2724,7 +2993,7 @@ type PairChanges struct {
 
 func (x *PairChanges) Reset() {
 	*x = PairChanges{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +3005,7 @@ func (x *PairChanges) String() string {
 func (*PairChanges) ProtoMessage() {}
 
 func (x *PairChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +3018,7 @@ func (x *PairChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairChanges.ProtoReflect.Descriptor instead.
 func (*PairChanges) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PairChanges) GetSet() map[string]string {
@@ -2810,13 +3079,14 @@ type Capabilities struct {
 	ReportsReplicas bool `protobuf:"varint,36,opt,name=reports_replicas,json=reportsReplicas,proto3" json:"reports_replicas,omitempty"` // VolumeUpdate.has_replica
 	Verify          bool `protobuf:"varint,37,opt,name=verify,proto3" json:"verify,omitempty"`                                          // VerifyReplica
 	DeleteById      bool `protobuf:"varint,41,opt,name=delete_by_id,json=deleteById,proto3" json:"delete_by_id,omitempty"`              // DeleteSnapshot needs no provider fields of the snapshot; the agent repeats it for one that a failover may have brought back
+	Disks           bool `protobuf:"varint,42,opt,name=disks,proto3" json:"disks,omitempty"`                                            // the service Disks
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2828,7 +3098,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2841,7 +3111,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -3110,6 +3380,13 @@ func (x *Capabilities) GetDeleteById() bool {
 	return false
 }
 
+func (x *Capabilities) GetDisks() bool {
+	if x != nil {
+		return x.Disks
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -3123,7 +3400,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3135,7 +3412,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3148,7 +3425,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -3188,7 +3465,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3477,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3490,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3270,7 +3547,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3282,7 +3559,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3295,7 +3572,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -3332,7 +3609,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3344,7 +3621,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3357,7 +3634,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *VolumeType) GetId() string {
@@ -3416,6 +3693,9 @@ type Volume struct {
 	// Its deletion has not ended, and is repeated after a failover. The storage may lack it already,
 	// which must not stop a planned failover.
 	Deleting bool `protobuf:"varint,20,opt,name=deleting,proto3" json:"deleting,omitempty"`
+	// It is no volume, but the disk of an instance that Nova keeps under name. The driver must not change
+	// its name or size. Nova may have deleted or replaced it. Only a driver with the capability disks gets one.
+	Disk bool `protobuf:"varint,21,opt,name=disk,proto3" json:"disk,omitempty"`
 	// Lists of volumes omit the following fields.
 	Type          *VolumeType       `protobuf:"bytes,10,opt,name=type,proto3" json:"type,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set by users
@@ -3428,7 +3708,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3440,7 +3720,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3453,7 +3733,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Volume) GetId() string {
@@ -3561,6 +3841,13 @@ func (x *Volume) GetDeleting() bool {
 	return false
 }
 
+func (x *Volume) GetDisk() bool {
+	if x != nil {
+		return x.Disk
+	}
+	return false
+}
+
 func (x *Volume) GetType() *VolumeType {
 	if x != nil {
 		return x.Type
@@ -3622,7 +3909,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3634,7 +3921,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3647,7 +3934,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Details) GetProjectId() string {
@@ -3789,7 +4076,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +4088,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +4101,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Attachment) GetId() string {
@@ -3914,7 +4201,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +4213,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +4226,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -4007,7 +4294,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4019,7 +4306,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4032,7 +4319,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Snapshot) GetId() string {
@@ -4095,7 +4382,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4107,7 +4394,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4120,7 +4407,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -4161,7 +4448,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4460,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4473,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -4291,7 +4578,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4303,7 +4590,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4316,7 +4603,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -4355,7 +4642,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4367,7 +4654,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4380,7 +4667,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *About) GetName() string {
@@ -4435,7 +4722,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4447,7 +4734,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4460,7 +4747,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -4486,7 +4773,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4785,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4798,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -4529,7 +4816,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4828,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4841,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 type WantedLocksRequest struct {
@@ -4566,7 +4853,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4865,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4878,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -4613,7 +4900,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4625,7 +4912,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4638,7 +4925,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -4665,7 +4952,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4677,7 +4964,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4690,7 +4977,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -4720,7 +5007,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +5019,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +5032,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -4772,7 +5059,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4784,7 +5071,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4797,7 +5084,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -4817,7 +5104,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4829,7 +5116,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4842,7 +5129,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -4869,7 +5156,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +5168,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +5181,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -4924,7 +5211,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +5223,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4949,7 +5236,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -4991,7 +5278,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5290,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5303,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -5050,7 +5337,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5062,7 +5349,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5075,7 +5362,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -5102,7 +5389,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5114,7 +5401,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5127,7 +5414,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{60}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -5155,7 +5442,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5167,7 +5454,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5180,7 +5467,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{61}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -5215,7 +5502,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5227,7 +5514,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5240,7 +5527,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{62}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -5279,7 +5566,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5291,7 +5578,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5304,7 +5591,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{63}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -5345,7 +5632,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5357,7 +5644,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5370,7 +5657,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{64}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -5399,7 +5686,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5411,7 +5698,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5424,7 +5711,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{65}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -5461,7 +5748,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5473,7 +5760,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5486,7 +5773,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{66}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -5539,7 +5826,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5551,7 +5838,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5564,7 +5851,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{67}
+	return file_driver_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -5624,7 +5911,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5636,7 +5923,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5649,7 +5936,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{68}
+	return file_driver_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -5698,7 +5985,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5710,7 +5997,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5723,7 +6010,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{69}
+	return file_driver_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -5779,7 +6066,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5791,7 +6078,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5804,7 +6091,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{70}
+	return file_driver_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -5839,7 +6126,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5851,7 +6138,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5864,7 +6151,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{71}
+	return file_driver_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -5891,7 +6178,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5903,7 +6190,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5916,7 +6203,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{72}
+	return file_driver_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -5958,7 +6245,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5970,7 +6257,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5983,7 +6270,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{73}
+	return file_driver_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Site) GetBackendId() string {
@@ -6075,7 +6362,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6087,7 +6374,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6100,7 +6387,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{74}
+	return file_driver_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -6135,7 +6422,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6147,7 +6434,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6160,7 +6447,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{75}
+	return file_driver_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -6198,7 +6485,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6210,7 +6497,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6223,7 +6510,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{76}
+	return file_driver_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -6275,7 +6562,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6287,7 +6574,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6300,7 +6587,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{77}
+	return file_driver_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -6348,7 +6635,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6360,7 +6647,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6373,7 +6660,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{78}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GroupSite) GetId() string {
@@ -6405,7 +6692,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6417,7 +6704,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6430,7 +6717,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{79}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -6492,7 +6779,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6504,7 +6791,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6517,7 +6804,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -6572,7 +6859,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6584,7 +6871,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6597,7 +6884,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -6718,7 +7005,7 @@ type JournalStats struct {
 
 func (x *JournalStats) Reset() {
 	*x = JournalStats{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6730,7 +7017,7 @@ func (x *JournalStats) String() string {
 func (*JournalStats) ProtoMessage() {}
 
 func (x *JournalStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6743,7 +7030,7 @@ func (x *JournalStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JournalStats.ProtoReflect.Descriptor instead.
 func (*JournalStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *JournalStats) GetBackendId() string {
@@ -6783,7 +7070,7 @@ type ReplicaStats struct {
 
 func (x *ReplicaStats) Reset() {
 	*x = ReplicaStats{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6795,7 +7082,7 @@ func (x *ReplicaStats) String() string {
 func (*ReplicaStats) ProtoMessage() {}
 
 func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6808,7 +7095,7 @@ func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
 func (*ReplicaStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ReplicaStats) GetStorageId() string {
@@ -6862,7 +7149,7 @@ type SetupFault struct {
 
 func (x *SetupFault) Reset() {
 	*x = SetupFault{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6874,7 +7161,7 @@ func (x *SetupFault) String() string {
 func (*SetupFault) ProtoMessage() {}
 
 func (x *SetupFault) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6887,7 +7174,7 @@ func (x *SetupFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
 func (*SetupFault) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SetupFault) GetCode() string {
@@ -6938,7 +7225,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6950,7 +7237,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6963,7 +7250,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Pool) GetName() string {
@@ -7052,7 +7339,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7064,7 +7351,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7077,7 +7364,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Offer) GetValues() []string {
@@ -7105,7 +7392,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7117,7 +7404,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7130,7 +7417,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -7233,7 +7520,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7245,7 +7532,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7258,7 +7545,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -7351,7 +7638,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7363,7 +7650,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7376,7 +7663,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *GroupMove) GetId() string {
@@ -7420,7 +7707,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7432,7 +7719,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7445,7 +7732,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -7495,7 +7782,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7507,7 +7794,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7520,7 +7807,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -7582,7 +7869,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +7881,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +7894,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -7661,7 +7948,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7673,7 +7960,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7686,7 +7973,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -7761,7 +8048,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7773,7 +8060,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7786,7 +8073,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -7882,7 +8169,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7894,7 +8181,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7907,7 +8194,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{95}
+	return file_driver_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -7953,7 +8240,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7965,7 +8252,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7978,7 +8265,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{96}
+	return file_driver_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -8033,7 +8320,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8045,7 +8332,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8058,7 +8345,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{97}
+	return file_driver_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -8085,7 +8372,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8097,7 +8384,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8110,7 +8397,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{98}
+	return file_driver_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -8138,7 +8425,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8150,7 +8437,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8163,7 +8450,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{99}
+	return file_driver_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -8310,7 +8597,33 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\"o\n" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
-	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xc9\x02\n" +
+	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xc7\x01\n" +
+	"\fDisksRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x1a\n" +
+	"\binstance\x18\x02 \x01(\tR\binstance\x12\x14\n" +
+	"\x05names\x18\x03 \x03(\tR\x05names\x12\x14\n" +
+	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1a\n" +
+	"\brollback\x18\x05 \x01(\tR\brollback\x12%\n" +
+	"\x0etarget_follows\x18\x06 \x01(\bR\rtargetFollows\"\xcc\x01\n" +
+	"\rDisksResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12.\n" +
+	"\x05disks\x18\x02 \x03(\v2\x18.lockstep.driver.v1.DiskR\x05disks\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12 \n" +
+	"\vrecoverable\x18\x04 \x01(\bR\vrecoverable\x12\x18\n" +
+	"\aarrived\x18\x05 \x01(\bR\aarrived\"\xee\x01\n" +
+	"\x04Disk\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
+	"\binstance\x18\x03 \x01(\tR\binstance\x12\x1e\n" +
+	"\n" +
+	"replicated\x18\x04 \x01(\bR\n" +
+	"replicated\x12\x1a\n" +
+	"\bwritable\x18\x05 \x01(\bR\bwritable\x12\x14\n" +
+	"\x05label\x18\x06 \x01(\tR\x05label\x12\x12\n" +
+	"\x04size\x18\a \x01(\x03R\x04size\x12\x1d\n" +
+	"\n" +
+	"used_bytes\x18\b \x01(\x03R\tusedBytes\x12!\n" +
+	"\fshared_bytes\x18\t \x01(\x03R\vsharedBytes\"\xc9\x02\n" +
 	"\rVerifyRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
 	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12\x16\n" +
@@ -8409,7 +8722,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa1\b\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -8453,7 +8766,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x10reports_replicas\x18$ \x01(\bR\x0freportsReplicas\x12\x16\n" +
 	"\x06verify\x18% \x01(\bR\x06verify\x12 \n" +
 	"\fdelete_by_id\x18) \x01(\bR\n" +
-	"deleteById\"3\n" +
+	"deleteById\x12\x14\n" +
+	"\x05disks\x18* \x01(\bR\x05disks\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +
@@ -8482,7 +8796,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a6\n" +
 	"\bQosEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd8\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xec\x05\n" +
 	"\x06Volume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -8501,7 +8815,8 @@ const file_driver_proto_rawDesc = "" +
 	"\aname_id\x18\x11 \x01(\tR\x06nameId\x12\x18\n" +
 	"\asuspect\x18\x12 \x01(\bR\asuspect\x12\x12\n" +
 	"\x04pool\x18\x13 \x01(\tR\x04pool\x12\x1a\n" +
-	"\bdeleting\x18\x14 \x01(\bR\bdeleting\x122\n" +
+	"\bdeleting\x18\x14 \x01(\bR\bdeleting\x12\x12\n" +
+	"\x04disk\x18\x15 \x01(\bR\x04disk\x122\n" +
 	"\x04type\x18\n" +
 	" \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12D\n" +
 	"\bmetadata\x18\v \x03(\v2(.lockstep.driver.v1.Volume.MetadataEntryR\bmetadata\x12 \n" +
@@ -9024,7 +9339,15 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"BeginDrill\x12 .lockstep.driver.v1.DrillRequest\x1a&.lockstep.driver.v1.BeginDrillResponse\x12Z\n" +
 	"\fConnectDrill\x12 .lockstep.driver.v1.DrillRequest\x1a(.lockstep.driver.v1.ConnectDrillResponse\x12F\n" +
-	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2f\n" +
+	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2\xc8\x04\n" +
+	"\x05Disks\x12P\n" +
+	"\tListDisks\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12S\n" +
+	"\fInspectDisks\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12I\n" +
+	"\vFlattenDisk\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12U\n" +
+	"\x0eReplicateDisks\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12J\n" +
+	"\fReleaseDisks\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12M\n" +
+	"\x0fQuarantineDisks\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
+	"\x14RemoveResizeSnapshot\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse2f\n" +
 	"\fVerification\x12V\n" +
 	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xd4\x02\n" +
 	"\x06Copies\x12K\n" +
@@ -9062,7 +9385,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 112)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
@@ -9088,393 +9411,413 @@ var file_driver_proto_goTypes = []any{
 	(*BeginDrillResponse)(nil),          // 21: lockstep.driver.v1.BeginDrillResponse
 	(*DrillCopy)(nil),                   // 22: lockstep.driver.v1.DrillCopy
 	(*ConnectDrillResponse)(nil),        // 23: lockstep.driver.v1.ConnectDrillResponse
-	(*VerifyRequest)(nil),               // 24: lockstep.driver.v1.VerifyRequest
-	(*VerifyResponse)(nil),              // 25: lockstep.driver.v1.VerifyResponse
-	(*Owner)(nil),                       // 26: lockstep.driver.v1.Owner
-	(*OwnerRequest)(nil),                // 27: lockstep.driver.v1.OwnerRequest
-	(*Stray)(nil),                       // 28: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 29: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 30: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 31: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 32: lockstep.driver.v1.RescueRequest
-	(*NextSaveRequest)(nil),             // 33: lockstep.driver.v1.NextSaveRequest
-	(*Save)(nil),                        // 34: lockstep.driver.v1.Save
-	(*PairChanges)(nil),                 // 35: lockstep.driver.v1.PairChanges
-	(*Capabilities)(nil),                // 36: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 37: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 38: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 39: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 40: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 41: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 42: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 43: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 44: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 45: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 46: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 47: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 48: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 49: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 50: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 51: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 52: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 53: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 54: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 55: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 56: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 57: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 58: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 59: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 60: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 61: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 62: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 63: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 64: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 65: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 66: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 67: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 68: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 69: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 70: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 71: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 72: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 73: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 74: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 75: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 76: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 77: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 78: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 79: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 80: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 81: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 82: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 83: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 84: lockstep.driver.v1.StatsResponse
-	(*JournalStats)(nil),                // 85: lockstep.driver.v1.JournalStats
-	(*ReplicaStats)(nil),                // 86: lockstep.driver.v1.ReplicaStats
-	(*SetupFault)(nil),                  // 87: lockstep.driver.v1.SetupFault
-	(*Pool)(nil),                        // 88: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 89: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 90: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 91: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 92: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 93: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 94: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 95: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 96: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 97: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 98: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 99: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 100: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 101: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 102: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 103: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 104: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 105: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 106: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 107: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 108: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 109: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 110: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 111: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 112: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 113: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 114: lockstep.driver.v1.Pool.FiguresEntry
+	(*DisksRequest)(nil),                // 24: lockstep.driver.v1.DisksRequest
+	(*DisksResponse)(nil),               // 25: lockstep.driver.v1.DisksResponse
+	(*Disk)(nil),                        // 26: lockstep.driver.v1.Disk
+	(*VerifyRequest)(nil),               // 27: lockstep.driver.v1.VerifyRequest
+	(*VerifyResponse)(nil),              // 28: lockstep.driver.v1.VerifyResponse
+	(*Owner)(nil),                       // 29: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 30: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 31: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 32: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 33: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 34: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 35: lockstep.driver.v1.RescueRequest
+	(*NextSaveRequest)(nil),             // 36: lockstep.driver.v1.NextSaveRequest
+	(*Save)(nil),                        // 37: lockstep.driver.v1.Save
+	(*PairChanges)(nil),                 // 38: lockstep.driver.v1.PairChanges
+	(*Capabilities)(nil),                // 39: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 40: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 41: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 42: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 43: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 44: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 45: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 46: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 47: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 48: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 49: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 50: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 51: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 52: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 53: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 54: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 55: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 56: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 57: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 58: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 59: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 60: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 61: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 62: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 63: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 64: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 65: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 66: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 67: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 68: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 69: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 70: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 71: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 72: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 73: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 74: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 75: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 76: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 77: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 78: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 79: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 80: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 81: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 82: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 83: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 84: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 85: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 86: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 87: lockstep.driver.v1.StatsResponse
+	(*JournalStats)(nil),                // 88: lockstep.driver.v1.JournalStats
+	(*ReplicaStats)(nil),                // 89: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 90: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 91: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 92: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 93: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 94: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 95: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 96: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 97: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 98: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 99: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 100: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 101: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 102: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 103: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 104: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 105: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 106: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 107: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 108: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 109: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 110: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 111: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 112: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 113: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 114: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 115: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 116: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 117: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	38,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	40,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	40,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	38,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	43,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	43,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	41,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	41,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	41,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	39,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	44,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	44,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	42,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
 	7,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	38,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	45,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	38,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	45,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	41,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
 	13,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	38,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	45,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	103, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	38,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	45,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	106, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	41,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	48,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
 	19,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	41,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	45,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	38,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	39,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	48,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	41,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	42,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
 	22,  // 35: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	39,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 37: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 38: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	45,  // 39: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 40: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 41: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 42: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
-	26,  // 43: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
-	38,  // 44: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 45: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	31,  // 46: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	38,  // 47: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 48: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	39,  // 49: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
-	45,  // 50: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	37,  // 51: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
-	44,  // 52: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	35,  // 53: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
-	35,  // 54: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	104, // 55: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
-	37,  // 56: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 57: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	105, // 58: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	106, // 59: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	40,  // 60: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	107, // 61: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	42,  // 62: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	108, // 63: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	109, // 64: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	43,  // 65: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	4,   // 66: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	41,  // 67: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 68: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	38,  // 69: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	110, // 70: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	39,  // 71: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	36,  // 72: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	49,  // 73: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	111, // 74: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	39,  // 75: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	39,  // 76: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 77: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 78: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 79: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	39,  // 80: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	44,  // 81: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	38,  // 82: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 83: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	41,  // 84: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	45,  // 85: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	38,  // 86: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 87: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	38,  // 88: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	45,  // 89: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 90: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 91: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	38,  // 92: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 93: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	39,  // 94: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	44,  // 95: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	38,  // 96: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 97: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	39,  // 98: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	68,  // 99: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	38,  // 100: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 101: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	40,  // 102: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	45,  // 103: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	38,  // 104: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 105: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	39,  // 106: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	44,  // 107: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	38,  // 108: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 109: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	41,  // 110: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	39,  // 111: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	39,  // 112: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	76,  // 113: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	37,  // 114: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	37,  // 115: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	77,  // 116: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	38,  // 117: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 118: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 119: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	45,  // 120: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	81,  // 121: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	39,  // 122: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	82,  // 123: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	83,  // 124: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	81,  // 125: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	44,  // 126: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	26,  // 127: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
-	39,  // 128: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	90,  // 129: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	112, // 130: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	90,  // 131: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	28,  // 132: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	88,  // 133: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	86,  // 134: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
-	87,  // 135: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
-	85,  // 136: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
-	1,   // 137: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
-	113, // 138: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	114, // 139: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	38,  // 140: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 141: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	92,  // 142: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	41,  // 143: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	4,   // 144: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	39,  // 145: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	94,  // 146: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	2,   // 147: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	44,  // 148: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	38,  // 149: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	81,  // 150: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	38,  // 151: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 152: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	92,  // 153: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	38,  // 154: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	41,  // 155: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	45,  // 156: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	39,  // 157: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 158: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	39,  // 159: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	100, // 160: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	39,  // 161: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 162: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	89,  // 163: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	89,  // 164: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	47,  // 165: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	50,  // 166: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	51,  // 167: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	52,  // 168: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	74,  // 169: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	53,  // 170: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	55,  // 171: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	57,  // 172: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	57,  // 173: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	57,  // 174: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	58,  // 175: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	58,  // 176: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	61,  // 177: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	62,  // 178: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	62,  // 179: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	91,  // 180: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	95,  // 181: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	96,  // 182: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	60,  // 183: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	64,  // 184: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	58,  // 185: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	66,  // 186: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	69,  // 187: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	70,  // 188: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	70,  // 189: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	72,  // 190: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	72,  // 191: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	79,  // 192: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	78,  // 193: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	3,   // 194: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	96,  // 195: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	5,   // 196: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	8,   // 197: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 198: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 199: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	62,  // 200: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	9,   // 201: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	62,  // 202: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	11,  // 203: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	14,  // 204: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	14,  // 205: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	58,  // 206: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	16,  // 207: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 208: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	20,  // 209: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 210: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 211: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	24,  // 212: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
-	58,  // 213: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	29,  // 214: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	32,  // 215: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	27,  // 216: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	33,  // 217: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	97,  // 218: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	99,  // 219: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	99,  // 220: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	99,  // 221: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	99,  // 222: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	99,  // 223: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	99,  // 224: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	97,  // 225: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	97,  // 226: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	48,  // 227: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	56,  // 228: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	56,  // 229: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	56,  // 230: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	75,  // 231: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	54,  // 232: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	56,  // 233: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	84,  // 234: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	56,  // 235: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	56,  // 236: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	59,  // 237: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 238: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	59,  // 239: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	63,  // 240: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	56,  // 241: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	93,  // 242: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	56,  // 243: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	56,  // 244: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	59,  // 245: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	65,  // 246: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	56,  // 247: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	67,  // 248: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	59,  // 249: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	71,  // 250: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	56,  // 251: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	56,  // 252: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	73,  // 253: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	80,  // 254: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	56,  // 255: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	56,  // 256: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	56,  // 257: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 258: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	59,  // 259: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 260: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	59,  // 261: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	59,  // 262: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 263: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	56,  // 264: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 265: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 266: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	56,  // 267: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	56,  // 268: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 269: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 270: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 271: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 272: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	56,  // 273: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	25,  // 274: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
-	56,  // 275: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	30,  // 276: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	59,  // 277: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 278: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	34,  // 279: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	98,  // 280: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	101, // 281: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	101, // 282: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	102, // 283: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	56,  // 284: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 285: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 286: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	56,  // 287: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	59,  // 288: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	227, // [227:289] is the sub-list for method output_type
-	165, // [165:227] is the sub-list for method input_type
-	165, // [165:165] is the sub-list for extension type_name
-	165, // [165:165] is the sub-list for extension extendee
-	0,   // [0:165] is the sub-list for field type_name
+	42,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 37: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
+	42,  // 38: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	26,  // 39: lockstep.driver.v1.DisksResponse.disks:type_name -> lockstep.driver.v1.Disk
+	41,  // 40: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 41: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	48,  // 42: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 43: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 44: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 45: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	29,  // 46: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	41,  // 47: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	42,  // 48: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	34,  // 49: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	41,  // 50: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 51: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	42,  // 52: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 53: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	40,  // 54: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
+	47,  // 55: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	38,  // 56: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
+	38,  // 57: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
+	107, // 58: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	40,  // 59: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 60: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	108, // 61: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	109, // 62: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	43,  // 63: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	110, // 64: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	45,  // 65: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	111, // 66: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	112, // 67: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	46,  // 68: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	4,   // 69: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	44,  // 70: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	45,  // 71: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	41,  // 72: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	113, // 73: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	42,  // 74: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	39,  // 75: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	52,  // 76: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	114, // 77: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	42,  // 78: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	42,  // 79: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 80: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 81: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 82: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	42,  // 83: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	47,  // 84: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	41,  // 85: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 86: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	44,  // 87: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	48,  // 88: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	41,  // 89: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 90: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	41,  // 91: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 92: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 93: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 94: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	41,  // 95: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 96: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	42,  // 97: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	47,  // 98: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	41,  // 99: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 100: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	42,  // 101: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	71,  // 102: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	41,  // 103: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 104: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	43,  // 105: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	48,  // 106: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	41,  // 107: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 108: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	42,  // 109: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	47,  // 110: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	41,  // 111: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 112: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	44,  // 113: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	42,  // 114: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	42,  // 115: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	79,  // 116: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	40,  // 117: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	40,  // 118: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	80,  // 119: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	41,  // 120: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	41,  // 121: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 122: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	48,  // 123: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	84,  // 124: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	42,  // 125: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	85,  // 126: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	86,  // 127: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	84,  // 128: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	47,  // 129: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	29,  // 130: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	42,  // 131: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	93,  // 132: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	115, // 133: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	93,  // 134: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	31,  // 135: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	91,  // 136: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	89,  // 137: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	90,  // 138: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	88,  // 139: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
+	1,   // 140: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	116, // 141: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	117, // 142: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	41,  // 143: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 144: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	95,  // 145: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	44,  // 146: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 147: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	42,  // 148: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	97,  // 149: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 150: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	47,  // 151: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	41,  // 152: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	84,  // 153: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	41,  // 154: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	44,  // 155: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	95,  // 156: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	41,  // 157: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	44,  // 158: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	48,  // 159: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	42,  // 160: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 161: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	42,  // 162: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	103, // 163: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	42,  // 164: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 165: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	92,  // 166: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	92,  // 167: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	50,  // 168: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	53,  // 169: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	54,  // 170: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	55,  // 171: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	77,  // 172: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	56,  // 173: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	58,  // 174: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	60,  // 175: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	60,  // 176: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	60,  // 177: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	61,  // 178: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	61,  // 179: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	64,  // 180: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	65,  // 181: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	65,  // 182: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	94,  // 183: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	98,  // 184: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	99,  // 185: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	63,  // 186: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	67,  // 187: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	61,  // 188: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	69,  // 189: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	72,  // 190: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	73,  // 191: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	73,  // 192: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	75,  // 193: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	75,  // 194: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	82,  // 195: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	81,  // 196: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 197: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	99,  // 198: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 199: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 200: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 201: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 202: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	65,  // 203: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 204: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	65,  // 205: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 206: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 207: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 208: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	61,  // 209: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 210: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 211: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 212: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 213: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 214: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	24,  // 215: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 216: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 217: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 218: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 219: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 220: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 221: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
+	27,  // 222: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	61,  // 223: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	32,  // 224: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	35,  // 225: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	30,  // 226: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	36,  // 227: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	100, // 228: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	102, // 229: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	102, // 230: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	102, // 231: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	102, // 232: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	102, // 233: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	102, // 234: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	100, // 235: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	100, // 236: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	51,  // 237: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	59,  // 238: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	59,  // 239: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	59,  // 240: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	78,  // 241: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	57,  // 242: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	59,  // 243: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	87,  // 244: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	59,  // 245: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	59,  // 246: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	62,  // 247: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	59,  // 248: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	62,  // 249: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	66,  // 250: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	59,  // 251: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	96,  // 252: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	59,  // 253: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	59,  // 254: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	62,  // 255: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	68,  // 256: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	59,  // 257: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	70,  // 258: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	62,  // 259: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	74,  // 260: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	59,  // 261: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	59,  // 262: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	76,  // 263: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	83,  // 264: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	59,  // 265: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	59,  // 266: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	59,  // 267: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 268: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	62,  // 269: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	59,  // 270: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	62,  // 271: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	62,  // 272: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 273: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	59,  // 274: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 275: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 276: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	59,  // 277: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	59,  // 278: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 279: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 280: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 281: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 282: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	59,  // 283: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 284: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
+	25,  // 285: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
+	59,  // 286: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
+	25,  // 287: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
+	59,  // 288: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
+	59,  // 289: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
+	25,  // 290: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
+	28,  // 291: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	59,  // 292: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	33,  // 293: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	62,  // 294: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	59,  // 295: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	37,  // 296: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	101, // 297: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	104, // 298: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	104, // 299: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	105, // 300: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	59,  // 301: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	59,  // 302: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	59,  // 303: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	59,  // 304: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	62,  // 305: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	237, // [237:306] is the sub-list for method output_type
+	168, // [168:237] is the sub-list for method input_type
+	168, // [168:168] is the sub-list for extension type_name
+	168, // [168:168] is the sub-list for extension extendee
+	0,   // [0:168] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -9483,19 +9826,19 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[31].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[41].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[43].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[79].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[34].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[44].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[46].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[82].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   112,
+			NumMessages:   115,
 			NumExtensions: 0,
-			NumServices:   14,
+			NumServices:   15,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

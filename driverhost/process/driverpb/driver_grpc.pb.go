@@ -2825,6 +2825,356 @@ var Drills_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Disks_ListDisks_FullMethodName            = "/lockstep.driver.v1.Disks/ListDisks"
+	Disks_InspectDisks_FullMethodName         = "/lockstep.driver.v1.Disks/InspectDisks"
+	Disks_FlattenDisk_FullMethodName          = "/lockstep.driver.v1.Disks/FlattenDisk"
+	Disks_ReplicateDisks_FullMethodName       = "/lockstep.driver.v1.Disks/ReplicateDisks"
+	Disks_ReleaseDisks_FullMethodName         = "/lockstep.driver.v1.Disks/ReleaseDisks"
+	Disks_QuarantineDisks_FullMethodName      = "/lockstep.driver.v1.Disks/QuarantineDisks"
+	Disks_RemoveResizeSnapshot_FullMethodName = "/lockstep.driver.v1.Disks/RemoveResizeSnapshot"
+)
+
+// DisksClient is the client API for Disks service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Disks is served beside Driver, too. It concerns the disks that Nova keeps itself, at the active site.
+// The calls for failovers, old sites, drills and verification get each replicated disk as a Volume.
+type DisksClient interface {
+	// ListDisks returns the id, name, instance and replicated of all disks. It must be cheap.
+	ListDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error)
+	// InspectDisks returns all about the disks of one instance.
+	InspectDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error)
+	// FlattenDisk copies the data that one disk shares with its image, while the instance runs.
+	FlattenDisk(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error)
+	// ReplicateDisks enables the replication of the named disks, and gives each the label.
+	ReplicateDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error)
+	// ReleaseDisks ends the replication of an instance's disks, and changes no data at the active site.
+	ReleaseDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error)
+	// QuarantineDisks renames the replicated disks of an instance, so that Nova does not use them.
+	QuarantineDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error)
+	// RemoveResizeSnapshot removes the snapshot that Nova takes in a migration.
+	RemoveResizeSnapshot(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error)
+}
+
+type disksClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewDisksClient(cc grpc.ClientConnInterface) DisksClient {
+	return &disksClient{cc}
+}
+
+func (c *disksClient) ListDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DisksResponse)
+	err := c.cc.Invoke(ctx, Disks_ListDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *disksClient) InspectDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DisksResponse)
+	err := c.cc.Invoke(ctx, Disks_InspectDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *disksClient) FlattenDisk(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Disks_FlattenDisk_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *disksClient) ReplicateDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DisksResponse)
+	err := c.cc.Invoke(ctx, Disks_ReplicateDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *disksClient) ReleaseDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Disks_ReleaseDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *disksClient) QuarantineDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Disks_QuarantineDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *disksClient) RemoveResizeSnapshot(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DisksResponse)
+	err := c.cc.Invoke(ctx, Disks_RemoveResizeSnapshot_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// DisksServer is the server API for Disks service.
+// All implementations must embed UnimplementedDisksServer
+// for forward compatibility.
+//
+// Disks is served beside Driver, too. It concerns the disks that Nova keeps itself, at the active site.
+// The calls for failovers, old sites, drills and verification get each replicated disk as a Volume.
+type DisksServer interface {
+	// ListDisks returns the id, name, instance and replicated of all disks. It must be cheap.
+	ListDisks(context.Context, *DisksRequest) (*DisksResponse, error)
+	// InspectDisks returns all about the disks of one instance.
+	InspectDisks(context.Context, *DisksRequest) (*DisksResponse, error)
+	// FlattenDisk copies the data that one disk shares with its image, while the instance runs.
+	FlattenDisk(context.Context, *DisksRequest) (*Done, error)
+	// ReplicateDisks enables the replication of the named disks, and gives each the label.
+	ReplicateDisks(context.Context, *DisksRequest) (*DisksResponse, error)
+	// ReleaseDisks ends the replication of an instance's disks, and changes no data at the active site.
+	ReleaseDisks(context.Context, *DisksRequest) (*Done, error)
+	// QuarantineDisks renames the replicated disks of an instance, so that Nova does not use them.
+	QuarantineDisks(context.Context, *DisksRequest) (*Done, error)
+	// RemoveResizeSnapshot removes the snapshot that Nova takes in a migration.
+	RemoveResizeSnapshot(context.Context, *DisksRequest) (*DisksResponse, error)
+	mustEmbedUnimplementedDisksServer()
+}
+
+// UnimplementedDisksServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedDisksServer struct{}
+
+func (UnimplementedDisksServer) ListDisks(context.Context, *DisksRequest) (*DisksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListDisks not implemented")
+}
+func (UnimplementedDisksServer) InspectDisks(context.Context, *DisksRequest) (*DisksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method InspectDisks not implemented")
+}
+func (UnimplementedDisksServer) FlattenDisk(context.Context, *DisksRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method FlattenDisk not implemented")
+}
+func (UnimplementedDisksServer) ReplicateDisks(context.Context, *DisksRequest) (*DisksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReplicateDisks not implemented")
+}
+func (UnimplementedDisksServer) ReleaseDisks(context.Context, *DisksRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReleaseDisks not implemented")
+}
+func (UnimplementedDisksServer) QuarantineDisks(context.Context, *DisksRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method QuarantineDisks not implemented")
+}
+func (UnimplementedDisksServer) RemoveResizeSnapshot(context.Context, *DisksRequest) (*DisksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveResizeSnapshot not implemented")
+}
+func (UnimplementedDisksServer) mustEmbedUnimplementedDisksServer() {}
+func (UnimplementedDisksServer) testEmbeddedByValue()               {}
+
+// UnsafeDisksServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to DisksServer will
+// result in compilation errors.
+type UnsafeDisksServer interface {
+	mustEmbedUnimplementedDisksServer()
+}
+
+func RegisterDisksServer(s grpc.ServiceRegistrar, srv DisksServer) {
+	// If the following call panics, it indicates UnimplementedDisksServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Disks_ServiceDesc, srv)
+}
+
+func _Disks_ListDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).ListDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_ListDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).ListDisks(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Disks_InspectDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).InspectDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_InspectDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).InspectDisks(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Disks_FlattenDisk_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).FlattenDisk(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_FlattenDisk_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).FlattenDisk(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Disks_ReplicateDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).ReplicateDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_ReplicateDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).ReplicateDisks(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Disks_ReleaseDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).ReleaseDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_ReleaseDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).ReleaseDisks(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Disks_QuarantineDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).QuarantineDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_QuarantineDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).QuarantineDisks(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Disks_RemoveResizeSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).RemoveResizeSnapshot(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_RemoveResizeSnapshot_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).RemoveResizeSnapshot(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Disks_ServiceDesc is the grpc.ServiceDesc for Disks service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Disks_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Disks",
+	HandlerType: (*DisksServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ListDisks",
+			Handler:    _Disks_ListDisks_Handler,
+		},
+		{
+			MethodName: "InspectDisks",
+			Handler:    _Disks_InspectDisks_Handler,
+		},
+		{
+			MethodName: "FlattenDisk",
+			Handler:    _Disks_FlattenDisk_Handler,
+		},
+		{
+			MethodName: "ReplicateDisks",
+			Handler:    _Disks_ReplicateDisks_Handler,
+		},
+		{
+			MethodName: "ReleaseDisks",
+			Handler:    _Disks_ReleaseDisks_Handler,
+		},
+		{
+			MethodName: "QuarantineDisks",
+			Handler:    _Disks_QuarantineDisks_Handler,
+		},
+		{
+			MethodName: "RemoveResizeSnapshot",
+			Handler:    _Disks_RemoveResizeSnapshot_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
 	Verification_VerifyReplica_FullMethodName = "/lockstep.driver.v1.Verification/VerifyReplica"
 )
 
