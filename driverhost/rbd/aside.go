@@ -33,6 +33,9 @@ func nameBeforeQuarantine(image string) string {
 }
 
 func (n naming) isQuarantined(image string) bool {
+	if n.isNovaPool { // also the images of a rescue
+		return strings.HasPrefix(image, quarantinePrefix) && strings.Contains(image, "_disk")
+	}
 	return !n.isVolume(image) && n.isVolume(nameBeforeQuarantine(image))
 }
 

@@ -38,6 +38,8 @@ type Config struct {
 
 	VolumeNameTemplate   string `json:"volume_name_template"`   // the default is "volume-%s"
 	SnapshotNameTemplate string `json:"snapshot_name_template"` // the default is "snapshot-%s"
+
+	isNovaPool bool // see [Config.forDisks]
 }
 
 // SiteConfig tells how to reach the pool of a site. The key of the user stays in its file,
@@ -47,6 +49,10 @@ type SiteConfig struct {
 	User    string `json:"user"`    // name of the Ceph user, without "client."
 	Keyring string `json:"keyring"` // absolute path of the user's keyring; the default is the one that conf names
 	Pool    string `json:"pool"`    // pool of the volumes; no other backend may use it
+
+	// NovaPool is Nova's images_rbd_pool in this cluster. With it, the driver can replicate the disks of
+	// instances. Both sites must have one, or neither.
+	NovaPool string `json:"nova_pool"`
 
 	// Servers that use volumes are told the following.
 
@@ -102,16 +108,44 @@ func (c Config) validate() error {
 			return fmt.Errorf("options: sites: %s: keyring: %q is not an absolute path", id, s.Keyring)
 		case s.Pool == "":
 			return fmt.Errorf("options: sites: %s: pool is missing", id)
+		case s.NovaPool == s.Pool:
+			return fmt.Errorf("options: sites: %s: nova_pool: %q is also the pool of the volumes: Nova's disks need their own", id, s.Pool)
+		case (s.NovaPool != "") != c.hasNovaPool():
+			return fmt.Errorf("options: sites: %s: nova_pool must be set at both sites, or at neither", id)
+		case s.NovaPool != "" && len(c.Sites) < 2:
+			return fmt.Errorf("options: sites: %s: nova_pool needs a second site, to which the disks are replicated", id)
 		}
 	}
 	return c.naming().validate()
 }
 
+func (c Config) hasNovaPool() bool { return c.Sites[Primary].NovaPool != "" }
+
+// forDisks returns the configuration in which Nova's pools take the place of the volumes' pools. It has no
+// sites if the backend has no such pools.
+func (c Config) forDisks() Config {
+	disks := Config{Sites: map[string]SiteConfig{}, Mirroring: c.Mirroring, isNovaPool: true}
+	for id, s := range c.Sites {
+		if s.NovaPool != "" {
+			s.Pool = s.NovaPool
+			disks.Sites[id] = s
+		}
+	}
+	return disks
+}
+
 // naming has the templates for the names of images and snapshots.
-type naming struct{ volume, snapshot string }
+type naming struct {
+	volume, snapshot string
+	isNovaPool       bool // the images are Nova's disks, and have Nova's names
+}
 
 func (c Config) naming() naming {
-	return naming{cmp.Or(c.VolumeNameTemplate, "volume-%s"), cmp.Or(c.SnapshotNameTemplate, "snapshot-%s")}
+	return naming{
+		volume:     cmp.Or(c.VolumeNameTemplate, "volume-%s"),
+		snapshot:   cmp.Or(c.SnapshotNameTemplate, "snapshot-%s"),
+		isNovaPool: c.isNovaPool,
+	}
 }
 
 var validTemplate = regexp.MustCompile(`^[^%/@]*%s[^%/@]*$`)

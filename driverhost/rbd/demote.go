@@ -23,32 +23,46 @@ import (
 // demoted already. The daemon's status may be 30 s old, so Demote does not rely on it. It sets
 // [markKey] in each image, and waits until that mark arrives at the target.
 func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
-	// Check the replicas while the old site still serves.
-	h, err := d.newSwitchover(ctx, req)
+	h, err := d.checkReplicas(ctx, req)
 	if err != nil {
 		return err
 	}
+	return h.demote(ctx)
+}
+
+// checkReplicas returns once the replicas are ready for a planned failover. The old site still serves.
+func (d *Driver) checkReplicas(ctx context.Context, req driverhost.DemoteRequest) (switchover, error) {
+	h, err := d.newSwitchover(ctx, req)
+	if err != nil {
+		return h, err
+	}
+	if err := h.refuseReplacedDisks(ctx); err != nil {
+		return h, notBegun(err)
+	}
 	if err := h.awaitReplicas(ctx); err != nil {
-		return err
+		return h, err
 	}
 	if err := h.refuseDiverged(ctx); err != nil {
-		return notBegun(err)
+		return h, notBegun(err)
 	}
 	if err := h.repairReplicas(ctx); err != nil {
-		return notBegun(err)
+		return h, notBegun(err)
 	}
+	return h, nil
+}
 
-	// Raise the token at the old site, and demote its images.
+// demote raises the token at the old site, and demotes its images.
+func (h switchover) demote(ctx context.Context) error {
 	return h.from.withPool(ctx, func(p *pool) error {
-		err := p.admitToken(ctx, req.Token, func(r *siteRecord) {
-			if req.Group == "" {
+		err := p.admitToken(ctx, h.req.Token, func(r *siteRecord) {
+			if h.req.Group == "" {
 				r.Open = false
 			}
 		})
 		if err != nil {
 			return err
 		}
-		return d.demoteAll(ctx, p, h.images, req.ID)
+		return h.d.demoteAll(ctx, p, h.images, h.req.ID)
 	})
 }
 
@@ -101,6 +115,9 @@ func (d *Driver) newSwitchover(ctx context.Context, req driverhost.DemoteRequest
 // withoutDeleted omits the volumes whose deletion has removed their image, but was interrupted by
 // the failover before it could report that.
 func (d *Driver) withoutDeleted(ctx context.Context, volumes []driverhost.Volume) ([]driverhost.Volume, error) {
+	if d.isNovaPool {
+		return d.withoutDeletedDisks(ctx, volumes)
+	}
 	deleted := map[string]bool{}
 	for _, v := range volumes {
 		if !v.Deleting {

@@ -172,6 +172,9 @@ func cleanUpDrill(ctx context.Context, ledger drillLedger, pools ...*pool) error
 		if err := p.removeCopies(ctx, only(copies).filter(existing)); err != nil {
 			return err
 		}
+		if err := p.cleanUpTrash(ledger); err != nil {
+			return err
+		}
 	}
 	for _, p := range pools {
 		if err := p.removeAllDrillSnapshots(ctx, images); err != nil {

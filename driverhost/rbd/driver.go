@@ -55,7 +55,11 @@ var _ interface {
 } = (*Driver)(nil)
 
 // Open opens a driver. It does not wait for any site, because the active one may be unreachable.
+// Only [Serve] supports [SiteConfig].NovaPool.
 func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, error) {
+	if cfg.hasNovaPool() {
+		return nil, fmt.Errorf("options: nova_pool needs the driver's own program: %w", errors.ErrUnsupported)
+	}
 	return newDriver(cfg, sitesOf(cfg), req)
 }
 
@@ -168,6 +172,15 @@ func groupSites(completed driverhost.FailoverCompletedRequest) driverhost.GroupS
 
 // FailoverCompleted implements [driverhost.Driver].
 func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverCompletedRequest) error {
+	if err := d.openSite(ctx, req); err != nil {
+		return err
+	}
+	d.useSite(req)
+	return nil
+}
+
+// openSite has the active site admit the token, and records there that it accepts writes.
+func (d *Driver) openSite(ctx context.Context, req driverhost.FailoverCompletedRequest) error {
 	s, err := d.site(req.ActiveBackendID)
 	if err != nil {
 		return err
@@ -185,16 +198,18 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	if err != nil {
 		return fmt.Errorf("use site %s: %w", s.id, err)
 	}
+	return nil
+}
 
-	// The site has admitted the token. Use it from now on, and forget what belongs to earlier epochs.
+// useSite directs all further calls to the active site, and forgets what belongs to earlier epochs.
+func (d *Driver) useSite(req driverhost.FailoverCompletedRequest) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.active = s.id
+	d.active = req.ActiveBackendID
 	d.completed = req
 	d.rosterBackfilled.Store(false)
 	d.jobs.ForgetBefore(req.Token)
-	maps.DeleteFunc(d.recoveryPoints, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == s.id })
-	return nil
+	maps.DeleteFunc(d.recoveryPoints, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == d.active })
 }
 
 // markOpen records that the site accepts writes, and since which token.

@@ -58,26 +58,33 @@ type poolPromotion struct {
 // the volumes that did not answer in an earlier one.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	var res driverhost.FailoverResult
-	target, err := d.site(req.Target)
-	if err != nil {
-		return res, err
-	}
-	if _, err := target.connect(ctx); err != nil {
-		return res, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
-	}
-	if req.Planned {
-		if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
-			return res, err
-		}
-	}
-
-	o := newPromotion(d, req)
-	err = target.withPool(ctx, func(p *pool) (err error) {
-		o.p = p
+	err := d.withPromotion(ctx, req, func(o *poolPromotion) (err error) {
 		res, err = o.run(ctx)
 		return err
 	})
 	return res, err
+}
+
+// withPromotion connects to the target of a request, and calls do with the promotion there.
+func (d *Driver) withPromotion(ctx context.Context, req driverhost.FailoverRequest, do func(*poolPromotion) error) error {
+	target, err := d.site(req.Target)
+	if err != nil {
+		return err
+	}
+	if _, err := target.connect(ctx); err != nil {
+		return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
+	}
+	if req.Planned {
+		if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
+			return err
+		}
+	}
+
+	o := newPromotion(d, req)
+	return target.withPool(ctx, func(p *pool) error {
+		o.p = p
+		return do(o)
+	})
 }
 
 // run carries out the failover. Its result may have useful parts even with an error.
@@ -165,8 +172,9 @@ func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, admitted d
 	if err != nil {
 		return err
 	}
-	// The target may lack all volumes of a group, because a tenant may have just created them.
-	wholeBackend := o.req.Group == "" && !o.req.Completes
+	// The target may lack all volumes of a group, because a tenant may have just created them. So may
+	// it lack all of Nova's disks.
+	wholeBackend := o.req.Group == "" && !o.req.Completes && !o.d.isNovaPool
 	if wholeBackend && len(o.req.Volumes) > 0 && len(images) == 0 {
 		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
 	}

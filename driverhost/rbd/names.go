@@ -11,7 +11,12 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-func (n naming) imageOf(v driverhost.Volume) string { return fmt.Sprintf(n.volume, v.StorageID()) }
+func (n naming) imageOf(v driverhost.Volume) string {
+	if v.Disk {
+		return v.Name
+	}
+	return fmt.Sprintf(n.volume, v.StorageID())
+}
 
 func (n naming) snapshotOf(s driverhost.Snapshot) string { return fmt.Sprintf(n.snapshot, s.ID) }
 
@@ -27,8 +32,14 @@ func (n naming) imagesOf(volumes []driverhost.Volume) []string {
 // for its clones, has another name, so no failover or resync touches it.
 func (n naming) isVolume(image string) bool { return n.storageID(image) != "" }
 
-// storageID returns the UUID in the name of a volume's image, or "" for any other name.
-func (n naming) storageID(image string) string { return idIn(n.volume, image) }
+// storageID returns the UUID in the name of a volume's image, or the ID of a disk in Nova's pool. It is
+// empty for any other name.
+func (n naming) storageID(image string) string {
+	if n.isNovaPool {
+		return diskID(image)
+	}
+	return idIn(n.volume, image)
+}
 
 // snapshotID returns the UUID in the name of a tenant's snapshot, or "" for any other name.
 func (n naming) snapshotID(snapshot string) string { return idIn(n.snapshot, snapshot) }

@@ -137,10 +137,15 @@ func (o *poolPromotion) makeWritable(ctx context.Context, name string, promote p
 // take its exclusive lock. It writes no data, and does not check that the data objects are readable.
 func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) error {
 	name := image.GetName()
+	if o.isDiskInUse(image) {
+		return nil
+	}
 
-	// Repeat an extension of the volume that had not been replicated yet.
-	if err := growImage(ctx, image, o.volumes[name].SizeGiB); err != nil {
-		return err
+	// Repeat an extension of the volume that had not been replicated yet. Only Nova changes the size of a disk.
+	if v := o.volumes[name]; !v.Disk {
+		if err := growImage(ctx, image, v.SizeGiB); err != nil {
+			return err
+		}
 	}
 	if err := checkExclusiveLock(image); err != nil {
 		return err

@@ -27,6 +27,7 @@ type replication struct {
 	lacksCompleteKey imageSet
 	stalled          imageSet // images that wait for a mirror daemon that hangs
 	unmirrored       []string // volumes whose mirroring someone has disabled
+	replaced         []string // those of them that are disks, which Nova has replaced by new images
 
 	unreadable map[string]error // replicas at the target, by image
 }
@@ -110,6 +111,8 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 	_, isStray := r.strays[name]
 	status := image.Remote
 	switch {
+	case slices.Contains(r.replaced, name):
+		return driverhost.ReplicaSyncing, nil
 	case !isMirrored:
 		return driverhost.ReplicaBroken, errNotMirrored
 	case image.unreadable != nil:

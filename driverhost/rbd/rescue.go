@@ -106,9 +106,14 @@ func (v siteView) mayHaveOwnWrites(name string, p, home *pool) bool {
 
 // RescueVolume implements [driverhost.Rescuer].
 func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
+	return d.rescueFrom(ctx, d, req)
+}
+
+// rescueFrom is RescueVolume for an image in the pool of the driver source.
+func (d *Driver) rescueFrom(ctx context.Context, source *Driver, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
 	name := d.imageOf(v)
-	s, err := d.site(req.BackendID)
+	s, err := source.site(req.BackendID)
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
@@ -119,7 +124,7 @@ func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest)
 			return err
 		}
 
-		candidates, err := d.imagesWithLostWrites(ctx, s)
+		candidates, err := source.imagesWithLostWrites(ctx, s)
 		if err != nil {
 			return err
 		}

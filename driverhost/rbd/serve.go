@@ -18,14 +18,14 @@ func Serve(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		return newDriver(cfg, sites, req)
+		return openPools(cfg, sites.volumes, sites.disks, req)
 	}
 	preview := func(ctx context.Context, req driverhost.PreviewRequest, options []byte) ([]driverhost.Flaw, error) {
 		cfg, sites, err := s.sitesOf(options)
 		if err != nil {
 			return nil, err
 		}
-		d, err := newDriver(cfg, sites, driverhost.OpenRequest{ActiveBackendID: req.ActiveBackendID})
+		d, err := newDriver(cfg, sites.volumes, driverhost.OpenRequest{ActiveBackendID: req.ActiveBackendID})
 		if err != nil {
 			return nil, err
 		}
@@ -36,7 +36,7 @@ func Serve(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		return readReports(ctx, sites), nil
+		return readBothReports(ctx, sites.volumes, sites.disks), nil
 	}
 	return process.Program{Open: open, Sites: read, Preview: preview}.Serve(ctx)
 }
@@ -45,11 +45,17 @@ func Serve(ctx context.Context) error {
 // the connections of the driver.
 type sharedSites struct {
 	mu    sync.Mutex
-	sites map[string]*site // nil before the first call
+	sites *backendSites // nil before the first call
+}
+
+// backendSites has the sites of both pools, by backend id.
+type backendSites struct {
+	volumes map[string]*site
+	disks   map[string]*site // empty without Nova's pool
 }
 
 // sitesOf returns the sites of the backend. All calls have the same options.
-func (s *sharedSites) sitesOf(options []byte) (Config, map[string]*site, error) {
+func (s *sharedSites) sitesOf(options []byte) (Config, *backendSites, error) {
 	cfg, err := ParseConfig(options)
 	if err != nil {
 		return cfg, nil, err
@@ -57,7 +63,7 @@ func (s *sharedSites) sitesOf(options []byte) (Config, map[string]*site, error) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.sites == nil {
-		s.sites = sitesOf(cfg)
+		s.sites = &backendSites{volumes: sitesOf(cfg), disks: sitesOf(cfg.forDisks())}
 	}
 	return cfg, s.sites, nil
 }

@@ -26,6 +26,7 @@ type siteSetup struct {
 	mirrorUUID string
 	peers      []*rbd.MirrorPeerSite
 	hasDaemon  bool
+	lacksTrash bool // only of Nova's pool, see [trashOption]
 }
 
 // monitorViewWithSetup is [site.monitorView], with the set-up of the pool and how full it is.
@@ -67,6 +68,13 @@ func (s *site) monitorViewWithSetup(ctx context.Context) siteView {
 
 func (p *pool) readSetup() (setup siteSetup, err error) {
 	setup.read = time.Now()
+	if p.isNovaPool {
+		hasTrash, err := p.movesToTrash()
+		if err != nil {
+			return setup, err
+		}
+		setup.lacksTrash = !hasTrash
+	}
 	setup.mode, err = rbd.GetMirrorMode(p.io)
 	if err != nil || setup.mode == rbd.MirrorModeDisabled {
 		return setup, err
@@ -101,6 +109,9 @@ func (s *site) setupFaults(own, other siteView) (faults []driverhost.SetupFault)
 		faults = append(faults, driverhost.SetupFault{Code: code, BackendID: s.id, Message: message, Remedy: remedy})
 	}
 	faults = own.space.faults(s.id)
+	if own.setup.lacksTrash {
+		faults = append(faults, s.trashFault())
+	}
 	if own.setup.mode != rbd.MirrorModeImage {
 		message, remedy := wrongMode(s.cfg.Pool, own.setup.mode)
 		add(driverhost.SetupPoolMode, message, remedy)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ceph/go-ceph/rados"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 const (
@@ -27,6 +29,10 @@ type site struct {
 	names   naming
 	monitor *monitor
 	stalls  stallDetector // of the other site's mirror daemon
+
+	// Only for Nova's pool, see [site.quarantinedDisks].
+	listingQuarantined atomic.Bool
+	quarantined        atomic.Pointer[driverhost.Aside]
 
 	mu           sync.Mutex
 	identity     string       // of the storage that the site is bound to; empty if it is not bound

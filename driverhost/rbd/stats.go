@@ -65,6 +65,9 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 
 	// Describe the replicas of the active site, and then those of each group that is active at the other one.
 	backend := replication{source: here, target: other.id, strays: strays, lacksCompleteKey: m.lacksCompleteKey, unmirrored: d.mirroringDisabled(here, completed)}
+	if d.isNovaPool {
+		backend.replaced = backend.unmirrored
+	}
 	backend.stalled = only(outgoing.images)
 	backend.unreadable = unreadableThere
 	backend.chosen = func(name string) bool { return !there.stateOf(name, completed).expected }
