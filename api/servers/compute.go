@@ -131,6 +131,8 @@ type Server struct {
 	GuestPaused       bool   // by its power state, which a guard changes behind Nova's back
 	ConfigDrive       bool
 	HasPorts          bool
+	LaunchedAt        string // as Nova shows it; a rebuild, a resize and each move change it
+	UpdatedAt         string // likewise, of any change
 
 	hasShares, sharesChecked bool          // see [planner.checkShares]
 	imageFinding             *imageFinding // see [planner.checkImages]

@@ -8,6 +8,7 @@
 //	planner*.go  choose each server's method and destination, or name its blockers; see [Look]
 //	mover*.go    carry that out as a step of a run; see [Mover]
 //
+// disks.go has what the recovery shares with the replication of Nova's own disks.
 // standby.go keeps Nova's scheduler at the active site, and release.go frees the volumes of disposable servers.
 //
 // To understand the mover, read the loop in mover_round.go and the state tables in mover_states.go.

@@ -35,6 +35,8 @@ type Mover struct {
 	Log     Log
 	// Disconnect makes the driver end the connection of an attachment. It may be nil.
 	Disconnect func(ctx context.Context, cluster string, a fsm.Attachment) error
+	// Disks may be nil if no cluster replicates Nova's own disks.
+	Disks DiskGate
 }
 
 // Do runs a claimed attempt at a step, and is safe for concurrent use. The context must end with the
@@ -214,7 +216,7 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 		}
 		t := w.trackServer(c.server)
 		t.peerOnly = c.peerOnly
-		t.localDisk = c.hasLocalDisk(c.server)
+		t.localDisk = c.hasLocalDisk(c.server) && !c.replicas.switched
 		if t.ID == "" || w.task.Kind == fsm.StepList {
 			t.initRecord(c)
 		}

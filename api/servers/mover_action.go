@@ -117,14 +117,30 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		return noAction, w.verifyAttachments(ctx, t)
 	case t.inBackoff(action):
 		return noAction, nil
-	case !action.choosesHost():
-		return action, nil
 	}
-	if err := w.checkDestination(ctx, t); err != nil {
-		return noAction, err
+	return w.checkAction(ctx, t, action)
+}
+
+// checkAction returns an action if Nova and the storage are ready for it, and otherwise noAction.
+func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action Action) (Action, error) {
+	if action.choosesHost() {
+		if err := w.checkDestination(ctx, t); err != nil {
+			return noAction, err
+		}
 	}
+	markBefore := t.Mark
 	if action == Evacuate {
-		return w.decideEvacuation(ctx, t)
+		decided, err := w.decideEvacuation(ctx, t)
+		if decided != Evacuate {
+			return decided, err
+		}
+	}
+
+	// The disks come last, because an earlier evacuation may still have been using them.
+	isReady, err := w.passDiskGate(ctx, t, action)
+	if !isReady { //mutant:disk-gate-ignored
+		t.Mark = markBefore // no evacuation is intended after all
+		return noAction, err
 	}
 	return action, nil
 }

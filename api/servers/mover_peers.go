@@ -68,6 +68,9 @@ func (w *stepWorker) otherVolumes(t *trackedServer) (all []fsm.Volume) {
 			all = append(all, v)
 		}
 	}
+	if disks := w.replicatedDisks(t.ID); len(disks) > 0 && clusterOf(&disks[0]) != w.Cluster {
+		all = append(all, disks[0])
+	}
 	return all
 }
 

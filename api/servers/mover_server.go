@@ -34,7 +34,12 @@ type trackedServer struct {
 
 	destination Destination // as last planned; zero if Nova's scheduler chooses
 	changesZone bool        // the destination is in another availability zone
-	localDisk   bool
+	localDisk   bool        // Nova may have to copy or download it
+
+	// As last planned, for the [DiskGate]:
+	changesPool   bool
+	disksSwitched bool
+	diskConsent   DiskConsent
 
 	peerOnly     bool      // only peer runs list the server
 	sharedWith   []string  // ids of the peer runs that also receive the record
@@ -61,6 +66,9 @@ func (t *trackedServer) applyVerdict(c *candidate) {
 	t.VolumeRoot = c.server.LocalDisk && !c.localRoot
 	t.destination = Destination{Host: c.NewHost, Zone: c.NewZone, Force: c.changesZone}
 	t.changesZone = c.changesZone
+	t.changesPool = c.changesPool
+	t.disksSwitched = c.replicas.switched
+	t.diskConsent = c.diskConsent()
 }
 
 // observe stores Nova's view of the server. A change restarts the progress timeout.

@@ -56,8 +56,9 @@ type Verdict struct {
 	Status    string   `json:"status"`
 	Priority  int64    `json:"priority"` // the highest moves first
 	Running   bool     `json:"running"`
-	Volumes   []string `json:"volumes"`       // those in the cluster
-	Way       string   `json:"way,omitempty"` // evacuate, shelve, migrate or delete
+	Volumes   []string `json:"volumes"`         // those in the cluster
+	Disks     []string `json:"disks,omitempty"` // the names of the disks that Nova keeps, if they are replicated
+	Way       string   `json:"way,omitempty"`   // evacuate, shelve, migrate or delete
 	Outlook   string   `json:"outlook"`
 	Obstacles []Note   `json:"obstacles,omitempty"`
 	Losses    []Note   `json:"losses,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers/room"
@@ -58,6 +59,8 @@ type planner struct {
 	shelvable     map[string]*candidate // by id: the servers that could be shelved
 	keyBlockers   map[string][]Note     // by server: an encryption key cannot be read
 	keyDoubts     map[string][]Note     // by server: an encryption key was not checked
+
+	diskGenerations *sync.Map // by server: the id of its [DiskGeneration], if Nova was asked
 }
 
 // recordSource returns the server records that runs have written for a cluster.
@@ -76,6 +79,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	p.checkKeys(ctx, inOwnCluster)
 	p.checkShares(ctx, found)
 	p.checkImages(ctx, found)
+	p.checkDiskGenerations(ctx, found)
 	p.readPorts(ctx, found)
 	p.segments = p.segmentHosts()
 	plan := p.newPlan(inOwnCluster)
@@ -119,7 +123,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 }
 
 // collectServers returns the records of the unsettled servers. Own has a key for every server that
-// is recorded or uses an affected volume. The value is true if the server uses the question's own cluster.
+// is recorded, or uses an affected volume or disk. The value is true if the server uses the question's own cluster.
 func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.RunServer, own map[string]bool) {
 	records = map[string]fsm.RunServer{}
 	own = map[string]bool{}
@@ -134,6 +138,11 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 	for a := range p.state.EveryAttachment(0) {
 		if v, _ := p.state.Volume(a.VolumeID); a.Instance != "" && p.routes[clusterOf(&v)] != nil {
 			id := strings.ToLower(a.Instance)
+			own[id] = own[id] || clusterOf(&v) == p.Cluster
+		}
+	}
+	for v := range p.state.Disks() {
+		if id := v.Disk.Owner.ID; v.Replicated && p.routes[clusterOf(&v)] != nil {
 			own[id] = own[id] || clusterOf(&v) == p.Cluster
 		}
 	}
@@ -222,7 +231,7 @@ func (p *planner) allocateCapacity(candidates []*candidate) {
 	// Placing the first member of an affinity group depends on whether all the others can be shelved.
 	p.shelvable = map[string]*candidate{}
 	for _, c := range candidates {
-		canShelve := c.method == Shelve || (c.method == Migrate && c.server.canShelve())
+		canShelve := c.method == Shelve || (c.method == Migrate && c.canShelve())
 		if c.Outlook == Follows && len(c.Obstacles) == 0 && canShelve {
 			p.shelvable[c.ID] = c
 		}

@@ -124,8 +124,11 @@ func undoForcedDown(host string) string {
 
 func (p *planner) localDiskBlocker(s *Server) Note {
 	if p.assumesSiteLost() && p.hosts.byName[s.Host].Up {
-		return Note{"local_disk", "the instance's local disk would be lost with its host: " +
-			"recreate the instance with all its disks on replicated volumes, or " + markDisposable(s)}
+		remedy := "recreate the instance with all its disks on replicated volumes"
+		if p.novaDisks() == DisksInSitePool {
+			remedy = "replicate its disks with `lockstep instances protect`"
+		}
+		return Note{"local_disk", "the instance's local disk would be lost with its host: " + remedy + ", or " + markDisposable(s)}
 	}
 	return Note{"local_disk", "an evacuation would erase the instance's local disk: bring its host back, " +
 		"or " + markDisposable(s)}

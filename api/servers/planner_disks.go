@@ -20,6 +20,7 @@ type disks struct {
 	image        []fsm.Property // of its root volume
 	diskBlockers []Note
 	diskDoubts   []Note
+	replicas     diskReplicas
 
 	volumeAsksForTPM bool
 }
@@ -35,10 +36,13 @@ const (
 	disposable   = "disposable"
 )
 
-// needsLocalDisk reports whether the server has a local disk that must not be lost.
+// needsLocalDisk reports whether the server has a local disk that must not be lost, and that only its host can reach.
 func (c *candidate) needsLocalDisk() bool {
-	return c.hasLocalDisk(c.server) && c.server.Metadata[localDiskKey] != disposable
+	return c.hasLocalDisk(c.server) && !c.replicas.switched && c.server.Metadata[localDiskKey] != disposable
 }
+
+// canShelve reports whether the server keeps its data when it is shelved. Nova cannot snapshot a read-only disk.
+func (c *candidate) canShelve() bool { return c.server.canShelve() && !c.replicas.switched }
 
 func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
 
@@ -58,6 +62,8 @@ func (p *planner) inspectDisks(s *Server, record *fsm.RunServer) disks {
 		}
 		p.addVolume(&d, s, &v)
 	}
+
+	others = append(others, p.inspectReplicas(&d, s)...)
 
 	// Whether an unmoved volume blocks the server depends on the route, which is only known now.
 	d.route = cmp.Or(d.route, p.routes[p.Cluster])

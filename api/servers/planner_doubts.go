@@ -44,7 +44,7 @@ func (p *planner) placementDoubts(c *candidate, host string) []Note {
 	}
 
 	// Zone restrictions that Nova's API does not show.
-	if c.changesZone && c.method == Migrate && !c.server.canShelve() {
+	if c.changesZone && c.method == Migrate && !c.canShelve() {
 		add("pin", "an ephemeral disk allows only a migration, which Nova refuses if the instance was created in zone "+
 			p.zoneOf(c)+": ask its owner, or leave it behind")
 	}

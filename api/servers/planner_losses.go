@@ -19,12 +19,14 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	if p.Forced {
 		all = append(all, Note{"writes", "unreplicated writes are lost"})
 	}
-	if c.method == Evacuate && c.hasLocalDisk(c.server) {
-		all = append(all, Note{"rebuilt", "the local disks are marked as disposable, and their data is lost: " +
-			"a local root disk is rebuilt from its image"})
-	} else if c.method == Shelve && !c.server.canShelve() {
+	switch {
+	case c.replicas.switched:
+		all = append(all, p.replicaLosses(c)...)
+	case c.method == Evacuate && c.hasLocalDisk(c.server):
+		all = append(all, rebuiltLoss())
+	case c.method == Shelve && !c.server.canShelve():
 		all = append(all, Note{codeEphemeralDisk, "the ephemeral disks are marked as disposable, and their data is lost"})
-	} else if p.Forced && c.needsLocalDisk() {
+	case p.Forced && c.needsLocalDisk():
 		all = append(all, Note{"local_disk", "the local disk may be newer than the volumes, " +
 			"and the instance cannot be recovered if its host is lost"})
 	}
@@ -34,11 +36,16 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	return slices.Concat(all, p.zoneChangeLosses(c), p.serverWarnings(c))
 }
 
+func rebuiltLoss() Note {
+	return Note{"rebuilt", "the local disks are marked as disposable, and their data is lost: " +
+		"a local root disk is rebuilt from its image"}
+}
+
 // zoneChangeLosses returns what a move to another zone means for a pinned server. Nova's lists do not show pins.
 func (p *planner) zoneChangeLosses(c *candidate) []Note {
 	pinned := "if the instance is pinned to zone " + p.zoneOf(c)
 	switch {
-	case !c.changesZone, c.method == Migrate && !c.server.canShelve():
+	case !c.changesZone, c.method == Migrate && !c.canShelve():
 	case c.method == Evacuate:
 		return []Note{{"scheduler", "the evacuation may bypass Nova's scheduler, " +
 			"so no filter checks networks or cells; " + pinned + ", that pin stays"}}

@@ -7,7 +7,8 @@ import (
 )
 
 // Nova keeps some disks itself: a root disk from an image, ephemeral disks, swap, and the config drive.
-// No failover replicates them. What a move to another site does to them depends on Nova's images_type:
+// Unless they are replicated (see planner_disk_replicas.go), what a move to another site does to them
+// depends on Nova's images_type:
 //
 //	            in files            in a Ceph pool at each site
 //	migrate     copied              left behind; a root disk is then missing, and the others are created blank
@@ -68,7 +69,7 @@ func (p *planner) mayChangePool(c *candidate) bool {
 
 // novaDiskBlockers returns why a move would lose a disk of Nova's, or revive an old one.
 func (p *planner) novaDiskBlockers(c *candidate) []Note {
-	if !p.mayChangePool(c) {
+	if !p.mayChangePool(c) || c.replicas.switched {
 		return nil
 	}
 	var blockers []Note
@@ -108,7 +109,7 @@ func (p *planner) ephemeralDiskBlocker(c *candidate) Note {
 			"set openstack.nova_disks on every node, or " + acceptLoss + c.ID + "`"}
 	}
 	return Note{codeEphemeralDisk, "the instance's ephemeral disk is in the Ceph pool of its site, and cannot move to " +
-		c.route.to + ": copy its data to a replicated volume, and " + acceptLoss + c.ID + "`"}
+		c.route.to + ": replicate it with `lockstep instances protect`, or " + acceptLoss + c.ID + "`"}
 }
 
 func (p *planner) oldDisksBlocker(c *candidate) Note {

@@ -67,7 +67,7 @@ func (p *planner) chooseDestination(c *candidate) {
 // which may reuse the server's current host.
 func (p *planner) reserveHost(c *candidate, request room.Wish) (string, room.Lack) {
 	name, lack := p.ledger.Give(request)
-	if lack != room.Nothing && c.method == Migrate && c.server.canShelve() {
+	if lack != room.Nothing && c.method == Migrate && c.canShelve() {
 		c.method = Shelve
 		return p.ledger.Give(request)
 	}
@@ -187,7 +187,7 @@ func (p *planner) applyAffinity(c *candidate, g room.Group, request room.Wish) (
 	if len(others) == 0 {
 		return request, nil
 	}
-	if c.method == Migrate && c.server.canShelve() {
+	if c.method == Migrate && c.canShelve() {
 		c.method = Shelve
 	}
 

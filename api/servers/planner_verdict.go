@@ -32,6 +32,7 @@ type candidate struct {
 	peerOnly    bool // it uses only other clusters of the question
 	anyZone     bool // its own zone has no suitable host; only if the sites share their hosts
 	changesZone bool // it goes to another zone
+	changesPool bool // see [planner.mayChangePool]
 }
 
 // hostLost reports whether a host is declared to be powered off, see collectLostHosts.
@@ -58,7 +59,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	touched := record.Sent != ""
 	c.Verdict = Verdict{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Status: s.Status,
-		Volumes: c.ids, Running: record.Running || (!touched && s.running()), Outlook: Follows,
+		Volumes: c.ids, Disks: c.replicas.names(), Running: record.Running || (!touched && s.running()), Outlook: Follows,
 	}
 	c.Priority, _ = s.priority()
 	switch {
@@ -67,7 +68,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		c.Losses = p.shelvedWarning(c)
 	case !touched && p.needsNoRecovery(c):
 		c.Outlook = Current
-		c.Losses = errorWarning(s)
+		c.Losses = slices.Concat(errorWarning(s), p.strandedGuestWarning(c))
 	case slices.Contains(p.leaveIDs, s.ID):
 		c.Outlook = Left
 		c.Losses = []Note{{"left", "the instance keeps its connection to the former primary, and may lose writes"}}
@@ -75,8 +76,9 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		p.planDeletion(c)
 	default:
 		c.method = p.chooseMethod(c)
+		c.changesPool = p.mayChangePool(c)
 		c.Obstacles = slices.Concat(
-			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c),
+			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c), p.replicaBlockers(c),
 		)
 	}
 	return c
@@ -87,12 +89,13 @@ func (p *planner) needsNoRecovery(c *candidate) bool {
 	state := c.server.State
 	failedMove := state == Broken && c.incomplete
 	lostWithSite := p.hostLost(c.Host) && c.route.sourceHosts[c.Host]
-	return state != unknown && !c.outdated && !failedMove && !lostWithSite
+	return state != unknown && !c.outdated && !c.replicas.switched && !failedMove && !lostWithSite
 }
 
 // isReconnected reports whether a run has given a server its new connections, on a live host.
 func (p *planner) isReconnected(c *candidate) bool {
-	return c.record.Sent != "" && c.connectionsCurrent() && p.hosts.byName[c.Host].Up && !p.hostLost(c.Host)
+	hasItsDisks := c.connectionsCurrent() && !c.replicas.switched
+	return c.record.Sent != "" && hasItsDisks && p.hosts.byName[c.Host].Up && !p.hostLost(c.Host)
 }
 
 // completeVerdict chooses the destination of a server, and sets its final outlook. Servers get
@@ -110,7 +113,7 @@ func (p *planner) completeVerdict(c *candidate) {
 	}
 
 	// The mover tries a server despite doubts, but the plan must not predict success.
-	c.Doubts = slices.Concat(c.Doubts, c.diskDoubts, p.heartbeatDoubts(c), p.imageDoubts(c), p.keyDoubts[c.ID])
+	c.Doubts = slices.Concat(c.Doubts, c.diskDoubts, p.heartbeatDoubts(c), p.imageDoubts(c), p.replicaDoubts(c), p.keyDoubts[c.ID])
 	if p.hasTaskToAwait(c.server) {
 		c.Doubts = append(c.Doubts, taskDoubt(c.server))
 	}
@@ -132,6 +135,8 @@ func (p *planner) chooseMethod(c *candidate) Action {
 		return Shelve
 	case p.hostLost(s.Host):
 		return Evacuate
+	case c.replicas.switched: //mutant:replicated-disks-shelved
+		return Migrate
 	case c.record.Sent != "" && c.record.Way == fsm.WayShelve && s.canShelve(): // see [trackedServer.migrationRefused]
 		return Shelve
 	case p.mayChangePool(c): //mutant:migration-changes-pool

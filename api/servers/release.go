@@ -29,7 +29,8 @@ func (v Verdict) Deletes() bool { return v.Way == string(Delete) }
 func (p *planner) shouldDelete(c *candidate) bool {
 	_, canDelete := p.nova.(Deleter)
 	consents := c.server.Metadata[localDiskKey] == deleteInstance
-	cannotEvacuate := c.hasLocalDisk(c.server) || p.hasTPM(c)
+	hasReplicas := c.replicas.switched && p.replicaProblem(c) == nil
+	cannotEvacuate := (c.hasLocalDisk(c.server) && !hasReplicas) || p.hasTPM(c)
 	return canDelete && consents && cannotEvacuate && p.hostLost(c.Host)
 }
 

@@ -40,6 +40,8 @@ type novaServer struct {
 	Task             string `json:"OS-EXT-STS:task_state"`
 	Power            int    `json:"OS-EXT-STS:power_state"`
 	RootDevice       string `json:"OS-EXT-SRV-ATTR:root_device_name"`
+	LaunchedAt       string `json:"OS-SRV-USG:launched_at"`
+	Updated          string
 	Locked           bool
 	Image            any                        // "" if it boots from a volume
 	ConfigDrive      string                     `json:"config_drive"` // "True" or ""
@@ -59,6 +61,7 @@ func (s *novaServer) server() servers.Server {
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Zone: s.Zone, Status: s.Status, State: s.State, Task: s.Task,
 		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.Power == powerRunning, Locked: s.Locked,
 		GuestPaused: s.Power == powerPaused, ConfigDrive: s.ConfigDrive != "", HasPorts: len(s.Addresses) > 0,
+		LaunchedAt: s.LaunchedAt, UpdatedAt: s.Updated,
 		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "", RootDevice: s.RootDevice,
 		Flavor: room.Flavor{CPUs: f.VCPUs, MemoryMB: f.RAM, RootGB: f.Disk, EphemeralGB: f.Ephemeral, SwapMB: f.Swap, Specs: f.Specs},
 	}
