@@ -129,6 +129,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 		return nil
 	})
 	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
+	parts.add("disks", trackDisks(cfg, node, known.cloud.compute(), logger.Named("disks")))
 	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/disks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
@@ -39,7 +40,8 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 			Log: node, Storage: node.hosts, Compute: compute, Nova: twins, Program: programs.RunOn, CheckBackup: node.hosts.CheckBackup, Keys: node.members.VolumeKeys,
 		}).Do
 		if compute != nil {
-			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect}).Do
+			gate := &disks.Gate{State: node.Applied, Nova: compute, Storage: node.diskStorage}
+			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect, Disks: gate}).Do
 		}
 		all = append(all, member)
 	}

@@ -1,0 +1,268 @@
+package disks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// instance is one instance in a round, with what Nova and the storage have just said about it.
+type instance struct {
+	*round
+
+	server     servers.Server
+	generation servers.DiskGeneration
+	disks      []driverhost.InstanceDisk // at the active site
+	records    []fsm.Volume
+}
+
+// track brings the storage and the log up to date for one instance. It reports whether that is finished.
+func (r *round) track(ctx context.Context, id string) (finished bool, err error) {
+	if run, _ := r.Log.Applied().OpenRun(r.Cluster); run.State == fsm.RunRunning {
+		return false, nil
+	}
+	in, err := r.readInstance(ctx, id)
+	if err != nil {
+		return false, err
+	}
+
+	s := &in.server
+	site := in.site()
+	isDeselected := r.cluster.Disks != nil && !r.cluster.Disks.Selects(s.Project, s.Metadata)
+	switch {
+	case s.State == servers.Deleted:
+		return true, in.trackDeleted(ctx)
+	case s.State == servers.Offloaded && s.Task == "":
+		return true, in.trackShelved(ctx)
+	case site != "" && site != r.cluster.ActiveBackendID:
+		return true, in.trackAtFormerPrimary(ctx, site)
+	case site == "" || !s.IsIdle():
+		return false, in.locate(ctx, fsm.LocateDisks{})
+	case isDeselected:
+		return true, in.release(ctx)
+	}
+	return in.replicate(ctx)
+}
+
+// readInstance reads the generation before the server, and the disks last. If the server is then idle, no
+// action of that generation is still changing the disks. A later action may be, but it begins another generation.
+func (r *round) readInstance(ctx context.Context, id string) (in *instance, err error) {
+	in = &instance{round: r, records: r.state.DisksOf(id)}
+	if in.generation, err = servers.ReadDiskGeneration(ctx, r.Nova, id); err != nil {
+		return nil, err
+	}
+	if in.server, err = r.Nova.Server(ctx, id); err != nil {
+		return nil, err
+	}
+	found, err := r.storage.InspectDisks(ctx, in.request())
+	in.disks = found.Disks
+	return in, err
+}
+
+// site returns that of the instance's host, or "". A host that an operator has taken out of its aggregate after
+// a failover counts as one of the former primary.
+func (in *instance) site() string {
+	site, isKnown := in.siteOf[in.server.Host]
+	if !isKnown && in.server.Host != "" && slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return in.state.AwaitsCheck(&v) }) {
+		return in.state.PreviousSite(in.Cluster)
+	}
+	return site
+}
+
+func (in *instance) request() driverhost.DisksRequest {
+	return driverhost.DisksRequest{Instance: in.server.ID}
+}
+
+// owner describes the instance for its records.
+func (in *instance) owner(stage fsm.DiskStage, problem string) fsm.DiskOwner {
+	s := &in.server
+	return fsm.DiskOwner{ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Stage: stage, Problem: truncated(problem)}
+}
+
+// lastOwner returns what the records said when the round began.
+func (in *instance) lastOwner() fsm.DiskOwner {
+	if len(in.records) == 0 {
+		return fsm.DiskOwner{}
+	}
+	return in.records[0].Disk.Owner
+}
+
+// trackDeleted keeps replicating the disks that Nova has not deleted with their instance, as when its host was
+// down. Only an operator may remove them: Nova might have answered wrongly.
+func (in *instance) trackDeleted(ctx context.Context) error {
+	in.disks = slices.DeleteFunc(in.disks, func(d driverhost.InstanceDisk) bool { return !d.Replicated || !d.Writable })
+	if len(in.disks) == 0 || len(in.records) == 0 {
+		return in.release(ctx)
+	}
+	owner := in.lastOwner()
+	owner.Host = ""
+	owner.Problem = "Nova has deleted the instance, but not its disks at " + in.cluster.ActiveBackendID +
+		": remove them there with `rbd trash mv`"
+	return in.record(ctx, owner)
+}
+
+// trackShelved sets aside the disks that a failover has brought back after Nova had deleted them. An unshelve
+// would use them in place of the instance's image.
+func (in *instance) trackShelved(ctx context.Context) error {
+	if err := in.storage.QuarantineDisks(ctx, in.request()); err != nil { //mutant:shelved-instance-keeps-old-disks
+		return err
+	}
+	return in.release(ctx)
+}
+
+// release ends the replication before the records, so that no failover demotes a disk that it does not promote.
+func (in *instance) release(ctx context.Context) error {
+	if len(in.records) == 0 {
+		return nil
+	}
+	if err := in.storage.ReleaseDisks(ctx, in.request()); err != nil {
+		return err
+	}
+	in.disks = nil
+	return in.record(ctx, fsm.DiskOwner{ID: in.server.ID})
+}
+
+// trackAtFormerPrimary decides whether a failover has brought the disks of an instance that has not followed
+// it. If not, the site of its host must keep them.
+func (in *instance) trackAtFormerPrimary(ctx context.Context, site string) error {
+	hasMissed := slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return v.Missed() })
+	isPending := slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return v.PendingAt != "" })
+	hasFollowed := slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return v.Follows() })
+	if !hasFollowed || (isPending && in.lastOwner().Generation == in.generation.ID) {
+		return in.locate(ctx, fsm.LocateDisks{})
+	}
+	problem := checkSet(in.cluster.ActiveBackendID, in.disks, in.generation.ID)
+	switch {
+	case problem != nil: //mutant:outdated-disks-count-as-switched
+		return in.locate(ctx, fsm.LocateDisks{LeftAt: site, Problem: truncated(problem.Cause)})
+	case hasMissed:
+		return in.locate(ctx, fsm.LocateDisks{LeftAt: site})
+	}
+	return in.locate(ctx, fsm.LocateDisks{})
+}
+
+// replicate takes the disks of an idle instance at the active site to their next stage.
+func (in *instance) replicate(ctx context.Context) (finished bool, err error) {
+	isNew := func(d driverhost.InstanceDisk) bool { return !d.Replicated }
+	isClone := func(d driverhost.InstanceDisk) bool { return d.SharedBytes > 0 }
+	switch {
+	case len(in.disks) == 0:
+		return true, in.release(ctx)
+	case len(in.disks) > fsm.MaxInstanceDisks:
+		return true, fmt.Errorf("it has %d disks, but at most %d can be replicated", len(in.disks), fsm.MaxInstanceDisks)
+	case in.problem != "" && slices.ContainsFunc(in.disks, isNew):
+		return true, in.record(ctx, in.owner(fsm.DisksWaiting, in.problem))
+	case slices.ContainsFunc(in.disks, isClone):
+		return true, in.record(ctx, in.owner(fsm.DisksFlattening, in.flattener.problemOf(in.server.ID)))
+	}
+
+	// Record the disks before their replication starts, so that a failover never misses one that it has demoted.
+	req := in.request()
+	req.Names = namesOf(in.disks)
+	req.Label = labelOf(in.generation.ID, in.disks)
+	req.Rollback = in.generation.Rollback
+	req.TargetFollows = in.state.IsReprotected(in.Cluster)
+	isLabelled := !slices.ContainsFunc(in.disks, func(d driverhost.InstanceDisk) bool { return !d.Replicated || d.Label != req.Label })
+	for i := range in.disks {
+		in.disks[i].Replicated = true
+	}
+	if !isLabelled && !in.isRecordedAsUnlabelled() {
+		if err := in.record(ctx, in.owner(fsm.DisksCopying, "")); err != nil {
+			return false, err
+		}
+	}
+
+	result, err := in.storage.ReplicateDisks(ctx, req)
+	if err != nil && isLabelled {
+		return false, err
+	}
+	if err != nil {
+		return false, cmp.Or(in.record(ctx, in.owner(fsm.DisksCopying, err.Error())), err)
+	}
+
+	// A target that cannot be checked now does not undo an earlier check. The driver's measurements cover that.
+	owner := in.owner(fsm.DisksCopying, result.Problem)
+	owner.Generation = in.generation.ID
+	owner.LaunchedAt = in.server.LaunchedAt
+	last := in.lastOwner()
+	wasReplicated := isLabelled && last.Stage == fsm.DisksReplicated && last.Generation == owner.Generation
+	if result.Arrived || (wasReplicated && result.Problem == "") { //mutant:disks-protected-before-their-copy
+		owner.Stage = fsm.DisksReplicated
+	}
+	return result.Arrived || !req.TargetFollows, in.record(ctx, owner)
+}
+
+// isRecordedAsUnlabelled reports whether an earlier round has recorded these disks, and has then failed.
+func (in *instance) isRecordedAsUnlabelled() bool {
+	owner := in.lastOwner()
+	return owner.Generation == "" && owner.Stage == fsm.DisksCopying && in.isRecorded(in.report(owner))
+}
+
+func (in *instance) report(owner fsm.DiskOwner) fsm.RecordDisks {
+	const gib = 1 << 30
+	cmd := fsm.RecordDisks{Host: in.Service, Epoch: in.cluster.Epoch, Owner: owner}
+	for _, d := range in.disks {
+		size := max(1, (d.Size+gib-1)/gib)
+		cmd.Disks = append(cmd.Disks, fsm.FoundDisk{ID: d.ID, Name: d.Name, Size: size, Replicated: d.Replicated, SharedBytes: d.SharedBytes})
+	}
+	return cmd
+}
+
+// record commits in.disks as the disks of the instance, unless the log has them already.
+func (in *instance) record(ctx context.Context, owner fsm.DiskOwner) error {
+	cmd := in.report(owner)
+	if in.isRecorded(cmd) {
+		return nil
+	}
+	if _, err := in.Log.Propose(ctx, uuid.NewString(), cmd); err != nil {
+		return fmt.Errorf("record its disks: %w", err)
+	}
+	if owner.Stage != in.lastOwner().Stage {
+		in.Logger.Info("disks of an instance have changed", "instance", owner.ID, "disks", len(cmd.Disks), "stage", owner.Stage)
+	}
+	return nil
+}
+
+// isRecorded reports whether a command would change nothing.
+func (in *instance) isRecorded(cmd fsm.RecordDisks) bool {
+	records := in.Log.Applied().DisksOf(cmd.Owner.ID)
+	differs := func(v fsm.Volume) bool {
+		found := fsm.FoundDisk{ID: v.ID, Name: v.Name, Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes}
+		isAtActiveSite := v.Status == fsm.StatusInUse && v.Disk.SiteEpoch == in.cluster.SiteEpoch
+		return !slices.Contains(cmd.Disks, found) || v.Disk.Owner != cmd.Owner || !isAtActiveSite
+	}
+	return len(records) == len(cmd.Disks) && !slices.ContainsFunc(records, differs)
+}
+
+// locate completes and commits a command, unless it would change nothing.
+func (in *instance) locate(ctx context.Context, cmd fsm.LocateDisks) error {
+	cmd.Host = in.Service
+	cmd.Epoch = in.cluster.Epoch
+	cmd.Instance = in.server.ID
+	cmd.ComputeHost = in.server.Host
+	isOutdated := func(v fsm.Volume) bool {
+		return v.Disk.SiteEpoch != in.cluster.SiteEpoch || v.Disk.Owner.Host != cmd.ComputeHost
+	}
+	if cmd.LeftAt == "" && !slices.ContainsFunc(in.records, isOutdated) {
+		return nil
+	}
+	if _, err := in.Log.Propose(ctx, uuid.NewString(), cmd); err != nil {
+		return fmt.Errorf("record where its disks are: %w", err)
+	}
+	if cmd.LeftAt != "" {
+		in.Logger.Warn("disks of an instance have stayed at the former primary", "instance", cmd.Instance, "site", cmd.LeftAt, "cause", cmd.Problem)
+	}
+	return nil
+}
+
+// truncated makes a problem fit into the log.
+func truncated(problem string) string { return fmt.Sprintf("%.1000s", problem) }
+
+func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }

@@ -1,0 +1,240 @@
+package disks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// roundInterval is the pause between two rounds, and so the time for which a change by Nova goes unnoticed.
+	roundInterval = 10 * time.Second
+	// longestRetry bounds the pause before an unfinished instance is tracked again. The pause grows with the wait.
+	longestRetry = 2 * time.Minute
+	// fullListInterval is how often all instances are listed. A list of the changes depends on Nova's clocks.
+	fullListInterval = 15 * time.Minute
+	// listOverlap is how far a list of changes reaches back into the previous one.
+	listOverlap = 2 * time.Second
+	// stepTimeout bounds the lists of a round, and the work on one instance.
+	stepTimeout = 10 * time.Minute
+	// parallelInstances is how many instances are tracked at once.
+	parallelInstances = 8
+)
+
+// Tracker keeps the disks of a cluster's selected instances replicated, and their records in the log. One
+// member of the cluster runs it at a time. It keeps no state that a successor would need.
+type Tracker struct {
+	Cluster string
+	Service string // the member that reports
+	Log     servers.Log
+	Nova    servers.Compute
+	Storage Storage
+	Logger  hclog.Logger
+
+	instances  map[string]servers.Server // as last listed
+	listedAt   time.Time                 // by Nova's clock
+	fullListAt time.Time                 // by this node's clock
+	visits     map[string]visit          // by instance
+	flattener  flattener
+	lastError  string
+}
+
+// visit is the last time that an instance was tracked.
+type visit struct {
+	inputs  string    // see [round.inputsOf]
+	since   time.Time // when the inputs last changed
+	retryAt time.Time // zero if nothing was left to do
+}
+
+// round is what one round has read. The instances of a round share it.
+type round struct {
+	*Tracker
+
+	state   *fsm.State
+	cluster fsm.Cluster
+	storage driverhost.DiskReplicator
+	siteOf  map[string]string                    // by compute host
+	listed  map[string][]driverhost.InstanceDisk // by instance
+	problem string                               // see [driverhost.DisksResult]
+}
+
+// Run tracks the disks until ctx ends.
+func (t *Tracker) Run(ctx context.Context) {
+	t.visits = map[string]visit{}
+	t.flattener = newFlattener()
+	defer t.flattener.wait()
+	for ctx.Err() == nil {
+		t.logOnce(t.runRound(ctx))
+		t.flattener.pause(ctx, roundInterval)
+	}
+}
+
+func (t *Tracker) logOnce(err error) {
+	if err == nil {
+		t.lastError = ""
+		return
+	}
+	if err.Error() != t.lastError {
+		t.lastError = err.Error()
+		t.Logger.Warn("disks of instances not tracked", "error", err)
+	}
+}
+
+// runRound tracks the instances for which anything has changed, and begins the next flattening.
+func (t *Tracker) runRound(ctx context.Context) error {
+	state := t.Log.Applied()
+	cl, _ := state.Cluster(t.Cluster)
+
+	// A run needs all of Nova's attention, and must not see its instances change their stage.
+	run, _ := state.OpenRun(t.Cluster)
+	if run.State == fsm.RunRunning || state.Admit(t.Service, cl.Epoch, fsm.CallLook) != nil {
+		return nil
+	}
+
+	r := &round{Tracker: t, state: state, cluster: cl, storage: t.Storage(cl.Name, cl.Epoch)}
+	if err := r.read(ctx); err != nil {
+		return err
+	}
+	err := r.trackAll(ctx, r.dueInstances())
+	t.flattener.beginNext(ctx, t.Log.Applied(), &cl, r.storage)
+	return err
+}
+
+// read lists the hosts, the instances and the disks.
+func (r *round) read(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	hosts, err := servers.AskHosts(ctx, r.Nova)
+	if err != nil {
+		return err
+	}
+	r.siteOf = hosts.SitesOfHosts(r.state, r.Cluster)
+	if err := r.listInstances(ctx); err != nil {
+		return fmt.Errorf("list instances: %w", err)
+	}
+	found, err := r.storage.ListDisks(ctx, driverhost.DisksRequest{})
+	if err != nil {
+		return fmt.Errorf("list disks: %w", err)
+	}
+	r.problem = found.Problem
+	r.listed = map[string][]driverhost.InstanceDisk{}
+	for _, d := range found.Disks {
+		r.listed[d.Instance] = append(r.listed[d.Instance], d)
+	}
+	return nil
+}
+
+// listInstances updates t.instances. Nova's times have whole seconds, so each instance in a list of changes is
+// tracked again, even if it looks the same.
+func (t *Tracker) listInstances(ctx context.Context) error {
+	var since time.Time
+	isFull := time.Since(t.fullListAt) >= fullListInterval
+	if !isFull {
+		since = t.listedAt.Add(-listOverlap)
+	}
+	listed, at, err := t.Nova.Servers(ctx, since)
+	if err != nil && !errors.Is(err, servers.ErrCellDown) {
+		return err
+	}
+	t.listedAt = at
+	if isFull {
+		t.fullListAt = time.Now()
+		t.instances = make(map[string]servers.Server, len(listed))
+	}
+	for _, s := range listed {
+		t.instances[s.ID] = s
+		if !isFull {
+			delete(t.visits, s.ID)
+		}
+	}
+	return nil
+}
+
+// dueInstances returns the instances that have records or are selected, unless nothing has changed for them.
+func (r *round) dueInstances() []string {
+	relevant := map[string]bool{}
+	for id := range r.listed {
+		s, isListed := r.instances[id]
+		if isListed && s.State != servers.Deleted && r.cluster.Disks.Selects(s.Project, s.Metadata) {
+			relevant[id] = true
+		}
+	}
+	for v := range r.state.Disks() {
+		if clusterOf(&v) == r.Cluster {
+			relevant[v.Disk.Owner.ID] = true
+		} else {
+			delete(relevant, v.Disk.Owner.ID)
+		}
+	}
+	maps.DeleteFunc(r.visits, func(id string, _ visit) bool { return !relevant[id] })
+
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(relevant)), func(id string) bool {
+		last := r.visits[id]
+		isRetryDue := !last.retryAt.IsZero() && !time.Now().Before(last.retryAt)
+		return last.inputs == r.inputsOf(id, r.state) && !isRetryDue
+	})
+}
+
+// inputsOf returns a text that changes with anything on which the tracking of an instance depends.
+func (r *round) inputsOf(id string, state *fsm.State) string {
+	s := r.instances[id]
+	inputs := []any{
+		s.UpdatedAt, s.LaunchedAt, s.State, s.Task, s.Host, r.siteOf[s.Host], r.cluster.Disks.Selects(s.Project, s.Metadata),
+		r.listed[id], r.problem, r.cluster.Epoch, r.cluster.Disks == nil, r.state.IsReprotected(r.Cluster), r.flattener.outcomeOf(id),
+	}
+	for _, v := range state.DisksOf(id) {
+		inputs = append(inputs, v.ID, v.Replicated, v.BackendID, v.PendingAt, *v.Disk)
+	}
+	return fmt.Sprintln(inputs...)
+}
+
+// trackAll tracks several instances at once, and returns the first error.
+func (r *round) trackAll(ctx context.Context, ids []string) error {
+	finished := make([]bool, len(ids))
+	errs := make([]error, len(ids))
+	var calls sync.WaitGroup
+	slots := make(chan struct{}, parallelInstances)
+	for i, id := range ids {
+		slots <- struct{}{}
+		calls.Go(func() {
+			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+			defer cancel()
+			finished[i], errs[i] = r.track(ctx, id)
+		})
+	}
+	calls.Wait()
+
+	state := r.Log.Applied()
+	var first error
+	for i, id := range ids {
+		r.noteVisit(id, r.inputsOf(id, state), finished[i] && errs[i] == nil)
+		if first == nil && errs[i] != nil {
+			first = fmt.Errorf("instance %s: %w", id, errs[i])
+		}
+	}
+	return first
+}
+
+func (t *Tracker) noteVisit(id, inputs string, finished bool) {
+	next := t.visits[id]
+	if next.inputs != inputs {
+		next = visit{inputs: inputs, since: time.Now()}
+	}
+	next.retryAt = time.Time{}
+	if !finished {
+		const shareOfWait = 10
+		next.retryAt = time.Now().Add(min(time.Since(next.since)/shareOfWait, longestRetry))
+	}
+	t.visits[id] = next
+}
