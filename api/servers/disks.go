@@ -83,6 +83,21 @@ func (v *Survey) SitesOfHosts(state *fsm.State, cluster string) map[string]strin
 	return sites
 }
 
+// FormerPrimaryFollows reports whether the site that a cluster has left receives the changes of the disks that
+// have switched. After a planned failover it does, even while other images there wait for a reprotect.
+func FormerPrimaryFollows(state *fsm.State, cluster string) bool {
+	if state.IsReprotected(cluster) {
+		return true
+	}
+	cl, _ := state.Cluster(cluster)
+	for f := range state.Failovers(0) {
+		if f.Cluster == cluster && f.Epoch == cl.SiteEpoch && f.SwitchedAt != 0 {
+			return f.Mode == fsm.Planned
+		}
+	}
+	return false
+}
+
 // DiskConsent says with which disks a server may start at another site.
 type DiskConsent uint8
 

@@ -153,7 +153,7 @@ func (p *planner) formerPrimaryFollows(c *candidate) bool {
 	if p.Target != "" {
 		return !p.Forced
 	}
-	return p.state.IsReprotected(clusterOf(&c.replicas.records[0]))
+	return FormerPrimaryFollows(p.state, clusterOf(&c.replicas.records[0]))
 }
 
 // replicaDoubts says that a forced failover may find no complete replica.

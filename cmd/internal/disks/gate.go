@@ -29,7 +29,7 @@ func (g *Gate) PrepareDisks(ctx context.Context, move servers.DiskMove) error {
 
 	// The host that the instance has left would fail to remove Nova's snapshot from its read-only copy.
 	if move.Action == servers.Confirm {
-		req.TargetFollows = state.IsReprotected(cl.Name)
+		req.TargetFollows = servers.FormerPrimaryFollows(state, cl.Name)
 		result, err := storage.RemoveResizeSnapshot(ctx, req)
 		if err == nil && !result.Arrived { //mutant:confirmed-before-the-snapshot-is-gone
 			return errSnapshotRemains
