@@ -20,7 +20,7 @@ const (
 	maxExemptVolumes = 4096 // as many as [ReportGuard] can name
 )
 
-// Guard is the record of one compute host's guard. Mode, Hold and Exempt are its order.
+// Guard is the record of one compute host's guard. Mode, Hold, Exempt and Disks are its order.
 type Guard struct {
 	Host      string `cbor:"1,keyasint,omitempty"` // as Nova names it in connectors
 	Site      string `cbor:"2,keyasint,omitempty"` // physical, as in [Node]
@@ -40,6 +40,11 @@ type Guard struct {
 
 	// Running has the servers that ran on a fenced host before its fence, sorted. See [RecordRunningServers].
 	Running []string `cbor:"12,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	// Disks orders the guard to stop the guests that have disks in Nova's pool, see [State.GuardsMustStopDisks].
+	Disks bool `cbor:"13,keyasint,omitempty" json:",omitempty" since:"6"`
+	// StopsDisks says that the guard has confirmed Disks. One of 0.5.0 confirms an order without that field.
+	StopsDisks bool `cbor:"14,keyasint,omitempty" json:",omitempty" since:"6"`
 }
 
 type guardTable struct {
@@ -185,28 +190,36 @@ func (c RemoveGuard) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// ReportGuard records that a guard has carried out an order. If Exempt differs from that order's, it
-// also gives the next one. So a guard uses one of at most two lists.
+// ReportGuard records that a guard has carried out an order. If Exempt or Disks differs from that
+// order's, it also gives the next one. So a guard uses one of at most two lists.
 type ReportGuard struct {
 	Host      string   `cbor:"1,keyasint,omitempty"`
 	Version   uint64   `cbor:"2,keyasint,omitempty"`
 	Enforcing bool     `cbor:"3,keyasint,omitempty"`
 	Problem   string   `cbor:"4,keyasint,omitempty"`
 	Exempt    []string `cbor:"5,keyasint,omitempty" items:"4096"` // from [State.ExemptVolumes]
+
+	Disks      bool `cbor:"6,keyasint,omitempty" json:",omitempty" since:"6"` // from [State.GuardsMustStopDisks]
+	StopsDisks bool `cbor:"7,keyasint,omitempty" json:",omitempty" since:"6"` // from the guard
 }
 
 // Changes reports whether the command would change the state. Steady renewals write no log entry.
 func (c ReportGuard) Changes(s *State) bool {
 	g, known := s.Guard(c.Host)
-	recorded := g.Confirmed && g.Enforcing == c.enforces(&g) && g.Problem == c.Problem && !c.changesExempt(&g)
+	countsAlike := g.Enforcing == c.enforces(&g) && g.StopsDisks == c.stopsDisks(&g)
+	recorded := g.Confirmed && countsAlike && g.Problem == c.Problem && !c.changesOrder(&g)
 	return known && g.Version == c.Version && !recorded
 }
 
 func (c ReportGuard) enforces(g *Guard) bool { return c.Enforcing && g.Mode != GuardObserve }
 
-// changesExempt spares a fenced host, which would destroy each guest that loses its exemption.
-func (c ReportGuard) changesExempt(g *Guard) bool {
-	return g.Mode != GuardFenced && !slices.Equal(g.Exempt, c.Exempt)
+func (c ReportGuard) stopsDisks(g *Guard) bool {
+	return c.StopsDisks && g.Disks //mutant:old-guard-counts-for-disks
+}
+
+// changesOrder spares a fenced host, which would destroy each guest that loses its exemption.
+func (c ReportGuard) changesOrder(g *Guard) bool {
+	return g.Mode != GuardFenced && (!slices.Equal(g.Exempt, c.Exempt) || g.Disks != c.Disks)
 }
 
 func (c ReportGuard) apply(s *State, m Meta) error {
@@ -216,31 +229,36 @@ func (c ReportGuard) apply(s *State, m Meta) error {
 	}
 	g.Confirmed = true
 	g.Enforcing = c.enforces(&g)
+	g.StopsDisks = c.stopsDisks(&g)
 	g.Problem = c.Problem
 	g.FormerExempt = nil
-	if !c.changesExempt(&g) {
+	if !c.changesOrder(&g) {
 		s.putGuard(&g)
 		return nil
 	}
 	g.FormerExempt = g.Exempt //mutant:exemption-ends-unconfirmed
 	g.Exempt = slices.Clone(c.Exempt)
+	g.Disks = c.Disks
+	g.StopsDisks = g.StopsDisks && g.Disks //mutant:guard-counts-for-disks-after-the-order
 	s.putGuardOrder(&g, m)
 	return nil
 }
 
 // ReportGuardProblem records the problem of a guard that has not carried out its order, for example because
-// its disk is full. It confirms nothing, so it can end [Guard.Enforcing], but never begin it.
+// its disk is full. It confirms nothing, so it can end [Guard.Enforcing] and [Guard.StopsDisks], but begins neither.
 type ReportGuardProblem struct {
 	Host      string `cbor:"1,keyasint,omitempty"`
 	Version   uint64 `cbor:"2,keyasint,omitempty"` // of the order that the guard has not carried out
 	Enforcing bool   `cbor:"3,keyasint,omitempty"`
 	Problem   string `cbor:"4,keyasint,omitempty"`
+
+	StopsDisks bool `cbor:"5,keyasint,omitempty" json:",omitempty"`
 }
 
 // Changes reports whether the command would change the state.
 func (c ReportGuardProblem) Changes(s *State) bool {
 	g, known := s.Guard(c.Host)
-	stopsCounting := g.Enforcing && !c.Enforcing
+	stopsCounting := (g.Enforcing && !c.Enforcing) || (g.StopsDisks && !c.StopsDisks)
 	return known && g.Version == c.Version && (g.Problem != c.Problem || stopsCounting)
 }
 
@@ -250,6 +268,7 @@ func (c ReportGuardProblem) apply(s *State, _ Meta) error {
 		return overtaken()
 	}
 	g.Enforcing = g.Enforcing && c.Enforcing //mutant:guard-counts-by-an-old-order
+	g.StopsDisks = g.StopsDisks && c.StopsDisks
 	g.Problem = c.Problem
 	s.putGuard(&g)
 	return nil

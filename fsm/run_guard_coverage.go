@@ -15,12 +15,13 @@ const (
 	GapOtherSite    GuardGap = "other-site" // a fence must not stop the hosts that take over
 	GapNotEnforcing GuardGap = "not-enforcing"
 	GapExemptVolume GuardGap = "exempt-volume" // the guard does not know yet that a volume is replicated
+	GapIgnoresDisks GuardGap = "ignores-disks" // the guard has not confirmed [Guard.Disks]
 )
 
 // maxNamedHosts bounds the hosts in a refusal.
 const maxNamedHosts = 8
 
-// WriterHost is a host that has a replicated volume attached.
+// WriterHost is a host that has a replicated volume attached, or an instance with replicated disks.
 type WriterHost struct {
 	Host string   // "attachment ID" for an attachment that names no host
 	Gap  GuardGap // empty if its guard would stop it
@@ -33,8 +34,8 @@ type GuardCoverage struct {
 	hasEnforcingGuard bool // at the site
 }
 
-// GuardCoverage returns the coverage of the storage with a backend ID. It looks at every attachment if
-// the deployment has guards, but only at a few volumes for each host.
+// GuardCoverage returns the coverage of the storage with a backend ID. It looks at every attachment and
+// disk if the deployment has guards, but only at a few volumes for each host.
 func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage {
 	var coverage GuardCoverage
 	if s.hostGuards.Len() == 0 {
@@ -52,7 +53,14 @@ func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage
 		return exists && v.replicated && slices.Contains(clusters, v.clusterName())
 	}
 
+	diskHosts, hasDisks := s.diskWriters(clusters, backendID)
+	gapOf := func(host string) GuardGap { return s.guardGap(host, site, failsOver, hasDisks) }
+
 	seen := map[string]bool{}
+	for _, host := range diskHosts { //mutant:disk-hosts-are-no-writers
+		seen[host] = true
+		coverage.Writers = append(coverage.Writers, WriterHost{Host: host, Gap: gapOf(host)})
+	}
 	for _, a := range s.attachments.Scan {
 		connectedHere := a.Status != AttachReserved && (a.Site == backendID || a.Site == "")
 		if !connectedHere || seen[a.HostName] || !failsOver(a.VolumeID) {
@@ -61,14 +69,31 @@ func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage
 		seen[a.HostName] = true
 		coverage.Writers = append(coverage.Writers, WriterHost{
 			Host: cmp.Or(a.HostName, "attachment "+a.ID),
-			Gap:  s.guardGap(a.HostName, site, failsOver),
+			Gap:  gapOf(a.HostName),
 		})
 	}
 	slices.SortFunc(coverage.Writers, func(a, b WriterHost) int { return strings.Compare(a.Host, b.Host) })
 	return coverage
 }
 
-func (s *State) guardGap(host, site string, failsOver func(volumeID string) bool) GuardGap {
+// diskWriters returns the hosts that may write to Nova's replicated disks at a site, and whether the clusters
+// have any such disk.
+func (s *State) diskWriters(clusters []string, backendID string) (hosts []string, hasDisks bool) {
+	for v := range s.Disks() {
+		if !v.Replicated || !slices.Contains(clusters, v.clusterName()) {
+			continue
+		}
+		hasDisks = true
+		if v.MayBeWrittenAt(backendID) {
+			hosts = append(hosts, v.Disk.Owner.Host)
+		}
+	}
+	return union(hosts, nil), hasDisks
+}
+
+// guardGap asks every writer to stop Nova's disks if there are any. An instance may just have migrated to
+// its host, and a run evacuates all instances of a fenced host.
+func (s *State) guardGap(host, site string, failsOver func(volumeID string) bool, hasDisks bool) GuardGap {
 	g, known := s.Guard(host)
 	switch {
 	case !known:
@@ -79,6 +104,8 @@ func (s *State) guardGap(host, site string, failsOver func(volumeID string) bool
 		return GapNotEnforcing
 	case slices.ContainsFunc(g.Exempt, failsOver), slices.ContainsFunc(g.FormerExempt, failsOver):
 		return GapExemptVolume
+	case hasDisks && !g.StopsDisks: //mutant:guard-counts-without-the-disk-order
+		return GapIgnoresDisks
 	}
 	return ""
 }

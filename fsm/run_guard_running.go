@@ -20,7 +20,7 @@ type RunningServer struct {
 }
 
 // RecordRunningServers adds to [Guard.Running]. Only the running attempt of a [GuardFence] may do that.
-// It ignores the servers of hosts that are not fenced.
+// It ignores the servers of hosts that are not fenced, except to correct the host of their disks.
 type RecordRunningServers struct {
 	Task    StepTask        `cbor:"1,keyasint,omitempty"`
 	Servers []RunningServer `cbor:"2,keyasint,omitempty" items:"1000"`
@@ -37,6 +37,9 @@ func (c RecordRunningServers) apply(s *State, _ Meta) error {
 		return c.Task.staleError()
 	}
 	for _, server := range c.Servers {
+		if s.HasDisksElsewhere(server) {
+			s.setDiskHost(server.ID, server.Host, "") //mutant:fence-misses-a-migrated-disk
+		}
 		g, _ := s.Guard(server.Host)
 		at, recorded := slices.BinarySearch(g.Running, server.ID)
 		if g.Mode != GuardFenced || recorded || len(g.Running) >= maxRunningOfHost {
@@ -46,6 +49,12 @@ func (c RecordRunningServers) apply(s *State, _ Meta) error {
 		s.putGuard(&g)
 	}
 	return nil
+}
+
+// HasDisksElsewhere reports whether the records of a server's disks name another host, as after a recent migration.
+func (s *State) HasDisksElsewhere(server RunningServer) bool {
+	disks := s.DisksOf(server.ID)
+	return len(disks) > 0 && server.Host != "" && disks[0].Disk.Owner.Host != server.Host
 }
 
 // ranBeforeFence reports whether a server ran on its host when the built-in fence began.

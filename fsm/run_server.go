@@ -151,6 +151,7 @@ func (c ReportServers) apply(s *State, m Meta) error {
 			r.Servers = slices.Insert(r.Servers, at, RunServer{})
 		}
 		v.Running = v.Running || s.ranBeforeFence(&v) //mutant:fenced-server-recovers-stopped
+		s.recordFollowedDisks(&v, &r.Servers[at])
 		r.Servers[at] = v.mergedWith(r.Servers[at], st.Kind, m)
 	}
 	s.putRun(r, m)

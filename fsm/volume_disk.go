@@ -47,6 +47,7 @@ type InstanceDisk struct {
 	Owner       DiskOwner `cbor:"1,keyasint,omitzero"`
 	SharedBytes int64     `cbor:"2,keyasint,omitempty"` // what its flattening must still copy
 	SiteEpoch   uint64    `cbor:"3,keyasint,omitempty"` // of its cluster, when the disk was last compared with Nova
+	HostSite    string    `cbor:"4,keyasint,omitempty"` // backend ID of the site of Owner.Host; empty if unknown
 }
 
 // HasTenantData reports whether the volume is one of a user, or a disk of a user's instance. Only these
@@ -171,7 +172,7 @@ func (c RecordDisks) put(s *State, cl *Cluster, found FoundDisk, m Meta) {
 	v := &Volume{
 		ID: found.ID, Name: found.Name, Size: found.Size, Status: StatusInUse, Role: RoleDisk,
 		Host: svc.Host, Cluster: svc.Cluster, Replicated: found.Replicated,
-		Disk: &InstanceDisk{Owner: c.Owner, SharedBytes: found.SharedBytes, SiteEpoch: cl.SiteEpoch},
+		Disk: &InstanceDisk{Owner: c.Owner, SharedBytes: found.SharedBytes, SiteEpoch: cl.SiteEpoch, HostSite: cl.ActiveBackendID},
 	}
 	if !v.Replicated {
 		v.BackendID = intern(cl.ActiveBackendID)
@@ -209,6 +210,8 @@ type LocateDisks struct {
 	// replicated disks then count as having missed the failover, for the reason in Problem.
 	LeftAt  string `cbor:"5,keyasint,omitempty"`
 	Problem string `cbor:"6,keyasint,omitempty" chars:"1024"`
+
+	HostSite string `cbor:"7,keyasint,omitempty"` // backend ID of the site of ComputeHost; empty if unknown
 }
 
 func (c LocateDisks) service() string { return c.Host }
@@ -225,7 +228,7 @@ func (c LocateDisks) apply(s *State, m Meta) error {
 	for _, seen := range s.DisksOf(c.Instance) {
 		v, _, _ := s.editVolume(seen.ID)
 		v.Disk = new(*v.Disk)
-		v.Disk.Owner.Host = c.ComputeHost
+		v.Disk.setHost(c.ComputeHost, cmp.Or(c.HostSite, c.LeftAt))
 		v.Disk.SiteEpoch = cl.SiteEpoch
 		changedAt := Meta{}
 		if c.LeftAt != "" {

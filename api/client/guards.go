@@ -23,11 +23,11 @@ type GuardCounts struct {
 	Faulty    int `json:"faulty"` // these have a problem, and may also be enforcing
 }
 
-// UnguardedHost is a host with a replicated volume that the built-in fence would not stop.
+// UnguardedHost is a host with a replicated volume or disk that the built-in fence would not stop.
 type UnguardedHost struct {
 	Cluster string `json:"cluster"`
 	Host    string `json:"host"`
-	Reason  string `json:"reason"` // no-guard, other-site, not-enforcing or exempt-volume
+	Reason  string `json:"reason"` // no-guard, other-site, not-enforcing, exempt-volume or ignores-disks
 }
 
 // Guards lists the guards, and what they cover. Without guards, all lists are empty.

@@ -46,4 +46,4 @@ components:
       record:
         cluster: text
         host: text
-        reason: {type: string, enum: [no-guard, other-site, not-enforcing, exempt-volume]}
+        reason: {type: string, enum: [no-guard, other-site, not-enforcing, exempt-volume, ignores-disks]}

@@ -35,6 +35,9 @@ func (s subject) checkAttachments() Finding {
 			found.Reconnect += all
 			found.Hosts += hosts
 		}
+		if v.MayBeWrittenAt(v.Site) && !s.missed(&v) { // a disk of Nova has no attachment
+			found.Reconnect++
+		}
 	}
 	for v := range s.leftBehind() {
 		all, _ := s.connections(v.ID)

@@ -235,7 +235,7 @@ func (in *instance) isRecorded(cmd fsm.RecordDisks) bool {
 	records := in.Log.Applied().DisksOf(cmd.Owner.ID)
 	differs := func(v fsm.Volume) bool {
 		found := fsm.FoundDisk{ID: v.ID, Name: v.Name, Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes}
-		isAtActiveSite := v.Status == fsm.StatusInUse && v.Disk.SiteEpoch == in.cluster.SiteEpoch
+		isAtActiveSite := v.Status == fsm.StatusInUse && v.Disk.SiteEpoch == in.cluster.SiteEpoch && v.Disk.HostSite == in.cluster.ActiveBackendID
 		return !slices.Contains(cmd.Disks, found) || v.Disk.Owner != cmd.Owner || !isAtActiveSite
 	}
 	return len(records) == len(cmd.Disks) && !slices.ContainsFunc(records, differs)
@@ -247,8 +247,10 @@ func (in *instance) locate(ctx context.Context, cmd fsm.LocateDisks) error {
 	cmd.Epoch = in.cluster.Epoch
 	cmd.Instance = in.server.ID
 	cmd.ComputeHost = in.server.Host
+	cmd.HostSite = in.site()
 	isOutdated := func(v fsm.Volume) bool {
-		return v.Disk.SiteEpoch != in.cluster.SiteEpoch || v.Disk.Owner.Host != cmd.ComputeHost
+		hasOtherSite := cmd.HostSite != "" && v.Disk.HostSite != cmd.HostSite
+		return v.Disk.SiteEpoch != in.cluster.SiteEpoch || v.Disk.Owner.Host != cmd.ComputeHost || hasOtherSite
 	}
 	if cmd.LeftAt == "" && !slices.ContainsFunc(in.records, isOutdated) {
 		return nil

@@ -80,6 +80,8 @@ func printUnguarded(w *term.Screen, list client.Guards) {
 			"release the guard and add it again; otherwise move the instances, or check 'lockstep auto set --site'",
 		fsm.GapNotEnforcing: "not enforcing: fix the guard's problem if it has one, and run 'lockstep guard enforce --all'",
 		fsm.GapExemptVolume: "has not heard yet that a volume is replicated: check that its guard runs",
+		fsm.GapIgnoresDisks: "has not confirmed that it stops instances with replicated disks: " +
+			"upgrade and restart its guard, and libvirt's container if it has one",
 	}
 	gaps := term.Table{Header: []string{"UNGUARDED HOST", "CLUSTER", "WHY"}}
 	toldToEnforce := map[string]bool{}
