@@ -14,6 +14,7 @@ import (
 const listHeadStart = 5 * time.Second
 
 // runningList asks Nova which servers run when a fence begins, so that their recovery starts them again.
+// The list also shows where the instances with replicated disks are now.
 type runningList struct {
 	fence Fence
 	task  fsm.StepTask
@@ -51,14 +52,14 @@ func (l *runningList) record(ctx context.Context) {
 	l.routines.Go(func() {
 		<-l.listed
 		state := l.fence.Log.Applied()
-		onFencedHosts := slices.DeleteFunc(l.servers, func(s fsm.RunningServer) bool {
+		relevant := slices.DeleteFunc(l.servers, func(s fsm.RunningServer) bool {
 			g, _ := state.Guard(s.Host)
-			return g.Mode != fsm.GuardFenced
+			return g.Mode != fsm.GuardFenced && !state.HasDisksElsewhere(s)
 		})
 
 		committing, cancel := context.WithTimeout(ctx, commitTimeout)
 		defer cancel()
-		for batch := range slices.Chunk(onFencedHosts, fsm.MaxRunningBatch) {
+		for batch := range slices.Chunk(relevant, fsm.MaxRunningBatch) {
 			if _, err := l.fence.Log.Propose(committing, "", fsm.RecordRunningServers{Task: l.task, Servers: batch}); err != nil {
 				l.fence.Logger.Warn("running instances not recorded, some may be recovered as stopped", "run", l.task.Run, "error", err)
 				return

@@ -56,8 +56,8 @@ func (l *memoryLog) attach(host string) {
 	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: host, VolumeID: host, HostName: host, Status: fsm.AttachAttached}})
 }
 
-// newFence returns a running fence step. The hosts c1 and c2 have enforcing guards, and c1 has a volume.
-func newFence(t *testing.T) (*memoryLog, fsm.StepTask) {
+// newGuardedLog returns a log in which the hosts c1 and c2 have enforcing guards, and c1 has a volume.
+func newGuardedLog(t *testing.T) *memoryLog {
 	l := &memoryLog{t: t, state: fsm.NewState()}
 	l.do(fsm.FinalizeFormat{Format: fsm.Format},
 		fsm.RegisterNode{Node: fsm.Node{ID: "node1", Site: "default"}}, fsm.RegisterNode{Node: fsm.Node{ID: "node2", Site: "site-b"}},
@@ -71,12 +71,22 @@ func newFence(t *testing.T) (*memoryLog, fsm.StepTask) {
 		l.do(fsm.ReportGuard{Host: host, Version: l.state.Index(), Enforcing: true})
 	}
 	l.attach("c1")
+	return l
+}
+
+// newFence returns a running fence step in such a log.
+func newFence(t *testing.T) (*memoryLog, fsm.StepTask) {
+	l := newGuardedLog(t)
+	return l, l.beginFence()
+}
+
+func (l *memoryLog) beginFence() fsm.StepTask {
 	task := fsm.StepTask{Run: "f", Step: 1, Kind: fsm.StepFence, Name: fsm.GuardFence}
 	l.do(fsm.RequestFailover{ID: "f", Cluster: member, Mode: fsm.Forced},
 		fsm.AssignStep{Task: task, State: fsm.StepDue, Term: 1, To: member})
 	task = l.state.StepsOf(member)[0].Task
 	l.do(fsm.ClaimStep{Task: task})
-	return l, task
+	return task
 }
 
 func TestG24_WhenTheFenceEnds(t *testing.T) {

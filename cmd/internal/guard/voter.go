@@ -99,17 +99,25 @@ func (v *Voter) Answer(body []byte) ([]byte, error) {
 	}
 	answer.Granted = now.logged.Counts && logged.Mode != fsm.GuardFenced //mutant:fenced-host-gets-a-grant,forgetful-voter-grants
 	for _, use := range request.Uses {
-		if !now.logged.State.MayUseVolume(request.Host, use.Guest, use.Volume) { //mutant:voter-approves-by-its-commits
+		if !mayUse(now.logged.State, request.Host, use) { //mutant:voter-approves-by-its-commits
 			answer.Refused = append(answer.Refused, use)
 		}
 	}
 
 	g, known := now.committed.Guard(request.Host) //mutant:uncommitted-order-is-sent
 	version := lease.Version{Lineage: answer.State.Lineage, Index: g.Version}
-	if known && version.After(request.Obeyed) {
-		answer.Order = &lease.Order{Version: version, Mode: lease.Mode(g.Mode), Hold: g.Hold, Exempt: g.Exempt}
+	lacksDisks := g.Disks && !request.Disks // the guard may have stored this order before its upgrade
+	if known && (version.After(request.Obeyed) || lacksDisks) {
+		answer.Order = &lease.Order{Version: version, Mode: lease.Mode(g.Mode), Hold: g.Hold, Exempt: g.Exempt, Disks: g.Disks}
 	}
 	return json.Marshal(answer)
+}
+
+func mayUse(state *fsm.State, host string, use lease.Use) bool {
+	if use.Volume == lease.NovaDisks { //mutant:voter-approves-any-disks
+		return state.MayUseDisks(host, use.Guest)
+	}
+	return state.MayUseVolume(host, use.Guest, use.Volume)
 }
 
 // recentView returns a view that was at most [lease.MaxStateAge] old when the call began.
@@ -189,8 +197,9 @@ func (v *Voter) recordReports(ctx context.Context, reports map[string]lease.Repo
 	defer cancel()
 	state := v.Log.Applied()
 	exempt := state.ExemptVolumes()
+	disks := state.GuardsMustStopDisks()
 	for host, report := range reports {
-		cmd := commandFor(state, host, report, exempt[host])
+		cmd := commandFor(state, host, report, exempt[host], disks)
 		if cmd == nil {
 			continue
 		}
@@ -201,11 +210,14 @@ func (v *Voter) recordReports(ctx context.Context, reports map[string]lease.Repo
 }
 
 // commandFor returns the command that records a report, or nil if the report changes nothing.
-func commandFor(state *fsm.State, host string, report lease.Report, exempt []string) fsm.Command {
+func commandFor(state *fsm.State, host string, report lease.Report, exempt []string, disks bool) fsm.Command {
 	g, _ := state.Guard(host)
 	problem := fmt.Sprintf("%.255s", visible.Text(report.Problem))
+	stopsDisks := report.Disks && g.Disks                                             // an older log format lacks the field
 	if report.Obeyed == (lease.Version{Lineage: state.Lineage(), Index: g.Version}) { //mutant:report-of-another-lineage
-		cmd := fsm.ReportGuard{Host: host, Version: g.Version, Enforcing: report.Enforcing, Problem: problem, Exempt: exempt}
+		cmd := fsm.ReportGuard{
+			Host: host, Version: g.Version, Enforcing: report.Enforcing, StopsDisks: stopsDisks, Problem: problem, Exempt: exempt, Disks: disks,
+		}
 		if cmd.Changes(state) {
 			return cmd
 		}
@@ -213,7 +225,7 @@ func commandFor(state *fsm.State, host string, report lease.Report, exempt []str
 	}
 
 	// Without a problem, the guard has only just got its order, or has just started.
-	cmd := fsm.ReportGuardProblem{Host: host, Version: g.Version, Enforcing: report.Enforcing, Problem: problem}
+	cmd := fsm.ReportGuardProblem{Host: host, Version: g.Version, Enforcing: report.Enforcing, StopsDisks: stopsDisks, Problem: problem}
 	if problem != "" && state.Format() >= formatWithGuardDetails && cmd.Changes(state) {
 		return cmd
 	}

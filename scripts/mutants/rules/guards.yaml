@@ -385,7 +385,7 @@
 - name: voter-approves-by-its-commits
   guarantee: G24
   rule: a voter refuses a volume by its whole log
-  new: 'if !now.committed.MayUseVolume(request.Host, use.Guest, use.Volume) {'
+  new: 'if !mayUse(now.committed, request.Host, use) {'
   tests: [./cmd/internal/guard G24]
 
 - name: guards-kill-before-the-list
@@ -393,3 +393,105 @@
   rule: the fence asks Nova what runs before it revokes
   new: 'case <-time.After(0):'
   tests: [./cmd/internal/guard G24]
+
+- name: disk-hosts-are-no-writers
+  guarantee: G24
+  rule: the host of a replicated disk is a writer
+  new: 'for _, host := range diskHosts[:0] {'
+  tests: [./fsm G24]
+
+- name: disk-of-an-unknown-site-has-no-writer
+  guarantee: G24
+  rule: a host whose site is unknown may write at any site
+  new: 'return v.hasDiskWriter() && v.Disk.HostSite == backendID'
+  tests: [./fsm G24]
+
+- name: deselected-disks-lose-their-guards
+  guarantee: G24
+  rule: guards stop disks until the last one is no longer replicated
+  new: 'if v.Replicated && false {'
+  tests: [./fsm G24]
+
+- name: guard-counts-without-the-disk-order
+  guarantee: G24
+  rule: a guard counts for disks only once it has confirmed that order
+  new: 'case false:'
+  tests: [./fsm G24]
+
+- name: old-guard-counts-for-disks
+  guarantee: G24
+  rule: confirming the version of an order does not confirm its disks
+  new: 'return g.Disks'
+  tests: [./fsm G24]
+
+- name: guard-counts-for-disks-after-the-order
+  guarantee: G24
+  rule: a guard stops counting for disks with the order that ends them
+  new: '_ = g'
+  tests: [./fsm G24]
+
+- name: fence-misses-a-migrated-disk
+  guarantee: G24
+  rule: the fence corrects the host of a disk by the list of Nova
+  new: '_ = server'
+  tests: [./fsm G24]
+
+- name: recovered-disks-keep-their-old-host
+  guarantee: G24
+  rule: a run records the new host of the disks that it has recovered
+  new: '_ = site'
+  tests: [./fsm G24]
+
+- name: disk-guest-resumes-beside-its-evacuation
+  guarantee: G24
+  rule: a guest with disks resumes only on the host of its instance
+  new: 'onHost := s.isDiskHostCurrent(&v)'
+  tests: [./fsm G24]
+
+- name: disk-guest-resumes-on-the-former-primary
+  guarantee: G24
+  rule: a guest resumes only at the site that has its disks
+  new: 'return !onHost || site == ""'
+  tests: [./fsm G24]
+
+- name: disk-host-trusted-during-a-run
+  guarantee: G24
+  rule: during a run, only the run can confirm the host of a disk
+  new: 'if true {'
+  tests: [./fsm G24]
+
+- name: voter-approves-any-disks
+  guarantee: G24
+  rule: a voter checks the disks of a guest by their records
+  new: 'if false {'
+  tests: [./cmd/internal/guard G24]
+
+- name: guard-spares-replicated-disks
+  guarantee: G24
+  rule: a guard stops the guests with disks of Nova if its order says so
+  new: 'return false'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: disks-resume-without-approval
+  guarantee: G24
+  rule: the disks of a guest need the approval of the voters
+  new: 'if volumeIDPattern.MatchString(volume) {'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: disks-confirmed-with-an-old-hook
+  guarantee: G24
+  rule: a guard confirms disks only if its hook knows them
+  new: 'report.Disks = s.stored.Order.Disks'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: description-hides-disks
+  guarantee: G24
+  rule: the description of a guest shows its disks in the pool of Nova
+  new: 'if hasNovaDisk && false {'
+  tests: [./cmd/internal/guard/host G24]
+
+- name: command-line-hides-disks
+  guarantee: G24
+  rule: the command line of a guest shows its disks in the pool of Nova
+  new: 'if slices.Contains(images, "none") {'
+  tests: [./cmd/internal/guard/qemu G24]

@@ -51,7 +51,7 @@ func (m Machine) Admit(guest Guest) error {
 
 // answerProbe shows the guard that the hook runs, and that it sees both of the guard's directories.
 func (m Machine) answerProbe(stored commitment) error {
-	if err := m.Volatile.Save(probeFile, stored.Order.Version); err != nil {
+	if err := m.Volatile.Save(probeFile, probeAnswer{Version: stored.Order.Version, KnowsDisks: true}); err != nil {
 		return err
 	}
 	return errors.New("the guard has tested this hook with a guest that never starts: no action is needed")

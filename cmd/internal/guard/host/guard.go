@@ -66,12 +66,13 @@ type status struct {
 	addressesOf lease.Version // the state that has named them
 	leaseEnd    time.Duration // only grows
 
-	stored     commitment
-	obeyed     lease.Version
-	overridden bool
-	armed      bool          // this process has armed the watchdog
-	fedAt      time.Duration // the last feed
-	proved     bool          // the self-checks let a fence rely on the guard
+	stored         commitment
+	obeyed         lease.Version
+	overridden     bool
+	armed          bool          // this process has armed the watchdog
+	fedAt          time.Duration // the last feed
+	proved         bool          // the self-checks let a fence rely on the guard
+	hookKnowsDisks bool          // see [proof]
 
 	// All guarded guests count as stopped until stoppedUntil, unless the lease has outgrown stoppedLease.
 	stoppedUntil, stoppedLease time.Duration
@@ -103,6 +104,7 @@ func New(m Machine) (*Guard, error) {
 		g.checks.proof = proof{} // the checks replace a damaged record
 	}
 	g.status.proved = g.checks.whyNotCounted() == nil
+	g.status.hookKnowsDisks = g.checks.proof.HookKnowsDisks
 	g.status.fedAt = g.startedAt - restartTime
 	g.status.order = g.status.stored.Order
 	g.status.addresses = g.status.stored.Addresses
@@ -124,6 +126,7 @@ func (g *Guard) current() status { return g.update(func(*status) {}) }
 func (g *Guard) Report() lease.Report {
 	s := g.current()
 	report := lease.Report{Obeyed: s.obeyed, Enforcing: s.enforcing() && s.armed && s.proved}
+	report.Disks = s.stored.Order.Disks && s.hookKnowsDisks //mutant:disks-confirmed-with-an-old-hook
 	if s.overridden {
 		report.Problem = "the local override is on"
 	} else if err := cmp.Or(s.watchdogErr, s.reconcileErr, g.machine.configErr); err != nil {
@@ -147,6 +150,9 @@ func (g *Guard) Receive(a lease.Answer, askedAt time.Duration, uses []lease.Use)
 		}
 		if a.Order != nil && a.Order.Version.After(s.order.Version) { //mutant:guard-obeys-an-old-order
 			s.order = *a.Order
+		}
+		if a.Order != nil && a.Order.Version == s.order.Version && a.Order.Disks { // a guard of 0.5.0 has stored it without that
+			s.order.Disks = true
 		}
 		if len(a.Addresses) > 0 && !s.addressesOf.After(a.State) {
 			s.addresses = a.Addresses

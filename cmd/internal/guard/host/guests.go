@@ -38,6 +38,9 @@ func (v *guest) id() string { return v.process.Guest }
 // hasGuardedVolume reports whether one of some volumes may be replicated. An unknown volume may be.
 func hasGuardedVolume(volumes []string, o lease.Order) bool {
 	return slices.ContainsFunc(volumes, func(id string) bool {
+		if id == lease.NovaDisks {
+			return o.Disks //mutant:guard-spares-replicated-disks
+		}
 		return !slices.Contains(o.Exempt, id) //mutant:guard-stops-exempt-guests
 	})
 }

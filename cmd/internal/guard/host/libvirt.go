@@ -12,6 +12,9 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/qemu"
 )
 
 const (
@@ -180,6 +183,10 @@ func decodeGuest(r io.Reader) (guest Guest, active bool, err error) {
 		Disks   []struct {
 			Device string `xml:"device,attr"`
 			Serial string `xml:"serial"`
+			Source struct {
+				Protocol string `xml:"protocol,attr"`
+				Name     string `xml:"name,attr"`
+			} `xml:"source"`
 		} `xml:"devices>disk"`
 	}
 	if err := xml.NewDecoder(r).Decode(&domain); err != nil {
@@ -188,10 +195,15 @@ func decodeGuest(r io.Reader) (guest Guest, active bool, err error) {
 
 	// Nova gives each volume its ID as the serial number. A LUN cannot have one, so it is never exempt.
 	guest.ID = domain.UUID
+	hasNovaDisk := false
 	for _, disk := range domain.Disks {
+		hasNovaDisk = hasNovaDisk || (disk.Source.Protocol == "rbd" && qemu.IsNovaDisk(guest.ID, disk.Source.Name))
 		if disk.Serial != "" || disk.Device == "lun" {
 			guest.Volumes = append(guest.Volumes, disk.Serial)
 		}
+	}
+	if hasNovaDisk { //mutant:description-hides-disks
+		guest.Volumes = append(guest.Volumes, lease.NovaDisks)
 	}
 	return guest, domain.Number != "", nil
 }

@@ -71,6 +71,7 @@ type machine struct {
 	stallsFeed bool // the process stalls between its next decision to feed and the feed
 	feedOwed   bool
 
+	hookIsOld                        bool // it answers the probe, but knows no disks of Nova
 	noWatchdog, noHook, hookUncalled bool
 	libvirtDown, libvirtHangs        bool
 	scanFails, processesHidden       bool
@@ -267,6 +268,11 @@ func (m *machine) StartProbe(ctx context.Context) error {
 	}
 	if !m.hookUncalled && m.Admit(host.Guest{ID: host.ProbeID}) == nil {
 		return errors.New("the hook has admitted the probe")
+	}
+	if m.hookIsOld {
+		var version lease.Version
+		errLoad := m.Volatile.Load("probe.json", &version)
+		return errors.Join(errLoad, m.Volatile.Save("probe.json", version))
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (g *Guard) Reconcile(ctx context.Context) error {
 	s := g.current()
 	obeyed, errGuests := g.handleGuests(ctx, s)
 	errLedger := g.ledger.save()
-	g.askAbout(g.guestsThat(func(v *guest) bool { return !s.fenced() && (g.ledger.has(v) || g.rehearsal.includes(v)) }))
+	g.askAbout(s.order, g.guestsThat(func(v *guest) bool { return !s.fenced() && (g.ledger.has(v) || g.rehearsal.includes(v)) }))
 	errProof := g.checkHost(ctx)
 
 	errChecks := g.checks.problem()
@@ -30,6 +30,7 @@ func (g *Guard) Reconcile(ctx context.Context) error {
 	g.update(func(next *status) {
 		next.reconcileErr = err
 		next.proved = counts
+		next.hookKnowsDisks = g.checks.proof.HookKnowsDisks
 		if obeyed {
 			next.obeyed = s.stored.Order.Version
 		}

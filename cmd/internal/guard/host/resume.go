@@ -73,18 +73,21 @@ func (g *Guard) whyNotResume(v *guest) error {
 		return errors.New("guests stay paused because a fence may have been lost in a quorum recovery or the guard's removal: " +
 			"if they run nowhere else, run 'lockstep guard enforce' for this host")
 	}
-	return g.whyNotApproved(v) //mutant:lease-suffices-to-resume
+	return g.whyNotApproved(v, s.order) //mutant:lease-suffices-to-resume
 }
 
 // whyNotApproved returns nil if a majority has just confirmed that this host may use each volume of a guest.
-func (g *Guard) whyNotApproved(v *guest) error {
+func (g *Guard) whyNotApproved(v *guest, o lease.Order) error {
 	now := g.machine.Clock()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var pending error
-	for _, use := range v.uses() {
+	for _, use := range v.uses(o) {
 		switch approval := g.approvals[use]; {
 		case approval != nil && approval.Holds(now):
+		case approval != nil && approval.Refused() && use.Volume == lease.NovaDisks:
+			return fmt.Errorf("guest %s may not resume, because its instance may have moved or failed over: "+
+				"wait for any failover to end, and if the instance runs elsewhere, remove the guest with 'virsh destroy'", use.Guest)
 		case approval != nil && approval.Refused():
 			return fmt.Errorf("guest %s may not resume, because this host has no current attachment of volume %s: "+
 				"if the instance runs elsewhere, remove the guest with 'virsh destroy'", use.Guest, use.Volume)
@@ -95,9 +98,9 @@ func (g *Guard) whyNotApproved(v *guest) error {
 	return pending
 }
 
-func (v *guest) uses() (uses []lease.Use) {
+func (v *guest) uses(o lease.Order) (uses []lease.Use) {
 	for _, volume := range v.volumes {
-		if volumeIDPattern.MatchString(volume) {
+		if volumeIDPattern.MatchString(volume) || (volume == lease.NovaDisks && o.Disks) { //mutant:disks-resume-without-approval
 			uses = append(uses, lease.Use{Guest: v.id(), Volume: volume})
 		}
 	}
@@ -105,12 +108,12 @@ func (v *guest) uses() (uses []lease.Use) {
 }
 
 // askAbout makes the next requests ask whether some guests may use their volumes.
-func (g *Guard) askAbout(guests []*guest) {
+func (g *Guard) askAbout(o lease.Order, guests []*guest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	approvals := map[lease.Use]*lease.Approval{}
 	for _, v := range guests {
-		for _, use := range v.uses() {
+		for _, use := range v.uses(o) {
 			approvals[use] = cmp.Or(g.approvals[use], &lease.Approval{})
 		}
 	}

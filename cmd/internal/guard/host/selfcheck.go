@@ -189,20 +189,21 @@ func (g *Guard) guestsWithoutProcess(ctx context.Context, listed []string) (unse
 // probeHook has libvirt start a guest that the hook records and refuses, see [Machine.Admit]. If libvirt
 // does not get that far, the last proof stands: a restart of libvirt must not end the guard's coverage.
 func (g *Guard) probeHook(ctx context.Context, stored lease.Version) error {
-	if err := g.machine.Volatile.Save(probeFile, lease.Version{}); err != nil {
+	if err := g.machine.Volatile.Save(probeFile, probeAnswer{}); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	errStart := g.machine.Hypervisor.StartProbe(ctx)
 
-	var seenByHook lease.Version
-	if err := g.machine.Volatile.Load(probeFile, &seenByHook); err != nil {
+	var answer probeAnswer
+	if err := g.machine.Volatile.Load(probeFile, &answer); err != nil {
 		return err
 	}
-	if errStart != nil && seenByHook != stored {
+	if errStart != nil && answer.Version != stored {
 		return fmt.Errorf("test of the hook: %w: check libvirt", errStart)
 	}
-	g.checks.proof.HookCalled = seenByHook == stored
+	g.checks.proof.HookCalled = answer.Version == stored
+	g.checks.proof.HookKnowsDisks = answer.KnowsDisks
 	return nil
 }

@@ -49,8 +49,8 @@ type commitment struct {
 }
 
 func (c commitment) equal(other commitment) bool {
-	return c.Order.Version == other.Order.Version && c.Enforcing == other.Enforcing &&
-		slices.Equal(c.Addresses, other.Addresses)
+	sameOrder := c.Order.Version == other.Order.Version && c.Order.Disks == other.Order.Disks
+	return sameOrder && c.Enforcing == other.Enforcing && slices.Equal(c.Addresses, other.Addresses)
 }
 
 // proof is what the self-checks have established. It is durable, because a fence may still rely on a host
@@ -58,6 +58,16 @@ func (c commitment) equal(other commitment) bool {
 type proof struct {
 	HookCalled bool `json:"hook_called"`
 	Blind      bool `json:"blind"` // the guard cannot see or signal some guest's process
+
+	// HookKnowsDisks is false if the hook runs an older program than the guard, as it may in a container.
+	HookKnowsDisks bool `json:"hook_knows_disks,omitempty"`
+}
+
+// probeAnswer is what the hook writes when libvirt starts the probe.
+type probeAnswer struct {
+	lease.Version // of the stored order
+
+	KnowsDisks bool `json:"knows_disks,omitempty"`
 }
 
 // permit says which guests may start on an enforcing host.

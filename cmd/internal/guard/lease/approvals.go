@@ -12,6 +12,10 @@ const (
 	ApprovalAge = Duration / 2
 )
 
+// NovaDisks stands among a guest's volumes for its disks in Nova's own RBD pool, which have no serial number.
+// Guards store it. It is no valid ID, so a guard of 0.5.0 never asks about it.
+const NovaDisks = "nova:disks"
+
 // Use is a guest's use of a volume.
 type Use struct {
 	Guest  string `json:"guest"`

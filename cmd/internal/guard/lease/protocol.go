@@ -51,6 +51,7 @@ type Order struct {
 	Mode    Mode     `json:"mode"`
 	Hold    bool     `json:"hold,omitempty"`   // resume no guest, because the log may have forgotten a fence
 	Exempt  []string `json:"exempt,omitempty"` // IDs of the volumes for which no guest is stopped
+	Disks   bool     `json:"disks,omitempty"`  // also stop the guests that have [NovaDisks]; guards of 0.5.0 ignore it
 }
 
 // Report is what a guard says about itself.
@@ -58,6 +59,7 @@ type Report struct {
 	Obeyed    Version `json:"obeyed"` // the last order that the guard has stored and carried out
 	Enforcing bool    `json:"enforcing,omitempty"`
 	Problem   string  `json:"problem,omitempty"`
+	Disks     bool    `json:"disks,omitempty"` // its stored order has Disks, and libvirt's hook knows that field
 }
 
 // Request asks one node for a grant.
@@ -77,7 +79,7 @@ type Answer struct {
 	State     Version  `json:"state"`           // of the node's committed state
 	Voters    []string `json:"voters"`          // of its latest Raft configuration, sorted
 	Addresses []string `json:"addresses"`       // host:port of their APIs, as far as they are known
-	Order     *Order   `json:"order,omitempty"` // only if it is newer than the one that the guard has obeyed
+	Order     *Order   `json:"order,omitempty"` // only if the guard has not obeyed all of it
 
 	// Refused has the uses of the request that this host may no longer make. Nodes of 0.5.0 refuse none.
 	Refused []Use `json:"refused,omitempty"`

@@ -19,7 +19,7 @@ type Process struct {
 	ID      uint64 // never reused by a [Table], unlike PID
 	PID     int
 	Guest   string   // the UUID of the domain
-	Volumes []string // the serial numbers of the disks with which it was started; "" for a LUN
+	Volumes []string // the serial numbers of the disks with which it was started; "" for a LUN; lease.NovaDisks
 	Stopped bool     // each thread is stopped or exiting, so the process submits no further I/O
 }
 

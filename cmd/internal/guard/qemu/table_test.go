@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/qemu"
 )
 
@@ -142,5 +143,22 @@ func TestG24_ASignalNeverReachesTheNextOwnerOfAPID(t *testing.T) {
 	errSecond := table.Signal(second, unix.SIGCONT)
 	if errFirst != nil || errSecond == nil {
 		t.Errorf("got %v and %v, want an attempt only for the second process", errFirst, errSecond)
+	}
+}
+
+func TestG24_TheCommandLineShowsDisksInNovasPool(t *testing.T) {
+	const node = `-blockdev {"driver":"rbd","pool":"vms","image":"%s","server":[{"host":"192.0.2.1","port":"6789"}],"node-name":"libvirt-1-storage"}`
+	for arguments, want := range map[string]bool{
+		fmt.Sprintf(node, uuid+"_disk"):        true,
+		fmt.Sprintf(node, uuid+"_disk.config"): true,
+		fmt.Sprintf(node, "volume-"+uuid):      false,
+		`-drive file=rbd:vms/` + uuid + `_disk:id=cinder:mon_host=192.0.2.1\:6789,format=raw`: true,
+		`-blockdev {"driver":"file","filename":"/var/lib/nova/instances/` + uuid + `_disk"}`:  false,
+	} {
+		proc, table := newProc(t)
+		proc.add(emulator, asGuest+" "+arguments)
+		if got := proc.scan(table)[0].Volumes; slices.Contains(got, lease.NovaDisks) != want {
+			t.Errorf("%s: got the volumes %q", arguments, got)
+		}
 	}
 }
