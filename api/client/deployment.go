@@ -240,6 +240,7 @@ type Cluster struct {
 	Journals         []Journals         `json:"journals,omitempty"`
 
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
+	StaleDisks       int `json:"stale_disks,omitempty"`       // Nova's own disks whose server is at a former primary; counted likewise
 
 	// These two come only with Outlook, and not from nodes before 0.6.0. Coverage is also nil without a leader,
 	// and while a large deployment counts anew after a change.

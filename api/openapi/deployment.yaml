@@ -449,6 +449,7 @@ components:
         site_hosts?: {is: boolean, description: Its sites have compute hosts of their own.}
         previous_site?: {is: text, description: The site that it has left last. Only with Nova.}
         stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
+        stale_disks?: {is: number, description: Replicated disks of servers that are still on the hosts of an old site. Counted only with `outlook` and `nova`.}
         coverage?: coverage
         last_finished?: {is: failover_summary, description: "The newest failover of the whole cluster that has ended. Only with `outlook=true`."}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}

@@ -249,13 +249,19 @@ func Following(cl client.Cluster) []Step {
 
 func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 	steps := RunSteps(r)
-	if len(steps) > 0 || cl.StaleAttachments == 0 || cl.Failover != "" || cl.Held {
+	if len(steps) > 0 || cl.StaleAttachments+cl.StaleDisks == 0 || cl.Failover != "" || cl.Held {
 		return steps
 	}
+	var stale []string
+	if cl.StaleAttachments > 0 {
+		stale = append(stale, explain.Count(cl.StaleAttachments, "attachment"))
+	}
+	if cl.StaleDisks > 0 {
+		stale = append(stale, explain.Count(cl.StaleDisks, "instance disk")+" in use")
+	}
 	return []Step{{
-		Level: Warn,
-		Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that",
-			cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
+		Level:   Warn,
+		Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that", cl.Name, strings.Join(stale, " and ")),
 		Command: "lockstep instances recover " + cl.Name + " --wait",
 		Note:    "to connect Nova instances to " + cl.ActiveBackendID,
 		Task:    Task{Kind: TaskServers, Cluster: cl.Name},
@@ -266,7 +272,7 @@ func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 func ServersWait(cl client.Cluster) bool {
 	r := *cmp.Or(cl.Run, &client.Run{State: client.RunDone})
 	if r.Finished() {
-		return cl.StaleAttachments+Unfollowed(r) > 0 && cl.Failover == "" && !cl.Held
+		return cl.StaleAttachments+cl.StaleDisks+Unfollowed(r) > 0 && cl.Failover == "" && !cl.Held
 	}
 	return r.State == client.RunStopped && isReplaceable(r)
 }

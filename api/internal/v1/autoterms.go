@@ -167,6 +167,11 @@ func attachedInstances(state *fsm.State, clusters []string) []string {
 			ids = append(ids, a.Instance)
 		}
 	}
+	for v := range state.Disks() {
+		if v.Disk.Owner.Host != "" && slices.Contains(clusters, cmp.Or(v.Cluster, v.Host)) {
+			ids = append(ids, v.Disk.Owner.ID)
+		}
+	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }

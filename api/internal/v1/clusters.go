@@ -78,6 +78,7 @@ type clusterView struct {
 	PreviousSite      string                    `json:"previous_site,omitempty"`
 	Members           []memberView              `json:"members"`
 	StaleAttachments  int                       `json:"stale_attachments,omitempty"`
+	StaleDisks        int                       `json:"stale_disks,omitempty"`
 	Outlook           []client.Outlook          `json:"outlook,omitempty"`
 	Index             uint64                    `json:"index"`
 

@@ -18,6 +18,7 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 		return func(*clusterView, *fsm.Cluster) {}, err
 	}
 	private, stale := x.Private(), sync.OnceValue(t.staleAttachments)
+	staleDisks := sync.OnceValue(t.staleDisks)
 	coverage := h.coverages(t, private)
 	return func(v *clusterView, cl *fsm.Cluster) {
 		sites := preflight.Survey(t.State, private, cl, x.Evidence(cl.Name, t.live))
@@ -30,6 +31,7 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 		}
 		if v.Nova {
 			v.StaleAttachments = stale()[cl.Name]
+			v.StaleDisks = staleDisks()[cl.Name]
 		}
 	}, nil
 }
@@ -40,6 +42,17 @@ func (t viewContext) staleAttachments() map[string]int {
 	for a := range t.EveryAttachment(0) {
 		if _, stale := t.Stale(&a); stale && a.Instance != "" {
 			v, _ := t.Volume(a.VolumeID)
+			count[cmp.Or(v.Cluster, v.Host)]++
+		}
+	}
+	return count
+}
+
+// staleDisks counts Nova's disks whose instance is still on a host of a former primary, by cluster.
+func (t viewContext) staleDisks() map[string]int {
+	count := map[string]int{}
+	for v := range t.Disks() {
+		if t.IsDiskStale(&v) {
 			count[cmp.Or(v.Cluster, v.Host)]++
 		}
 	}

@@ -25,6 +25,7 @@ type input struct {
 	LostHosts   []string      `json:"lost_hosts"`
 	Volumes     []string      `json:"volumes"`
 	Attachments []attachment  `json:"attachments"`
+	Disks       []disk        `json:"disks,omitempty"`  // only if Nova's own disks are replicated
 	Copies      []drills.Copy `json:"copies,omitempty"` // only in a drill
 	Twins       []twin        `json:"twins,omitempty"`  // only in a drill that boots servers
 }
@@ -56,6 +57,15 @@ type attachment struct {
 	Stale  bool   `json:"stale"`
 }
 
+// disk is a replicated disk that Nova keeps itself. It has no attachment.
+type disk struct {
+	Volume string `json:"volume"` // as in the list of volumes
+	Name   string `json:"name"`   // on the storage
+	Server string `json:"server"`
+	Host   string `json:"host"`
+	Stale  bool   `json:"stale"`
+}
+
 func (s Steps) input(task fsm.StepTask, copies []drills.Copy) input {
 	state := s.State()
 	run, _ := state.Run(task.Run)
@@ -79,6 +89,10 @@ func (s Steps) input(task fsm.StepTask, copies []drills.Copy) input {
 		for v := range state.ReplicatedVolumes(name) {
 			in.Volumes = append(in.Volumes, v.ID)
 			attached(v.ID)
+			if v.Disk != nil {
+				owner := v.Disk.Owner
+				in.Disks = append(in.Disks, disk{Volume: v.ID, Name: v.Name, Server: owner.ID, Host: owner.Host, Stale: state.IsDiskStale(&v)})
+			}
 		}
 		for v := range state.UnreplicatedVolumes(name) {
 			attached(v.ID)

@@ -29,3 +29,25 @@ func TestTheInputNamesTheTwinsOfADrill(t *testing.T) {
 		t.Errorf("got %s, %v", got.Message, err)
 	}
 }
+
+func TestTheInputNamesTheHostsOfReplicatedDisks(t *testing.T) {
+	t.Parallel()
+	state := fsm.NewState()
+	root := fsm.FoundDisk{ID: "root", Name: "db_disk", Size: 1, Replicated: true}
+	for _, cmd := range []fsm.Command{
+		fsm.FinalizeFormat{Format: fsm.Format},
+		fsm.RegisterService{Host: "n1@a", Node: "n1", Cluster: "c@a", Targets: []string{"site-b"}},
+		fsm.RecordDisks{Host: "n1@a", Epoch: 1, Owner: fsm.DiskOwner{ID: "db", Host: "c1"}, Disks: []fsm.FoundDisk{root}},
+		fsm.RequestFailover{ID: "f", Cluster: "c@a", Mode: fsm.Forced, Run: &fsm.RunOptions{Enable: true}},
+	} {
+		if err := state.Apply(fsm.Meta{Index: state.Index() + 1}, cmd); err != nil {
+			t.Fatal(err)
+		}
+	}
+	steps := fence(t, `read -r line && echo "message: $line"`)
+	steps.State = state.Clone
+	got, err := steps.Run(t.Context(), fsm.StepTask{Run: "f", Name: "power", Kind: fsm.StepFence})
+	if !strings.Contains(got.Message, `"disks":[{"volume":"root","name":"db_disk","server":"db","host":"c1","stale":false}]`) {
+		t.Errorf("got %s, %v", got.Message, err)
+	}
+}
