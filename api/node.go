@@ -76,6 +76,12 @@ type (
 
 	// LostCopy is a copy with data that only one site has.
 	LostCopy = v1.LostCopy
+	// DiskQuestion asks which disks Nova keeps for some instances.
+	DiskQuestion = v1.DiskQuestion
+	// DiskAnswer answers a DiskQuestion.
+	DiskAnswer = v1.DiskAnswer
+	// DiskUsage sums up the disks of one instance.
+	DiskUsage = v1.DiskUsage
 
 	// Existing is a volume on a cluster's storage that an operator could adopt.
 	Existing = cinder.Existing

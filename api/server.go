@@ -119,6 +119,9 @@ type Config struct {
 	// LostWrites is like Manageable, for the copies that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 
+	// Disks asks a member of a cluster about the disks that Nova keeps itself. If nil, the storage has none.
+	Disks func(ctx context.Context, q DiskQuestion) (DiskAnswer, error)
+
 	// Connect makes the driver of a cluster connect a server to a volume, and returns how
 	// to reach it. Nil means that no driver does that.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
@@ -308,7 +311,7 @@ func (s *Server) addSurfaces() error {
 		return err
 	}
 	if s.v1, err = v1.New(v1.Config{
-		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey,
+		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey, Disks: s.cfg.Disks,
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		GuardIsDown: s.cfg.GuardIsDown,
 		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
@@ -364,6 +367,9 @@ func (cfg *Config) setDriverDefaults() {
 		cfg.PreviewImport = func(context.Context, string, string) (fsm.ReportChecked, error) {
 			return fsm.ReportChecked{Done: true, Unchecked: "the storage"}, nil
 		}
+	}
+	if cfg.Disks == nil {
+		cfg.Disks = func(context.Context, DiskQuestion) (DiskAnswer, error) { return DiskAnswer{}, nil }
 	}
 	if cfg.LostWrites == nil {
 		cfg.LostWrites = func(context.Context, string, string, string, int) ([]LostCopy, error) { return nil, nil }

@@ -29,7 +29,7 @@ func administration() []string {
 		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:auto:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
 		"lockstep:guards:register",
 		"lockstep:backup_stores:manage",
-		"lockstep:backups:schedule", "lockstep:volumes:set_key",
+		"lockstep:backups:schedule", "lockstep:volumes:set_key", "lockstep:disks:set",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
 		"volume_extension:volume_type_encryption:create", "volume_extension:volume_type_encryption:get",
 		"volume_extension:volume_type_encryption:update", "volume_extension:volume_type_encryption:delete",

@@ -77,8 +77,9 @@ type PlannedServer struct {
 	Priority  int64        `json:"priority"`
 	Running   bool         `json:"running"`
 	Volumes   []string     `json:"volumes,omitempty"`
-	Way       string       `json:"way"`     // as in [RunServer]
-	Outlook   string       `json:"outlook"` // ServerFollows, ServerUnknown, ServerCurrent, ServerLeft or ServerBlocked
+	Disks     []string     `json:"disks,omitempty"` // the names of the disks that Nova keeps itself, if they are replicated
+	Way       string       `json:"way"`             // as in [RunServer]
+	Outlook   string       `json:"outlook"`         // ServerFollows, ServerUnknown, ServerCurrent, ServerLeft or ServerBlocked
 	Obstacles []ServerNote `json:"obstacles,omitempty"`
 	Losses    []ServerNote `json:"losses,omitempty"`
 	Doubts    []ServerNote `json:"doubts,omitempty"`   // why it is ServerUnknown

@@ -150,6 +150,7 @@ components:
         priority: {type: integer}
         running: boolean
         volumes?: [text]
+        disks?: {is: [text], description: "The names of the disks that Nova keeps itself, if they are replicated."}
         way: server_way
         outlook: {type: string, enum: [follows, unknown, current, left, blocked]}
         obstacles?: [server_note]

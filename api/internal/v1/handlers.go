@@ -123,6 +123,9 @@ type Config struct {
 
 	// LostWrites returns the first copies after a reference that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
+
+	// Disks asks a member of a cluster about the disks that Nova keeps itself.
+	Disks func(ctx context.Context, q DiskQuestion) (DiskAnswer, error)
 }
 
 // Handlers answer the requests of /v1.
@@ -217,7 +220,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id/parts", Access: web.Needs("lockstep:restore"), Done: gone, Handle: h.takeBackupPart},
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
-	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.guardRoutes(), h.moveRoutes(), h.retentionRoutes(), h.verificationRoutes(), h.backupStoreRoutes())
+	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.guardRoutes(), h.moveRoutes(), h.retentionRoutes(), h.verificationRoutes(), h.backupStoreRoutes(), h.diskRoutes())
 }
 
 // viewContext is what views show: the replicated state, and the data beside it.

@@ -196,7 +196,7 @@ func serverPlan(q servers.Question, p servers.Plan) *client.ServerPlan {
 	for _, v := range p.Servers {
 		shown.Servers = append(shown.Servers, client.PlannedServer{
 			ID: v.ID, Name: v.Name, Project: v.Project, Host: v.Host, Status: v.Status, Priority: v.Priority, Running: v.Running,
-			Volumes: v.Volumes, Way: v.Way, Outlook: v.Outlook, Obstacles: notes(v.Obstacles), Losses: notes(v.Losses),
+			Volumes: v.Volumes, Disks: v.Disks, Way: v.Way, Outlook: v.Outlook, Obstacles: notes(v.Obstacles), Losses: notes(v.Losses),
 			Doubts: notes(v.Doubts), NewHost: v.NewHost,
 		})
 	}

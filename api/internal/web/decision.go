@@ -125,8 +125,8 @@ func (x *Exchange) host() string {
 // isAsked reports whether a decision repeats a field.
 func isAsked(name string) bool {
 	switch name {
-	case "accept_findings", "address", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",
-		"host", "hosts_off", "id", "keep", "leave", "level", "lost_hosts", "max_loss", "mode", "name", "new_size", "new_type", "project", "reason", "readonly", "remove_node_after", "replace", "replace_voter_after", "sample", "secondary_backend_id",
+	case "accept_findings", "address", "all", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",
+		"host", "hosts_off", "id", "keep", "leave", "level", "lost_hosts", "max_loss", "mode", "name", "new_size", "new_type", "project", "projects", "property", "rate", "reason", "readonly", "remove_node_after", "replace", "replace_voter_after", "sample", "secondary_backend_id",
 		"server", "servers", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters":
 		return true
 	}

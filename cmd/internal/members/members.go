@@ -44,6 +44,7 @@ type Members struct {
 	manageable  question[manageableQuestion, []api.Existing]
 	snapshots   question[manageableQuestion, []api.ExistingSnapshot]
 	lost        question[lostQuestion, []api.LostCopy]
+	disks       question[api.DiskQuestion, api.DiskAnswer]
 	preview     question[previewQuestion, fsm.ReportChecked]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
@@ -68,6 +69,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere).withTimeout(client.ManageableTime)
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere).withTimeout(client.ManageableTime)
 	m.lost = declare(m, "lost_writes", anyNode, m.lostHere).withTimeout(client.LostWritesTime)
+	m.disks = declare(m, "disks", anyNode, m.disksHere).withTimeout(client.ServerListTime)
 	m.backupCheck = declare(m, "check_backup", anyNode, m.checkBackupHere)
 	m.preview = declare(m, "preview_import", anyNode, m.previewHere).withTimeout(client.PreviewTime)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)

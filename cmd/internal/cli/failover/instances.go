@@ -23,8 +23,8 @@ const novaTimeout = 45 * time.Second
 const listTimeout = client.ServerListTime + novaTimeout
 
 func instancesCommand(a *term.App) *cobra.Command {
-	return term.Parent("instances", "Recover Nova instances at the site of their volumes",
-		a.DefaultToOnlyCluster(instancesListCommand(a)), a.DefaultToOnlyCluster(instancesRecoverCommand(a)))
+	return term.Parent("instances", "Protect Nova instances, and recover them at the site of their volumes",
+		a.DefaultToOnlyCluster(instancesListCommand(a)), instancesProtectCommand(a), a.DefaultToOnlyCluster(instancesRecoverCommand(a)))
 }
 
 func instancesListCommand(a *term.App) *cobra.Command {

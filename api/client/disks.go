@@ -1,0 +1,144 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+)
+
+// The stages of an instance's disks, in their order.
+const (
+	DisksWaiting    = "waiting"    // a problem keeps the replication from starting
+	DisksFlattening = "flattening" // a disk still shares data with its Glance image
+	DisksCopying    = "copying"    // a replica is incomplete, or has not been checked
+	DisksReplicated = "replicated"
+)
+
+// DiskSelection says for which instances a cluster replicates the disks that Nova keeps itself. An instance
+// is selected if it meets any condition.
+type DiskSelection struct {
+	All      bool     `json:"all"`
+	Projects []string `json:"projects"` // ids
+	Property string   `json:"property"` // KEY=VALUE, in the instance's metadata
+	Rate     int64    `json:"rate"`     // of flattening, in bytes per second; 0 in a request keeps the present one
+}
+
+// SelectsAny reports whether any instance could be selected.
+func (s DiskSelection) SelectsAny() bool { return s.All || len(s.Projects) > 0 || s.Property != "" }
+
+// DiskReplication is the selection of a cluster, and the progress of the instances whose disks it has found.
+type DiskReplication struct {
+	Cluster   string          `json:"cluster"`
+	Selection DiskSelection   `json:"selection"`
+	Instances []InstanceDisks `json:"instances"` // the first 1000: those with a problem, and then by stage
+
+	// These count all instances.
+	Waiting    int `json:"waiting"`
+	Flattening int `json:"flattening"`
+	Copying    int `json:"copying"`
+	Replicated int `json:"replicated"`
+	Problems   int `json:"problems"`  // in any stage
+	Advancing  int `json:"advancing"` // neither replicated nor with a problem
+
+	SharedBytes int64 `json:"shared_bytes"` // what is left to flatten
+}
+
+// InstanceDisks is an instance with the disks that Nova keeps for it.
+type InstanceDisks struct {
+	ID      string         `json:"id"`
+	Name    string         `json:"name"`
+	Project string         `json:"project"`
+	Host    string         `json:"host"` // empty if Nova no longer knows the instance
+	Stage   string         `json:"stage"`
+	Problem string         `json:"problem"` // cause and remedy
+	Disks   []InstanceDisk `json:"disks"`
+}
+
+// InstanceDisk is a disk that Nova keeps itself.
+type InstanceDisk struct {
+	ID          string `json:"id"`
+	Name        string `json:"name"`       // on the storage
+	Size        int64  `json:"size"`       // GiB, rounded up
+	Replicated  bool   `json:"replicated"` // its replication is enabled, but the replica may be incomplete
+	SharedBytes int64  `json:"shared_bytes"`
+}
+
+// What a selection means for an instance.
+const (
+	DisksStart = "start" // it is selected, and not replicated yet
+	DisksKeep  = "keep"
+	DisksStop  = "stop" // it is no longer selected
+)
+
+// DiskPlan is the dry run of a selection. It leaves out the instances for which Nova keeps no disk.
+type DiskPlan struct {
+	Cluster   string         `json:"cluster"`
+	Selection DiskSelection  `json:"selection"`
+	Instances []PlannedDisks `json:"instances"` // the first 1000: those with a problem, and then stop, start and keep
+
+	// These count all instances.
+	Start    int `json:"start"`
+	Keep     int `json:"keep"`
+	Stop     int `json:"stop"`
+	Problems int `json:"problems"` // of those that start or stop
+
+	Cost     *DiskCost `json:"cost,omitempty"`    // only if it was asked for
+	Problem  string    `json:"problem,omitempty"` // why the driver would replicate no further disk
+	Warnings []string  `json:"warnings,omitempty"`
+}
+
+// DiskCost is what the disks cost whose replication has not begun.
+type DiskCost struct {
+	FlattenBytes int64  `json:"flatten_bytes"` // additional space at the active site
+	TargetBytes  int64  `json:"target_bytes"`  // of the replicas
+	FlattenTime  string `json:"flatten_time"`  // at the rate of the selection
+}
+
+// PlannedDisks is what a selection means for one instance.
+type PlannedDisks struct {
+	ID      string    `json:"id"`
+	Name    string    `json:"name"`
+	Project string    `json:"project"`
+	Host    string    `json:"host"`
+	Change  string    `json:"change"` // DisksStart, DisksKeep or DisksStop
+	Problem string    `json:"problem,omitempty"`
+	Cost    *DiskCost `json:"cost,omitempty"`
+}
+
+func disksPath(cluster string) string { return "/v1/clusters/" + segment(cluster) + "/disks" }
+
+// DiskReplication returns that of a cluster. It does not ask Nova.
+func (c *Client) DiskReplication(ctx context.Context, cluster string) (DiskReplication, error) {
+	return ask[DiskReplication](ctx, c, request{method: http.MethodGet, path: disksPath(cluster)})
+}
+
+// SelectDisks replaces the selection of a cluster. The replication of all other instances' disks then ends.
+func (c *Client) SelectDisks(ctx context.Context, cluster string, s DiskSelection) (DiskReplication, error) {
+	if s.Projects == nil {
+		s.Projects = []string{}
+	}
+	return ask[DiskReplication](ctx, c, request{method: http.MethodPut, path: disksPath(cluster), body: s})
+}
+
+// PlanDisks asks Nova and the storage what a selection would change. It may take [ServerListTime].
+func (c *Client) PlanDisks(ctx context.Context, cluster string, s DiskSelection) (DiskPlan, error) {
+	return c.planDisks(ctx, cluster, s.values())
+}
+
+// PlanDisksWithCost is like [Client.PlanDisks], and also has the storage measure each new disk.
+func (c *Client) PlanDisksWithCost(ctx context.Context, cluster string, s DiskSelection) (DiskPlan, error) {
+	query := s.values()
+	query.Set("cost", "true")
+	return c.planDisks(ctx, cluster, query)
+}
+
+func (c *Client) planDisks(ctx context.Context, cluster string, query url.Values) (DiskPlan, error) {
+	return ask[DiskPlan](ctx, c, request{method: http.MethodGet, path: disksPath(cluster) + "/plan", query: query, wait: ServerListTime})
+}
+
+func (s DiskSelection) values() url.Values {
+	query := given("all", strconv.FormatBool(s.All), "property", s.Property, "rate", strconv.FormatInt(s.Rate, 10))
+	query["projects"] = s.Projects
+	return query
+}

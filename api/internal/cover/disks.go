@@ -1,0 +1,92 @@
+package cover
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// MaxDiskOwners bounds the lists of instances with disks that Nova keeps itself.
+const MaxDiskOwners = 1000
+
+// DiskReplication describes the replication of Nova's own disks in a cluster.
+func DiskReplication(state *fsm.State, cluster string) client.DiskReplication {
+	cl, _ := state.Cluster(cluster)
+	view := client.DiskReplication{Cluster: cluster, Selection: DiskSelection(cl.Disks), Instances: DiskOwners(state, cluster)}
+	stages := []string{client.DisksWaiting, client.DisksFlattening, client.DisksCopying, client.DisksReplicated}
+	inStage := map[string]int{}
+	for _, in := range view.Instances {
+		inStage[in.Stage]++
+		if in.Problem != "" {
+			view.Problems++
+		} else if in.Stage != client.DisksReplicated {
+			view.Advancing++
+		}
+		for _, d := range in.Disks {
+			view.SharedBytes += d.SharedBytes
+		}
+	}
+	view.Waiting = inStage[client.DisksWaiting]
+	view.Flattening = inStage[client.DisksFlattening]
+	view.Copying = inStage[client.DisksCopying]
+	view.Replicated = inStage[client.DisksReplicated]
+
+	place := func(in client.InstanceDisks) int {
+		if in.Problem != "" {
+			return -1
+		}
+		return slices.Index(stages, in.Stage)
+	}
+	slices.SortStableFunc(view.Instances, func(a, b client.InstanceDisks) int { return cmp.Or(place(a)-place(b), cmp.Compare(a.Name, b.Name)) })
+	view.Instances = view.Instances[:min(len(view.Instances), MaxDiskOwners)]
+	return view
+}
+
+// DiskSelection describes a selection, which may be nil.
+func DiskSelection(s *fsm.DiskSelection) client.DiskSelection {
+	view := client.DiskSelection{Projects: []string{}, Rate: s.FlattenRate()}
+	if s != nil {
+		view.All = s.All
+		view.Projects = append(view.Projects, s.Projects...)
+		view.Property = s.Property
+	}
+	return view
+}
+
+// DiskOwners returns all instances whose disks have records in a cluster, by id.
+func DiskOwners(state *fsm.State, cluster string) []client.InstanceDisks {
+	cl, _ := state.Cluster(cluster)
+	all := []client.InstanceDisks{}
+	for v := range state.Disks() {
+		if clusterOf(&v) != cluster {
+			continue
+		}
+		owner := &v.Disk.Owner
+		if len(all) == 0 || all[len(all)-1].ID != owner.ID {
+			all = append(all, client.InstanceDisks{
+				ID: owner.ID, Name: owner.Name, Project: owner.Project, Host: owner.Host, Stage: string(owner.Stage), Problem: diskProblem(state, &cl, owner),
+			})
+		}
+		in := &all[len(all)-1]
+		in.Disks = append(in.Disks, client.InstanceDisk{ID: v.ID, Name: v.Name, Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes})
+	}
+	for _, in := range all {
+		slices.SortFunc(in.Disks, func(a, b client.InstanceDisk) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return all
+}
+
+// diskProblem returns what an operator must do for the disks of an instance, or "".
+func diskProblem(state *fsm.State, cl *fsm.Cluster, owner *fsm.DiskOwner) string {
+	switch {
+	case owner.Problem != "":
+		return owner.Problem
+	case owner.Stage == fsm.DisksFlattening && cl.Frozen:
+		return "no disk is flattened while the cluster is frozen: run `lockstep thaw " + cl.Name + "`"
+	case owner.Stage == fsm.DisksCopying && !state.IsReprotected(cl.Name):
+		return "the former primary receives no copy until it is reprotected: take the next step of `lockstep status`"
+	}
+	return ""
+}

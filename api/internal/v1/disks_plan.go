@@ -1,0 +1,236 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// diskBatch is how many instances one [DiskQuestion] names.
+const diskBatch = 500
+
+// DiskQuestion asks a member of a cluster which disks Nova keeps for some instances at the active site.
+type DiskQuestion struct {
+	Cluster   string   `json:"cluster"`
+	Epoch     uint64   `json:"epoch"`
+	Instances []string `json:"instances"`
+	Measure   bool     `json:"measure"`
+}
+
+// DiskAnswer answers a [DiskQuestion].
+type DiskAnswer struct {
+	Instances map[string]DiskUsage `json:"instances"` // only those with disks
+	Problem   string               `json:"problem"`   // why the driver would replicate no further disk
+}
+
+// DiskUsage sums up the disks of one instance. The bytes are those of its unreplicated disks, if they were measured.
+type DiskUsage struct {
+	Disks       int   `json:"disks"`
+	UsedBytes   int64 `json:"used_bytes"`
+	SharedBytes int64 `json:"shared_bytes"`
+}
+
+// diskPlanner has what the dry run of a selection has read.
+type diskPlanner struct {
+	cluster   fsm.Cluster
+	selection *fsm.DiskSelection
+	measure   bool
+
+	instances []servers.Server
+	siteOf    map[string]string // by compute host
+	recorded  map[string]client.InstanceDisks
+	found     DiskAnswer
+}
+
+// planDisks answers GET /v1/clusters/{name}/disks/plan.
+func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
+	p := &diskPlanner{recorded: map[string]client.InstanceDisks{}, found: DiskAnswer{Instances: map[string]DiskUsage{}}}
+	if err := x.Within(h.Timeout, func() error { return p.readRequest(x) }); err != nil {
+		return nil, err
+	}
+	if h.Compute == nil {
+		return nil, noNova()
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), client.ServerListTime)
+	defer cancel()
+	if err := p.readNova(ctx, h.Compute, x.State); err != nil {
+		return nil, novaFault("list the instances", err)
+	}
+	if err := p.readStorage(ctx, h.Disks); err != nil {
+		return nil, err
+	}
+	return p.plan(), nil
+}
+
+// readRequest refuses what the log would refuse.
+func (p *diskPlanner) readRequest(x *web.Exchange) error {
+	all, allErr := x.Flag("all")
+	measure, costErr := x.Flag("cost")
+	if err := cmp.Or(allErr, costErr); err != nil {
+		return err
+	}
+	rate, err := strconv.ParseInt(cmp.Or(x.Query.Get("rate"), "0"), 10, 64)
+	if err != nil {
+		return web.FieldFault("rate", web.Cut(x.Query.Get("rate")), "rate must be a number of bytes per second.")
+	}
+	cmd, err := selectionCommand(x, client.DiskSelection{All: all, Projects: x.Query["projects"], Property: x.Query.Get("property"), Rate: rate})
+	if err != nil {
+		return err
+	}
+	p.cluster, _ = x.State.Cluster(cmd.Cluster)
+	p.selection = &cmd.Selection
+	p.measure = measure
+	for _, in := range cover.DiskOwners(x.State, cmd.Cluster) {
+		p.recorded[in.ID] = in
+	}
+	return cmd.Check(x.State)
+}
+
+func (p *diskPlanner) readNova(ctx context.Context, nova servers.Compute, state *fsm.State) error {
+	hosts, err := servers.AskHosts(ctx, nova)
+	if err != nil {
+		return err
+	}
+	p.siteOf = hosts.SitesOfHosts(state, p.cluster.Name)
+	listed, _, err := nova.Servers(ctx, time.Time{})
+	p.instances = slices.DeleteFunc(listed, func(s servers.Server) bool {
+		records := state.DisksOf(s.ID)
+		isInOtherCluster := len(records) > 0 && cmp.Or(records[0].Cluster, records[0].Host) != p.cluster.Name
+		return s.State == servers.Deleted || isInOtherCluster
+	})
+	return err
+}
+
+func (p *diskPlanner) readStorage(ctx context.Context, ask func(context.Context, DiskQuestion) (DiskAnswer, error)) error {
+	var selected []string
+	for _, s := range p.instances {
+		if p.selection.Selects(s.Project, s.Metadata) {
+			selected = append(selected, s.ID)
+		}
+	}
+	for batch := range slices.Chunk(selected, diskBatch) {
+		answer, err := ask(ctx, DiskQuestion{Cluster: p.cluster.Name, Epoch: p.cluster.Epoch, Instances: batch, Measure: p.measure})
+		if err != nil {
+			return err
+		}
+		p.found.Problem = answer.Problem
+		for id, usage := range answer.Instances {
+			p.found.Instances[id] = usage
+		}
+	}
+	return nil
+}
+
+func (p *diskPlanner) plan() client.DiskPlan {
+	plan := client.DiskPlan{
+		Cluster: p.cluster.Name, Selection: cover.DiskSelection(p.selection), Instances: []client.PlannedDisks{},
+		Problem: p.found.Problem, Warnings: p.warnings(),
+	}
+	var total DiskUsage
+	counts := map[string]int{}
+	for i := range p.instances {
+		s := &p.instances[i]
+		row := client.PlannedDisks{ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Change: p.changeOf(s)}
+		if row.Change == "" {
+			continue
+		}
+		counts[row.Change]++
+		if row.Problem = p.problemOf(s, row.Change); row.Problem != "" {
+			plan.Problems++
+		}
+		if row.Change == client.DisksStart {
+			usage := p.found.Instances[s.ID]
+			row.Cost = p.costOf(usage)
+			total.UsedBytes += usage.UsedBytes
+			total.SharedBytes += usage.SharedBytes
+		}
+		plan.Instances = append(plan.Instances, row)
+	}
+	plan.Start = counts[client.DisksStart]
+	plan.Keep = counts[client.DisksKeep]
+	plan.Stop = counts[client.DisksStop]
+	plan.Cost = p.costOf(total)
+
+	place := func(row client.PlannedDisks) int {
+		if row.Problem != "" {
+			return -1
+		}
+		return slices.Index([]string{client.DisksStop, client.DisksStart, client.DisksKeep}, row.Change)
+	}
+	slices.SortFunc(plan.Instances, func(a, b client.PlannedDisks) int {
+		return cmp.Or(place(a)-place(b), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	plan.Instances = plan.Instances[:min(len(plan.Instances), cover.MaxDiskOwners)]
+	return plan
+}
+
+// changeOf returns what the selection means for an instance, or "" if nothing.
+func (p *diskPlanner) changeOf(s *servers.Server) string {
+	recorded, isRecorded := p.recorded[s.ID]
+	isSelected := p.selection.Selects(s.Project, s.Metadata)
+	found := p.found.Instances[s.ID].Disks
+	switch {
+	case !isSelected && isRecorded:
+		return client.DisksStop
+	case !isSelected, found == 0 && !isRecorded:
+		return ""
+	case recorded.Stage == client.DisksReplicated && recorded.Problem == "" && len(recorded.Disks) == found:
+		return client.DisksKeep
+	}
+	return client.DisksStart
+}
+
+// problemOf returns why a change will not end by itself, or "".
+func (p *diskPlanner) problemOf(s *servers.Server, change string) string {
+	recorded, isRecorded := p.recorded[s.ID]
+	switch {
+	case change == client.DisksKeep, s.Task != "", s.State == "building":
+		return ""
+	case change == client.DisksStart && recorded.Problem != "":
+		return recorded.Problem
+	case !s.IsIdle():
+		return "the instance has the status " + s.Status + " in Nova: repair or delete it"
+	case p.siteOf[s.Host] == "":
+		return "compute host " + s.Host + " is not at exactly one site of the cluster: check compute_hosts of the backend"
+	case p.siteOf[s.Host] != p.cluster.ActiveBackendID:
+		return fmt.Sprintf("compute host %s is at %s, but the active site is %s: move the instance there, or run `lockstep instances recover`",
+			s.Host, p.siteOf[s.Host], p.cluster.ActiveBackendID)
+	case change == client.DisksStop || isRecorded:
+		return ""
+	case p.found.Instances[s.ID].Disks > fsm.MaxInstanceDisks:
+		return fmt.Sprintf("the instance has more than %d disks: recreate it with volumes", fsm.MaxInstanceDisks)
+	}
+	return p.found.Problem
+}
+
+func (p *diskPlanner) costOf(usage DiskUsage) *client.DiskCost {
+	if !p.measure {
+		return nil
+	}
+	rate := p.selection.FlattenRate()
+	seconds := (usage.SharedBytes + rate - 1) / rate
+	return &client.DiskCost{FlattenBytes: usage.SharedBytes, TargetBytes: usage.UsedBytes, FlattenTime: (time.Duration(seconds) * time.Second).String()}
+}
+
+// warnings names the projects that have no instance, because a name in place of an ID selects nothing.
+func (p *diskPlanner) warnings() (all []string) {
+	hasInstances := map[string]bool{}
+	for _, s := range p.instances {
+		hasInstances[s.Project] = true
+	}
+	for _, project := range p.selection.Projects {
+		if !hasInstances[project] {
+			all = append(all, fmt.Sprintf("project %q has no instance: give the ID of a project, not its name", web.Cut(project)))
+		}
+	}
+	return all
+}

@@ -1,0 +1,3 @@
+- {request: "GET /v1/clusters/mycluster@aa/disks", then: upgrade}
+- {request: "PUT /v1/clusters/mycluster@aa/disks", body: '{"all": false, "rate": 67108864}'}
+- {request: "GET /v1/clusters/mycluster@aa/disks/plan?cost=true"}
