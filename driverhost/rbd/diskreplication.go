@@ -136,7 +136,7 @@ func dropReplicaAfterRollback(image *rbd.Image, req driverhost.DisksRequest) err
 	if err != nil {
 		return err
 	}
-	if mode == Snapshot { //mutant:rolled-back-disk-keeps-its-replica
+	if mode == Snapshot {
 		if err := stopMirroring(image); err != nil {
 			return err
 		}

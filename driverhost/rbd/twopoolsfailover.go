@@ -150,12 +150,32 @@ func (t *twoPools) plannedFailover(ctx context.Context, forVolumes, forDisks dri
 	}
 
 	undoErr := t.disks.withPromotion(ctx, forDisks, func(o *poolPromotion) error {
-		return o.undoPlanned(ctx, o.d.imagesOf(o.req.Volumes)) //mutant:disks-stay-promoted-after-a-refusal
+		if err := o.awaitReversal(ctx); err != nil {
+			t.log.Warn("old site does not follow the promoted disks, so rbd-mirror may report a split brain", "error", err)
+		}
+		return o.undoPlanned(ctx, o.d.imagesOf(o.req.Volumes))
 	})
 	if undoErr != nil {
 		return volumes, errors.New("outcome unknown: " + errors.Join(err, inNovaPool(undoErr)).Error())
 	}
 	return volumes, err
+}
+
+// awaitReversal waits until the old site follows the promoted images. If it were reopened without having seen
+// their promotion, the two sites would diverge. It sends a mark of its own, because the old site has the failover's.
+func (o *poolPromotion) awaitReversal(ctx context.Context) error {
+	from, err := o.d.site(o.req.From)
+	if err != nil {
+		return err
+	}
+	images := o.d.imagesOf(slices.DeleteFunc(slices.Clone(o.req.Volumes), func(v driverhost.Volume) bool { return v.Missed }))
+	req := driverhost.DemoteRequest{Token: o.req.Token, ID: o.req.ID + "-undone"}
+	back := switchover{d: o.d, req: req, from: o.d.sites[o.req.Target], target: from}
+	if err := back.sendMarks(ctx, images); err != nil {
+		return err
+	}
+	_, err = back.awaitMarks(ctx, images, dataStall)
+	return err
 }
 
 // promoteDisksOnce spares the repeated calls of one attempt the work on disks that are promoted already.
