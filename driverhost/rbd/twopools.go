@@ -215,8 +215,17 @@ func drillBothPools[T any](
 	return results, nil
 }
 
-// EndDrill implements [driverhost.Driller].
+// EndDrill implements [driverhost.Driller]. A wrong nova_pool must not keep a drill of volumes from ending.
+// Stats reports that fault, and the first drill after its repair removes what the pool's ledger lists.
 func (t *twoPools) EndDrill(ctx context.Context, req driverhost.DrillRequest) error {
+	err := t.disks.activeSite().withPool(ctx, func(p *pool) error {
+		_, err := p.readLedger()
+		return err
+	})
+	if code := cephCode(err); code == codeNotFound || code == codeDenied {
+		t.log.Warn("pool of Nova's disks skipped at the end of a drill", "error", err)
+		return t.Driver.EndDrill(ctx, req)
+	}
 	return errors.Join(t.Driver.EndDrill(ctx, req), inNovaPool(t.disks.EndDrill(ctx, req)))
 }
 
