@@ -81,6 +81,7 @@ func (l *log) everything(format uint8) {
 		l.repeatsDeletions()
 		l.amendsARun()
 		l.locksRetention()
+		l.recordsDisks()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

@@ -214,3 +214,14 @@ func (s *State) replicaSites(cluster string) []string {
 		return left
 	})
 }
+
+// admitsLook reports whether the driver of a member may read the active site in an epoch.
+func (s *State) admitsLook(host string, epoch uint64) bool {
+	return s.Admit(host, epoch, CallLook) == nil
+}
+
+// preparesFailover reports whether a run is listing or stopping the servers of a cluster for a planned failover.
+func (s *State) preparesFailover(cluster string) bool {
+	r, _ := s.OpenRun(cluster)
+	return r.Kind == RunFailover && r.State == RunRunning && r.Failover == ""
+}

@@ -82,6 +82,8 @@ func bounds() map[string]int {
 		"Waits": 4096, "Remains": 16 << 10, "JobProgress.Note": 16 << 10, "BackedUpVolume.Metadata": 1000,
 		"Choices": fsm.MaxChoices, "Pools": fsm.MaxPools, "Filter": 4096, "Goodness": 4096,
 		"Exceptions": fsm.MaxRecoveryExceptions, "Exempt": 4096, "RecordRunningServers.Servers": fsm.MaxRunningBatch,
+		"DiskOwner.Problem": 1024, "LocateDisks.Problem": 1024, "RecordDisks.Disks": fsm.MaxInstanceDisks,
+		"DiskSelection.Projects": 1000, "DiskSelection.Property": 511,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }

@@ -120,8 +120,19 @@ func runHistory(t *testing.T, seed uint64) {
 	read := restored(t, h.s) // its indexes are built anew
 	indexesAgree(t, read)
 	for cl := range h.s.Clusters() {
-		equal(t, "volumes to promote", fmt.Sprint(slices.Collect(h.s.ReplicatedVolumes(cl.Name))), fmt.Sprint(slices.Collect(read.ReplicatedVolumes(cl.Name))))
+		equal(t, "volumes to promote", promoted(h.s, cl.Name), promoted(read, cl.Name))
 	}
+}
+
+// promoted describes the replicated volumes of a cluster, without any address.
+func promoted(s *fsm.State, cluster string) string {
+	var all []any
+	for v := range s.ReplicatedVolumes(cluster) {
+		disk := v.Disk
+		v.Disk = nil
+		all = append(all, v, disk)
+	}
+	return fmt.Sprint(all...)
 }
 
 // next returns the next command that a leader would commit.

@@ -126,6 +126,9 @@ func (c RecordDisks) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+	if s.preparesFailover(cl.Name) { // it would demote the disks of a guest that the run has not stopped
+		return overtaken()
+	}
 	if err := c.check(s); err != nil {
 		return err
 	}
@@ -258,7 +261,7 @@ func (s *State) clusterOfDiskReport(host string, epoch uint64, instance string) 
 	if !ok || cl.Epoch != epoch { //mutant:disks-of-another-epoch
 		return nil, refuse(ErrStale, EpochNotCommitted, epoch)
 	}
-	if s.Admit(host, epoch, CallLook) != nil {
+	if !s.admitsLook(host, epoch) {
 		return nil, overtaken()
 	}
 	if known := s.DisksOf(instance); len(known) > 0 && known[0].clusterName() != cl.Name {
