@@ -37,7 +37,7 @@ func TestTheWireLosesNoField(t *testing.T) {
 	same(statsOf(statsToWire(stats, nil)), stats)
 	req := driverhost.ImageRequest{
 		Token: driverhost.Token{Epoch: 1, Claim: 2}, Replace: true, Path: "/raw", Locations: []string{"rbd://i"},
-		Volume: driverhost.Volume{ID: "v", Rewriting: true, Deleting: true, Suspect: true, Type: driverhost.VolumeType{Name: "gold", QoS: map[string]string{"maxIOPS": "9"}}},
+		Volume: driverhost.Volume{ID: "v", Rewriting: true, Deleting: true, Suspect: true, Disk: true, Type: driverhost.VolumeType{Name: "gold", QoS: map[string]string{"maxIOPS": "9"}}},
 		Image:  driverhost.Image{ID: "i", DiskFormat: "raw", ContainerFormat: "bare", Size: 3, HashAlgorithm: "sha512", Hash: "ab", Checksum: "cd"},
 	}
 	same(imageRequestOf(imageRequestToWire(req)), req)
