@@ -81,4 +81,5 @@ func (g *Guest) reset() {
 	g.State = servers.Broken
 	g.Task = ""
 	g.action = ""
+	g.abandonRequest()
 }

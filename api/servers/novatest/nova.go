@@ -27,6 +27,8 @@ type Nova struct {
 	Finished func(*Guest) // if set, it may change the result of an action
 	// Disturb decides how an evacuation ends. It may be nil, and must not call the Nova.
 	Disturb func(server string) Fault
+	// Hypervisor does a host's part of an action that is due. An error fails the action. It may be nil, and must not call the Nova.
+	Hypervisor func(g *Guest, action servers.Action, host string) error
 
 	commit func(fsm.Command) error
 	lock   chan struct{} // not a mutex, because simulated time must pass during commit
@@ -51,6 +53,9 @@ type Guest struct {
 	Accepted []servers.Action
 	Harm     []string // evacuations that overlapped, left a live host, or erased a disk
 
+	requests   []servers.ActionRecord // the newest first
+	unlisted   string                 // a request that has set its task, but has no record yet
+	steps      []func()               // what is left of that request
 	evacuation servers.Evacuation
 	action     servers.Action // under way
 	worker     *host          // it hangs if this host is dead
@@ -71,6 +76,7 @@ func New(commit func(fsm.Command) error, hosts ...string) *Nova {
 func (n *Nova) enter() (leave func()) {
 	n.lock <- struct{}{}
 	for _, g := range n.guests {
+		n.advanceRequest(g)
 		if g.action != "" && !time.Now().Before(g.due) && g.worker.died.IsZero() && !n.stalled() {
 			n.finish(g)
 			if n.Finished != nil {

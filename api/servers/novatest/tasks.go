@@ -62,6 +62,8 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error
 		g.evacuation = servers.Evacuation{ID: n.newID()}
 	}
 	g.Accepted = append(g.Accepted, action)
+	g.abandonRequest()
+	g.listRequest(string(action))
 	g.action, g.Task, g.due, g.worker = action, task, n.nextStart().Add(n.Takes), n.schedule(g, action)
 	return nil
 }
@@ -87,6 +89,9 @@ func (n *Nova) finish(g *Guest) {
 	action := g.action
 	g.action, g.Task = "", ""
 	if action == servers.Evacuate && n.disturb(g) {
+		return
+	}
+	if n.failsOnHost(g, action) {
 		return
 	}
 	switch action {
