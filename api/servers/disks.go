@@ -83,6 +83,17 @@ func (v *Survey) SitesOfHosts(state *fsm.State, cluster string) map[string]strin
 	return sites
 }
 
+// FormerPrimary returns the site that a cluster has left, or "". After an adoption the history does not tell. If the
+// cluster replicates Nova's disks, its only other site then counts, because no host there can use them.
+func FormerPrimary(state *fsm.State, cluster string) string {
+	cl, _ := state.Cluster(cluster)
+	others := slices.DeleteFunc(state.BackendIDs(cluster), func(id string) bool { return id == cl.ActiveBackendID })
+	if cl.Disks != nil && len(others) == 1 { //mutant:adoption-forgets-the-former-primary
+		return others[0]
+	}
+	return state.PreviousSite(cluster)
+}
+
 // FormerPrimaryFollows reports whether the site that a cluster has left receives the changes of the disks that
 // have switched. After a planned failover it does, even while other images there wait for a reprotect.
 func FormerPrimaryFollows(state *fsm.State, cluster string) bool {

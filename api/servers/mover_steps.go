@@ -73,7 +73,7 @@ func (w *stepWorker) restartProblem(t *trackedServer) string {
 	case reusesConnections && d.stale && !d.outdated:
 		return "the instance stays off, because its other cluster has switched: " +
 			"cancel this run, and repeat the failover, or fail that cluster back"
-	case reusesConnections && !d.connectionsCurrent(), d.replicas.switched:
+	case reusesConnections && !d.connectionsCurrent(), !d.replicas.areOnItsHost():
 		return "the instance was not recovered after an earlier failover, and the guest may be off: " +
 			"cancel this run, and run `lockstep instances recover " + w.Cluster + "`"
 	case w.hostLost(s.Host) || w.hostDown(s.Host):

@@ -28,6 +28,7 @@ const (
 type diskReplicas struct {
 	records  []fsm.Volume // empty unless their cluster is in the question
 	switched bool         // they are at the target, or will be, and the server is on a host of the former primary
+	absent   *Note        // set if the server is not at the former primary, and its host lacks them all the same
 }
 
 func (r *diskReplicas) names() (names []string) {
@@ -44,7 +45,7 @@ func (p *planner) replicatedDisks(server string) []fsm.Volume {
 }
 
 // inspectReplicas adds a server's replicated disks to d. It returns one of them if their cluster does not fail over.
-func (p *planner) inspectReplicas(d *disks, s *Server) (unmoved []fsm.Volume) {
+func (p *planner) inspectReplicas(d *disks, s *Server, record *fsm.RunServer) (unmoved []fsm.Volume) {
 	records := p.replicatedDisks(s.ID)
 	if len(records) == 0 {
 		return nil
@@ -54,10 +55,41 @@ func (p *planner) inspectReplicas(d *disks, s *Server) (unmoved []fsm.Volume) {
 		return records[:1]
 	}
 	d.replicas = diskReplicas{records: records, switched: r.sourceHosts[s.Host]}
+	if !d.replicas.switched && s.Host != "" && r.changesHosts() {
+		d.replicas.absent = p.absentDisksBlocker(s, record, records)
+	}
 	if d.route == nil || !d.route.changesHosts() {
 		d.route = r
 	}
 	return nil
+}
+
+// absentDisksBlocker returns why the host of a server cannot use its disks, or nil. No gate precedes a mere
+// start, or the verdict that a server is current.
+func (p *planner) absentDisksBlocker(s *Server, record *fsm.RunServer, records []fsm.Volume) *Note {
+	r := p.routes[clusterOf(&records[0])]
+	if !r.targetHosts[s.Host] {
+		return &Note{codeDiskMissing, "compute host " + s.Host + " is at neither site, so its pool for Nova's disks is unknown: " +
+			"return the host to the zone or aggregate that compute_hosts names for its site, and retry"}
+	}
+	wasEvacuated := record.Mark != "" && record.NewHost == s.Host // with its consent to other disks
+	for _, v := range records {
+		_, stays := p.failoverEffect(&v)
+		switch {
+		case !stays, wasEvacuated:
+		case v.PendingAt != "":
+			return new(p.volumeStaysBlocker(s, &v))
+		default:
+			return &Note{codeDiskMissing, "disk " + v.Name + " has missed the failover, and has stayed at " + v.Site + ": " +
+				"if Nova has replaced it since, retry in a minute; otherwise return to that site, or rebuild the instance"}
+		}
+	}
+	return nil
+}
+
+// areOnItsHost reports whether the server's host can use its replicated disks, if it has any.
+func (r *diskReplicas) areOnItsHost() bool {
+	return !r.switched && r.absent == nil //mutant:instance-current-without-its-disks
 }
 
 // checkDiskGenerations asks Nova about the servers whose disks may have changed since they were recorded.
@@ -134,6 +166,9 @@ func diskRemedy(s *Server, problem *DiskError) string {
 
 // replicaBlockers returns why a server cannot follow its replicated disks.
 func (p *planner) replicaBlockers(c *candidate) []Note {
+	if c.replicas.absent != nil {
+		return []Note{*c.replicas.absent}
+	}
 	if !c.replicas.switched {
 		return nil
 	}

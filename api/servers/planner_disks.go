@@ -63,7 +63,7 @@ func (p *planner) inspectDisks(s *Server, record *fsm.RunServer) disks {
 		p.addVolume(&d, s, &v)
 	}
 
-	others = append(others, p.inspectReplicas(&d, s)...)
+	others = append(others, p.inspectReplicas(&d, s, record)...)
 
 	// Whether an unmoved volume blocks the server depends on the route, which is only known now.
 	d.route = cmp.Or(d.route, p.routes[p.Cluster])

@@ -163,7 +163,8 @@ func (p *planner) allowedHosts(c *candidate) func(string) bool {
 	// A failback returns the server to its original site and zone. Any other zone would change its pin.
 	original, known := p.hosts.byName[p.originalHosts[c.ID]]
 	canReturn := c.method != Evacuate && original.Up && !p.hostLost(original.Name)
-	if known && !p.isolatedHosts[original.Name] && (!p.Forced || canReturn) {
+	reachesDisks := len(c.replicas.records) == 0 || r.targetHosts[original.Name] //mutant:instance-returns-without-its-disks
+	if known && reachesDisks && !p.isolatedHosts[original.Name] && (!p.Forced || canReturn) {
 		return func(name string) bool { return r.sameSite(name, original.Name) && inZone(name, original.Zone) }
 	}
 

@@ -68,7 +68,7 @@ func (p *planner) buildTopology() {
 	from := p.activeSite(p.Cluster)
 	to := cmp.Or(p.Target, from)
 	if from == to { // the volumes have already switched
-		from = p.state.PreviousSite(p.Cluster)
+		from = FormerPrimary(p.state, p.Cluster)
 	}
 	own := p.addRoute(p.Cluster, from, to)
 

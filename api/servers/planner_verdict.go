@@ -89,12 +89,12 @@ func (p *planner) needsNoRecovery(c *candidate) bool {
 	state := c.server.State
 	failedMove := state == Broken && c.incomplete
 	lostWithSite := p.hostLost(c.Host) && c.route.sourceHosts[c.Host]
-	return state != unknown && !c.outdated && !c.replicas.switched && !failedMove && !lostWithSite
+	return state != unknown && !c.outdated && c.replicas.areOnItsHost() && !failedMove && !lostWithSite
 }
 
 // isReconnected reports whether a run has given a server its new connections, on a live host.
 func (p *planner) isReconnected(c *candidate) bool {
-	hasItsDisks := c.connectionsCurrent() && !c.replicas.switched
+	hasItsDisks := c.connectionsCurrent() && c.replicas.areOnItsHost()
 	return c.record.Sent != "" && hasItsDisks && p.hosts.byName[c.Host].Up && !p.hostLost(c.Host)
 }
 
