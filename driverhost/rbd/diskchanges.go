@@ -66,6 +66,23 @@ func (h switchover) refuseReplacedDisks(ctx context.Context) error {
 	})
 }
 
+// withoutTakenNames omits the disks whose names an unmirrored image has at an old site. Nova may have created it for
+// an instance that is still there, so a resync neither removes nor awaits it. [Driver.quarantineLeftovers]
+// sets it aside once the instance is at the active site.
+func (p *pool) withoutTakenNames(ctx context.Context, active *site, disks []string, mirrored map[string]mirroredImage) (rest []string, err error) {
+	if !p.isNovaPool {
+		return disks, nil
+	}
+	err = active.withPool(ctx, func(home *pool) error {
+		rest = filterImages(disks, func(name string) bool {
+			_, isMirrored := mirrored[name]
+			return isMirrored || !p.isNameConflict(name, home)
+		})
+		return nil
+	})
+	return rest, err
+}
+
 // cleanUpTrash removes what a drill has left in the trash of Nova's pool: its copies, which [trashOption]
 // has only moved there, and its snapshots of the disks that Nova has deleted, which would prevent their purge.
 func (p *pool) cleanUpTrash(ledger drillLedger) error {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -90,7 +91,7 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 	if err != nil {
 		return left, err
 	}
-	onlyCopies, err := onlyAtOldSite(ctx, active, d.imagesOf(req.Others))
+	onlyCopies, err := d.onlyAtOldSite(ctx, active, d.imagesOf(req.Others))
 	if err != nil {
 		return left, err
 	}
@@ -104,6 +105,9 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 	volumes = only(primary).filter(volumes)
 	volumes = allBut(d.imagesOfGroupsAt(req.BackendID, req.Volumes)).filter(volumes)
 	if err := d.removeInterrupted(ctx, p, active, req, oldImages, volumes); err != nil {
+		return left, err
+	}
+	if volumes, err = p.withoutTakenNames(ctx, active, volumes, oldImages); err != nil {
 		return left, err
 	}
 
@@ -141,6 +145,10 @@ func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site,
 		return fmt.Errorf("list the images: %w", err)
 	}
 
+	if old.isNovaPool { // see withoutTakenNames
+		existing = only(slices.Collect(maps.Keys(oldImages))).filter(existing)
+	}
+
 	// A creation leaves an incoming image, or an image with the volume's name that is not its replica.
 	var incoming, replicas []string
 	for _, v := range slices.Concat(req.Volumes, req.Others) {
@@ -175,7 +183,7 @@ func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site,
 // restored. No user has deleted the latter. Unlike the copies that [Driver.removeDeletedAtActive] removes,
 // they were there before the site got its token.
 //
-// It does not read the images in others, which [onlyAtOldSite] handles: the replica of a volume that has
+// It does not read the images in others, which [Driver.onlyAtOldSite] handles: the replica of a volume that has
 // missed the failover may not answer.
 func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others []string) (primary, unknown []string, err error) {
 	isKnown := only(volumes)
@@ -205,7 +213,10 @@ func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others
 // onlyAtOldSite returns the images whose only complete copy may be at the old site. others are the images
 // of unreplicated volumes, and of volumes that have missed the failover. It omits those that exist
 // unmirrored at the active site: their replication was stopped there, so their old copies are outdated.
-func onlyAtOldSite(ctx context.Context, active *site, others []string) (found []string, err error) {
+func (d *Driver) onlyAtOldSite(ctx context.Context, active *site, others []string) (found []string, err error) {
+	if d.isNovaPool { // an unmirrored image at the active site may be one that an evacuation has left behind
+		return others, nil
+	}
 	err = active.withPool(ctx, func(p *pool) error {
 		volumes, err := p.listVolumes()
 		if err != nil {
