@@ -53,7 +53,7 @@ func (f *flattener) beginNext(ctx context.Context, state *fsm.State, cl *fsm.Clu
 	}
 
 	seconds := float64(next.Disk.SharedBytes) / float64(cl.Disks.FlattenRate())
-	f.nextAt = time.Now().Add(time.Duration(seconds * float64(time.Second))) //mutant:flattening-unlimited
+	f.nextAt = time.Now().Add(time.Duration(seconds * float64(time.Second)))
 	f.running = true
 	req := driverhost.DisksRequest{Instance: next.Disk.Owner.ID, Names: []string{next.Name}}
 	go func() {

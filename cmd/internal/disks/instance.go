@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -41,9 +42,13 @@ func (r *round) track(ctx context.Context, id string) (finished bool, err error)
 		return true, in.trackDeleted(ctx)
 	case s.State == servers.Offloaded && s.Task == "":
 		return true, in.trackShelved(ctx)
+	case s.Host == "" && s.State != servers.Offloaded && s.State != servers.Broken: // its cell may be down
+		return false, nil
 	case site != "" && site != r.cluster.ActiveBackendID:
 		return true, in.trackAtFormerPrimary(ctx, site)
 	case site == "" || !s.IsIdle():
+		return false, in.locate(ctx, fsm.LocateDisks{})
+	case in.lacksMissedDisk(): //mutant:only-copy-forgotten
 		return false, in.locate(ctx, fsm.LocateDisks{})
 	case isDeselected:
 		return true, in.release(ctx)
@@ -71,9 +76,19 @@ func (r *round) readInstance(ctx context.Context, id string) (in *instance, err 
 func (in *instance) site() string {
 	site, isKnown := in.siteOf[in.server.Host]
 	if !isKnown && in.server.Host != "" && slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return in.state.AwaitsCheck(&v) }) {
-		return in.state.PreviousSite(in.Cluster)
+		return servers.FormerPrimary(in.state, in.Cluster)
 	}
 	return site
+}
+
+// lacksMissedDisk reports whether only the other site has a disk with data, although the instance is at the active
+// site. Without its record, a resync would remove that copy. Nova may remove swap and the config drive.
+func (in *instance) lacksMissedDisk() bool {
+	return slices.ContainsFunc(in.records, func(v fsm.Volume) bool {
+		hasData := !strings.HasSuffix(v.Name, ".swap") && !strings.HasSuffix(v.Name, ".config")
+		isHere := slices.ContainsFunc(in.disks, func(d driverhost.InstanceDisk) bool { return d.Name == v.Name && d.Writable })
+		return hasData && v.Missed() && v.Site != in.cluster.ActiveBackendID && !isHere
+	})
 }
 
 func (in *instance) request() driverhost.DisksRequest {

@@ -160,12 +160,15 @@ func (t *Tracker) listInstances(ctx context.Context) error {
 	return nil
 }
 
-// dueInstances returns the instances that have records or are selected, unless nothing has changed for them.
+// dueInstances returns the instances that have records, are selected, or are shelved and have a replica.
+// It omits those for which nothing has changed.
 func (r *round) dueInstances() []string {
 	relevant := map[string]bool{}
 	for id := range r.listed {
 		s, isListed := r.instances[id]
-		if isListed && s.State != servers.Deleted && r.cluster.Disks.Selects(s.Project, s.Metadata) {
+		isSelected := isListed && s.State != servers.Deleted && r.cluster.Disks.Selects(s.Project, s.Metadata)
+		hasOldReplica := s.State == servers.Offloaded && slices.ContainsFunc(r.listed[id], func(d driverhost.InstanceDisk) bool { return d.Replicated })
+		if isSelected || hasOldReplica {
 			relevant[id] = true
 		}
 	}
