@@ -11,10 +11,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/protection"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
@@ -82,19 +84,23 @@ type assessment struct {
 	state      *fsm.State
 	omitted    []*fsm.Volume       // that cannot be imported
 	hostGroups map[string][]string // the hosts of Nova's zones and aggregates
+
+	listServers func() ([]servers.Server, error) // asks Nova at most once
 }
 
 // Run assesses a cloud. It takes the records out of cloud, so that they are not in memory twice.
 func Run(ctx context.Context, cloud *convert.Cloud, o Options) (*Report, error) {
 	a := &assessment{Options: o, plan: cloud.Plan, backends: findBackends(cloud), state: fsm.NewState()}
 	a.hostGroups = listHostGroups(ctx, o.Nova)
+	a.listServers = sync.OnceValues(func() ([]servers.Server, error) { return listServers(ctx, o.Nova) })
 	if err := a.checkNames(); err != nil {
 		return nil, err
 	}
 	if err := a.importRecords(cloud); err != nil {
 		return nil, fmt.Errorf("simulate the import: %w", err)
 	}
-	a.findActiveInstances(ctx)
+	a.findActiveInstances()
+	a.addDiskCost()
 	a.warnAboutInstances()
 
 	evidence := map[string]preflight.Evidence{}

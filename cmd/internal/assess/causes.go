@@ -84,6 +84,9 @@ func (a *assessment) reword(c *client.Cause) {
 func (a *assessment) rewordShared(c *client.SharedCause, volumes []client.VolumeProtection) {
 	a.reword(&c.Cause)
 	c.Remedy = strings.ReplaceAll(wordings[c.Code].remedy, "SITE", c.Site)
+	if c.Code == client.CauseNoVolumes && a.NovaDisks != nil && a.NovaDisks.Setting == servers.DisksInSitePool {
+		c.Remedy = "after the migration, replicate their disks with `lockstep instances protect`"
+	}
 	if c.Code == causeNoSites {
 		c.Detail = "Nova's zones and aggregates are: " + listNames(a.hostGroupNames())
 	}

@@ -45,19 +45,24 @@ func listHostGroups(ctx context.Context, nova Nova) map[string][]string {
 	return groups
 }
 
+func listServers(ctx context.Context, nova Nova) ([]servers.Server, error) {
+	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime)
+	defer cancel()
+	all, _, err := nova.Servers(ctx, time.Time{})
+	return all, err
+}
+
 func (a *assessment) hostGroupNames() []string {
 	return slices.Collect(maps.Keys(a.hostGroups))
 }
 
 // findActiveInstances marks the backends that have an instance at their active site. Without one, the
 // forecast evacuates nothing and checks no capacity, so swapped sites would pass for protected.
-func (a *assessment) findActiveInstances(ctx context.Context) {
+func (a *assessment) findActiveInstances() {
 	if a.hostGroups == nil || len(a.ComputeHosts) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime)
-	defer cancel()
-	all, _, err := a.Nova.Servers(ctx, time.Time{})
+	all, err := a.listServers()
 	if err != nil {
 		a.Warn(fmt.Sprintf("the instances will be unknown, because Nova did not list them: %v", err))
 		return

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
 	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
 )
 
@@ -48,5 +49,29 @@ func TestAMissingNovaConfigurationIsNamed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "nova.conf")
 	if _, err := assess.ReadNovaDisks([]string{path}); err == nil || !strings.Contains(err.Error(), path) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestTheCostOfReplicatingNovasDisksIsAnUpperBound(t *testing.T) {
+	t.Parallel()
+	c := newCloud()
+	c.options.NovaDisks = &assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: servers.DisksInSitePool}
+	c.server.Volumes = nil
+	c.server.LocalDisk = true
+	c.server.Image = "cirros"
+	c.server.Flavor = room.Flavor{RootGB: 20, EphemeralGB: 10, SwapMB: 512}
+	report, err := c.assess(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"lockstep instances protect", "1 instance", "at most 31 GiB", "upper bound"} {
+		if !strings.Contains(report.Limits[0], want) {
+			t.Errorf("%q is missing in %q", want, report.Limits[0])
+		}
+	}
+
+	c.options.Nova = nil
+	if report, err = c.assess(t); err != nil || report.NovaDisks.Cost != nil || !strings.Contains(report.Limits[0], "unknown") {
+		t.Errorf("without Nova: got %+v, %v", report, err)
 	}
 }
