@@ -169,7 +169,7 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 	var faulty []string
 	var drill string
 	for f := range c.state.Suspects(c.cluster.Name, "", c.policy.Terms.Target) {
-		if _, isLive := c.state.VisibleVolume(f.VolumeID); !isLive {
+		if v, exists := c.state.Volume(f.VolumeID); !exists || v.Retained() {
 			continue // a deleted volume must not prevent the recovery of the others
 		}
 		if f.Differs { // an unreachable site causes no such finding

@@ -184,3 +184,18 @@ func TestAReplicaThatDiffersCountsAsFaulty(t *testing.T) {
 	w.pass(timeout)
 	w.is(fsm.AutoUnready, "differs from its volume")
 }
+
+func TestTheFaultyReplicaOfAnInstancesDiskCountsToo(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first)
+	w.pass(timeout)
+	w.is(fsm.AutoReady, "")
+	host := w.a.host(first)
+	w.do(fsm.RecordDisks{
+		Host: host, Epoch: 1, Owner: fsm.DiskOwner{ID: "web", Host: "c1", Stage: fsm.DisksReplicated},
+		Disks: []fsm.FoundDisk{{ID: "root", Name: "web_disk", Size: 1, Replicated: true}},
+	})
+	w.do(fsm.ReportVerification{Host: host, Epoch: 1, Reports: []fsm.VerificationReport{{VolumeID: "root", Site: target, Problem: "differs"}}})
+	w.pass(timeout)
+	w.is(fsm.AutoUnready, "differs from its volume")
+}
