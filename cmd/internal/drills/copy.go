@@ -24,11 +24,12 @@ func (a *attempt) copyAll(ctx context.Context) error {
 		return err
 	}
 	for some := range slices.Chunk(due, fsm.MaxDrillBatch) {
+		before := a.Log.Applied()
 		copies, err := a.Storage.BeginDrill(ctx, a.call(some, min(max(d.MaxLoss, leastPatience), mostPatience)))
 		if err != nil {
 			return fmt.Errorf("copy volumes: %w", err)
 		}
-		found := a.findings(some, copies)
+		found := a.findings(ctx, before, some, copies)
 		tested, chosen = tested+len(found), chosen-len(some)+len(found)
 		if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Volumes: found}); err != nil {
 			return err
@@ -75,15 +76,17 @@ func (a *attempt) sample(beside []string) []string {
 	return ids[:room]
 }
 
-// findings leaves out a volume that has failed only because its user has deleted, retyped or migrated it.
-func (a *attempt) findings(ids []string, copies []driverhost.DrillCopy) (found []fsm.DrilledVolume) {
+// findings leaves out a volume that has failed only because its user has deleted, retyped or migrated it,
+// and a disk that Nova has changed since the state before the copy.
+func (a *attempt) findings(ctx context.Context, before *fsm.State, ids []string, copies []driverhost.DrillCopy) (found []fsm.DrilledVolume) {
 	state := a.Log.Applied()
 	for i, c := range copies {
 		v, _ := state.Volume(ids[i])
 		problem := problemOf(c, a.run.Drill.MaxLoss)
-		if problem == "" || state.Drillable(ids[i]) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster {
+		mustPass := state.Drillable(ids[i]) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster
+		if problem == "" || (mustPass && !a.diskHasChanged(ctx, before, &v)) {
 			found = append(found, fsm.DrilledVolume{
-				ID: ids[i], Name: v.Name, Location: short(c.Location), Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable,
+				ID: ids[i], Name: short(explain.VolumeName(&v)), Location: short(c.Location), Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable,
 				Equal: c.Equal, Compared: c.Compared, Age: c.Age, Problem: short(problem),
 			})
 		}

@@ -42,14 +42,22 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}, warnings: missingSteps(state, a.run.Cluster)}
 	a.addKeys(ctx, state, &o, replicated)
 	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
-		o.servers[server] = fsm.Straggler{ID: short(server), Why: "its volume " + volume + " stays behind"}
+		o.servers[server] = fsm.Straggler{ID: short(server), Why: short("its " + volume + " stays behind")}
 	}
-	if users := usersOf(state, slices.Concat(replicated, staying)); len(users) > 0 {
+	users := usersOf(state, slices.Concat(replicated, staying))
+	owners := a.diskOwners(state)
+	for id := range owners {
+		users[id] = cmp.Or(users[id], "disk")
+	}
+	if len(users) > 0 {
 		plan, err := a.askNova(ctx, state)
 		if err != nil {
 			o.warnings = append(o.warnings, short("Nova could not be asked about "+explain.Count(len(users), "instance")+": "+err.Error()))
 		}
 		o.add(plan, users)
+		if err == nil {
+			o.addUnreplicated(plan, owners)
+		}
 	}
 	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
 		if len(o.unknown) > 0 {
@@ -97,13 +105,16 @@ func (a *attempt) reportOutlook(ctx context.Context, o outlook) error {
 	return nil
 }
 
-// usersOf returns the servers that use some volumes, each with one of these.
+// usersOf returns the servers that use some volumes, each with the words for one of these, as in "volume ID".
 func usersOf(state *fsm.State, volumes []string) map[string]string {
 	users := map[string]string{}
 	for _, id := range volumes {
+		if v, _ := state.Volume(id); v.Disk != nil {
+			users[v.Disk.Owner.ID] = "disk " + explain.VolumeName(&v)
+		}
 		for _, at := range state.Attachments(id) {
 			if at.Instance != "" {
-				users[strings.ToLower(at.Instance)] = id
+				users[strings.ToLower(at.Instance)] = "volume " + id
 			}
 		}
 	}
@@ -129,7 +140,7 @@ func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers 
 		if v.Replicated {
 			why = "it has missed a failover"
 		}
-		all[id] = fsm.Straggler{ID: id, Name: v.Name, Why: short(why + ", so it stays at " + site)}
+		all[id] = fsm.Straggler{ID: id, Name: short(explain.VolumeName(&v)), Why: short(why + ", so it stays at " + site)}
 	}
 	for _, v := range a.run.Drill.Volumes {
 		if !v.Follows {
