@@ -119,7 +119,7 @@ type Config struct {
 	// LostWrites is like Manageable, for the copies that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 
-	// Disks asks a member of a cluster about the disks that Nova keeps itself. If nil, the storage has none.
+	// Disks asks a member of a cluster about the disks that Nova keeps itself. If nil, a dry run finds no disk.
 	Disks func(ctx context.Context, q DiskQuestion) (DiskAnswer, error)
 
 	// Connect makes the driver of a cluster connect a server to a volume, and returns how

@@ -47,7 +47,7 @@ type LostCopy struct {
 	BackendID string    `json:"backend_id"`
 	Reference string    `json:"reference"` // the driver's name for it
 	ID        string    `json:"id"`        // of the volume or snapshot
-	Kind      string    `json:"kind"`      // volume or snapshot; empty if that has no record any more
+	Kind      string    `json:"kind"`      // volume, snapshot, or disk of an instance; empty if that has no record any more
 	Name      string    `json:"name"`
 	ProjectID string    `json:"project_id"` // empty if it is not certain whose the data are
 	Size      int64     `json:"size"`       // GiB

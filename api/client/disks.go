@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 )
 
@@ -58,9 +60,10 @@ type InstanceDisks struct {
 // InstanceDisk is a disk that Nova keeps itself.
 type InstanceDisk struct {
 	ID          string `json:"id"`
-	Name        string `json:"name"`       // on the storage
-	Size        int64  `json:"size"`       // GiB, rounded up
-	Replicated  bool   `json:"replicated"` // its replication is enabled, but the replica may be incomplete
+	Name        string `json:"name"`         // on the storage
+	DisplayName string `json:"display_name"` // with the name of the instance in place of its ID, as other reports show it
+	Size        int64  `json:"size"`         // GiB, rounded up
+	Replicated  bool   `json:"replicated"`   // its replication is enabled, but the replica may be incomplete
 	SharedBytes int64  `json:"shared_bytes"`
 }
 
@@ -141,4 +144,21 @@ func (s DiskSelection) values() url.Values {
 	query := given("all", strconv.FormatBool(s.All), "property", s.Property, "rate", strconv.FormatInt(s.Rate, 10))
 	query["projects"] = s.Projects
 	return query
+}
+
+// NameDisks completes [Client.NameVolumes] for the disks that Nova keeps itself, as far as [Client.DiskReplication] lists them.
+func (c *Client) NameDisks(ctx context.Context, cluster string, volumes []FailedVolume) {
+	if !slices.ContainsFunc(volumes, func(v FailedVolume) bool { return v.Name == "" }) {
+		return
+	}
+	present, _ := c.DiskReplication(ctx, cluster) // after an error, the IDs must do
+	names := map[string]string{}
+	for _, in := range present.Instances {
+		for _, d := range in.Disks {
+			names[d.ID] = d.DisplayName
+		}
+	}
+	for i, v := range volumes {
+		volumes[i].Name = cmp.Or(v.Name, names[v.ID])
+	}
 }

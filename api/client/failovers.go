@@ -174,7 +174,7 @@ func (r FailoverResults) NotFollowed() uint64 { return r.Failed + r.Unreplicated
 type FailedVolume struct {
 	ID     string `json:"id"`
 	Reason string `json:"reason"`         // the driver's message; may be empty
-	Name   string `json:"name,omitempty"` // set by [Client.NameVolumes]
+	Name   string `json:"name,omitempty"` // see [Client.NameVolumes] and [Client.NameDisks]
 }
 
 // NameVolumes adds the present names to volumes that did not follow. A record omits them, because

@@ -8,8 +8,9 @@ type ReplicaCounts struct {
 	Syncing     int `json:"syncing"` // being copied, or not measured yet
 	Broken      int `json:"broken"`
 
-	FirstBroken string `json:"first_broken,omitempty"` // the ID of a volume with a broken replica
-	Error       string `json:"error,omitempty"`        // the driver's words about that replica
+	FirstBroken     string `json:"first_broken,omitempty"`      // the ID of a volume with a broken replica
+	Error           string `json:"error,omitempty"`             // the driver's words about that replica
+	FirstBrokenDisk string `json:"first_broken_disk,omitempty"` // its name, if it is a disk that Nova keeps itself
 }
 
 // SetupFault is a problem of the storage's configuration or capacity that prevents replication to a site, or soon will.

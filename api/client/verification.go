@@ -44,13 +44,15 @@ type VerifiedReplica struct {
 	Result     string    `json:"result"` // see [VolumeProtection].Verification
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 	Detail     string    `json:"detail,omitempty"`
+	Disk       string    `json:"disk,omitempty"` // its name, if it is a disk that Nova keeps itself
 }
 
 // RepairedReplica is a replica that was repaired after the last [VerificationRequest] for its volume.
 type RepairedReplica struct {
 	VolumeID string `json:"volume_id"`
 	Site     string `json:"site"`
-	Bytes    int64  `json:"bytes"` // 0 if the storage has repaired it by other means
+	Bytes    int64  `json:"bytes"`          // 0 if the storage has repaired it by other means
+	Disk     string `json:"disk,omitempty"` // as in [VerifiedReplica]
 }
 
 // ChangedSnapshot is a snapshot whose replica has other bytes, and cannot be repaired.

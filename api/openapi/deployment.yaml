@@ -342,7 +342,7 @@ components:
         backend_id: text
         reference: text
         id: {is: text, description: Of the volume or snapshot.}
-        kind: {type: string, enum: [volume, snapshot, ""], description: Empty if that has no record any more.}
+        kind: {type: string, enum: [volume, snapshot, disk, ""], description: A disk is one that Nova keeps itself. Empty if that has no record any more.}
         name: text
         project_id: {is: text, description: Empty if it is not certain whose the data are.}
         size: number
@@ -368,6 +368,7 @@ components:
         syncing: {is: number, description: "Being copied, or not measured yet."}
         broken: number
         first_broken?: {is: text, description: The ID of a volume with a broken replica.}
+        first_broken_disk?: {is: text, description: "Its name, if it is a disk that Nova keeps itself."}
         error?: {is: text, description: The driver's words about that replica.}
     setup_fault:
       description: A problem of the storage's configuration or capacity that prevents replication to a site, or soon will.

@@ -59,6 +59,7 @@ components:
       record:
         id: text
         name: {is: text, description: On the storage.}
+        display_name: {is: text, description: "With the name of the instance in place of its ID, as other reports show it."}
         size: {is: number, description: "GiB, rounded up."}
         replicated: {is: boolean, description: "Its replication is enabled, but the replica may be incomplete."}
         shared_bytes: {is: number, description: What it still shares with its image.}

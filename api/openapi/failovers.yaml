@@ -139,7 +139,7 @@ components:
     member_progress: {type: string, enum: [waiting, drained, switched, error]}
     failed_volume:
       description: A volume that did not follow. The record names the first 50; results.failed counts all of them.
-      record: {id: text, reason: text}
+      record: {id: text, reason: text, name?: {is: text, description: "Only of a pending disk that Nova keeps itself."}}
     failover_member:
       record:
         host: text

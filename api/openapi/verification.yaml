@@ -27,11 +27,13 @@ components:
         result: verification_result
         verified_at?: {type: string, format: date-time}
         detail?: {is: text, description: "What differs, or why the replica could not be compared."}
+        disk?: {is: text, description: "Its name, if it is a disk that Nova keeps itself."}
     repaired_replica:
       record:
         volume_id: text
         site: text
         bytes: {is: number, description: 0 if the storage has repaired it by other means.}
+        disk?: text
     damage_risk:
       description: >-
         A forced failover has promoted replicas that replication can have damaged since their last verification.

@@ -80,6 +80,11 @@ func hasNote(notes []Note, code string) bool {
 // AboutVolume reports whether a blocker says that a volume stays behind.
 func (n Note) AboutVolume() bool { return n.Code == "volume_lost" || n.Code == "unreplicated" }
 
+// AboutNovaDisk reports whether a blocker or a doubt says that a disk which Nova keeps lacks a current replica.
+func (n Note) AboutNovaDisk() bool {
+	return n.Code == "local_disk" || n.Code == codeDiskMissing || n.Code == codeDiskOutdated || n.Code == codeDiskCopying
+}
+
 // Count returns how many servers have an outlook.
 func (p Plan) Count(outlook string) (n int) {
 	for i := range p.Servers {

@@ -62,7 +62,7 @@ func completionCommand(cluster, site, group string) string {
 func namePending(p client.PendingVolumes) string {
 	var names []string
 	for _, v := range p.Volumes[:min(len(p.Volumes), namedPending)] {
-		names = append(names, v.ID)
+		names = append(names, cmp.Or(v.Name, v.ID))
 	}
 	text := strings.Join(names, ", ")
 	if more := p.Count - len(names); more > 0 {

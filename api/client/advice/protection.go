@@ -115,7 +115,8 @@ func remedyFor(c client.Cause) Step { return cmp.Or(serverRemedy(c), volumeRemed
 // KnownCause reports whether a code names a cause in this release, or in the answer of another.
 func KnownCause(p client.Protection, code string) bool {
 	withoutRemedy := []string{
-		"affinity", "anti_affinity", "capacity", client.CauseDeleted, "devices", "evacuated", "groups", "host_alive", "host_down",
+		"affinity", "anti_affinity", "capacity", client.CauseDeleted, "devices", client.CauseDisksWaiting,
+		"disk_copying", "disk_missing", "disk_outdated", "disk_read_only", "evacuated", "groups", "host_alive", "host_down",
 		"host_silent", "key", "local_disk", "locked", "no_data", "no_host", "no_match", "no_room", "opted_out",
 		"other_cluster", "pin", "specs", "state", "unknown", "volume_lost", "vtpm", "zone",
 	}
@@ -175,7 +176,19 @@ func volumeRemedy(c client.Cause) Step {
 }
 
 func serverRemedy(c client.Cause) Step {
+	followDisks := Step{Action: "wait for the replicas", Command: "lockstep instances protect " + c.Cluster + " --wait"}
 	return map[string]Step{
+		client.CauseDisksUnselected: {
+			Action:  "replicate the disks of those that matter, and first see the cost",
+			Command: "lockstep instances protect --all --dry-run",
+		},
+		client.CauseDisksFlattening: followDisks,
+		client.CauseDisksCopying:    followDisks,
+		client.CauseDisksLeftBehind: {
+			Action:  "fail over to " + c.Site + " when it works; if the site will not return, delete each instance, or see how to start it on other disks",
+			Command: "lockstep instances list " + c.Cluster,
+		},
+
 		client.CauseEmptyProject: {Action: "give the id of the project, not its name", Command: "openstack project list"},
 		client.CauseNoNova:       {Action: "set openstack.nova in its configuration, or ask another node"},
 		client.CauseNovaSilent: {

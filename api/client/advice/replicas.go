@@ -49,7 +49,9 @@ func brokenReplicaSteps(cl client.Cluster, site string, counts client.ReplicaCou
 		return nil
 	}
 	problem := fmt.Sprintf("%s: site %s has %s", cl.Name, site, explain.Count(counts.Broken, "broken replica"))
-	if counts.FirstBroken != "" {
+	if counts.FirstBrokenDisk != "" {
+		problem += fmt.Sprintf(" (disk %s)", join(": ", counts.FirstBrokenDisk, counts.Error))
+	} else if counts.FirstBroken != "" {
 		problem += fmt.Sprintf(" (volume %s)", join(": ", counts.FirstBroken, counts.Error))
 	}
 	return []Step{{

@@ -6,12 +6,13 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// OfferDisks lets [ClusterAA] replicate Nova's disks. The zones az1 and az2 are at its primary and at site-b.
+// OfferDisks lets [ClusterAA] replicate Nova's disks. Zone az1 is at its primary, and az2 at its targets.
 func (n *Node) OfferDisks(t *testing.T) {
 	t.Helper()
 	n.Upgraded(t)
 	n.Report(t, ClusterAA, fsm.Abilities{
-		Disks: true, Drill: true, ComputeHosts: []fsm.KeyValue{{Key: fsm.DefaultBackendID, Value: "az1"}, {Key: "site-b", Value: "az2"}},
+		Disks: true, Drill: true,
+		ComputeHosts: []fsm.KeyValue{{Key: fsm.DefaultBackendID, Value: "az1"}, {Key: "site-b", Value: "az2"}, {Key: "site-c", Value: "az2"}},
 	})
 }
 

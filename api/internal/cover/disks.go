@@ -2,10 +2,14 @@ package cover
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // MaxDiskOwners bounds the lists of instances with disks that Nova keeps itself.
@@ -70,7 +74,9 @@ func DiskOwners(state *fsm.State, cluster string) []client.InstanceDisks {
 			})
 		}
 		in := &all[len(all)-1]
-		in.Disks = append(in.Disks, client.InstanceDisk{ID: v.ID, Name: v.Name, Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes})
+		in.Disks = append(in.Disks, client.InstanceDisk{
+			ID: v.ID, Name: v.Name, DisplayName: explain.VolumeName(&v), Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes,
+		})
 	}
 	for _, in := range all {
 		slices.SortFunc(in.Disks, func(a, b client.InstanceDisk) int { return cmp.Compare(a.Name, b.Name) })
@@ -84,9 +90,72 @@ func diskProblem(state *fsm.State, cl *fsm.Cluster, owner *fsm.DiskOwner) string
 	case owner.Problem != "":
 		return owner.Problem
 	case owner.Stage == fsm.DisksFlattening && cl.Frozen:
-		return "no disk is flattened while the cluster is frozen: run `lockstep thaw " + cl.Name + "`"
+		return "no disk is flattened while the cluster is frozen: run `lockstep cluster thaw " + cl.Name + "`"
 	case owner.Stage == fsm.DisksCopying && !state.IsReprotected(cl.Name):
 		return "the former primary receives no copy until it is reprotected: take the next step of `lockstep status`"
 	}
 	return ""
+}
+
+// novaDiskCauses returns why a disk that Nova keeps does not protect its instance. Its exposure counts
+// only once its first copy has ended.
+func (c *Census) novaDiskCauses(cl *fsm.Cluster, v *fsm.Volume, e preflight.Exposure) []client.Cause {
+	owner := &v.Disk.Owner
+	problem := diskProblem(c.State, cl, owner)
+	cause := client.Cause{Verdict: client.Unprotected, Cluster: cl.Name}
+	switch {
+	case e.Cause == preflight.LeftBehind:
+		cause.Code = client.CauseDisksLeftBehind
+		cause.Site = e.Site
+		cause.Message = "a failover has left the disks at " + e.Site
+		cause.Detail = owner.Problem
+	case e.Cause == preflight.FailoverPending, owner.Stage == fsm.DisksReplicated && problem == "":
+		if !atRisk(verdictOf(e.Cause)) {
+			return nil
+		}
+		cause = causeOf(cl.Name, e)
+		subject := "disk " + explain.VolumeName(v) + " (" + v.ID + ")"
+		if cause.Detail != "" {
+			subject += ": "
+		}
+		cause.Detail = subject + cause.Detail
+	case problem != "", owner.Stage == fsm.DisksWaiting:
+		cause.Code = client.CauseDisksWaiting
+		cause.Message = "the disks are in the stage " + string(owner.Stage) + ", with a problem: " + problem
+	case owner.Stage == fsm.DisksFlattening:
+		var left int64
+		for _, sibling := range c.State.DisksOf(owner.ID) {
+			left += sibling.Disk.SharedBytes
+		}
+		cause.Code = client.CauseDisksFlattening
+		cause.Message = "the disks are being flattened, and have no replicas yet"
+		cause.Detail = advice.Bytes(left) + " left for " + cmp.Or(owner.Name, owner.ID)
+	default:
+		cause.Code = client.CauseDisksCopying
+		cause.Message = "the first copy of the disks has not ended"
+	}
+	return []client.Cause{cause}
+}
+
+// isAboutMissingDiskReplicas reports whether a cause says that an instance's disks have no complete replicas.
+func isAboutMissingDiskReplicas(c client.Cause) bool {
+	return slices.Contains([]string{client.CauseDisksWaiting, client.CauseDisksFlattening, client.CauseDisksCopying, client.CauseDisksLeftBehind}, c.Code)
+}
+
+// isOrphaned reports whether Nova has deleted an instance, but not its disks.
+func isOrphaned(owner *fsm.DiskOwner) bool { return owner.Host == "" && owner.Problem != "" }
+
+// orphanedDiskWarnings counts the disks of deleted instances, which need no protection.
+func (c *Census) orphanedDiskWarnings() (warnings []string) {
+	orphans := map[string]int{}
+	for v := range c.State.Disks() {
+		if isOrphaned(&v.Disk.Owner) && c.Covers[clusterOf(&v)] != nil && c.counts(v.Disk.Owner.Project) {
+			orphans[clusterOf(&v)]++
+		}
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(orphans)) {
+		warnings = append(warnings, cluster+" still replicates "+explain.Count(orphans[cluster], "disk")+
+			" of deleted instances: see `lockstep instances protect "+cluster+"`")
+	}
+	return warnings
 }

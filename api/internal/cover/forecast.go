@@ -17,6 +17,7 @@ type forecast struct {
 	verdicts   map[trip]*servers.Verdict
 	isHostDown func(name string) bool // set together with servers
 	warnings   []string
+	novaDisks  servers.NovaDisks
 	missing    client.Cause // why there is no forecast
 }
 
@@ -59,6 +60,9 @@ func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error
 			f.add(cluster, target, plan)
 		}
 	}
+	if locator, ok := nova.(servers.DiskLocator); ok {
+		f.novaDisks = locator.NovaDisks()
+	}
 	f.servers = survey.Servers()
 	f.isHostDown = survey.IsHostDown
 	if down := survey.DownHosts(); len(down) > 0 {
@@ -87,17 +91,31 @@ func (c *Census) targets(cluster string) []string {
 	return slices.DeleteFunc(c.State.BackendIDs(cluster), func(id string) bool { return id == cl.ActiveBackendID })
 }
 
+// causeWithoutVolumes returns why a server that belongs to no cluster is not protected.
+func (f *forecast) causeWithoutVolumes(s *servers.Server) client.Cause {
+	if f.novaDisks == servers.DisksInSitePool && s != nil && s.LocalDisk {
+		return client.Cause{Code: client.CauseDisksUnselected, Verdict: client.Unprotected, Message: "the disks in Nova's pool are not replicated"}
+	}
+	return client.Cause{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}
+}
+
 // causes returns the obstacles and doubts of a trip. It omits obstacles about a volume if ofVolumes,
-// the causes of the server's volumes, already make the server unprotected.
+// the causes of the server's volumes, already make the server unprotected. Likewise for Nova's own disks.
 func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause) {
 	v := f.verdicts[t]
+	lacksReplicas := slices.ContainsFunc(ofVolumes, isAboutMissingDiskReplicas)
 	switch {
 	case f.missing.Code != "":
 		return []client.Cause{f.missing}
+	case v == nil && lacksReplicas: // a plan ignores disks whose replication has not begun
+		return nil
 	case v == nil:
 		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
 	}
 	add := func(n servers.Note, verdict string) {
+		if lacksReplicas && n.AboutNovaDisk() {
+			return
+		}
 		all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
 	}
 	for _, n := range v.Obstacles {

@@ -16,7 +16,7 @@ import (
 // maxServers is the size of the largest page of servers. It is large because each page asks Nova.
 const maxServers = 10_000
 
-// disk is a volume that is attached to a server.
+// disk is a volume that is attached to a server, or the record of a disk that Nova keeps for it.
 type disk struct {
 	volume, cluster, project string
 	stale, optedOut          bool
@@ -29,6 +29,7 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 	if !p.NovaAnswered && (nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)) {
 		t.of(f.missing) // Nova may have servers that no attachment names
 	}
+	p.Warnings = append(p.Warnings, c.orphanedDiskWarnings()...)
 	disks := c.disks(&f)
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
 		s := c.judgeServer(&f, id, disks[id])
@@ -55,7 +56,7 @@ func (c *Census) listsServer(s *client.ServerProtection) bool {
 	return c.lists(s.Verdict, s.ID, s.Name) && markerOf(s) > c.Query.Marker && (c.Query.Cause == "" || slices.ContainsFunc(s.Causes, asked))
 }
 
-// disks returns the servers to judge, with their volumes. A server without any belongs to no cluster.
+// disks returns the servers to judge, with their volumes and recorded disks. A server without any belongs to no cluster.
 func (c *Census) disks(f *forecast) map[string][]disk {
 	all := map[string][]disk{}
 	for id := range f.servers {
@@ -71,6 +72,11 @@ func (c *Census) disks(f *forecast) map[string][]disk {
 			all[id] = append(all[id], disk{v.ID, clusterOf(&v), v.ProjectID, stale, optOuts.Has(&v)})
 		}
 	}
+	for v := range c.State.Disks() {
+		if owner := &v.Disk.Owner; !isOrphaned(owner) && c.Covers[clusterOf(&v)] != nil {
+			all[owner.ID] = append(all[owner.ID], disk{volume: v.ID, cluster: clusterOf(&v), project: owner.Project, stale: c.State.IsDiskStale(&v)})
+		}
+	}
 	return all
 }
 
@@ -79,6 +85,9 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	s, byCluster := client.ServerProtection{ID: id}, map[string][]disk{}
 	for _, d := range disks {
 		s.Project, byCluster[d.cluster] = d.project, append(byCluster[d.cluster], d)
+	}
+	if records := c.State.DisksOf(id); len(records) > 0 {
+		s.Name = records[0].Disk.Owner.Name
 	}
 	known := f.servers[id]
 	if known != nil {
@@ -92,7 +101,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 		s.Causes = c.ServerCauses(known)
 	}
 	if len(disks) == 0 && len(s.Causes) == 0 {
-		s.Causes = []client.Cause{{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}}
+		s.Causes = []client.Cause{f.causeWithoutVolumes(known)}
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {
 		for _, cause := range c.bestTrip(f, trip{server: id, cluster: cluster}, byCluster[cluster]) {
@@ -135,10 +144,13 @@ func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
 	for _, d := range disks {
 		v, _ := c.State.Volume(d.volume)
 		e := c.Covers[t.cluster].At(&v, t.target)
+		if v.Disk != nil {
+			all = append(all, c.novaDiskCauses(&cl, &v, e)...)
+		}
 		if d.optedOut { // the server has other volumes, which it cannot use without this one
 			e.Cause = preflight.Unreplicated
 		}
-		if atRisk(verdictOf(e.Cause)) {
+		if v.Disk == nil && atRisk(verdictOf(e.Cause)) {
 			all = append(all, causeOf(t.cluster, e))
 		}
 		if d.stale {

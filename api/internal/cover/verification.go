@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -36,10 +37,13 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 	for _, r := range sum.Problems {
 		view.Problems = append(view.Problems, client.VerifiedReplica{
 			VolumeID: r.VolumeID, Site: r.Site, Result: string(r.Result), VerifiedAt: r.VerifiedAt.Time(), Detail: r.Detail,
+			Disk: explain.DiskName(state, r.VolumeID),
 		})
 	}
 	for _, r := range sum.Repaired {
-		view.Repaired = append(view.Repaired, client.RepairedReplica(r))
+		view.Repaired = append(view.Repaired, client.RepairedReplica{
+			VolumeID: r.VolumeID, Site: r.Site, Bytes: r.Bytes, Disk: explain.DiskName(state, r.VolumeID),
+		})
 	}
 
 	var changed []client.ChangedSnapshot
@@ -59,7 +63,7 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 // and it has done so as a cause.
 func (c *Census) addVerifications(p *client.Protection) {
 	for _, name := range slices.Sorted(maps.Keys(c.Covers)) {
-		v := Verification(c.State, name, func(v *fsm.Volume) bool { return c.counts(v.ProjectID) })
+		v := Verification(c.State, name, func(v *fsm.Volume) bool { return c.counts(v.OwningProject()) })
 		if v.Verified+v.Pending+v.Unverified+v.Overdue+v.Differing+v.ChangedSnapshotCount > 0 {
 			p.Verification = append(p.Verification, v)
 			p.Warnings = append(p.Warnings, advice.VerificationWarnings(v)...)

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -63,6 +64,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, faultOf(err)
 	}
 	l.api.NameVolumes(x.Context(), f.Results.Volumes)
+	l.api.NameDisks(x.Context(), cmp.Or(f.Cluster, f.Host), f.Results.Volumes)
 	t := told{story: tell(f, l.at)}
 	if cl, err := l.cluster(f.Cluster + f.Host); err == nil && !f.Finished() {
 		t.Card = new(l.card(cl))

@@ -19,7 +19,7 @@ func (t viewContext) groupReplication(cl *fsm.Cluster) (all []client.GroupReplic
 	for _, r := range preflight.GroupReplications(t.State, cl, t.measured(cl.Name)) {
 		all = append(all, client.GroupReplication{
 			Group: client.GroupSite(r.Group), BackendID: r.BackendID, Health: string(r.Health), Lag: explain.Lag(r.Lag), Error: r.Error,
-			Replicas: replicaCounts(r.Replicas),
+			Replicas: t.replicaCounts(r.Replicas),
 		})
 	}
 	return all
@@ -34,7 +34,7 @@ func (t viewContext) strays(cluster string) *client.Strays {
 	all, settling := &client.Strays{Count: count}, t.Settling()
 	for _, s := range named {
 		v, _ := t.Volume(s.VolumeID)
-		one := client.Stray{ID: v.ID, Name: v.Name, Site: s.Site, OpenAt: s.OpenAt, Twice: s.Twice, Message: explain.Stray(s), Settling: settling[v.ID]}
+		one := client.Stray{ID: v.ID, Name: explain.VolumeName(&v), Site: s.Site, OpenAt: s.OpenAt, Twice: s.Twice, Message: explain.Stray(s), Settling: settling[v.ID]}
 		if why := t.VolumeProblem(v.ID); why != nil && why.Reason == fsm.SettlingFailed {
 			one.Error = explain.Refusal(why)
 		}

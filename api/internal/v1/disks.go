@@ -60,3 +60,13 @@ func selectionCommand(x *web.Exchange, asked client.DiskSelection) (fsm.SelectDi
 	}
 	return fsm.SelectDisks{Cluster: name, Selection: selection}, nil
 }
+
+// The names that Nova gives to disks, after the ID of their instance.
+const (
+	rootDiskSuffix    = "_disk"
+	configDriveSuffix = "_disk.config"
+)
+
+func isRootDisk(v *fsm.Volume) bool { return v.Name == v.Disk.Owner.ID+rootDiskSuffix }
+
+func isConfigDrive(v *fsm.Volume) bool { return v.Name == v.Disk.Owner.ID+configDriveSuffix }

@@ -144,7 +144,8 @@ func (p *diskPlanner) plan() client.DiskPlan {
 			continue
 		}
 		counts[row.Change]++
-		if row.Problem = p.problemOf(s, row.Change); row.Problem != "" {
+		row.Problem = p.problemOf(s, row.Change)
+		if row.Problem != "" {
 			plan.Problems++
 		}
 		if row.Change == client.DisksStart {

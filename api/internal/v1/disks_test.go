@@ -3,9 +3,11 @@ package v1_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -30,8 +32,12 @@ func newDiskCloud(t *testing.T, opts ...func(*api.Config)) *diskCloud {
 	d := &diskCloud{Node: apitest.NewNode(t), storage: api.DiskAnswer{Instances: map[string]api.DiskUsage{}}}
 	d.Offer(t)
 	d.OfferDisks(t)
+	commit := func(cmd fsm.Command) error {
+		_, err := d.Propose(t.Context(), "", cmd)
+		return err
+	}
 	d.nova = &novatest.Sites{
-		Nova:  novatest.New(func(cmd fsm.Command) error { d.Do(t, cmd); return nil }, "c1", "c2"),
+		Nova:  novatest.New(commit, "c1", "c2"),
 		Zones: map[string]string{"c1": "az1", "c2": "az2"}, MemoryMB: map[string]int64{"c1": 1 << 20, "c2": 1 << 20}, Disks: servers.DisksInSitePool,
 	}
 	connect := func(cfg *api.Config) {
@@ -145,7 +151,7 @@ func TestTheDryRunOfASelectionNamesItsChangesAndCost(t *testing.T) {
 	if want := (client.DiskCost{FlattenBytes: 2 << 30, TargetBytes: 6 << 30, FlattenTime: "1m4s"}); *plan.Cost != want {
 		t.Errorf("got the cost %+v, want %+v", *plan.Cost, want)
 	}
-	if plan.Problems != 1 || !strings.Contains(plan.Instances[0].Problem, "is at site-b") || !strings.Contains(fmt.Sprint(plan.Warnings), "typo") {
+	if plan.Problems != 1 || !strings.Contains(plan.Instances[0].Problem, "compute host c2") || !strings.Contains(fmt.Sprint(plan.Warnings), "typo") {
 		t.Errorf("got %+v", plan)
 	}
 
@@ -155,5 +161,238 @@ func TestTheDryRunOfASelectionNamesItsChangesAndCost(t *testing.T) {
 	}
 	if cl, _ := d.Known().Cluster(apitest.ClusterAA); cl.Disks != nil {
 		t.Errorf("a dry run has stored %+v", cl.Disks)
+	}
+}
+
+func TestAnInstanceIsProtectedOnlyOnceItsDisksAreReplicated(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	d.boot(t, fromImage("unselected", "shop"), "", "")
+	d.boot(t, fromImage("waiting", "shop"), fsm.DisksWaiting, "the pool has no trash")
+	d.boot(t, fromImage("flattening", "shop"), fsm.DisksFlattening, "")
+	d.boot(t, fromImage("copying", "shop"), fsm.DisksCopying, "")
+	d.boot(t, fromImage("replicated", "shop"), fsm.DisksReplicated, "")
+	vault := fromImage("vault", "shop")
+	vault.TPM = true
+	d.boot(t, vault, fsm.DisksReplicated, "")
+	mixed := fromImage("mixed", "shop")
+	mixed.Volumes = []string{"data"}
+	d.Do(t, volumeOf("data", "shop", true))
+	d.Locate(t)
+	d.boot(t, mixed, fsm.DisksFlattening, "")
+	d.RecordDisks(t, fsm.DiskOwner{ID: "deleted", Stage: fsm.DisksReplicated, Problem: "Nova has deleted the instance"}, "_disk")
+
+	p := must(d.api.WholeProtection(t.Context(), client.ProtectionQuery{All: true}, time.Minute))
+	wantServers(t, p, map[string]judged{
+		"unselected": {"unprotected", []string{"disks_unselected"}},
+		"waiting":    {"unprotected", []string{"disks_waiting"}},
+		"flattening": {"unprotected", []string{"disks_flattening"}},
+		"mixed":      {"unprotected", []string{"disks_flattening"}},
+		"copying":    {"unprotected", []string{"disks_copying"}},
+		"vault":      {"unprotected", []string{"vtpm"}},
+		"replicated": {"protected", nil},
+	})
+	for _, want := range []string{"the pool has no trash", "1.0 GiB left", "lockstep instances protect --all", "1 disk of deleted instances"} {
+		if got := fmt.Sprint(p.Causes, p.Warnings); !strings.Contains(got, want) {
+			t.Errorf("%q is missing in %s", want, got)
+		}
+	}
+	if len(p.Volumes) != 1 {
+		t.Errorf("disks are listed as volumes: %+v", p.Volumes)
+	}
+	ofCluster := must(d.api.Protection(t.Context(), client.ProtectionQuery{Cluster: apitest.ClusterAA}, time.Minute))
+	if want := (client.ProtectionCount{Protected: 1, Unprotected: 5}); ofCluster.ServerCounts != want {
+		t.Errorf("the cluster has %+v, want %+v", ofCluster.ServerCounts, want)
+	}
+}
+
+func TestTheCountsOfAClusterIncludeInstancesWithOnlyNovasDisks(t *testing.T) {
+	t.Parallel()
+	var plan servers.Plan
+	d := newDiskCloud(t, func(cfg *api.Config) {
+		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return plan }
+	})
+	d.boot(t, fromImage("replicated", "shop"), fsm.DisksReplicated, "")
+	d.boot(t, fromImage("flattening", "shop"), fsm.DisksFlattening, "")
+	counts := func() client.ProtectionCount {
+		return must(d.api.Cluster(t.Context(), apitest.ClusterAA)).Coverage.Servers
+	}
+	if got := counts(); got != (client.ProtectionCount{Unprotected: 1, Unknown: 1}) {
+		t.Errorf("before the dry run: %+v", got)
+	}
+	plan = must(servers.Look(t.Context(), d.nova, d.Known(), servers.Question{Cluster: apitest.ClusterAA, Target: "site-b", Forced: true, SiteLost: true}))
+	if got := counts(); got != (client.ProtectionCount{Protected: 1, Unprotected: 1}) {
+		t.Errorf("after the dry run: %+v", got)
+	}
+}
+
+func TestTheReplicaOfADiskCountsLikeThatOfAVolume(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t, func(cfg *api.Config) {
+		cfg.Replication = func(string) []api.Replication {
+			return []api.Replication{{BackendID: "site-b", At: time.Now(), Reachable: true, Healthy: true, Lag: time.Hour}, {BackendID: "site-c", At: time.Now()}}
+		}
+	})
+	d.boot(t, fromImage("web", "shop"), fsm.DisksReplicated, "")
+	must(d.api.SetPromise(t.Context(), apitest.ClusterAA, client.Terms{MaxLoss: "5m"}))
+	p := must(d.api.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
+	wantServers(t, p, map[string]judged{"web": {"unprotected", []string{"lag"}}})
+	if !strings.Contains(p.Causes[0].Detail, "disk web_disk") {
+		t.Errorf("got %+v", p.Causes)
+	}
+}
+
+const (
+	webID     = "00000000-0000-4000-8000-000000000eb0"
+	webDiskID = "00000000-0000-5000-8000-00000000d15c"
+)
+
+// withNamedDisk records the root disk of the instance "web" with IDs such as the driver gives.
+func (d *diskCloud) withNamedDisk(t *testing.T) {
+	t.Helper()
+	d.Do(t, fsm.RecordDisks{
+		Host: "vol1@aa", Epoch: 1,
+		Owner: fsm.DiskOwner{ID: webID, Name: "web", Project: apitest.Project, Host: "c1", Generation: "none", Stage: fsm.DisksReplicated},
+		Disks: []fsm.FoundDisk{{ID: webDiskID, Name: webID + "_disk", Size: 2, Replicated: true}},
+	})
+}
+
+func (d *diskCloud) failOver(t *testing.T) {
+	t.Helper()
+	d.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
+	d.Finish(t, fsm.OldSiteClosed)
+}
+
+func TestADiskThatStayedBehindHasItsNameAndItsOwnAdvice(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	d.withNamedDisk(t)
+	d.failOver(t)
+	cl, _ := d.Known().Cluster(apitest.ClusterAA)
+	d.Do(t, fsm.LocateDisks{Host: "vol1@aa", Epoch: cl.Epoch, Instance: webID, ComputeHost: "c1", LeftAt: "default", Problem: "site-b has no disk"})
+
+	p := must(d.api.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
+	wantServers(t, p, map[string]judged{webID: {"unprotected", []string{"disks_left_behind", "old_connection"}}})
+	if c := p.Causes[0]; strings.Contains(c.Remedy, "forget") || !strings.Contains(c.Remedy, "fail over to default") || c.Example != "web" {
+		t.Errorf("got %+v", c)
+	}
+	if err := d.api.ForgetVolume(t.Context(), webDiskID, "default"); !strings.Contains(fmt.Sprint(err), "is a disk of instance "+webID) {
+		t.Errorf("forget: got %v", err)
+	}
+	failed := []client.FailedVolume{{ID: webDiskID}}
+	if d.api.NameDisks(t.Context(), apitest.ClusterAA, failed); failed[0].Name != "web_disk" {
+		t.Errorf("got %+v", failed)
+	}
+}
+
+func TestAnInstanceThatHasNotFollowedItsDisksIsNotProtected(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t, func(cfg *api.Config) {
+		cfg.Replication = func(string) []api.Replication {
+			return []api.Replication{{BackendID: "default", At: time.Now(), Reachable: true, Healthy: true}}
+		}
+	})
+	d.boot(t, fromImage("stayed", "shop"), fsm.DisksReplicated, "")
+	d.boot(t, fromImage("moved", "shop"), fsm.DisksReplicated, "")
+	d.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned})
+	d.Finish(t, "")
+	d.nova.Edit("moved", func(g *novatest.Guest) { g.Host = "c2" })
+	d.RecordDisks(t, fsm.DiskOwner{ID: "moved", Host: "c2", Generation: "none", Stage: fsm.DisksReplicated}, "_disk")
+	p := must(d.api.Protection(t.Context(), client.ProtectionQuery{Cause: client.CauseOldConnection}, time.Minute))
+	if len(p.Servers) != 1 || p.Servers[0].ID != "stayed" {
+		t.Errorf("got %+v", p.Servers)
+	}
+}
+
+func TestTheLostWritesOfADiskBecomeAVolumeOfItsProject(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t, func(cfg *api.Config) {
+		cfg.LostWrites = func(_ context.Context, _, _, after string, _ int) ([]api.LostCopy, error) {
+			if after == "image" {
+				return nil, nil
+			}
+			return []api.LostCopy{{Reference: "image", StorageID: webDiskID, SizeGiB: 2}}, nil
+		}
+	})
+	d.withNamedDisk(t)
+	d.failOver(t)
+	if got := must(d.api.LostWrites(t.Context(), apitest.ClusterAA, "default")); got[0].Kind != "disk" || got[0].Name != "web_disk" {
+		t.Errorf("got %+v", got)
+	}
+	d.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA})
+	id := must(d.api.Rescue(t.Context(), apitest.ClusterAA, "default", client.RescueRequest{Reference: "image"}))
+	v, _ := d.Known().Volume(id)
+	if v.ProjectID != apitest.Project || v.Name != "web_disk-rescued" || v.Size != 2 || !v.Bootable || v.Role != "" {
+		t.Errorf("got %+v", v)
+	}
+}
+
+func TestCindersAPIShowsNothingOfADisk(t *testing.T) {
+	t.Parallel()
+	// Two deployments get the same history, but only one has a disk.
+	with := newDiskCloud(t)
+	without := newDiskCloud(t)
+	with.withNamedDisk(t)
+	compare := func(when string) {
+		for _, path := range []string{
+			"volumes/detail", "volumes/detail?all_tenants=1", "volumes/summary", "volumes/summary?all_tenants=1", "volumes/" + webDiskID,
+			"volumes?name=" + webID + "_disk", "messages", "messages?all_tenants=1", "messages?resource_uuid=" + webDiskID, "attachments", "limits",
+			"os-quota-sets/" + apitest.Project + "?usage=true", "os-hosts/vol1@aa",
+		} {
+			ask := func(d *diskCloud) apitest.Answer {
+				return apitest.NewClient(t, d.server).With("OpenStack-API-Version", "volume 3.70").Do(http.MethodGet, "/v3/"+apitest.Project+"/"+path, nil)
+			}
+			got := ask(with)
+			want := ask(without)
+			isAnswered := got.Status == http.StatusOK || path == "volumes/"+webDiskID
+			if !isAnswered || got.Status != want.Status || string(got.Body) != string(want.Body) {
+				t.Errorf("%s, %s: got %d %s, want %d %s", when, path, got.Status, got.Body, want.Status, want.Body)
+			}
+		}
+	}
+	compare("at first")
+	with.failOver(t)
+	without.failOver(t)
+	compare("after a forced failover")
+}
+
+// imageBooted is a Nova whose instances have a local root disk and the volume "drilled".
+type imageBooted struct{ originals }
+
+func (imageBooted) TwinOf(_ context.Context, id string) (fsm.Twin, error) {
+	return fsm.Twin{Server: id, Disks: []fsm.TwinDisk{{}, {Volume: "drilled"}}}, nil
+}
+
+func TestATestInstanceBootsFromTheCopiesOfReplicatedDisks(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Drillable(t)
+	n.OfferDisks(t)
+	n.Do(t, fsm.AnnounceSteps{Host: "vol1@aa", Offer: fsm.Offer{Nova: true}})
+	c := goClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Compute = imageBooted{} }))
+	drill := func(stage fsm.DiskStage) error {
+		n.RecordDisks(t, fsm.DiskOwner{ID: dbID, Host: "c1", Stage: stage}, "_disk.swap", "_disk.config", "_disk.eph0", "_disk")
+		_, err := c.RequestDrill(t.Context(), client.DrillRequest{Cluster: apitest.ClusterAA, BackendID: "site-b", Boot: &client.DrillBoot{Servers: []string{dbID}}}, "")
+		return err
+	}
+	if err := drill(fsm.DisksCopying); !strings.Contains(fmt.Sprint(err), "lockstep instances protect") {
+		t.Errorf("during the first copy: got %v", err)
+	}
+	if err := drill(fsm.DisksReplicated); err != nil {
+		t.Fatal(err)
+	}
+	run, _ := n.Known().OpenDrill(apitest.ClusterAA)
+	var disks []string
+	for _, d := range run.Drill.Twins()[0].Disks {
+		disks = append(disks, strings.TrimPrefix(d.Volume, dbID))
+	}
+	if got, want := strings.Join(disks, " "), "_disk _disk.eph0 _disk.swap drilled"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+
+	root := run.Drill.Twins()[0].Disks[0].ID
+	shown := apitest.NewClient(t, apitest.NewServer(t, n)).Do(http.MethodGet, "/v3/"+apitest.Project+"/volumes/"+root, nil)
+	if got := fmt.Sprint(shown.At(t, "volume", "size"), " ", shown.At(t, "volume", "bootable")); got != "2 true" {
+		t.Errorf("Nova would see %s", shown.Body)
 	}
 }

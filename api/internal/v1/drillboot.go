@@ -24,7 +24,8 @@ const usualBootTimeout = 10 * time.Minute
 // originals is a Nova that can describe the servers of which a drill boots twins.
 type originals interface {
 	servers.Compute
-	// TwinOf returns the name, the flavor and the volumes of a server. It has no disks unless its root is a volume.
+	// TwinOf returns the name, the flavor and the volumes of a server. If Nova keeps the root disk itself, the
+	// first disk has no volume.
 	TwinOf(ctx context.Context, server string) (fsm.Twin, error)
 	// Networks returns the ids of the networks in which a server has a port.
 	Networks(ctx context.Context, server string) ([]string, error)
@@ -45,7 +46,7 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
 	defer cancel()
-	c := twinChoice{nova: nova, cmd: cmd, list: sync.OnceValues(func() ([]servers.Server, error) {
+	c := twinChoice{nova: nova, state: x.State, cmd: cmd, list: sync.OnceValues(func() ([]servers.Server, error) {
 		all, _, err := nova.Servers(ctx, time.Time{})
 		return all, err
 	})}
@@ -83,6 +84,7 @@ func bootTerms(asked *client.DrillBoot) (*fsm.Boot, error) {
 // twinChoice adds twins to a request.
 type twinChoice struct {
 	nova       originals
+	state      *fsm.State
 	list       func() ([]servers.Server, error)
 	cmd        fsm.RequestDrill
 	replicated []string // the volumes that the drill could copy
@@ -97,8 +99,10 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	if err != nil {
 		return undescribed(name, err)
 	}
+	twin.Disks = c.withNovaDisks(id, twin.Disks)
 	if len(twin.Disks) == 0 {
-		return web.BadRequest("--boot %q has a local root disk, of which a drill has no copy: name an instance that boots from a volume", web.Cut(name))
+		return web.BadRequest("--boot %q has a local root disk that %s does not replicate to that site, or not yet: "+
+			"see `lockstep instances protect`, or name an instance that boots from a volume", web.Cut(name), c.cmd.Cluster)
 	}
 	for i, d := range twin.Disks {
 		if !slices.Contains(c.replicated, d.Volume) {
@@ -109,6 +113,31 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	}
 	c.cmd.Boot.Twins = append(c.cmd.Boot.Twins, twin)
 	return c.checkNetwork(ctx, name, id)
+}
+
+// withNovaDisks returns the root of a server, then the other replicated disks that Nova keeps, and then the other
+// volumes. It returns nil unless the root can be copied. The config drive would make the twin impersonate its original.
+func (c twinChoice) withNovaDisks(server string, volumes []fsm.TwinDisk) []fsm.TwinDisk {
+	if len(volumes) == 0 {
+		return nil
+	}
+	root := volumes[0]
+	var others []fsm.TwinDisk
+	records := c.state.DisksOf(server)
+	slices.SortFunc(records, func(a, b fsm.Volume) int { return cmp.Compare(a.Name, b.Name) })
+	for _, v := range records {
+		switch {
+		case !slices.Contains(c.replicated, v.ID), isConfigDrive(&v):
+		case isRootDisk(&v):
+			root.Volume = cmp.Or(root.Volume, v.ID)
+		default:
+			others = append(others, fsm.TwinDisk{Volume: v.ID})
+		}
+	}
+	if root.Volume == "" {
+		return nil
+	}
+	return slices.Concat([]fsm.TwinDisk{root}, others, volumes[1:])
 }
 
 // find returns the id of a server. An id wins, because any tenant can choose any name.

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // LostCopy is a copy with data that only one site has, as its driver describes it.
@@ -91,6 +92,12 @@ func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
 	state := x.State
 	view := client.LostCopy{Reference: c.Reference, ID: c.StorageID, Size: c.SizeGiB, WrittenAt: c.WrittenAt}
 	v, isVolume := state.VolumeStoredAs(c.StorageID)
+	if v.Disk != nil { // an instance never changes its project
+		view.Kind = "disk"
+		view.Name = explain.VolumeName(&v)
+		view.ProjectID = v.OwningProject()
+		return view, fsm.Volume{Bootable: isRootDisk(&v)}
+	}
 	if sn, isSnapshot := state.Snapshot(c.StorageID); isSnapshot {
 		v, _ = state.Volume(sn.VolumeID)
 		view.Kind, view.Name, view.ProjectID, v.UserID = "snapshot", sn.Name, sn.ProjectID, sn.UserID

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // maxNamedPending bounds [client.PendingVolumes].Volumes.
@@ -24,7 +25,7 @@ func pendingOf(state *fsm.State, cl *fsm.Cluster) (all []client.PendingVolumes) 
 		}
 		all[i].Count++
 		if all[i].Count <= maxNamedPending {
-			all[i].Volumes = append(all[i].Volumes, client.FailedVolume{ID: v.ID, Reason: v.ReplicationExtendedStatus})
+			all[i].Volumes = append(all[i].Volumes, client.FailedVolume{ID: v.ID, Reason: v.ReplicationExtendedStatus, Name: explain.DiskName(state, v.ID)})
 		}
 	}
 	return all

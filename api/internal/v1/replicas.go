@@ -2,17 +2,19 @@ package v1
 
 import (
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // replicaCounts returns the zero value for a nil report.
-func replicaCounts(report *preflight.ReplicaReport) client.ReplicaCounts {
+func (t viewContext) replicaCounts(report *preflight.ReplicaReport) client.ReplicaCounts {
 	if report == nil {
 		return client.ReplicaCounts{}
 	}
 	counts := client.ReplicaCounts{Replicating: report.Replicating, Syncing: report.Syncing, Broken: report.Broken}
 	if report.Broken > 0 && len(report.Worst) > 0 {
 		counts.FirstBroken = report.Worst[0].VolumeID
+		counts.FirstBrokenDisk = explain.DiskName(t.State, counts.FirstBroken)
 		counts.Error = report.Worst[0].Error
 	}
 	return counts

@@ -106,7 +106,7 @@ func (t viewContext) replicationOf(cluster string) []client.Replication {
 	for _, r := range t.replication(cluster) {
 		all = append(all, client.Replication{
 			BackendID: r.BackendID, Reachable: r.Reachable, Healthy: r.Healthy, Untold: r.Untold, Error: r.Error, SeenBy: r.Host,
-			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(r.Lag), Replicas: replicaCounts(r.Replicas),
+			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(r.Lag), Replicas: t.replicaCounts(r.Replicas),
 		})
 	}
 	return all
@@ -146,6 +146,10 @@ func (h *Handlers) forgetVolume(x *web.Exchange) error {
 	}
 	id, site := x.Param("id"), x.Param("site")
 	v, _ := x.State.Volume(id)
+	if v.Disk != nil {
+		return web.NewFault(http.StatusConflict, "%s is a disk of instance %s, and its record ends with that instance: delete the instance, "+
+			"or see how to start it on other disks with: lockstep instances list", id, v.Disk.Owner.ID)
+	}
 	if err := x.Commit(id, fsm.ForgetVolume{ID: id, Site: site}); err != nil {
 		return err
 	}

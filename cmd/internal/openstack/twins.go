@@ -23,7 +23,8 @@ const (
 
 var _ drills.Nova = (*Nova)(nil)
 
-// TwinOf returns the name, the flavor and the volumes of a server. It has no disks unless its root is a volume.
+// TwinOf returns the name, the flavor and the volumes of a server, the root first. If Nova keeps the root disk
+// itself, the first disk has no volume.
 func (n *Nova) TwinOf(ctx context.Context, server string) (fsm.Twin, error) {
 	type attached struct{ VolumeID, Device string }
 	var found struct {
@@ -44,8 +45,11 @@ func (n *Nova) TwinOf(ctx context.Context, server string) (fsm.Twin, error) {
 	slices.SortFunc(all, func(a, b attached) int { // vdz precedes vdaa
 		return cmp.Or(cmp.Compare(len(a.Device), len(b.Device)), cmp.Compare(a.Device, b.Device))
 	})
-	if root := slices.IndexFunc(all, func(a attached) bool { return a.Device == found.Server.Root }); root >= 0 {
-		for _, a := range slices.Concat(all[root:root+1], all[:root], all[root+1:]) {
+	twin.Disks = []fsm.TwinDisk{{}} // the root, which has no volume if Nova keeps it
+	for _, a := range all {
+		if a.Device == found.Server.Root {
+			twin.Disks[0].Volume = a.VolumeID
+		} else {
 			twin.Disks = append(twin.Disks, fsm.TwinDisk{Volume: a.VolumeID})
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestATwinHasTheDisksOfItsOriginalInTheirOrder(t *testing.T) {
 	t.Parallel()
-	for root, want := range map[string]string{"vda": "small [{ root} { z} { aa}] [n]", "hda": "small [] [n]"} {
+	for root, want := range map[string]string{"vda": "small [{ root} { z} { aa}] [n]", "hda": "small [{ } { z} { root} { aa}] [n]"} {
 		nova := openstack.NewNova(cloudOf(answers(func(r *http.Request, _ string) (int, string) {
 			return http.StatusOK, map[string]string{
 				"s":            `{"server": {"flavor": {"id": "small"}, "OS-EXT-SRV-ATTR:root_device_name": "/dev/` + root + `"}}`,

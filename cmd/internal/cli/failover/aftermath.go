@@ -113,6 +113,7 @@ func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Fai
 	}
 	first := slices.Clone(f.Results.Volumes[:min(len(f.Results.Volumes), most)])
 	c.NameVolumes(ctx, first)
+	c.NameDisks(ctx, cmp.Or(f.Cluster, f.Host), first)
 	for _, v := range first {
 		a.Err.Say(fmt.Sprintf("  volume %s: %s", cmp.Or(v.Name, v.ID), cmp.Or(v.Reason, "no reason was given")))
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -116,11 +117,14 @@ func (s *verificationStart) run(ctx context.Context, c *client.Client, args []st
 	request := client.VerificationRequest{TrustVolumes: s.trust}
 	var volume string
 	if len(args) > 1 {
-		v, err := findVolume(ctx, c, args[1], term.ToChange)
-		if err != nil {
-			return err
+		volume = args[1]
+		if uuid.Validate(volume) != nil { // an id may be that of an instance's disk, which Cinder's API does not show
+			v, err := findVolume(ctx, c, volume, term.ToChange)
+			if err != nil {
+				return err
+			}
+			volume = v.ID
 		}
-		volume = v.ID
 		request.Volumes = []string{volume}
 	}
 	if err := c.StartVerification(ctx, cluster, request); err != nil {
@@ -160,7 +164,7 @@ func (s *verificationStart) await(ctx context.Context, c *client.Client, cluster
 		}
 		progress := fmt.Sprint("volumes left: ", v.Requested)
 		if len(v.Problems) > 0 && v.Problems[0].Detail != "" {
-			progress += fmt.Sprintf(" (volume %s: %s)", v.Problems[0].VolumeID, v.Problems[0].Detail)
+			progress += fmt.Sprintf(" (volume %s: %s)", cmp.Or(v.Problems[0].Disk, v.Problems[0].VolumeID), v.Problems[0].Detail)
 		}
 		if progress != shown {
 			s.Err.Say(progress)
@@ -181,7 +185,7 @@ func printRepaired(w *term.Screen, v client.Verification) {
 		w.Line("this verification has repaired nothing")
 	}
 	for _, r := range v.Repaired {
-		w.Printf("repaired the replica of volume %s at %s: %d bytes\n", r.VolumeID, r.Site, r.Bytes)
+		w.Printf("repaired the replica of volume %s at %s: %d bytes\n", term.WithReason(r.VolumeID, r.Disk), r.Site, r.Bytes)
 	}
 }
 
@@ -206,7 +210,7 @@ func printVerificationProblems(w *term.Screen, v client.Verification) {
 	if len(v.Problems) > 0 {
 		t := term.Table{Header: []string{"VOLUME", "SITE", "RESULT", "VERIFIED", "DETAIL"}}
 		for _, r := range v.Problems {
-			t.Add(r.VolumeID, r.Site, r.Result, term.Clock(r.VerifiedAt), r.Detail)
+			t.Add(term.WithReason(r.VolumeID, r.Disk), r.Site, r.Result, term.Clock(r.VerifiedAt), r.Detail)
 		}
 		w.Blank()
 		w.Table(t)
