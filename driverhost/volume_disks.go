@@ -10,7 +10,7 @@ import (
 
 const (
 	// diskLock is the lock of a cluster that lets one member at a time track Nova's disks.
-	diskLock = "lockstep disks"
+	diskLock = "lockstep:disks"
 	// diskCallTimeout is how long a call about disks may make no progress. It outlasts Ceph's wait for a dead client.
 	diskCallTimeout = 2 * time.Minute
 )
@@ -77,7 +77,7 @@ func withoutResult(method func(DiskReplicator, context.Context, DisksRequest) er
 	}
 }
 
-// query makes a short call. A freeze does not delay it, because Nova goes on changing its disks.
+// query makes a short call. A freeze does not delay it, because Nova keeps changing its disks.
 func (c ClusterDisks) query(ctx context.Context, req DisksRequest, method diskMethod) (DisksResult, error) {
 	ctx, cancel := WithProgressTimeout(ctx, diskCallTimeout)
 	defer cancel()
