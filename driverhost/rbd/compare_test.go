@@ -217,7 +217,7 @@ func eachName(all []driverhost.Volume, do func(image string) error) error {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			errs[i] = do("volume-" + v.ID)
+			errs[i] = do(imageName(v))
 		})
 	}
 	wg.Wait()

@@ -9,6 +9,7 @@ import (
 
 func TestParseConfig(t *testing.T) {
 	const site = `{"conf": "/etc/ceph/a.conf", "user": "lockstep", "pool": "volumes"}`
+	const withNova = `{"conf": "/etc/ceph/a.conf", "user": "lockstep", "pool": "volumes", "nova_pool": "vms"}`
 	for _, c := range []struct{ name, options, problem string }{
 		{"valid", `{"sites": {"default": ` + site + `}}`, ""},
 		{"no sites", `{}`, `sites: "default" is missing`},
@@ -20,6 +21,11 @@ func TestParseConfig(t *testing.T) {
 		{"no pool", `{"sites": {"default": {"conf": "/a", "user": "x"}}}`, "sites: default: pool"},
 		{"three sites", `{"sites": {"default": ` + site + `, "b": ` + site + `, "c": ` + site + `}}`, "only two"},
 		{"template without an id", `{"sites": {"default": ` + site + `}, "volume_name_template": "east"}`, `volume_name_template: "east"`},
+		{"Nova's pool", `{"sites": {"default": ` + withNova + `, "b": ` + withNova + `}}`, ""},
+		{"Nova's pool only at the primary", `{"sites": {"default": ` + withNova + `, "b": ` + site + `}}`, "sites: b: nova_pool must be set at both"},
+		{"Nova's pool only at the target", `{"sites": {"default": ` + site + `, "b": ` + withNova + `}}`, "sites: b: nova_pool must be set at both"},
+		{"Nova's pool without a target", `{"sites": {"default": ` + withNova + `}}`, "nova_pool needs a second site"},
+		{"one pool for both", `{"sites": {"default": {"conf": "/a", "user": "x", "pool": "p", "nova_pool": "p"}}}`, `nova_pool: "p" is also the pool`},
 		{"two objects", `{"sites": {"default": ` + site + `}} {}`, "follows"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -217,12 +217,19 @@ func (l *lab) create(d *rbd.Driver, token driverhost.Token, all []driverhost.Vol
 	l.Logf("created %d volumes: %.1f s", len(all), time.Since(begin).Seconds())
 }
 
+func imageName(v driverhost.Volume) string {
+	if v.Disk {
+		return v.Name
+	}
+	return "volume-" + v.ID
+}
+
 // written is how much of each volume the tests write, at its begin.
 const written = 1 << 20
 
 // write writes the text all over the begin of a volume.
 func write(io *rados.IOContext, v driverhost.Volume, text string) error {
-	image, err := ceph.OpenImage(io, "volume-"+v.ID, ceph.NoSnapshot)
+	image, err := ceph.OpenImage(io, imageName(v), ceph.NoSnapshot)
 	if err != nil {
 		return err
 	}
@@ -236,7 +243,7 @@ func write(io *rados.IOContext, v driverhost.Volume, text string) error {
 
 // sum returns a checksum of what write has written.
 func sum(io *rados.IOContext, v driverhost.Volume) (string, error) {
-	image, err := ceph.OpenImageReadOnly(io, "volume-"+v.ID, ceph.NoSnapshot)
+	image, err := ceph.OpenImageReadOnly(io, imageName(v), ceph.NoSnapshot)
 	if err != nil {
 		return "", err
 	}

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 )
 
 // serverEnv makes the test binary a server that writes to an image. It holds the directory
-// of the site, and the first argument is the image.
+// of the site, and the first argument is POOL/IMAGE.
 const serverEnv = "LOCKSTEP_TEST_SERVER"
 
 // server is a client that has an image open all the time, and keeps writing to it. It is a
@@ -35,7 +36,7 @@ type server struct {
 // server starts one, and waits for its first write.
 func (l *lab) server(site string, v driverhost.Volume) *server {
 	l.Helper()
-	cmd := exec.CommandContext(l.Context(), os.Args[0], "volume-"+v.ID)
+	cmd := exec.CommandContext(l.Context(), os.Args[0], poolOf(v)+"/"+imageName(v))
 	cmd.Env, cmd.Stderr = append(os.Environ(), serverEnv+"="+filepath.Join(l.dir, site)), os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
@@ -68,8 +69,13 @@ func (l *lab) server(site string, v driverhost.Volume) *server {
 
 // keepWriting writes behind what the tests write and compare, until a write fails. It prints
 // when each acknowledged write began.
-func keepWriting(site, name string) error {
-	_, io, err := connect(site)
+func keepWriting(site, path string) error {
+	conn, _, err := connect(site)
+	if err != nil {
+		return err
+	}
+	pool, name, _ := strings.Cut(path, "/")
+	io, err := conn.OpenIOContext(pool)
 	if err != nil {
 		return err
 	}
