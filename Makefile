@@ -732,6 +732,10 @@ bench-ceph-idle: ceph-programs ## Fail unless 1 and 3 idle members with 300 imag
 bench-ceph-scale: ceph-programs ## Fail if a forced failover costs over 1.5 times as much per image at 1,000 images as at 100
 	$(TESTBUSY) -test.run='^$$' -test.bench=SiteLossScaling -test.benchtime=1x $(BUSY)
 
+.PHONY: bench-ceph-disks
+bench-ceph-disks: ceph-programs ## Fail if 1,000 of Nova's disks cost over 1.5 times the idle requests or the failover time of 1,000 volumes
+	$(TESTBUSY) -test.run='^$$' -test.bench='^BenchmarkDisks$$' -test.benchtime=1x $(BUSY)
+
 .PHONY: bench-ceph-rollback
 bench-ceph-rollback: ceph-programs ## Fail if the rollback of a thin 1 TiB volume takes over twice as long as that of 1 GiB with the same changes
 	$(TESTCEPH) -test.run='^$$' -test.bench=ThinRollback -test.benchtime=1x

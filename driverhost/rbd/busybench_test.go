@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	idleWindow = flag.Duration("busy.window", 2*time.Minute, "how long BenchmarkIdleRequests counts requests")
+	idleWindow = flag.Duration("busy.window", 2*time.Minute, "how long the benchmarks count idle requests")
 	smallPool  = flag.Int("busy.small", 100, "number of images in the baseline of BenchmarkSiteLossScaling")
 	largePool  = flag.Int("busy.large", 1000, "number of images that BenchmarkSiteLossScaling compares with the baseline")
 )
@@ -146,6 +146,11 @@ func (b *busyLab) idleRequestRate() float64 {
 		}
 		return 1, fmt.Sprintf("%+v", cluster.Replication)
 	})
+	return b.requestRate(filepath.Base(b.all[0].program))
+}
+
+// requestRate counts the requests of all drivers during one window.
+func (b *busyLab) requestRate(what string) float64 {
 	time.Sleep(*idleWindow / 4) // the work after a start is not idle work
 
 	before := b.requestCounters()
@@ -168,7 +173,7 @@ func (b *busyLab) idleRequestRate() float64 {
 		b.Fatal("counted no request")
 	}
 	rate := float64(total) / elapsed.Seconds()
-	b.progressf("%s: %.1f requests a second on %d connections", filepath.Base(b.all[0].program), rate, len(after))
+	b.progressf("%s: %.1f requests a second on %d connections", what, rate, len(after))
 	return rate
 }
 

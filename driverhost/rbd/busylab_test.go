@@ -47,13 +47,7 @@ type busyLab struct {
 // newBusyLab starts the clusters and the nodes. They end with the test.
 func newBusyLab(tb testing.TB, lockstep string, driver program, members int) *busyLab {
 	tb.Helper()
-	// A call of librbd cannot be cancelled, so only the end of the process ends one that hangs.
-	watchdog := time.AfterFunc(2*stallLimit, func() {
-		debug.SetTraceback("all")
-		panic("the test hangs; its logs stay in the folder of the clusters")
-	})
-	tb.Cleanup(func() { watchdog.Stop() })
-
+	watchdog := startWatchdog(tb)
 	l := startDefaultPair(tb)
 	b := &busyLab{
 		nodes:    l.startDeployment(lockstep, driver, members),
@@ -64,6 +58,16 @@ func newBusyLab(tb testing.TB, lockstep string, driver program, members int) *bu
 	}
 	b.check(b.api.SetQuota(b.Context(), "admin", map[string]int64{"volumes": -1, "gigabytes": -1, "snapshots": -1}))
 	return b
+}
+
+// startWatchdog ends the process unless it is reset, because nothing else ends a call of librbd that hangs.
+func startWatchdog(tb testing.TB) *time.Timer {
+	watchdog := time.AfterFunc(2*stallLimit, func() {
+		debug.SetTraceback("all")
+		panic("the test hangs; its logs stay in the folder of the clusters")
+	})
+	tb.Cleanup(func() { watchdog.Stop() })
+	return watchdog
 }
 
 // startDefaultPair runs scripts/ceph with Ceph's default timings.
