@@ -118,7 +118,10 @@ func TestDisksFollowAResizeAndAreVerified(t *testing.T) {
 		const resize = "nova-resize"
 		disks := n.boot("")
 		root := disks[0]
-		beginResize := func(i *ceph.Image) error { _, err := i.CreateSnapshot(resize); return err }
+		beginResize := func(i *ceph.Image) error {
+			_, err := i.CreateSnapshot(resize)
+			return err
+		}
 
 		// Nova reverts a resize.
 		want := n.checksums("default", disks)
@@ -200,7 +203,8 @@ func (n *novaLab) switchOver(all []driverhost.Volume, deleted ...driverhost.Volu
 func TestDisksSwitchOverWithVolumes(t *testing.T) {
 	withNova(t, func(n *novaLab) {
 		disks := n.boot("", ".config", ".swap")
-		root, deleted := disks[0], disks[2]
+		root := disks[0]
+		deleted := disks[2]
 		all := slices.Concat(disks[:2], n.filled(1))
 
 		n.rebuild(root)
@@ -246,10 +250,16 @@ func TestDisksStayIfTheVolumesRefuseASwitchover(t *testing.T) {
 	})
 }
 
+func backdateMirroring(image *ceph.Image) error {
+	return image.SetMetadata("lockstep.disk.mirrored", "2020-01-01T00:00:00Z")
+}
+
 func TestDisksSurviveASiteLossWithVolumes(t *testing.T) {
 	withNova(t, func(n *novaLab) {
 		disks := n.boot("", ".swap", ".local")
-		root, deleted, replaced := disks[0], disks[1], disks[2]
+		root := disks[0]
+		deleted := disks[1]
+		replaced := disks[2]
 		all := slices.Concat(disks[:1], n.filled(1))
 		n.remove(deleted)
 		n.awaitImages(target, instanceOf(root), 2)
@@ -285,12 +295,21 @@ func TestDisksSurviveASiteLossWithVolumes(t *testing.T) {
 		n.must(patient(func() error { return n.driver.Demote(n.leased(), demotion(req)) }))
 		replaced.Missed = true
 		req.Volumes = append(req.Volumes, replaced)
-		n.must(patient(func() error { _, err := n.driver.Failover(n.leased(), req); return err }))
+		n.must(patient(func() error {
+			_, err := n.driver.Failover(n.leased(), req)
+			return err
+		}))
 		n.follow()
 		n.expectAt("default", all, want)
 		n.awaitWrite(guest)
 		n.resync(all, replaced)
-		n.replicate(n.requestFor(root, replaced))
+
+		// Its earlier image at the target must give way. The test skips the three minutes before that.
+		again := n.requestFor(root, replaced)
+		_, err = n.replicator().ReplicateDisks(n.leased(), again)
+		n.must(err)
+		n.onDisk("default", replaced, backdateMirroring)
+		n.replicate(again)
 		n.expectAt(target, disks[2:], rebuilt)
 	})
 }
@@ -366,7 +385,7 @@ func TestDisksLeftAtTheTargetAreSetAside(t *testing.T) {
 	if result, err := n.replicator().ReplicateDisks(n.leased(), n.requestFor(swap)); err != nil || result.Arrived {
 		t.Fatalf("got %+v, %v; want no replica yet", result, err)
 	}
-	n.onDisk("default", swap, func(i *ceph.Image) error { return i.SetMetadata("lockstep.disk.mirrored", "2020-01-01T00:00:00Z") })
+	n.onDisk("default", swap, backdateMirroring)
 	n.replicate(n.requestFor(swap))
 	n.discardAll(target, instance)
 

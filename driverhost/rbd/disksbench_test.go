@@ -50,7 +50,8 @@ func BenchmarkDisks(b *testing.B) {
 	if len(costs) != 2 {
 		b.Fatalf("got %d measurements, want one for each kind", len(costs))
 	}
-	volumes, disks := costs[0], costs[1]
+	volumes := costs[0]
+	disks := costs[1]
 	if disks.idleRequests > goal*volumes.idleRequests {
 		b.Errorf("disks cost %.1f requests a second, want at most %v times the %.1f of volumes", disks.idleRequests, goal, volumes.idleRequests)
 	}
@@ -197,8 +198,14 @@ func (m *measuredPool) actAsIdleAgent() (stop func()) {
 		})
 	}
 	tend := driverhost.TendRequest{Token: m.token(), RPOTarget: 5 * time.Minute}
-	repeat(measureEvery, func() error { _, err := m.driver.Stats(ctx); return err })
-	repeat(measureEvery, func() error { _, err := m.driver.Sites(ctx); return err })
+	repeat(measureEvery, func() error {
+		_, err := m.driver.Stats(ctx)
+		return err
+	})
+	repeat(measureEvery, func() error {
+		_, err := m.driver.Sites(ctx)
+		return err
+	})
 	repeat(measureEvery, func() error { return m.keeper().Tend(ctx, tend) })
 	if m.driver.Capabilities().Disks {
 		repeat(listDisksEvery, func() error {
