@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -123,9 +124,7 @@ func (p *diskPlanner) readStorage(ctx context.Context, ask func(context.Context,
 			return err
 		}
 		p.found.Problem = answer.Problem
-		for id, usage := range answer.Instances {
-			p.found.Instances[id] = usage
-		}
+		maps.Copy(p.found.Instances, answer.Instances)
 	}
 	return nil
 }
