@@ -72,7 +72,7 @@ func (c ClusterDisks) RemoveResizeSnapshot(ctx context.Context, req DisksRequest
 type diskMethod func(DiskReplicator, context.Context, DisksRequest) (DisksResult, error)
 
 func withoutResult(method func(DiskReplicator, context.Context, DisksRequest) error) diskMethod {
-	return func(driver DiskReplicator, ctx context.Context, req DisksRequest) (DisksResult, error) { //nolint:revive // the order of a method expression
+	return func(driver DiskReplicator, ctx context.Context, req DisksRequest) (DisksResult, error) {
 		return DisksResult{}, method(driver, ctx, req)
 	}
 }

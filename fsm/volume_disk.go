@@ -192,7 +192,7 @@ func (c RecordDisks) put(s *State, cl *Cluster, found FoundDisk, m Meta) {
 	s.addVolume(v)
 }
 
-// dropDisk forgets a disk. Unlike [State.dropVolume], it notifies nobody, because no user has known the record.
+// dropDisk forgets a disk. Unlike [State.dropVolume], it sends no notice, because no user has known the record.
 func (s *State) dropDisk(id string) {
 	v, _ := s.stored(id)
 	s.dropResult(&v)

@@ -122,8 +122,12 @@ func TestTenantsNoticeNothingOfADisk(t *testing.T) {
 	equal(t, "allocation", l.s.Allocation(dev, ""), fsm.Allocation{})
 	before := l.vol("i-root")
 	for _, cmd := range []fsm.Command{
-		fsm.DeleteVolume{ID: "i-root"}, fsm.DeleteVolume{ID: "i-root", Force: true}, fsm.UnmanageVolume{ID: "i-root", Host: n1},
-		fsm.ExtendVolume{ID: "i-root", Size: 9, Host: n1}, fsm.DeleteRemains{ID: "i-root"}, fsm.CorrectReplication{ID: "i-root"},
+		fsm.DeleteVolume{ID: "i-root"},
+		fsm.DeleteVolume{ID: "i-root", Force: true},
+		fsm.UnmanageVolume{ID: "i-root", Host: n1},
+		fsm.ExtendVolume{ID: "i-root", Size: 9, Host: n1},
+		fsm.DeleteRemains{ID: "i-root"},
+		fsm.CorrectReplication{ID: "i-root"},
 	} {
 		if err := l.try(cmd); err == nil {
 			t.Errorf("%T is accepted for a disk", cmd)

@@ -127,7 +127,10 @@ func (s *State) noteMissed(r *record) {
 
 // countMissed returns how many volumes of a cluster have missed a failover.
 func (s *State) countMissed(cluster string) (n uint64) {
-	missed := func(id string) bool { v, ok := s.Volume(id); return ok && v.Missed() && v.HasTenantData() }
+	missed := func(id string) bool {
+		v, ok := s.Volume(id)
+		return ok && v.Missed() && v.HasTenantData()
+	}
 	eachChild(s.missed, cluster, func(key, _ string) bool {
 		if missed(key[len(cluster)+1:]) {
 			n++

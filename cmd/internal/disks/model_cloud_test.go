@@ -353,7 +353,8 @@ func (c *cloud) startWorkers() {
 			defer crash()
 			gate := &disks.Gate{State: c.log.Applied, Nova: agent, Storage: agent.storage}
 			err := (&servers.Mover{Compute: agent, Log: agent, Disks: gate}).Do(ctx, owed.Task)
-			_ = c.try(fsm.EndStep{Task: owed.Task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprintf("%.1000s", fmt.Sprint(err))}) // another run may have replaced it
+			end := fsm.EndStep{Task: owed.Task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprintf("%.1000s", fmt.Sprint(err))}
+			_, _ = c.log.Propose(ctx, "", end) // another run may have replaced it
 		})
 	}
 	if c.trackerPaused || c.isTracked.Swap(true) {

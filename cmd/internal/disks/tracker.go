@@ -97,7 +97,8 @@ func (t *Tracker) runRound(ctx context.Context) error {
 
 	// A run needs all of Nova's attention, and must not see its instances change their stage.
 	run, _ := state.OpenRun(t.Cluster)
-	if run.State == fsm.RunRunning || state.Admit(t.Service, cl.Epoch, fsm.CallLook) != nil {
+	isAdmitted := state.Admit(t.Service, cl.Epoch, fsm.CallLook) == nil
+	if run.State == fsm.RunRunning || !isAdmitted {
 		return nil
 	}
 
@@ -221,7 +222,11 @@ func (r *round) trackAll(ctx context.Context, ids []string) error {
 	state := r.Log.Applied()
 	var first error
 	for i, id := range ids {
-		r.noteVisit(id, r.inputsOf(id, state), finished[i] && errs[i] == nil)
+		next := r.visits[id].withInputs(r.inputsOf(id, state))
+		if !finished[i] || errs[i] != nil {
+			next.scheduleRetry()
+		}
+		r.visits[id] = next
 		if first == nil && errs[i] != nil {
 			first = fmt.Errorf("instance %s: %w", id, errs[i])
 		}
@@ -229,15 +234,15 @@ func (r *round) trackAll(ctx context.Context, ids []string) error {
 	return first
 }
 
-func (t *Tracker) noteVisit(id, inputs string, finished bool) {
-	next := t.visits[id]
-	if next.inputs != inputs {
-		next = visit{inputs: inputs, since: time.Now()}
+// withInputs returns the visit that follows v, without a retry.
+func (v visit) withInputs(inputs string) visit {
+	if v.inputs != inputs {
+		return visit{inputs: inputs, since: time.Now()}
 	}
-	next.retryAt = time.Time{}
-	if !finished {
-		const shareOfWait = 10
-		next.retryAt = time.Now().Add(min(time.Since(next.since)/shareOfWait, longestRetry))
-	}
-	t.visits[id] = next
+	return visit{inputs: inputs, since: v.since}
+}
+
+func (v *visit) scheduleRetry() {
+	const shareOfWait = 10
+	v.retryAt = time.Now().Add(min(time.Since(v.since)/shareOfWait, longestRetry))
 }
