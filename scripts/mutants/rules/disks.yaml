@@ -1,8 +1,8 @@
 - name: disk-gate-ignored
   guarantee: G17
-  rule: no instance is evacuated or migrated unless the gate has found its disks
+  rule: no action is sent while the gate has not admitted it
   new: 'if !isReady && false {'
-  tests: [./cmd/internal/disks TheGateNotices]
+  tests: [./cmd/internal/disks AMigrationIsConfirmed]
 
 - name: missing-disk-unnoticed
   guarantee: G17
