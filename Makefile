@@ -585,6 +585,11 @@ stack: ceph-programs ## Linux guests on Nova's libvirt driver, with Neutron and 
 	$(INSTALL) $(NEEDS_stack)
 	for images in $(IMAGES_TYPES); do scripts/cloud/stack stack -images=$$images; done
 
+.PHONY: stack-disks
+stack-disks: ceph-programs ## In the cloud of make stack, instances that boot from an image go through failovers with their disks, in each of MODES; needs root
+	$(INSTALL) $(NEEDS_stack)
+	for mode in $(MODES); do scripts/cloud/stack disks -mirroring=$$mode; done
+
 .PHONY: stack-guards
 stack-guards: ceph-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them; needs root
 	$(INSTALL) $(NEEDS_stack)

@@ -5,7 +5,8 @@ import nodes
 import services
 from console import Console
 from lab import HERE, Lab, expect, say
-from stack_hosts import COMPUTE_HOSTS, HOME, Ceph, Hosts
+from stack_hosts import COMPUTE_HOSTS, GLANCE_POOL, HOME, Ceph, Hosts
+from tools import type_from_manual
 from user import User
 
 ZONE = "az1"
@@ -16,6 +17,8 @@ SHELL_PORT = 23  # of a guest
 FLAVORS: dict[str, dict[str, int]] = {
     "plain": {},
     "swap": {"swap": 64},
+    "swap-larger": {"swap": 64, "ram": 320},
+    "whole": {"swap": 64, "OS-FLV-EXT-DATA:ephemeral": 1},
     "ephemeral": {"OS-FLV-EXT-DATA:ephemeral": 1},
     "ephemeral-larger": {"OS-FLV-EXT-DATA:ephemeral": 1, "ram": 320},
 }
@@ -28,16 +31,21 @@ def create(user: User, service: str, kind: str, **fields: object) -> Any:
 
 
 class Cloud:
-    def __init__(self, lab: Lab, images_type: str, guards: bool = False) -> None:
+    def __init__(self, lab: Lab, images_type: str, guards: bool = False, mirroring: str | None = None) -> None:
+        """With a mirroring mode, the driver can replicate Nova's disks, which are clones of Glance's images in Ceph."""
         expect(lab.ceph, "the real cloud needs Ceph and namespaces: start it with make stack")
         self.lab = lab
         self.images_type = images_type
-        self.ceph = Ceph(lab, availability_zone=ZONE, compute_hosts={site: [name] for site, name in AGGREGATES.items()})
+        self.ceph = Ceph(lab, mirroring, availability_zone=ZONE, compute_hosts={site: [name] for site, name in AGGREGATES.items()})
+        if mirroring:
+            self.authorize_driver()
         self.admin = self.start_services()
         self.console = Console(self.admin, self.ceph)
         self.hosts = Hosts(lab, self.ceph, images_type)
         if guards:
             self.add_guards()
+        if mirroring:
+            self.hosts.install_hook(COMPUTE_HOSTS[nodes.TARGET], "failing-hook", (HERE / "etc/failing-hook").read_text())
         self.hosts.start_all()
 
         self.tenant = User(lab, "alice", "shop")
@@ -47,8 +55,13 @@ class Cloud:
         self.add_aggregates()
         say(f"the cloud is ready, with images_type = {images_type}")
 
+    def authorize_driver(self) -> None:
+        for site in self.ceph.sites:
+            type_from_manual(self.lab, "nova-disks.md", "   ceph auth caps", f"export CEPH_CONF={self.ceph.conf(site)}")
+
     def start_services(self) -> User:
-        self.lab.values.update(store="file", one_host_per_site=True, nova_disks=NOVA_DISKS[self.images_type])
+        self.lab.values.update(store="rbd" if self.ceph.mirroring else "file", images_user="admin", images_pool=GLANCE_POOL)
+        self.lab.values.update(one_host_per_site=True, nova_disks=NOVA_DISKS[self.images_type])
         self.lab.values.update(node1_site=HOME, node2_site=nodes.TARGET, node3_site="site-c")
         return services.start(self.lab, [self.ceph], computes=0, barbican=True, neutron=True)
 
@@ -61,6 +74,8 @@ class Cloud:
         self.lab.output("image", HERE / "stack_image", "guest.raw")
         data = (self.lab.dir / "guest.raw").read_bytes()
         self.images = {"bios": self.admin.image(data), "uefi": self.admin.image(data, hw_firmware_type="uefi", hw_machine_type="q35")}
+        if self.ceph.mirroring:
+            self.images["deleted"] = self.admin.image(data)
         for name, fields in FLAVORS.items():
             create(self.admin, "nova", "flavor", **{"id": name, "name": name, "ram": 256, "vcpus": 1, "disk": 1, **fields})
         create(self.admin, "cinder", "volume_type", name="replicated", extra_specs={"replication_enabled": "<is> True"})

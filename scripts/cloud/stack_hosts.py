@@ -12,18 +12,22 @@ COMPUTE_HOSTS = {HOME: "compute1", nodes.TARGET: "compute2"}
 NETWORK_NODE = "network"
 ADDRESSES = {NETWORK_NODE: "10.77.0.10", "compute1": "10.77.0.11", "compute2": "10.77.0.12"}
 NOVA_POOL = "vms"
+GLANCE_POOL = "images"
 
 
 class Ceph(nodes.Ceph):
-    """Each site also has a pool for Nova's disks, and a user for its compute hosts."""
+    """Each site also has pools for Nova's disks and for Glance, and a user for its compute hosts."""
 
-    def __init__(self, lab: Lab, **keys: object) -> None:
+    def __init__(self, lab: Lab, mirroring: str | None, **keys: object) -> None:
+        """With a mirroring mode, the driver is told Nova's pool."""
         super().__init__(lab, **keys)
+        self.mirroring = mirroring
         self.nova_keys: dict[str, str] = {}
         for site in self.sites:
-            self.run(site, "ceph", "osd", "pool", "create", NOVA_POOL, "8", "8")
-            self.run(site, "rbd", "pool", "init", NOVA_POOL)
-            rights = f"profile rbd pool={nodes.POOL}, profile rbd pool={NOVA_POOL}"
+            for pool in NOVA_POOL, GLANCE_POOL:
+                self.run(site, "ceph", "osd", "pool", "create", pool, "8", "8")
+                self.run(site, "rbd", "pool", "init", pool)
+            rights = ", ".join(f"profile rbd pool={pool}" for pool in (nodes.POOL, NOVA_POOL, GLANCE_POOL))
             key = self.run(site, "ceph", "auth", "get-or-create-key", "client.nova", "mon", "profile rbd", "osd", rights)
             self.nova_keys[site] = key.strip()
 
@@ -36,7 +40,11 @@ class Ceph(nodes.Ceph):
     def config(self) -> dict[str, object]:
         sites = {site: {"conf": self.conf(site), "keyring": f"{path}/lockstep.keyring", "user": "lockstep", "pool": nodes.POOL, "auth_username": "nova"}
                  for site, path in self.sites.items()}
-        return {**super().config(), "options": {"sites": sites}}
+        if not self.mirroring:
+            return {**super().config(), "options": {"sites": sites}}
+        for site in sites.values():
+            site["nova_pool"] = NOVA_POOL
+        return {**super().config(), "options": {"sites": sites, "mirroring": self.mirroring}}
 
     def monitor(self, site: str) -> str:
         return self.clusters[site].conf_get("mon_host")
@@ -72,7 +80,8 @@ class Hosts:
         (self.disk(name) / "root").mkdir()
 
     def install_compute(self, name: str, site: str, images_type: str) -> None:
-        self.render(name, "nova-compute.conf", images_type=images_type, fsid=self.ceph.address(site))
+        # On a host that can emulate a TPM, a dry run doubts every instance whose image was deleted.
+        self.render(name, "nova-compute.conf", images_type=images_type, fsid=self.ceph.address(site), swtpm=not self.ceph.mirroring)
         self.render(name, "qemu.conf", "etc/libvirt")
         self.render(name, "libvirtd.conf", "etc/libvirt")
         self.render(name, "sshd.conf")
@@ -96,11 +105,15 @@ class Hosts:
         """Returns where the guard expects its token."""
         self.render(name, "guard.yaml", "etc/lockstep-guard")
         packaged = (HERE.parent / "ansible/roles/lockstep_guard/files/libvirt-hook").read_text()
-        hook = self.disk(name) / "etc/libvirt/hooks/qemu.d/lockstep-guard"
-        hook.parent.mkdir(parents=True)
-        hook.write_text(packaged.replace("/usr/bin/lockstep", str(self.lab.programs / "lockstep")))
-        hook.chmod(0o755)
+        self.install_hook(name, "lockstep-guard", packaged.replace("/usr/bin/lockstep", str(self.lab.programs / "lockstep")))
         return self.disk(name) / "etc/lockstep-guard/token"
+
+    def install_hook(self, name: str, hook_name: str, script: str) -> None:
+        """Gives the libvirt of a host a hook. The host must not run yet."""
+        hook = self.disk(name) / "etc/libvirt/hooks/qemu.d" / hook_name
+        hook.parent.mkdir(parents=True, exist_ok=True)
+        hook.write_text(script)
+        hook.chmod(0o755)
 
     def start_all(self) -> None:
         self.start(NETWORK_NODE)

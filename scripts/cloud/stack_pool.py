@@ -1,0 +1,85 @@
+"""Nova's pool at both sites, as an administrator of Ceph sees and changes it."""
+import hashlib
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from lab import expect
+from nodes import TARGET
+from stack_cloud import Cloud
+from stack_hosts import HOME, NOVA_POOL
+from stack_instance import RECORD_OFFSET, RECORD_SIZE
+from tools import type_from_manual
+
+
+class NovaPool:
+    def __init__(self, cloud: Cloud) -> None:
+        self.cloud = cloud
+        self.ceph = cloud.ceph
+
+    def rbd(self, site: str, *arguments: str) -> str:
+        return self.ceph.run(site, "rbd", *arguments)
+
+    def type_at_both_sites(self, beginning: str) -> None:
+        """Runs the manual's commands, which stand in a numbered list."""
+        for site in HOME, TARGET:
+            type_from_manual(self.cloud.lab, "nova-disks.md", "   " + beginning, f"export CEPH_CONF={self.ceph.conf(site)}")
+
+    def make_peers(self) -> None:
+        token = self.cloud.lab.dir / "peer-token"
+        token.write_text(self.rbd(HOME, "mirror", "pool", "peer", "bootstrap", "create", "--site-name", "a", NOVA_POOL))
+        self.rbd(TARGET, "mirror", "pool", "peer", "bootstrap", "import", "--site-name", "b", "--direction", "rx-tx", NOVA_POOL, str(token))
+
+    def set_direction(self, site: str, direction: str) -> None:
+        """With tx-only, the site receives nothing, as if the link were cut."""
+        peer, = json.loads(self.rbd(site, "mirror", "pool", "info", NOVA_POOL, "--format", "json"))["peers"]
+        self.rbd(site, "mirror", "pool", "peer", "set", NOVA_POOL, peer["uuid"], "direction", direction)
+
+    def receives(self, site: str) -> bool:
+        """Reports whether a mirror daemon works on the pool at a site."""
+        status = json.loads(self.rbd(site, "mirror", "pool", "status", NOVA_POOL, "--verbose", "--format", "json"))
+        return any(image["state"].startswith("up+") for image in status["images"])
+
+    @contextmanager
+    def image(self, site: str, name: str) -> Iterator[Any]:
+        with self.ceph.clusters[site].open_ioctx(NOVA_POOL) as pool, self.ceph.rbd.Image(pool, name, read_only=True) as image:
+            yield image
+
+    def ids(self, site: str, server: str) -> dict[str, str]:
+        """Returns Ceph's own id of each image of a server, which changes if the image is replaced."""
+        found = {}
+        for name in self.ceph.nova_disks(site, server):
+            with self.image(site, name) as image:
+                found[name] = image.id()
+        return found
+
+    def words(self, site: str, name: str) -> list[str]:
+        """Returns the record that the guest keeps on a disk."""
+        with self.image(site, name) as image:
+            record: bytes = image.read(RECORD_OFFSET, RECORD_SIZE)
+        return record.rstrip(b"\0").decode().split()
+
+    def digest(self, site: str, name: str) -> str:
+        """Returns a checksum of a whole image, which must be small."""
+        with self.image(site, name) as image:
+            return hashlib.sha256(image.read(0, image.size())).hexdigest()
+
+    def is_mirrored(self, site: str, name: str) -> bool:
+        with self.image(site, name) as image:
+            return bool(image.mirror_image_get_info()["state"] == self.ceph.rbd.RBD_MIRROR_IMAGE_ENABLED)
+
+    def is_clone(self, site: str, name: str) -> bool:
+        with self.image(site, name) as image:
+            return bool(image.overlap())
+
+    def trash(self, site: str) -> list[str]:
+        with self.ceph.clusters[site].open_ioctx(NOVA_POOL) as pool:
+            return [entry["name"] for entry in self.ceph.rbd.RBD().trash_list(pool)]
+
+    def expect_only_replicas(self, site: str, server: str) -> None:
+        """Expects that a site has no image on which Nova could start a server."""
+        for name in self.ceph.nova_disks(site, server):
+            with self.image(site, name) as image:
+                info = image.mirror_image_get_info()
+            expect(info["state"] == self.ceph.rbd.RBD_MIRROR_IMAGE_ENABLED and not info["primary"], f"{site} has the old disk {name}")
