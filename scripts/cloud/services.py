@@ -20,6 +20,7 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     lab.values.setdefault("one_host_per_site", False)
     lab.values["neutron_url"] = lab.url("neutron" if neutron else "neutron_stand_in")
     lab.values.setdefault("store", "rbd" if lab.ceph else "file")
+    lab.values.setdefault("multiple_locations", False)
     lab.values.setdefault("images_user", "lockstep")
     lab.values.setdefault("images_pool", nodes.POOL)
     for name in "paste.ini", "placement.conf", "nova.conf":

@@ -61,6 +61,7 @@ class Cloud:
 
     def start_services(self) -> User:
         self.lab.values.update(store="rbd" if self.ceph.mirroring else "file", images_user="admin", images_pool=GLANCE_POOL)
+        self.lab.values.update(multiple_locations=bool(self.ceph.mirroring))  # Nova needs them to snapshot a disk within Ceph
         self.lab.values.update(one_host_per_site=True, nova_disks=NOVA_DISKS[self.images_type])
         self.lab.values.update(node1_site=HOME, node2_site=nodes.TARGET, node3_site="site-c")
         return services.start(self.lab, [self.ceph], computes=0, barbican=True, neutron=True)
