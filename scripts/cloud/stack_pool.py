@@ -39,7 +39,7 @@ class NovaPool:
     def receives(self, site: str) -> bool:
         """Reports whether a mirror daemon works on the pool at a site."""
         status = json.loads(self.rbd(site, "mirror", "pool", "status", NOVA_POOL, "--verbose", "--format", "json"))
-        return any(image["state"].startswith("up+") for image in status["images"])
+        return any(image.get("state", "").startswith("up+") for image in status["images"])
 
     @contextmanager
     def image(self, site: str, name: str) -> Iterator[Any]:

@@ -11,7 +11,7 @@ from lab import Lab, expect, say, until
 from nodes import TARGET
 from stack_cloud import Cloud
 from stack_hosts import COMPUTE_HOSTS, HOME, NOVA_POOL
-from stack_instance import EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Kind
+from stack_instance import EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Kind, Records
 from stack_moves import Forecast
 from stack_pool import NovaPool
 from stack_protected import ProtectedInstance
@@ -41,17 +41,20 @@ def in_parallel(*tasks: Callable[[], object]) -> None:
 
 
 class DiskStory:
+    forecast: Forecast  # of the site loss
+
     def __init__(self, cloud: Cloud) -> None:
         self.cloud = cloud
         self.console = cloud.console
         self.pool = NovaPool(cloud)
         self.instances: dict[str, ProtectedInstance] = {}
         self.config_drive = ""  # its checksum
+        self.before_revert: Records = {}  # of the instance "late"
         self.stranded: dict[str, dict[str, str]] = {}  # the images that instances have left at the lost site
 
     def steps(self) -> list[Callable[[], None]]:
-        return [self.create_instances, self.protect, self.live_through_a_drill, self.revert_in_time, self.change_disks_unreplicated,
-                self.lose_site, self.accept_outdated_disks, self.reprotect, self.fail_back, self.switch_over]
+        return [self.create_instances, self.protect, self.live_through_a_drill, self.revert_in_time, self.cut_replication,
+                self.change_disks_unreplicated, self.lose_site, self.accept_outdated_disks, self.reprotect, self.fail_back, self.switch_over]
 
     def each(self, *names: str) -> list[ProtectedInstance]:
         return [self.instances[name] for name in names]
@@ -138,9 +141,8 @@ class DiskStory:
         expect(replica == reverted.records["vda"][:len(replica)], f"the protected replica has the reverted data: {replica}")
         say("ok   the replica has followed a reverted resize")
 
-    def change_disks_unreplicated(self) -> None:
-        whole, late, rebuilt, missing = self.each("whole", "late", "rebuilt", "missing")
-        whole.write()
+    def cut_replication(self) -> None:
+        self.instances["whole"].write()
         for instance in self.instances.values():
             instance.await_replicas(TARGET)
             instance.await_protected()
@@ -149,6 +151,9 @@ class DiskStory:
 
         self.pool.set_direction(TARGET, "tx-only")
         until("the mirror daemon to stop", lambda: not self.pool.receives(TARGET))
+
+    def change_disks_unreplicated(self) -> None:
+        late, rebuilt, missing = self.each("late", "rebuilt", "missing")
         self.before_revert = dict(late.records)
         in_parallel(late.revert, rebuilt.rebuild)
         late.expect_unprotected()
