@@ -83,12 +83,14 @@ func (v *Survey) SitesOfHosts(state *fsm.State, cluster string) map[string]strin
 	return sites
 }
 
-// FormerPrimary returns the site that a cluster has left, or "". After an adoption the history does not tell. If the
-// cluster replicates Nova's disks, its only other site then counts, because no host there can use them.
+// FormerPrimary returns the site that a cluster has left, or "". After an adoption the history does not tell, but
+// a cluster with two sites can only have left the other one. At its primary site it may never have switched. The
+// other site then counts only if the cluster replicates Nova's disks, because no host there can use them.
 func FormerPrimary(state *fsm.State, cluster string) string {
 	cl, _ := state.Cluster(cluster)
 	others := slices.DeleteFunc(state.BackendIDs(cluster), func(id string) bool { return id == cl.ActiveBackendID })
-	if cl.Disks != nil && len(others) == 1 { //mutant:adoption-forgets-the-former-primary
+	hasLeftPrimary := cl.ActiveBackendID != fsm.DefaultBackendID
+	if len(others) == 1 && (hasLeftPrimary || cl.Disks != nil) { //mutant:adoption-forgets-the-former-primary
 		return others[0]
 	}
 	return state.PreviousSite(cluster)

@@ -327,3 +327,22 @@ func TestTheRemedyForARootVolumeIsNotToDetachIt(t *testing.T) {
 		})
 	}
 }
+
+// A restored state lacks the failover that tells which site the cluster has left.
+func TestAServerLeavesTheLostSiteAfterAnAdoption(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain")
+		s.lose()
+		s.log.do(
+			fsm.ReportSites{Host: member, Sites: []fsm.SiteReport{{BackendID: "site-b", Identity: "B", Epoch: 9, Claim: 3, InUse: true}}},
+			fsm.AdoptCluster{Cluster: cluster, ActiveBackendID: "site-b", Epoch: 9, Claim: 3},
+		)
+		adopted, _ := s.log.Applied().Cluster(cluster)
+		s.log.do(
+			fsm.MemberSwitched{Host: member, Epoch: adopted.Epoch, ActiveBackendID: "site-b"},
+			fsm.FollowServers{ID: "1", Cluster: cluster, Options: fsm.RunOptions{HostsOff: true}},
+		)
+		s.play(nil)
+		s.want("plain", "followed active az2/ [evacuate]")
+	})
+}

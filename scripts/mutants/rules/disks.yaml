@@ -85,7 +85,7 @@
 - name: adoption-forgets-the-former-primary
   guarantee: G17
   rule: after an adoption, instances still follow their disks
-  new: 'if cl.Disks != nil && len(others) == 1 && false {'
+  new: 'if len(others) == 1 && (hasLeftPrimary || cl.Disks != nil) && false {'
   tests: [./cmd/internal/disks AfterAnAdoption]
 
 - name: unchecked-disk-resynchronised
