@@ -1,4 +1,5 @@
 """Holds each recovery to its dry run: an instance ends as predicted, with its data and its address, or Nova was not asked to touch it."""
+from collections.abc import Sequence
 from typing import Any
 
 from lab import expect, say
@@ -15,7 +16,7 @@ def codes(notes: Any) -> list[str]:
 
 
 class Forecast:
-    def __init__(self, cloud: Cloud, instances: list[Instance], *arguments: str) -> None:
+    def __init__(self, cloud: Cloud, instances: Sequence[Instance], *arguments: str) -> None:
         """Makes a dry run with the arguments of lockstep servers list."""
         self.cloud = cloud
         self.instances = instances

@@ -264,8 +264,7 @@ class DiskStory:
         deleted = [self.instances.pop(name) for name in ("reverted", "late", "missing")]
         for instance in deleted:
             instance.delete()
-        for instance in deleted:
-            until(f"the replicas of {instance.name} to go", lambda server=instance.id: not self.cloud.ceph.nova_disks(TARGET, server))
+        until("the replicas of the deleted instances to go", lambda: not any(self.cloud.ceph.nova_disks(TARGET, instance.id) for instance in deleted))
         for instance in self.instances.values():
             instance.await_protected()
         self.move_planned(TARGET, list(self.instances.values()))
