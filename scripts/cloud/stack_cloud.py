@@ -1,11 +1,13 @@
 """Starts the real cloud in the recommended layout, with the networks, images and flavors of one project."""
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import nodes
 import services
 from console import Console
 from lab import HERE, Lab, expect, say
-from stack_hosts import COMPUTE_HOSTS, GLANCE_POOL, HOME, Ceph, Hosts
+from stack_hosts import COMPUTE_HOSTS, GLANCE_POOL, HOME, SPARE_HOST, Ceph, Hosts
 from tools import type_from_manual
 from user import User
 
@@ -105,3 +107,25 @@ class Cloud:
             self.admin.must("nova", "POST", path, {"set_metadata": {"metadata": {"lockstep:standby": "isolate"}}})
             self.admin.must("nova", "POST", path, {"add_host": {"host": COMPUTE_HOSTS[site]}})
         self.lab.wait("the isolation of the standby site", standby_is_isolated)
+
+    @contextmanager
+    def spare_host(self, site: str) -> Iterator[str]:
+        """Gives a site a second compute host for a while, as a live migration needs. It must be empty in the end."""
+        def is_mapped() -> bool:
+            return any(each["hypervisor_hostname"] == SPARE_HOST for each in self.admin.get("nova", "/os-hypervisors")["hypervisors"])
+
+        def has_agent() -> bool:
+            return bool(self.admin.get("neutron", f"/agents?host={SPARE_HOST}")["agents"])
+
+        self.hosts.install_compute(SPARE_HOST, site)
+        self.hosts.start_compute(SPARE_HOST, site)
+        self.lab.wait(SPARE_HOST, lambda: is_mapped() and has_agent())
+        aggregate, = (a["id"] for a in self.admin.get("nova", "/os-aggregates")["aggregates"] if a["name"] == AGGREGATES[site])
+        self.admin.must("nova", "POST", f"/os-aggregates/{aggregate}/action", {"add_host": {"host": SPARE_HOST}})
+        yield SPARE_HOST
+
+        self.hosts.power_off(SPARE_HOST)
+        service, = self.admin.get("nova", f"/os-services?host={SPARE_HOST}")["services"]
+        self.admin.must("nova", "DELETE", f"/os-services/{service['id']}")
+        agent, = self.admin.get("neutron", f"/agents?host={SPARE_HOST}")["agents"]
+        self.admin.must("neutron", "DELETE", f"/agents/{agent['id']}")

@@ -10,7 +10,8 @@ from lab import HERE, Lab, say
 HOME = "default"
 COMPUTE_HOSTS = {HOME: "compute1", nodes.TARGET: "compute2"}
 NETWORK_NODE = "network"
-ADDRESSES = {NETWORK_NODE: "10.77.0.10", "compute1": "10.77.0.11", "compute2": "10.77.0.12"}
+SPARE_HOST = "compute3"  # see Cloud.spare_host
+ADDRESSES = {NETWORK_NODE: "10.77.0.10", "compute1": "10.77.0.11", "compute2": "10.77.0.12", SPARE_HOST: "10.77.0.13"}
 NOVA_POOL = "vms"
 GLANCE_POOL = "images"
 
@@ -60,11 +61,11 @@ class Hosts:
         """Installs the hosts, without starting them."""
         self.lab = lab
         self.ceph = ceph
+        self.images_type = images_type
         lab.output("ssh-keygen", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "ssh-key")
         self.install(NETWORK_NODE, physical_network="outside")
         for site, name in COMPUTE_HOSTS.items():
-            self.install(name, physical_network=name)
-            self.install_compute(name, site, images_type)
+            self.install_compute(name, site)
 
     def disk(self, name: str) -> Path:
         return self.lab.dir / "disks" / name
@@ -79,9 +80,11 @@ class Hosts:
         (self.disk(name) / "etc/machine-id").write_text(uuid.uuid4().hex + "\n")
         (self.disk(name) / "root").mkdir()
 
-    def install_compute(self, name: str, site: str, images_type: str) -> None:
+    def install_compute(self, name: str, site: str) -> None:
+        self.install(name, physical_network=name)
+
         # On a host that can emulate a TPM, a dry run doubts every instance whose image was deleted.
-        self.render(name, "nova-compute.conf", images_type=images_type, fsid=self.ceph.address(site), swtpm=not self.ceph.mirroring)
+        self.render(name, "nova-compute.conf", images_type=self.images_type, fsid=self.ceph.address(site), swtpm=not self.ceph.mirroring)
         self.render(name, "qemu.conf", "etc/libvirt")
         self.render(name, "libvirtd.conf", "etc/libvirt")
         self.render(name, "sshd.conf")
@@ -118,8 +121,11 @@ class Hosts:
     def start_all(self) -> None:
         self.start(NETWORK_NODE)
         for site, name in COMPUTE_HOSTS.items():
-            other, = set(COMPUTE_HOSTS) - {site}
-            self.start(name, OTHER_MONITOR=re.findall(r":(\d+)", self.ceph.monitor(other))[-1])
+            self.start_compute(name, site)
+
+    def start_compute(self, name: str, site: str) -> None:
+        other, = set(COMPUTE_HOSTS) - {site}
+        self.start(name, OTHER_MONITOR=re.findall(r":(\d+)", self.ceph.monitor(other))[-1])
 
     def start(self, name: str, **env: str) -> None:
         self.lab.start(name, HERE / "stack_host", name, ADDRESSES[name], LOGS=str(self.lab.logs), PROGRAMS=str(self.lab.programs), **env)

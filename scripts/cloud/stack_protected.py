@@ -78,3 +78,13 @@ class ProtectedInstance(Instance):
         words = self.records["vda"]
         is_reverted = words[:len(self.before_resize)] == self.before_resize and reverted_word not in words
         expect(is_reverted, f"{self.name} has {words} after the revert")
+
+    def migrate_live(self, host: str) -> None:
+        """Expects that the guest keeps running, and that Lockstep learns its new host, whose guard must then answer for it."""
+        console = self.cloud.console
+        self.cloud.admin.must("nova", "POST", f"/servers/{self.id}/action", {"os-migrateLive": {"host": host, "block_migration": False}})
+        self.await_status("ACTIVE")
+        expect(self.host() == host, f"{self.name} has stayed on {self.host()}")
+        expect(self.read_in_guest() == self.records, f"the live migration has rebooted {self.name}, or changed its disks")
+        until(f"the new host of {self.name}", lambda: any(
+            each["id"] == self.id and each["host"] == host for each in console.get(f"/v1/clusters/{console.name}/disks")["instances"]))

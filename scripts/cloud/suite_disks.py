@@ -53,8 +53,9 @@ class DiskStory:
         self.stranded: dict[str, dict[str, str]] = {}  # the images that instances have left at the lost site
 
     def steps(self) -> list[Callable[[], None]]:
-        return [self.create_instances, self.protect, self.live_through_a_drill, self.revert_in_time, self.cut_replication,
-                self.change_disks_unreplicated, self.lose_site, self.accept_outdated_disks, self.reprotect, self.fail_back, self.switch_over]
+        return [self.create_instances, self.protect, self.live_through_a_drill, self.migrate_live, self.revert_in_time,
+                self.cut_replication, self.change_disks_unreplicated, self.lose_site, self.accept_outdated_disks, self.reprotect,
+                self.fail_back, self.switch_over]
 
     def each(self, *names: str) -> list[ProtectedInstance]:
         return [self.instances[name] for name in names]
@@ -129,6 +130,16 @@ class DiskStory:
         for instance in self.instances.values():
             instance.await_protected()
         say("ok   a rebuild, an image, a rescue and a shelve work during a drill, and the instances are protected again")
+
+    def migrate_live(self) -> None:
+        whole = self.instances["whole"]
+        with self.cloud.spare_host(HOME) as spare:
+            for host in spare, HOME_HOST:
+                whole.migrate_live(host)
+                whole.write()
+                whole.await_replicas(TARGET)
+        whole.await_protected()
+        say("ok   the replicas have followed two live migrations")
 
     def revert_in_time(self) -> None:
         """With snapshot mirroring, rbd-mirror misses the rollback of a disk."""
