@@ -2,6 +2,8 @@ package agent
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,9 +19,12 @@ import (
 )
 
 const (
-	checkServersFirst = time.Minute      // after the start, so that the node has caught up
+	checkServersTick  = time.Minute      // also the wait after the start, so that the node has caught up
 	checkServersEvery = 15 * time.Minute // a list of all servers is much work for Nova
 	checkServersLimit = 5 * time.Minute
+
+	// earlyCheckPause is the least pause before an early check, as a multiple of the last check's duration.
+	earlyCheckPause = 20
 )
 
 // serverCheck finds out on ordinary days which servers could not follow a forced failover.
@@ -63,14 +68,41 @@ func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// Run checks at intervals until ctx ends.
+// Run checks at intervals until ctx ends. It checks early once the last result is outdated.
 func (c *serverCheck) Run(ctx context.Context) error {
-	for wait := checkServersFirst; ticks.Sleep(ctx, wait) == nil; wait = checkServersEvery {
-		if c.nova != nil {
-			c.found.Store(c.check(ctx))
+	var began, ended time.Time
+	var checkedInputs string
+	for ticks.Sleep(ctx, checkServersTick) == nil {
+		if c.nova == nil {
+			continue
 		}
+		inputs := serverCheckInputs(c.state())
+		pause := checkServersEvery
+		if inputs != checkedInputs {
+			pause = min(pause, earlyCheckPause*ended.Sub(began))
+		}
+		if time.Since(ended) < pause {
+			continue
+		}
+		began = time.Now()
+		c.found.Store(c.check(ctx))
+		ended = time.Now()
+		checkedInputs = inputs
 	}
 	return nil
+}
+
+// serverCheckInputs returns a digest that changes with a failover, a run, or the protection of Nova's disks.
+func serverCheckInputs(state *fsm.State) string {
+	digest := sha256.New()
+	for cl := range state.Clusters() {
+		run, _ := state.OpenRun(cl.Name)
+		_, _ = fmt.Fprintln(digest, cl.Name, cl.Epoch, run.ID, run.State, state.IsReprotected(cl.Name))
+	}
+	for v := range state.Disks() {
+		_, _ = fmt.Fprintln(digest, v.ID, v.Disk.Owner.Stage, v.Disk.Owner.Generation)
+	}
+	return string(digest.Sum(nil))
 }
 
 // check judges the clusters of this node. It leaves Nova to a run that is at work.

@@ -88,3 +88,57 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 		}
 	})
 }
+
+// slowNova counts its lists of servers, each of which takes a while.
+type slowNova struct {
+	*novatest.Nova
+
+	takes time.Duration
+	lists atomic.Int64
+}
+
+func (n *slowNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	n.lists.Add(1)
+	time.Sleep(n.takes)
+	return n.Nova.Servers(ctx, since)
+}
+
+func TestServersAreCheckedEarlyAfterAChangeIfNovaIsQuick(t *testing.T) {
+	t.Parallel()
+	for takes, want := range map[time.Duration]int64{time.Second: 2, 30 * time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			const host = "n1@ceph"
+			var current atomic.Pointer[fsm.State]
+			var commands []fsm.Command
+			commit := func(more ...fsm.Command) {
+				t.Helper()
+				commands = append(commands, more...)
+				state := fsm.NewState()
+				for _, cmd := range commands {
+					if err := state.Apply(fsm.Meta{Index: state.Index() + 1, Term: 1, At: fsm.TimeOf(time.Now())}, cmd); err != nil {
+						t.Fatal(err)
+					}
+				}
+				current.Store(state)
+			}
+			commit(
+				fsm.FinalizeFormat{Format: fsm.Format},
+				fsm.RegisterService{Host: host, Node: "n1", Cluster: "prod@ceph", Targets: []string{"b"}},
+				fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: fsm.DefaultBackendID},
+			)
+			nova := &slowNova{Nova: novatest.New(nil, "c1"), takes: takes}
+			check := &serverCheck{node: "n1", nova: nova, state: current.Load, logger: hclog.NewNullLogger()}
+			go func() { _ = check.Run(t.Context()) }()
+
+			time.Sleep(4 * time.Minute)
+			commit(fsm.RecordDisks{
+				Host: host, Epoch: 1, Owner: fsm.DiskOwner{ID: "web", Host: "c1", Stage: fsm.DisksReplicated},
+				Disks: []fsm.FoundDisk{{ID: "root", Name: "web_disk", Size: 1, Replicated: true}},
+			})
+			time.Sleep(4 * time.Minute)
+			if got := nova.lists.Load(); got != want {
+				t.Errorf("a Nova that needs %v has listed its servers %d times, want %d", takes, got, want)
+			}
+		})
+	}
+}
