@@ -591,10 +591,10 @@ stack-disks: ceph-programs ## In the cloud of make stack, instances that boot fr
 	for mode in $(MODES); do scripts/cloud/stack disks -mirroring=$$mode; done
 
 .PHONY: stack-guards
-stack-guards: ceph-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them; needs root
+stack-guards: ceph-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them, for each of IMAGES_TYPES; needs root
 	$(INSTALL) $(NEEDS_stack)
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
-	scripts/cloud/stack guards
+	for images in $(IMAGES_TYPES); do scripts/cloud/stack guards -images=$$images; done
 
 ##@ Screens and monitoring
 .PHONY: terminal

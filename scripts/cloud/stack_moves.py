@@ -40,7 +40,7 @@ class Forecast:
     def expect_no_old_disks(self, site: str) -> None:
         for instance in self.instances:
             arrives = self.verdicts[instance.name]["outlook"] == "follows" and instance.host() != COMPUTE_HOSTS[site]
-            old = self.cloud.ceph.nova_disks(site, instance.id)
+            old = set(self.cloud.ceph.nova_disks(site, instance.id)) - set(self.verdicts[instance.name].get("disks", []))
             expect(not arrives or not old, f"{instance.name} would start on its old disks {old}")
 
     def expect_outcome(self, run: Any, site: str) -> None:

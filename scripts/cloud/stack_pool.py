@@ -21,6 +21,13 @@ class NovaPool:
     def rbd(self, site: str, *arguments: str) -> str:
         return self.ceph.run(site, "rbd", *arguments)
 
+    def prepare(self) -> None:
+        """Sets up the mirroring and the trash, as the manual says."""
+        self.type_at_both_sites("rbd mirror pool enable")
+        self.make_peers()
+        self.type_at_both_sites("rbd config pool set")
+        self.type_at_both_sites("rbd trash purge schedule")
+
     def type_at_both_sites(self, beginning: str) -> None:
         """Runs the manual's commands, which stand in a numbered list."""
         for site in HOME, TARGET:

@@ -82,10 +82,7 @@ class DiskStory:
 
         # An earlier evacuation has left a config drive at the target.
         self.pool.rbd(TARGET, "create", "--size", "1M", f"{NOVA_POOL}/{whole.root}.config")
-        self.pool.type_at_both_sites("rbd mirror pool enable")
-        self.pool.make_peers()
-        self.pool.type_at_both_sites("rbd config pool set")
-        self.pool.type_at_both_sites("rbd trash purge schedule")
+        self.pool.prepare()
         type_from_manual(lab, "nova-disks.md", "   lockstep instances protect prod@ceph --all --dry-run".replace("prod@ceph", self.console.name),
                          ". ./openrc", cluster=self.console.name)
         whole.expect_unprotected()

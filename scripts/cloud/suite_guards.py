@@ -8,6 +8,8 @@ from nodes import TARGET
 from stack_cloud import Cloud
 from stack_hosts import COMPUTE_HOSTS, HOME
 from stack_instance import LOCAL_ROOT, VOLUME, Instance, Kind
+from stack_pool import NovaPool
+from stack_protected import ProtectedInstance
 from suite_stack import HOME_HOST, Story
 
 KINDS = {
@@ -19,9 +21,12 @@ STOPPED, GONE = "T", ""  # states of a process
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
-    story = GuardedStory(Cloud(lab, options.images, guards=True))
+    mirroring = options.mirroring if options.images == "rbd" else None
+    story = GuardedStory(Cloud(lab, options.images, guards=True, mirroring=mirroring))
     story.enforce()
     story.create_instances(KINDS)
+    if story.in_pool:
+        story.protect_an_instance()
     story.rehearse()
     story.arm_policy()
     story.isolate_site()
@@ -39,8 +44,11 @@ class GuardedStory(Story):
         states = [line[0] for line in listed if "qemu-system" in line and f"-uuid {instance.id}" in line]
         return "".join(states)
 
-    def guarded_processes(self) -> list[str]:
-        return [self.process_state(self.instances[name]) for name in ("db", "rebooted")]
+    def running_instances(self) -> list[Instance]:
+        return [instance for name, instance in self.instances.items() if name != "spare"]
+
+    def guarded_processes(self) -> set[str]:
+        return {self.process_state(instance) for instance in self.running_instances()}
 
     def expect_no_reset(self) -> None:
         for host in COMPUTE_HOSTS.values():
@@ -51,12 +59,22 @@ class GuardedStory(Story):
         self.console.type("guard", "enforce", "--all")
         expect([g["enforcing"] for g in self.guards().values()] == [True, True], f"the guards are {self.guards()}")
 
+    def protect_an_instance(self) -> None:
+        """It has no volume, so the guard must recognize it by its disk in Nova's pool."""
+        instance = ProtectedInstance(self.cloud, "protected", Kind((LOCAL_ROOT,)))
+        instance.await_status("ACTIVE")
+        instance.write()
+        self.cloud.tenant.must("nova", "POST", f"/servers/{instance.id}/metadata", {"metadata": {"dr": "yes"}})
+        NovaPool(self.cloud).prepare()
+        self.console.type("instances", "protect", self.console.name, "--property", "dr=yes", "--yes", "--wait")
+        until("the guards to confirm their orders", lambda: all(g["confirmed"] for g in self.guards().values()))
+        self.instances[instance.name] = instance
+
     def rehearse(self) -> None:
         self.cloud.hosts.run(HOME_HOST, f"{self.cloud.lab.programs}/lockstep guard rehearse --yes")
-        for name in "db", "rebooted":
-            instance = self.instances[name]
+        for instance in self.running_instances():
             before = instance.records
-            expect(instance.read_in_guest() == before, f"{name} has not continued where it was paused")
+            expect(instance.read_in_guest() == before, f"{instance.name} has not continued where it was paused")
             instance.await_status("ACTIVE")
             instance.write()
         say("ok   the guests continue after a rehearsal")
@@ -82,7 +100,7 @@ class GuardedStory(Story):
 
         self.cloud.hosts.set_link(HOME_HOST, "down")
         self.console.lose("node1")
-        until("the guard to stop the guests", lambda: self.guarded_processes() == [STOPPED, STOPPED])
+        until("the guard to stop the guests", lambda: self.guarded_processes() == {STOPPED})
         expect(not self.console.get("/v1/failovers")["failovers"], "a failover has begun before the guests have stopped")
         say("ok   the guests have stopped before any failover")
         self.cloud.tenant.must("nova", "POST", f"/servers/{self.instances['rebooted'].id}/action", {"reboot": {"type": "HARD"}})
@@ -91,16 +109,19 @@ class GuardedStory(Story):
         run: Any = until("the policy's run", run_has_ended, 5 * PATIENCE)
         expect(run["policy"] == "home" and run["fenced_hosts"] == [HOME_HOST], f"the run is {run}")
         forecast.expect_outcome(run, TARGET)
-        expect(self.guarded_processes() == [STOPPED, STOPPED], f"the old guests are {self.guarded_processes()}")
+        expect(self.guarded_processes() == {STOPPED}, f"the old guests are {self.guarded_processes()}")
         self.expect_no_reset()
 
     def reconnect_host(self) -> None:
         self.cloud.hosts.set_link(HOME_HOST, "up")
         until("the guard to confirm its fence", lambda: self.guards()[HOME_HOST]["confirmed"])
-        expect(self.guarded_processes() == [GONE, GONE], f"the old guests are {self.guarded_processes()}")
-        expect(self.process_state(self.local) not in (STOPPED, GONE), "the guest without volumes does not run")
+        expect(self.guarded_processes() == {GONE}, f"the old guests are {self.guarded_processes()}")
+        if self.in_pool:  # the guard cannot tell which disks in Nova's pool are replicated
+            expect(self.process_state(self.local) == GONE, "the guest with an unselected disk in Nova's pool is still there")
+        else:
+            expect(self.process_state(self.local) not in (STOPPED, GONE), "the guest without volumes does not run")
         expect(not self.cloud.hosts.run(HOME_HOST, "pgrep -f '[n]ova.cmd.compute' || :"), "on_fence has not stopped nova-compute")
-        say("ok   the fenced host has destroyed the old guests, and kept the one without volumes")
+        say("ok   the fenced host has destroyed the old guests that can write to replicated data")
 
     def readmit_and_fail_back(self) -> None:
         self.cloud.lab.revive("node1")
