@@ -1,4 +1,4 @@
-"""Explains that the Ceph user lacks access to a separate data pool, like driverhost/rbd/datapool.go."""
+"""Explains that the Ceph user lacks access to a separate data pool, like driverhost/rbd/access.go."""
 import contextlib
 from collections.abc import Iterator
 from typing import Any

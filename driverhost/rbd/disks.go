@@ -55,7 +55,7 @@ func (t *twoPools) InspectDisks(ctx context.Context, req driverhost.DisksRequest
 				continue
 			}
 			if err != nil {
-				return result, err
+				return result, explainGlancePool(name, err)
 			}
 			result.Disks = append(result.Disks, disk)
 			driverhost.ReportProgress(ctx)
@@ -195,7 +195,7 @@ func (s *site) trashFault() driverhost.SetupFault {
 		Code:      driverhost.SetupNovaPool,
 		BackendID: s.id,
 		Message:   fmt.Sprintf("pool %s at site %s has no trash, so a disk that Nova deletes by mistake would be lost", s.cfg.Pool, s.id),
-		Remedy:    fmt.Sprintf("run rbd config pool set %s %s true", s.cfg.Pool, trashOption),
+		Remedy:    fmt.Sprintf("run rbd config pool set %s %s true, and likewise set %[2]s_expire_seconds to 86400", s.cfg.Pool, trashOption),
 	}
 }
 

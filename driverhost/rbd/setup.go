@@ -125,7 +125,7 @@ func (s *site) setupFaults(own, other siteView) (faults []driverhost.SetupFault)
 	case !receives, own.setup.hasDaemon && !otherSends:
 		add(driverhost.SetupPeer,
 			fmt.Sprintf("pool %s has no mirroring peer that sends from site %s to site %s", s.cfg.Pool, other.site, s.id),
-			"run rbd mirror pool peer bootstrap create, and import its token at the other site with --direction rx-tx")
+			fmt.Sprintf("run rbd mirror pool peer bootstrap create %s, and import its token at the other site with --direction rx-tx", s.cfg.Pool))
 	case !own.setup.hasDaemon && daemonCanJoin:
 		add(driverhost.SetupMirrorDaemon,
 			fmt.Sprintf("no rbd-mirror daemon replicates into pool %s", s.cfg.Pool),

@@ -39,9 +39,10 @@ type site struct {
 	pool         *pool        // nil if not connected
 	dialing      *dialAttempt // the running attempt to connect, or nil
 	closed       bool
+	wasDenied    bool           // the last connection had no right to the pool
 	asked        time.Time      // when the oldest running read of the report began
 	answeredLate time.Time      // when a read of the report last ended too late
-	retired      []*pool        // blocklisted connections; calls may still use them
+	retired      []*pool        // blocklisted or denied connections; calls may still use them
 	users        sync.WaitGroup // calls that use a connection
 	sampleAfter  string         // the image id after which sampleImages reads
 	contents     siteContents
@@ -99,7 +100,7 @@ func (s *site) connect(ctx context.Context) (*pool, error) {
 }
 
 func (s *site) dial(d *dialAttempt) {
-	p, err := openPool(s.cfg, s.names, operationTimeout)
+	p, err := s.open()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -110,9 +111,26 @@ func (s *site) dial(d *dialAttempt) {
 	} else {
 		d.pool = p
 		s.pool = p
+		s.wasDenied = false
 	}
 	s.dialing = nil
 	close(d.done)
+}
+
+// open makes a new connection. It checks the access only after a denial, because that read waits for an OSD.
+func (s *site) open() (*pool, error) {
+	s.mu.Lock()
+	wasDenied := s.wasDenied
+	s.mu.Unlock()
+	p, err := openPool(s.cfg, s.names, operationTimeout)
+	if err != nil || !wasDenied {
+		return p, err
+	}
+	if err := p.checkAccess(s.cfg); err != nil {
+		p.close()
+		return nil, err
+	}
+	return p, nil
 }
 
 func (s *site) errClosed() error {
@@ -186,7 +204,8 @@ func (p *pool) close() {
 }
 
 // withPool calls do with the connection. If another member has blocklisted this one, the next call
-// connects again. Its token then decides whether it may still change anything.
+// connects again. Its token then decides whether it may still change anything. So does the next call
+// after Ceph has denied the pool, because only a new connection gets corrected rights at once.
 func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 	p, err := s.connect(ctx)
 	if err != nil {
@@ -201,15 +220,27 @@ func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 	s.mu.Unlock()
 	defer s.users.Done()
 	err = do(p)
-	if cephCode(err) == codeBlocklisted {
-		s.mu.Lock()
-		if s.pool == p {
-			s.retired = append(s.retired, p)
-			s.pool = nil
+	switch cephCode(err) {
+	case codeBlocklisted:
+		s.retire(p, err)
+	case codeDenied:
+		if denial := p.checkAccess(s.cfg); denial != nil {
+			s.retire(p, denial)
+			err = fmt.Errorf("site %s: %w", s.id, denial)
 		}
-		s.mu.Unlock()
 	}
 	return withErrno(err)
+}
+
+// retire makes the next call connect again.
+func (s *site) retire(p *pool, cause error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pool == p {
+		s.retired = append(s.retired, p)
+		s.pool = nil
+		s.wasDenied = cephCode(cause) == codeDenied
+	}
 }
 
 // bind notes which storage the site must have. An empty identity changes nothing.
