@@ -24,19 +24,18 @@ class NovaPool:
     def prepare(self) -> None:
         """Sets up the mirroring and the trash, as the manual says."""
         self.type_at_both_sites("rbd mirror pool enable")
-        self.make_peers()
+        self.type_at(HOME, "rbd mirror pool peer bootstrap create")
+        self.type_at(TARGET, "rbd mirror pool peer bootstrap import")
         self.type_at_both_sites("rbd config pool set")
         self.type_at_both_sites("rbd trash purge schedule")
 
     def type_at_both_sites(self, beginning: str) -> None:
-        """Runs the manual's commands, which stand in a numbered list."""
         for site in HOME, TARGET:
-            type_from_manual(self.cloud.lab, "nova-disks.md", "   " + beginning, f"export CEPH_CONF={self.ceph.conf(site)}")
+            self.type_at(site, beginning)
 
-    def make_peers(self) -> None:
-        token = self.cloud.lab.dir / "peer-token"
-        token.write_text(self.rbd(HOME, "mirror", "pool", "peer", "bootstrap", "create", "--site-name", "a", NOVA_POOL))
-        self.rbd(TARGET, "mirror", "pool", "peer", "bootstrap", "import", "--site-name", "b", "--direction", "rx-tx", NOVA_POOL, str(token))
+    def type_at(self, site: str, beginning: str) -> None:
+        """Runs the manual's commands, which stand in a numbered list."""
+        type_from_manual(self.cloud.lab, "nova-disks.md", "   " + beginning, f"export CEPH_CONF={self.ceph.conf(site)}")
 
     def set_direction(self, site: str, direction: str) -> None:
         """With tx-only, the site receives nothing, as if the link were cut."""
