@@ -185,6 +185,10 @@ type Config struct {
 	// cluster to a target. It must not wait for Nova. The plan is empty if nothing is known, as with nil.
 	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan
 
+	// LastUnselectedServers returns the ids of the instances for which that check has found only disks of Nova, and
+	// no records of them. It must not wait for Nova. Nil means none.
+	LastUnselectedServers func() []string
+
 	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
 	RenewCertificate func(certificate []byte) error
 
@@ -317,6 +321,7 @@ func (s *Server) addSurfaces() error {
 		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
 		BackupCatalogs: s.cfg.BackupCatalogs, HourlyLags: s.cfg.HourlyLags, Measured: s.measured, LastServerPlan: s.cfg.LastServerPlan,
+		LastUnselectedServers: s.cfg.LastUnselectedServers,
 	}); err != nil {
 		return err
 	}
@@ -391,6 +396,9 @@ func (cfg *Config) setDriverDefaults() {
 	}
 	if cfg.LastServerPlan == nil {
 		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return servers.Plan{} }
+	}
+	if cfg.LastUnselectedServers == nil {
+		cfg.LastUnselectedServers = func() []string { return nil }
 	}
 	if cfg.Replication == nil {
 		cfg.Replication = func(string) []Replication { return nil }

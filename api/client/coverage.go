@@ -10,7 +10,11 @@ type Coverage struct {
 
 	Volumes  ProtectionCount `json:"volumes"`
 	Unsynced int             `json:"unsynced"` // the unknown volumes that are new or changed, and await their next sync
-	Servers  ProtectionCount `json:"servers"`  // only those with a volume of the cluster
+	Servers  ProtectionCount `json:"servers"`  // only those with a volume or a selected disk of the cluster
+
+	// UnselectedServers have only disks of Nova that no cluster replicates. They belong to no cluster, so each
+	// one shows the same number. It is 0 until the node's periodic check has listed them.
+	UnselectedServers int `json:"unselected_servers,omitempty"`
 
 	StaleAttachments int `json:"stale_attachments"` // they lead to a former primary
 
@@ -38,4 +42,6 @@ type FailoverSummary struct {
 	Lag         string `json:"lag,omitempty"`           // as in [Failover.LostWrites]
 	MayLoseMore bool   `json:"may_lose_more,omitempty"` // its record names losses that Lag does not cover
 	LeftBehind  uint64 `json:"left_behind,omitempty"`   // as in [FailoverResults.NotFollowed]
+
+	LeftBehindDisks uint64 `json:"left_behind_disks,omitempty"` // as in [FailoverResults].Disks
 }

@@ -17,6 +17,13 @@ const (
 	DisksReplicated = "replicated"
 )
 
+// The stages into which a failover can put an instance's disks.
+const (
+	DisksLeftBehind     = "left_behind"      // only another site has the current disks
+	DisksPending        = "failover_pending" // a forced failover could not read a replica
+	DisksNotReprotected = "not_reprotected"  // the disks have failed over, and the former primary does not follow yet
+)
+
 // DiskSelection says for which instances a cluster replicates the disks that Nova keeps itself. An instance
 // is selected if it meets any condition.
 type DiskSelection struct {
@@ -36,14 +43,22 @@ type DiskReplication struct {
 	Instances []InstanceDisks `json:"instances"` // the first 1000: those with a problem, and then by stage
 
 	// These count all instances.
-	Waiting    int `json:"waiting"`
-	Flattening int `json:"flattening"`
-	Copying    int `json:"copying"`
-	Replicated int `json:"replicated"`
-	Problems   int `json:"problems"`  // in any stage
-	Advancing  int `json:"advancing"` // neither replicated nor with a problem
+	LeftBehind     int `json:"left_behind"`
+	Pending        int `json:"failover_pending"`
+	NotReprotected int `json:"not_reprotected"`
+	Waiting        int `json:"waiting"`
+	Flattening     int `json:"flattening"`
+	Copying        int `json:"copying"`
+	Replicated     int `json:"replicated"`
+	Problems       int `json:"problems"`  // in any stage
+	Advancing      int `json:"advancing"` // neither replicated nor with a problem
 
 	SharedBytes int64 `json:"shared_bytes"` // what is left to flatten
+}
+
+// Total returns the number of instances in all stages.
+func (r DiskReplication) Total() int {
+	return r.LeftBehind + r.Pending + r.NotReprotected + r.Waiting + r.Flattening + r.Copying + r.Replicated
 }
 
 // InstanceDisks is an instance with the disks that Nova keeps for it.
@@ -85,6 +100,10 @@ type DiskPlan struct {
 	Keep     int `json:"keep"`
 	Stop     int `json:"stop"`
 	Problems int `json:"problems"` // of those that start or stop
+
+	// Unmeasured counts the replicated instances with a disk whose protection is unknown, as it is
+	// until the driver's next measurement.
+	Unmeasured int `json:"unmeasured"`
 
 	Cost     *DiskCost `json:"cost,omitempty"`    // only if it was asked for
 	Problem  string    `json:"problem,omitempty"` // why the driver would replicate no further disk

@@ -165,6 +165,8 @@ type FailoverResults struct {
 	Volumes []FailedVolume `json:"volumes"` // the first ones that did not follow
 
 	Unreplicated uint64 `json:"unreplicated"` // volumes left at another site because they are not replicated
+
+	Disks uint64 `json:"disks,omitempty"` // how many of Volumes are disks of Nova that still exist
 }
 
 // NotFollowed returns how many volumes did not follow, for any reason.

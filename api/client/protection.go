@@ -61,7 +61,7 @@ const (
 	CauseComputeHostDown = "compute_host_down" // Nova reports the instance's compute host down, which alone starts no failover
 	CauseDeleted         = "deleted"           // recovery would delete the instance to release its volumes
 	CauseNoVolumes       = "no_volumes"        // the instance has no Lockstep volume
-	CauseDisksUnselected = "disks_unselected"  // the instance has only disks in Nova's Ceph pool, and they are not replicated
+	CauseDisksUnselected = "disks_unselected"  // the instance has disks in Nova's Ceph pool, and they are not replicated
 	CauseDisksWaiting    = "disks_waiting"     // a problem keeps the instance's disks from being replicated
 	CauseDisksFlattening = "disks_flattening"  // a disk of the instance still shares data with its image, so it has no replica yet
 	CauseDisksCopying    = "disks_copying"     // the first copy of the instance's disks has not ended

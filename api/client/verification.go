@@ -20,6 +20,9 @@ type Verification struct {
 	Overdue    int `json:"overdue"`
 	Differing  int `json:"differing"`
 
+	Disks        int `json:"disks,omitempty"`         // how many of all these are disks of Nova
+	OverdueDisks int `json:"overdue_disks,omitempty"` // likewise, of the overdue ones
+
 	Requested        int       `json:"requested"` // volumes for which a request is open
 	OldestVerifiedAt time.Time `json:"oldest_verified_at,omitzero"`
 

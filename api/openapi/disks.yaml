@@ -16,7 +16,9 @@ paths:
   /v1/clusters/{name}/disks/plan:
     get:
       summary: Show what a selection of instances would change and cost
-      description: It asks Nova and the storage, and leaves out the instances for which Nova keeps no disk.
+      description: >-
+        It asks Nova and the storage, and leaves out the instances for which Nova keeps no disk.
+        It refuses a newly selected project that has no instance, unless that looks like an ID of Keystone.
       query: [disks_all, disks_projects, disks_property, disks_rate, disks_cost, consistency]
       answers: {200: disk_plan}
       responses: {"409": {$ref: "#/components/responses/v1_409"}}
@@ -39,6 +41,9 @@ components:
         cluster: text
         selection: disk_selection
         instances: {is: [instance_disks], description: "The first 1000: those with a problem, and then by stage."}
+        left_behind: {is: number, description: Only another site has their current disks.}
+        failover_pending: {is: number, description: A forced failover could not read one of their replicas.}
+        not_reprotected: {is: number, description: "Their disks have failed over, and the former primary does not follow yet."}
         waiting: number
         flattening: number
         copying: number
@@ -52,7 +57,7 @@ components:
         name: text
         project: text
         host: {is: text, description: Empty if Nova no longer knows the instance.}
-        stage: {type: string, enum: [waiting, flattening, copying, replicated]}
+        stage: {type: string, enum: [left_behind, failover_pending, not_reprotected, waiting, flattening, copying, replicated]}
         problem: {is: text, description: Cause and remedy.}
         disks: [instance_disk]
     instance_disk:
@@ -72,6 +77,7 @@ components:
         keep: number
         stop: {is: number, description: Instances that are no longer selected.}
         problems: {is: number, description: Instances whose change needs an operator.}
+        unmeasured: {is: number, description: "Replicated instances with a disk whose protection is unknown, as it is until the driver's next measurement."}
         cost?: disk_cost
         problem?: {is: text, description: Why the driver would replicate no further disk.}
         warnings?: [text]

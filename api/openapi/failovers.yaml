@@ -80,7 +80,7 @@ components:
         switched_at: nullable_time
         finished_at: nullable_time
         epoch: {is: number, description: Epoch of the cluster after the switch; 0 before it.}
-        results: {record: {staged: number, failed: number, volumes: [failed_volume], unreplicated: number}}
+        results: {record: {staged: number, failed: number, volumes: [failed_volume], unreplicated: number, disks?: number}}
         members: [failover_member]
         index: number
         attempts: [failover_attempt]

@@ -32,7 +32,8 @@ components:
         age?: {is: duration, description: "Time since the count. Absent in a small deployment, where each request counts."}
         volumes: protection_count
         unsynced: {type: integer, description: "The unknown volumes that are new or changed, and await their next sync."}
-        servers: {is: protection_count, description: Only those with a volume of the cluster.}
+        servers: {is: protection_count, description: Only those with a volume or a selected disk of the cluster.}
+        unselected_servers?: {type: integer, description: "Instances that have only unreplicated disks of Nova, by the node's periodic check. All clusters show the same number."}
         stale_attachments: {type: integer, description: They lead to a former primary.}
         drills?: {is: [drill_coverage], description: For the drill that has passed at each site.}
     drill_coverage:
@@ -52,7 +53,8 @@ components:
         at: {type: string, format: date-time, description: "Of the switch, or else of its end."}
         lag?: {is: duration, description: The lost writes of a forced failover. Absent if unknown.}
         may_lose_more?: {const: true, description: Its record names losses that the lag does not cover.}
-        left_behind?: {type: integer, description: Volumes that did not follow.}
+        left_behind?: {type: integer, description: Volumes and disks of Nova that did not follow.}
+        left_behind_disks?: {type: integer, description: The disks among the first of them.}
     protection_cause:
       record:
         code: {is: text, description: Later releases may add codes.}

@@ -58,6 +58,8 @@ components:
         unverified: {is: number, description: Volumes without a verification while the state is not `on`.}
         overdue: number
         differing: number
+        disks?: {is: number, description: How many of all these are disks of Nova.}
+        overdue_disks?: {is: number, description: How many of the overdue ones are disks of Nova.}
         requested: {is: number, description: Volumes for which a request is open.}
         oldest_verified_at?: {type: string, format: date-time}
         allocated_bytes: {is: number, description: "Of all replicas, as far as they are measured."}

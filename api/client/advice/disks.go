@@ -20,6 +20,17 @@ func Bytes(n int64) string {
 	return fmt.Sprintf("%d MiB", (n+mebibyte-1)/mebibyte)
 }
 
+// VolumesAndDisks names a total that includes some of Nova's disks, or none. The adjective may be empty.
+func VolumesAndDisks[N int | uint64](total, disks N, adjective string) string {
+	switch {
+	case disks == 0:
+		return explain.Count(total, join(" ", adjective, "volume"))
+	case disks >= total:
+		return explain.Count(total, join(" ", adjective, "disk"))
+	}
+	return explain.Count(total, join(" ", adjective, "volume")) + " and disks"
+}
+
 // DiskSelection says which instances a selection matches.
 func DiskSelection(s client.DiskSelection) string {
 	if s.All {
@@ -40,7 +51,7 @@ func DiskSelection(s client.DiskSelection) string {
 
 // DiskProgress counts the instances by the stage of their disks.
 func DiskProgress(r client.DiskReplication) string {
-	text := fmt.Sprintf("%d of %s replicated", r.Replicated, explain.Count(r.Waiting+r.Flattening+r.Copying+r.Replicated, "instance"))
+	text := fmt.Sprintf("%d of %s replicated", r.Replicated, explain.Count(r.Total(), "instance"))
 	if r.Copying > 0 {
 		text += fmt.Sprintf(", %d copying", r.Copying)
 	}
@@ -49,6 +60,15 @@ func DiskProgress(r client.DiskReplication) string {
 	}
 	if r.Waiting > 0 {
 		text += fmt.Sprintf(", %d waiting", r.Waiting)
+	}
+	if r.NotReprotected > 0 {
+		text += fmt.Sprintf(", %d without replicas until the reprotect", r.NotReprotected)
+	}
+	if r.Pending > 0 {
+		text += fmt.Sprintf(", %d with a pending failover", r.Pending)
+	}
+	if r.LeftBehind > 0 {
+		text += fmt.Sprintf(", %d left behind by a failover", r.LeftBehind)
 	}
 	return text
 }

@@ -56,7 +56,7 @@ func GlanceAt(cl client.Cluster, state Sentence, policies []client.AutoPolicy) G
 		g.Verdict = state.continued("but " + worst.concern)
 		g.Verdict.Level = slices.MinFunc([]Level{state.Level, worst.Level}, CompareUrgency)
 	case state.Level == Good:
-		g.Verdict = withProtectedVolumes(state, cl)
+		g.Verdict = withUnselectedServers(withProtectedVolumes(state, cl), cl)
 	}
 	return g
 }
@@ -101,6 +101,16 @@ func withProtectedVolumes(s Sentence, clusters ...client.Cluster) Sentence {
 		return s.continued(fmt.Sprintf("and all %d volumes are protected", protected))
 	}
 	return s.continued("and " + countWithVerb(protected, 0) + " protected")
+}
+
+// withUnselectedServers adds to such a sentence the instances that belong to no cluster.
+func withUnselectedServers(s Sentence, clusters ...client.Cluster) Sentence {
+	for _, cl := range clusters {
+		if c := cl.Coverage; c != nil && c.UnselectedServers > 0 {
+			return s.continued("but " + countWithVerb(0, c.UnselectedServers) + " not protected")
+		}
+	}
+	return s
 }
 
 // continued adds a clause before the full stop.
@@ -159,7 +169,7 @@ func failoverFact(cl client.Cluster) Fact {
 		fact.More += "; any writes after the last contact are lost too"
 	}
 	if f.LeftBehind > 0 {
-		fact.More += "; " + volumesAndServers(int(f.LeftBehind), 0) + " stayed behind" //nolint:gosec // at most a few million
+		fact.More += "; " + VolumesAndDisks(f.LeftBehind, f.LeftBehindDisks, "") + " stayed behind"
 	}
 	return fact
 }

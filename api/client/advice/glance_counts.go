@@ -41,21 +41,39 @@ func volumesFact(cl client.Cluster) Fact {
 	return fact
 }
 
+// WholeProtection is the command that also lists the instances that belong to no cluster.
+const WholeProtection = "lockstep protection"
+
 // instancesFact is no concern for its unknown instances, because only some nodes ask Nova, and only at intervals.
+// Nor is it for the unselected ones, which an operator may have left out on purpose.
 func instancesFact(cl client.Cluster) Fact {
 	if cl.Coverage == nil {
 		return uncountedFact(FactInstances, cl)
 	}
 	n := cl.Coverage.Servers
 	fact := countFact(FactInstances, n)
-	fact.note(n.Unknown, "not confirmed by Nova")
 	fact.note(n.Exempt, "exempt")
+	fact.note(n.Unknown, "not confirmed by this node's periodic check yet; `lockstep protection` asks Nova now")
 	if n.Unprotected > 0 {
 		fact.concern = countWithVerb(0, n.Unprotected) + " not protected"
 	}
 	if n.Unprotected+n.Unknown > 0 {
 		fact.Command = "lockstep protection " + cl.Name
 	}
+
+	unselected := cl.Coverage.UnselectedServers
+	switch {
+	case unselected == 0:
+		return fact
+	case n.Protected+n.Unprotected+n.Unknown == 0:
+		fact.Text = fmt.Sprintf("%d with only Nova's disks not protected", unselected)
+	default:
+		fact.Text += fmt.Sprintf(", and %d more with only Nova's disks not protected", unselected)
+	}
+	if fact.Level == Good {
+		fact.Level = Unknown
+	}
+	fact.Command = WholeProtection
 	return fact
 }
 

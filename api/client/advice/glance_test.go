@@ -63,7 +63,19 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"Nova was not asked": {
 			func(c *client.Cluster) { c.Coverage.Servers = client.ProtectionCount{Unknown: 2} },
-			allProtected, "instances : 0 of 2 protected; 2 not confirmed by Nova",
+			allProtected, "instances : 0 of 2 protected; 2 not confirmed by this node's periodic check yet; `lockstep protection` asks Nova now",
+		},
+		"unselected instances": {
+			func(c *client.Cluster) { c.Coverage.UnselectedServers = 3 },
+			"good: c works on default, and all 4 volumes are protected, but 3 instances are not protected.",
+			"instances : 2 of 2 protected, and 3 more with only Nova's disks not protected;",
+		},
+		"only an unselected instance": {
+			func(c *client.Cluster) {
+				c.Coverage.Servers = client.ProtectionCount{}
+				c.Coverage.UnselectedServers = 1
+			},
+			"", "instances : 1 with only Nova's disks not protected;",
 		},
 		"a blocked instance": {
 			func(c *client.Cluster) { c.Coverage.Servers.Unprotected = 1 },

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,11 +14,7 @@ import (
 
 // ReplicationFaults returns a step for each setup fault of a cluster, and for each site with broken replicas.
 func ReplicationFaults(cl client.Cluster) []Step {
-	var steps []Step
-	for _, f := range cl.SetupFaults {
-		problem := explain.SetupProblem(preflight.SetupFault(f), cl.ActiveBackendID)
-		steps = append(steps, Step{Level: Warn, Problem: cl.Name + ": " + problem, Action: f.Remedy})
-	}
+	steps := SetupSteps(cl.Name, cl.ActiveBackendID, cl.SetupFaults)
 	// A link that fails as a whole has a step of its own.
 	for _, r := range cl.Replication {
 		if r.Healthy {
@@ -30,6 +27,41 @@ func ReplicationFaults(cl client.Cluster) []Step {
 		}
 	}
 	return steps
+}
+
+// SetupSteps returns a step for each setup fault. Several faults of Nova's pool share one, because a new pool has them all.
+func SetupSteps(cluster, activeSite string, faults []client.SetupFault) (steps []Step) {
+	isOfNovaPool := func(f client.SetupFault) bool { return f.Code == "nova_pool" }
+	ofNovaPool := filter(faults, isOfNovaPool)
+	isShared := len(ofNovaPool) > 1
+	for _, f := range faults {
+		if !isShared || !isOfNovaPool(f) {
+			problem := explain.SetupProblem(preflight.SetupFault(f), activeSite)
+			steps = append(steps, Step{Level: Warn, Problem: cluster + ": " + problem, Action: f.Remedy})
+		}
+	}
+	if isShared {
+		problem := fmt.Sprintf("%s: Nova's pool has %d problems, such as: %s", cluster, len(ofNovaPool), ofNovaPool[0].Message)
+		steps = append(steps, Step{Level: Warn, Problem: problem, Action: joinRemedies(ofNovaPool)})
+	}
+	return steps
+}
+
+// joinRemedies gives each remedy once, with the sites that need it.
+func joinRemedies(faults []client.SetupFault) (text string) {
+	var remedies []string
+	sites := map[string]string{}
+	for _, f := range faults {
+		remedy := cmp.Or(f.Remedy, "fix this: "+f.Message)
+		if !slices.Contains(remedies, remedy) {
+			remedies = append(remedies, remedy)
+		}
+		sites[remedy] = join(" and ", sites[remedy], f.BackendID)
+	}
+	for _, remedy := range remedies {
+		text = join("; ", text, "at "+sites[remedy]+", "+remedy)
+	}
+	return text
 }
 
 func isMisconfigured(cl client.Cluster, site string) bool {

@@ -24,7 +24,8 @@ func Summary(clusters []client.Cluster, states []Sentence) Sentence {
 	case len(states) == 1:
 		return states[0]
 	case len(troubled) == 0:
-		return withProtectedVolumes(say(Good, "All %d clusters work.", len(states)), clusters...)
+		allWork := say(Good, "All %d clusters work.", len(states))
+		return withUnselectedServers(withProtectedVolumes(allWork, clusters...), clusters...)
 	case len(troubled) == 1:
 		return troubled[0]
 	}

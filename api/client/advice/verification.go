@@ -26,7 +26,8 @@ func Verification(v client.Verification) Sentence {
 	if total == 0 {
 		return say(Unknown, "%s: no volume has a replica to verify; a former primary is verified once it is reprotected", v.Cluster)
 	}
-	parts := []string{fmt.Sprintf("%s: %d of %s verified within %s", v.Cluster, v.Verified, explain.Count(total, "replicated volume"), LongSpan(v.Period))}
+	replicated := VolumesAndDisks(total, v.Disks, "replicated")
+	parts := []string{fmt.Sprintf("%s: %d of %s verified within %s", v.Cluster, v.Verified, replicated, LongSpan(v.Period))}
 	level := Good
 	if v.Pending > 0 {
 		level = Busy
@@ -61,7 +62,7 @@ func VerificationWarnings(v client.Verification) (warnings []string) {
 	show := "lockstep cluster verification show " + v.Cluster
 	if v.Overdue > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s: verification is overdue for %s; to see why, type: %s",
-			v.Cluster, explain.Count(v.Overdue, "volume"), show))
+			v.Cluster, VolumesAndDisks(v.Overdue, v.OverdueDisks, ""), show))
 	}
 	if v.TooLarge {
 		warnings = append(warnings, TooLargeToVerify(v))

@@ -62,8 +62,15 @@ func (c *Census) storageWarnings() []string {
 	var warnings []string
 	for _, name := range slices.Sorted(maps.Keys(c.Covers)) {
 		cl, _ := c.State.Cluster(name)
+		var faults []client.SetupFault
 		for _, fault := range c.Covers[name].SetupFaults() {
-			warnings = append(warnings, name+": "+explain.SetupFault(fault, cl.ActiveBackendID))
+			faults = append(faults, client.SetupFault(fault))
+		}
+		for _, step := range advice.SetupSteps(name, cl.ActiveBackendID, faults) {
+			if step.Action != "" {
+				step.Problem += "; to fix it: " + step.Action
+			}
+			warnings = append(warnings, step.Problem)
 		}
 		groups := slices.DeleteFunc(c.State.InconsistentGroups(name, ""), func(g fsm.Group) bool { return !c.counts(g.ProjectID) })
 		for i, g := range groups {

@@ -11,7 +11,8 @@ import (
 
 // Coverage counts the verdicts of [Census.Take] for each cluster, by name. In place of Nova it asks lastPlan,
 // which returns the last forecast for the forced failover of a cluster to a target, or an empty one.
-func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.Plan) map[string]*client.Coverage {
+// unselected has the ids of the servers that had no volume and no recorded disk at that time.
+func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.Plan, unselected []string) map[string]*client.Coverage {
 	all := map[string]*client.Coverage{}
 	f := forecast{verdicts: map[trip]*servers.Verdict{}}
 	for name := range c.Covers {
@@ -30,7 +31,13 @@ func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.
 		}
 	}
 
-	for id, disks := range c.disks(&f) {
+	disksByServer := c.disks(&f)
+	stillUnselected := slices.DeleteFunc(slices.Clone(unselected), func(id string) bool { return len(disksByServer[id]) > 0 })
+	for _, coverage := range all {
+		coverage.UnselectedServers = len(stillUnselected)
+	}
+
+	for id, disks := range disksByServer {
 		verdict := c.judgeServer(&f, id, disks).Verdict
 		var counted []string
 		for _, d := range disks {

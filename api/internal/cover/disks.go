@@ -19,7 +19,10 @@ const MaxDiskOwners = 1000
 func DiskReplication(state *fsm.State, cluster string) client.DiskReplication {
 	cl, _ := state.Cluster(cluster)
 	view := client.DiskReplication{Cluster: cluster, Selection: DiskSelection(cl.Disks), Instances: DiskOwners(state, cluster)}
-	stages := []string{client.DisksWaiting, client.DisksFlattening, client.DisksCopying, client.DisksReplicated}
+	stages := []string{
+		client.DisksLeftBehind, client.DisksPending, client.DisksNotReprotected,
+		client.DisksWaiting, client.DisksFlattening, client.DisksCopying, client.DisksReplicated,
+	}
 	inStage := map[string]int{}
 	for _, in := range view.Instances {
 		inStage[in.Stage]++
@@ -32,6 +35,9 @@ func DiskReplication(state *fsm.State, cluster string) client.DiskReplication {
 			view.SharedBytes += d.SharedBytes
 		}
 	}
+	view.LeftBehind = inStage[client.DisksLeftBehind]
+	view.Pending = inStage[client.DisksPending]
+	view.NotReprotected = inStage[client.DisksNotReprotected]
 	view.Waiting = inStage[client.DisksWaiting]
 	view.Flattening = inStage[client.DisksFlattening]
 	view.Copying = inStage[client.DisksCopying]
@@ -74,6 +80,7 @@ func DiskOwners(state *fsm.State, cluster string) []client.InstanceDisks {
 			})
 		}
 		in := &all[len(all)-1]
+		addFailoverEffect(in, state, &cl, &v)
 		in.Disks = append(in.Disks, client.InstanceDisk{
 			ID: v.ID, Name: v.Name, DisplayName: explain.VolumeName(&v), Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes,
 		})
@@ -84,6 +91,38 @@ func DiskOwners(state *fsm.State, cluster string) []client.InstanceDisks {
 	return all
 }
 
+// awaitsReprotect is the problem of disks that have failed over.
+const awaitsReprotect = "the former primary receives no copy until it is reprotected: take the next step of `lockstep status`"
+
+// addFailoverEffect replaces the recorded stage of an instance if a failover has left one of its disks without a replica.
+func addFailoverEffect(in *client.InstanceDisks, state *fsm.State, cl *fsm.Cluster, v *fsm.Volume) {
+	switch {
+	case in.Stage == client.DisksLeftBehind:
+	case v.PendingAt != "":
+		in.Stage = client.DisksPending
+		in.Problem = "the failover could not read a replica at " + v.PendingAt + ": take the next step of `lockstep status`"
+	case v.Missed(), !v.Replicated && v.Site != cl.ActiveBackendID:
+		in.Stage = client.DisksLeftBehind
+		in.Problem = cmp.Or(v.Disk.Owner.Problem, "a failover has left the disks at another site: see `lockstep protection "+cl.Name+"`")
+	case in.Stage == client.DisksReplicated && !state.IsReprotected(cl.Name):
+		in.Stage = client.DisksNotReprotected
+		in.Problem = cmp.Or(in.Problem, awaitsReprotect)
+	}
+}
+
+// UnmeasuredInstances counts the replicated instances of a cluster with a disk whose protection is unknown.
+func (c *Census) UnmeasuredInstances(cluster string) int {
+	unmeasured := map[string]bool{}
+	for v := range c.State.Disks() {
+		owner := &v.Disk.Owner
+		isReplicated := clusterOf(&v) == cluster && owner.Stage == fsm.DisksReplicated && owner.Problem == ""
+		if isReplicated && c.Covers[cluster].Best(&v).Cause.Doubtful() {
+			unmeasured[owner.ID] = true
+		}
+	}
+	return len(unmeasured)
+}
+
 // diskProblem returns what an operator must do for the disks of an instance, or "".
 func diskProblem(state *fsm.State, cl *fsm.Cluster, owner *fsm.DiskOwner) string {
 	switch {
@@ -92,7 +131,7 @@ func diskProblem(state *fsm.State, cl *fsm.Cluster, owner *fsm.DiskOwner) string
 	case owner.Stage == fsm.DisksFlattening && cl.Frozen:
 		return "no disk is flattened while the cluster is frozen: run `lockstep cluster thaw " + cl.Name + "`"
 	case owner.Stage == fsm.DisksCopying && !state.IsReprotected(cl.Name):
-		return "the former primary receives no copy until it is reprotected: take the next step of `lockstep status`"
+		return awaitsReprotect
 	}
 	return ""
 }

@@ -94,9 +94,13 @@ func (c *Census) targets(cluster string) []string {
 // causeWithoutVolumes returns why a server that belongs to no cluster is not protected.
 func (f *forecast) causeWithoutVolumes(s *servers.Server) client.Cause {
 	if f.novaDisks == servers.DisksInSitePool && s != nil && s.LocalDisk {
-		return client.Cause{Code: client.CauseDisksUnselected, Verdict: client.Unprotected, Message: "the disks in Nova's pool are not replicated"}
+		return unselectedDisks()
 	}
 	return client.Cause{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}
+}
+
+func unselectedDisks() client.Cause {
+	return client.Cause{Code: client.CauseDisksUnselected, Verdict: client.Unprotected, Message: "the disks in Nova's pool are not replicated"}
 }
 
 // causes returns the obstacles and doubts of a trip. It omits obstacles about a volume if ofVolumes,
@@ -113,10 +117,13 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
 	}
 	add := func(n servers.Note, verdict string) {
-		if lacksReplicas && n.AboutNovaDisk() {
-			return
+		switch {
+		case lacksReplicas && n.AboutNovaDisk():
+		case n.Code == "local_disk" && f.novaDisks == servers.DisksInSitePool && !f.isHostDown(v.Host):
+			all = append(all, unselectedDisks())
+		default:
+			all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
 		}
-		all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
 	}
 	for _, n := range v.Obstacles {
 		switch {

@@ -34,6 +34,18 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 		TooLarge: v.State == preflight.VerificationOn && passTime > v.Policy.Period,
 		Repairs:  v.Repairs, RepairedBytes: v.RepairedBytes,
 	}
+	for disk := range state.Disks() {
+		if clusterOf(&disk) != cluster || !include(&disk) {
+			continue
+		}
+		result := v.Of(&disk).Result
+		if result != "" {
+			view.Disks++
+		}
+		if result == preflight.Overdue {
+			view.OverdueDisks++
+		}
+	}
 	for _, r := range sum.Problems {
 		view.Problems = append(view.Problems, client.VerifiedReplica{
 			VolumeID: r.VolumeID, Site: r.Site, Result: string(r.Result), VerifiedAt: r.VerifiedAt.Time(), Detail: r.Detail,

@@ -54,6 +54,8 @@ func detailsOf(cluster string, fact advice.Fact) string {
 	switch {
 	case fact.Name == advice.FactVolumes:
 		return linkTo("volumes", client.ProtectionQuery{Cluster: cluster, All: true})
+	case fact.Command == advice.WholeProtection:
+		return linkTo("protection", client.ProtectionQuery{})
 	case fact.Name == advice.FactInstances:
 		return linkTo("protection", client.ProtectionQuery{Cluster: cluster})
 	case fact.Name == advice.FactPolicy:

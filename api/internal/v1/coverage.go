@@ -68,7 +68,7 @@ func (h *Handlers) count(state, private *fsm.State, live map[string]bool) map[st
 	for cl := range state.Clusters() {
 		census.Covers[cl.Name] = preflight.NewCover(state, private, &cl, h.evidence(cl.Name, live))
 	}
-	return census.Coverage(h.LastServerPlan)
+	return census.Coverage(h.LastServerPlan, h.LastUnselectedServers())
 }
 
 // conditionsOf returns a text that changes whenever the verdicts on many volumes of a cluster may change at once.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -46,6 +47,8 @@ type diskPlanner struct {
 	selection *fsm.DiskSelection
 	measure   bool
 
+	unmeasured int // see [client.DiskPlan]
+
 	instances []servers.Server
 	siteOf    map[string]string // by compute host
 	recorded  map[string]client.InstanceDisks
@@ -55,7 +58,13 @@ type diskPlanner struct {
 // planDisks answers GET /v1/clusters/{name}/disks/plan.
 func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
 	p := &diskPlanner{recorded: map[string]client.InstanceDisks{}, found: DiskAnswer{Instances: map[string]DiskUsage{}}}
-	if err := x.Within(h.Timeout, func() error { return p.readRequest(x) }); err != nil {
+	err := x.Within(h.Timeout, func() error {
+		if err := p.readRequest(x); err != nil {
+			return err
+		}
+		return p.readMeasurements(x, h)
+	})
+	if err != nil {
 		return nil, err
 	}
 	if h.Compute == nil {
@@ -65,6 +74,9 @@ func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
 	defer cancel()
 	if err := p.readNova(ctx, h.Compute, x.State); err != nil {
 		return nil, novaFault("list the instances", err)
+	}
+	if err := p.checkProjects(); err != nil {
+		return nil, err
 	}
 	if err := p.readStorage(ctx, h.Disks); err != nil {
 		return nil, err
@@ -94,6 +106,15 @@ func (p *diskPlanner) readRequest(x *web.Exchange) error {
 		p.recorded[in.ID] = in
 	}
 	return cmd.Check(x.State)
+}
+
+func (p *diskPlanner) readMeasurements(x *web.Exchange, h *Handlers) error {
+	census, err := h.census(x)
+	if err != nil {
+		return err
+	}
+	p.unmeasured = census.UnmeasuredInstances(p.cluster.Name)
+	return nil
 }
 
 func (p *diskPlanner) readNova(ctx context.Context, nova servers.Compute, state *fsm.State) error {
@@ -132,7 +153,7 @@ func (p *diskPlanner) readStorage(ctx context.Context, ask func(context.Context,
 func (p *diskPlanner) plan() client.DiskPlan {
 	plan := client.DiskPlan{
 		Cluster: p.cluster.Name, Selection: cover.DiskSelection(p.selection), Instances: []client.PlannedDisks{},
-		Problem: p.found.Problem, Warnings: p.warnings(),
+		Problem: p.found.Problem, Warnings: p.warnings(), Unmeasured: p.unmeasured,
 	}
 	var total DiskUsage
 	counts := map[string]int{}
@@ -221,16 +242,39 @@ func (p *diskPlanner) costOf(usage DiskUsage) *client.DiskCost {
 	return &client.DiskCost{FlattenBytes: usage.SharedBytes, TargetBytes: usage.UsedBytes, FlattenTime: (time.Duration(seconds) * time.Second).String()}
 }
 
-// warnings names the projects that have no instance, because a name in place of an ID selects nothing.
-func (p *diskPlanner) warnings() (all []string) {
+// keystoneID matches the forms of a project's ID.
+var keystoneID = regexp.MustCompile(`^(?i:[0-9a-f]{32}|[0-9a-f]{64}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$`)
+
+// checkProjects refuses the name of a project, which would select nothing. A project that is selected already may stay.
+func (p *diskPlanner) checkProjects() error {
+	present := cover.DiskSelection(p.cluster.Disks).Projects
+	for _, project := range p.emptyProjects() {
+		if !keystoneID.MatchString(project) && !slices.Contains(present, project) {
+			return web.FieldFault("projects", web.Cut(project), fmt.Sprintf(
+				"project %q has no instance, and does not look like an ID: give the ID that `openstack project list` shows", web.Cut(project)))
+		}
+	}
+	return nil
+}
+
+// emptyProjects returns the selected projects that have no instance.
+func (p *diskPlanner) emptyProjects() []string {
 	hasInstances := map[string]bool{}
 	for _, s := range p.instances {
 		hasInstances[s.Project] = true
 	}
-	for _, project := range p.selection.Projects {
-		if !hasInstances[project] {
-			all = append(all, fmt.Sprintf("project %q has no instance: give the ID of a project, not its name", web.Cut(project)))
-		}
+	return slices.DeleteFunc(slices.Clone(p.selection.Projects), func(project string) bool { return hasInstances[project] })
+}
+
+// warnings names the conditions that select no instance.
+func (p *diskPlanner) warnings() (all []string) {
+	for _, project := range p.emptyProjects() {
+		all = append(all, fmt.Sprintf("project %q has no instance: check its ID with `openstack project list`", web.Cut(project)))
+	}
+	byProperty := &fsm.DiskSelection{Property: p.selection.Property}
+	hasProperty := func(s servers.Server) bool { return byProperty.Selects(s.Project, s.Metadata) }
+	if byProperty.SelectsAny() && !slices.ContainsFunc(p.instances, hasProperty) {
+		all = append(all, fmt.Sprintf("no instance has the property %q: check it, or set it with `openstack server set --property`", web.Cut(byProperty.Property)))
 	}
 	return all
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/api/servers/novatest"
@@ -139,7 +140,7 @@ func TestTheDryRunOfASelectionNamesItsChangesAndCost(t *testing.T) {
 	remote.Host = "c2"
 	d.boot(t, remote, "", "")
 
-	selection := client.DiskSelection{Projects: []string{"shop", "typo"}, Rate: 32 << 20}
+	selection := client.DiskSelection{Projects: []string{"shop", emptyProject}, Rate: 32 << 20}
 	plan := must(d.api.PlanDisksWithCost(t.Context(), apitest.ClusterAA, selection))
 	var changes []string
 	for _, in := range plan.Instances {
@@ -151,7 +152,7 @@ func TestTheDryRunOfASelectionNamesItsChangesAndCost(t *testing.T) {
 	if want := (client.DiskCost{FlattenBytes: 2 << 30, TargetBytes: 6 << 30, FlattenTime: "1m4s"}); *plan.Cost != want {
 		t.Errorf("got the cost %+v, want %+v", *plan.Cost, want)
 	}
-	if plan.Problems != 1 || !strings.Contains(plan.Instances[0].Problem, "compute host c2") || !strings.Contains(fmt.Sprint(plan.Warnings), "typo") {
+	if plan.Problems != 1 || !strings.Contains(plan.Instances[0].Problem, "compute host c2") || !strings.Contains(fmt.Sprint(plan.Warnings), emptyProject) {
 		t.Errorf("got %+v", plan)
 	}
 
@@ -161,6 +162,58 @@ func TestTheDryRunOfASelectionNamesItsChangesAndCost(t *testing.T) {
 	}
 	if cl, _ := d.Known().Cluster(apitest.ClusterAA); cl.Disks != nil {
 		t.Errorf("a dry run has stored %+v", cl.Disks)
+	}
+}
+
+const emptyProject = "0123456789abcdef0123456789abcdef"
+
+func TestTheDryRunRefusesTheNameOfAProjectAndWarnsOfWhatSelectsNothing(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	web := fromImage("web", "p1")
+	web.Metadata = map[string]string{"dr": "yes"}
+	d.boot(t, web, "", "")
+	must(d.api.SelectDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{Projects: []string{"emptied"}}))
+	for _, try := range []struct {
+		selection client.DiskSelection
+		warnings  int
+		says      string
+	}{
+		{client.DiskSelection{Projects: []string{"p1"}, Property: "dr=yes"}, 0, "<nil>"},
+		{client.DiskSelection{Projects: []string{"p1", "shop"}}, 0, `project "shop" has no instance, and does not look like an ID`},
+		{client.DiskSelection{Projects: []string{emptyProject, emptyProject + emptyProject, webID, "emptied"}}, 4, "<nil>"},
+		{client.DiskSelection{Projects: []string{"p1"}, Property: "dr=true"}, 1, "<nil>"},
+	} {
+		plan, err := d.api.PlanDisks(t.Context(), apitest.ClusterAA, try.selection)
+		if len(plan.Warnings) != try.warnings || !strings.Contains(fmt.Sprint(err), try.says) {
+			t.Errorf("%+v: got %q and %v", try.selection, plan.Warnings, err)
+		}
+	}
+}
+
+func TestTheDryRunCountsTheInstancesWhoseReplicasAwaitAMeasurement(t *testing.T) {
+	t.Parallel()
+	for name, try := range map[string]struct {
+		link api.Replication
+		want int
+	}{
+		"measured":          {api.Replication{Reachable: true, Healthy: true}, 0},
+		"newer than a sync": {api.Replication{Reachable: true, Healthy: true, Lag: time.Minute}, 1},
+		"a lost target":     {api.Replication{}, 0},
+	} {
+		d := newDiskCloud(t, func(cfg *api.Config) {
+			cfg.Replication = func(string) []api.Replication {
+				link := try.link
+				link.BackendID = "site-b"
+				link.At = time.Now()
+				return []api.Replication{link, {BackendID: "site-c", At: time.Now()}}
+			}
+		})
+		d.boot(t, fromImage("web", "shop"), fsm.DisksReplicated, "")
+		d.boot(t, fromImage("new", "shop"), fsm.DisksCopying, "")
+		if got := must(d.api.PlanDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{All: true})).Unmeasured; got != try.want {
+			t.Errorf("%s: got %d, want %d", name, got, try.want)
+		}
 	}
 }
 
@@ -203,6 +256,33 @@ func TestAnInstanceIsProtectedOnlyOnceItsDisksAreReplicated(t *testing.T) {
 	ofCluster := must(d.api.Protection(t.Context(), client.ProtectionQuery{Cluster: apitest.ClusterAA}, time.Minute))
 	if want := (client.ProtectionCount{Protected: 1, Unprotected: 5}); ofCluster.ServerCounts != want {
 		t.Errorf("the cluster has %+v, want %+v", ofCluster.ServerCounts, want)
+	}
+}
+
+func TestUnselectedDisksAreOneCauseWithOrWithoutAVolume(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	d.Do(t, volumeOf("data", "shop", true))
+	d.Locate(t)
+	mixed := fromImage("mixed", "shop")
+	mixed.Volumes = []string{"data"}
+	d.boot(t, mixed, "", "")
+	d.boot(t, fromImage("bare", "shop"), "", "")
+	p := must(d.api.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
+	if len(p.Causes) != 1 || p.Causes[0].Code != client.CauseDisksUnselected || p.Causes[0].Servers != 2 {
+		t.Errorf("got %+v", p.Causes)
+	}
+}
+
+func TestAClusterCountsTheInstancesThatAreStillUnselected(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t, func(cfg *api.Config) {
+		cfg.LastUnselectedServers = func() []string { return []string{"web", "batch", "selected"} }
+	})
+	d.boot(t, fromImage("selected", "shop"), fsm.DisksFlattening, "")
+	cl := must(d.api.Cluster(t.Context(), apitest.ClusterAA))
+	if fact := advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts[1]; cl.Coverage.UnselectedServers != 2 || fact.Command != "lockstep protection" {
+		t.Errorf("got %+v and %+v", cl.Coverage, fact)
 	}
 }
 
@@ -282,6 +362,54 @@ func TestADiskThatStayedBehindHasItsNameAndItsOwnAdvice(t *testing.T) {
 	failed := []client.FailedVolume{{ID: webDiskID}}
 	if d.api.NameDisks(t.Context(), apitest.ClusterAA, failed); failed[0].Name != "web_disk" {
 		t.Errorf("got %+v", failed)
+	}
+}
+
+func TestNoInstanceCountsAsReplicatedAfterAForcedFailover(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	for _, name := range []string{"followed", "missed", "outdated", "pending"} {
+		d.boot(t, fromImage(name, "shop"), fsm.DisksReplicated, "")
+	}
+	d.boot(t, fromImage("flattening", "shop"), fsm.DisksFlattening, "")
+	d.Do(t, volumeOf("data", "shop", true))
+	d.Locate(t)
+	verification := must(d.api.Protection(t.Context(), client.ProtectionQuery{}, time.Minute)).Verification[0]
+	if verification.Disks != 4 {
+		t.Errorf("got %+v", verification)
+	}
+
+	d.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
+	d.Claim(t)
+	f, _ := d.Failover()
+	d.Do(t, fsm.StageResults{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Results: []fsm.VolumeResult{
+		{VolumeID: "missed_disk", Failed: true}, {VolumeID: "pending_disk", Failed: true, PendingAt: "site-b"},
+	}})
+	d.Do(t, fsm.FailoverCompleted{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Results: 2, OldSite: fsm.OldSiteClosed})
+	for _, m := range f.Members {
+		d.Switched(t, m.Host, "")
+	}
+	d.Do(t, fsm.FinishFailover{Failover: f.ID, Attempt: f.Attempt, Term: 1})
+	cl := must(d.api.Cluster(t.Context(), apitest.ClusterAA))
+	d.Do(t, fsm.LocateDisks{Host: "vol1@aa", Epoch: cl.Epoch, Instance: "outdated", ComputeHost: "c1", LeftAt: "default", Problem: "site-b has no disk"})
+
+	got := must(d.api.DiskReplication(t.Context(), apitest.ClusterAA))
+	stages := map[string]string{}
+	for _, in := range got.Instances {
+		stages[in.ID] = in.Stage
+	}
+	want := map[string]string{
+		"followed": "not_reprotected", "missed": "left_behind", "outdated": "left_behind", "flattening": "left_behind", "pending": "failover_pending",
+	}
+	if !reflect.DeepEqual(stages, want) || got.Problems != 5 {
+		t.Errorf("got %+v", got)
+	}
+	const progress = "0 of 5 instances replicated, 1 without replicas until the reprotect, 1 with a pending failover, 3 left behind by a failover"
+	if text := advice.DiskProgress(got); text != progress {
+		t.Errorf("got %q", text)
+	}
+	if text := advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts[5].More; !strings.Contains(text, "2 disks stayed behind") {
+		t.Errorf("got %q", text)
 	}
 }
 

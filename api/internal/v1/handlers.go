@@ -107,6 +107,8 @@ type Config struct {
 
 	// LastServerPlan returns the last forecast for the instances in a forced failover, or an empty one.
 	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan
+	// LastUnselectedServers returns the ids of the instances that had only unrecorded disks of Nova at that time.
+	LastUnselectedServers func() []string
 
 	// CheckBackup has a member of a cluster check that a volume backup's chain and key exist. It returns the
 	// backup's fault, or "". An error means that no member could tell.

@@ -109,6 +109,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 	if cl, ok := t.Cluster(f.Cluster); ok && cl.Single {
 		v.Cluster, v.Host = "", f.Cluster
 	}
+	v.Results.Disks = disksLeftBehind(t.State, f)
 	for _, failed := range f.NamedFailed {
 		v.Results.Volumes = append(v.Results.Volumes, client.FailedVolume{ID: failed.ID, Reason: failed.Reason})
 	}

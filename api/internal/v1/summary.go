@@ -21,7 +21,7 @@ func lastFinished(state *fsm.State, cl *fsm.Cluster) *client.FailoverSummary {
 	}
 	for f := range state.Failovers(0) {
 		if f.Cluster == cl.Name && f.FinishedAt != 0 && changesSite(&f) {
-			return summaryOf(&f)
+			return summaryOf(state, &f)
 		}
 	}
 	return nil
@@ -37,7 +37,7 @@ func policyFailover(state *fsm.State, p *fsm.AutoPolicy) (worst *client.Failover
 		if f.RequestedBy != requester || f.SwitchedAt == 0 || !changesSite(&f) || f.Index < p.ArmedIn {
 			continue
 		}
-		if summary := summaryOf(&f); worst == nil || lossOf(summary) > lossOf(worst) {
+		if summary := summaryOf(state, &f); worst == nil || lossOf(summary) > lossOf(worst) {
 			worst = summary
 		}
 	}
@@ -53,10 +53,20 @@ func lossOf(f *client.FailoverSummary) time.Duration {
 	return lag
 }
 
-func summaryOf(f *fsm.Failover) *client.FailoverSummary {
+// disksLeftBehind counts the disks of Nova among the volumes that a failover names as not having followed.
+func disksLeftBehind(state *fsm.State, f *fsm.Failover) (disks uint64) {
+	for _, failed := range f.NamedFailed {
+		if v, _ := state.Volume(failed.ID); v.Disk != nil {
+			disks++
+		}
+	}
+	return disks
+}
+
+func summaryOf(state *fsm.State, f *fsm.Failover) *client.FailoverSummary {
 	summary := &client.FailoverSummary{
 		ID: f.ID, From: f.From, Target: f.Target, Mode: string(f.Mode), Phase: string(f.Phase), RequestedBy: f.RequestedBy,
-		At: cmp.Or(f.SwitchedAt, f.FinishedAt).Time(), LeftBehind: f.FailedCount + f.Unreplicated,
+		At: cmp.Or(f.SwitchedAt, f.FinishedAt).Time(), LeftBehind: f.FailedCount + f.Unreplicated, LeftBehindDisks: disksLeftBehind(state, f),
 	}
 	if f.Mode != fsm.Forced {
 		return summary

@@ -255,6 +255,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
 		PeerTimeout: ask.Timeout, Disks: ask.Disks, HourlyLags: ask.HourlyLags, LastServerPlan: kept.servers.lastPlan,
-		PreviewImport: ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
+		LastUnselectedServers: kept.servers.lastUnselected,
+		PreviewImport:         ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
 	})
 }

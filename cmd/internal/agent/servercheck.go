@@ -41,6 +41,8 @@ type serverCheck struct {
 type serverFindings struct {
 	metrics []prometheus.Metric
 	plans   map[plannedFailover]servers.Plan
+
+	unselected []string // see [unselectedServers]
 }
 
 type plannedFailover struct {
@@ -54,6 +56,14 @@ func (c *serverCheck) lastPlan(cl *fsm.Cluster, target string) servers.Plan {
 		return found.plans[plannedFailover{cl.Name, target, cl.Epoch}]
 	}
 	return servers.Plan{}
+}
+
+// lastUnselected implements [api.Config].LastUnselectedServers.
+func (c *serverCheck) lastUnselected() []string {
+	if found := c.found.Load(); found != nil {
+		return found.unselected
+	}
+	return nil
 }
 
 // Describe implements [prometheus.Collector]. It sends nothing, because clusters come and go.
@@ -92,7 +102,8 @@ func (c *serverCheck) Run(ctx context.Context) error {
 	return nil
 }
 
-// serverCheckInputs returns a digest that changes with a failover, a run, or the protection of Nova's disks.
+// serverCheckInputs returns a digest that changes with a failover, a run, the protection of Nova's disks,
+// or the number of complete attachments.
 func serverCheckInputs(state *fsm.State) string {
 	digest := sha256.New()
 	for cl := range state.Clusters() {
@@ -102,6 +113,13 @@ func serverCheckInputs(state *fsm.State) string {
 	for v := range state.Disks() {
 		_, _ = fmt.Fprintln(digest, v.ID, v.Disk.Owner.Stage, v.Disk.Owner.Generation)
 	}
+	attached := 0
+	for a := range state.EveryAttachment(0) {
+		if a.Status == fsm.AttachAttached {
+			attached++
+		}
+	}
+	_, _ = fmt.Fprintln(digest, attached)
 	return string(digest.Sum(nil))
 }
 
@@ -111,7 +129,13 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
 	state := c.state()
-	ask := sync.OnceValues(func() (*servers.Survey, error) { return servers.Ask(ctx, c.nova) })
+	ask := sync.OnceValues(func() (*servers.Survey, error) {
+		survey, err := servers.Ask(ctx, c.nova)
+		if err == nil {
+			found.unselected = unselectedServers(survey, state)
+		}
+		return survey, err
+	})
 	for cl := range state.Clusters() {
 		member := slices.ContainsFunc(slices.Collect(state.Members(cl.Name)), func(s fsm.Service) bool { return s.Node == c.node })
 		if run, _ := state.OpenRun(cl.Name); !member || run.State == fsm.RunRunning {
@@ -126,6 +150,16 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 		}
 	}
 	return found
+}
+
+// unselectedServers returns the ids of the servers that have only disks of Nova, and no records of them.
+func unselectedServers(survey *servers.Survey, state *fsm.State) (ids []string) {
+	for id, s := range survey.Servers() {
+		if s.LocalDisk && len(s.Volumes) == 0 && len(state.DisksOf(id)) == 0 && !state.IsTwin(id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, error), state *fsm.State, q servers.Question) (servers.Plan, []prometheus.Metric) {

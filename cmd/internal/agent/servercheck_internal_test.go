@@ -55,8 +55,13 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 		for _, id := range []string{"web", "db", "cache"} {
 			must(commit(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: host, ProjectID: "p", Size: 1, Replicated: id != "cache"}}))
 			must(commit(fsm.EndOperation{Operation: state.Owed(host, 1)[0].ID, Host: host, Epoch: 1}))
-			must(nova.Add(servers.Server{ID: id, Host: "c1", State: servers.Active, Volumes: []string{id}}))
+			inputs := serverCheckInputs(state)
+			must(nova.Add(servers.Server{ID: id, Host: "c1", State: servers.Active, LocalDisk: id == "cache", Volumes: []string{id}}))
+			if serverCheckInputs(state) == inputs {
+				t.Error("a new attachment does not bring the check forward")
+			}
 		}
+		must(nova.Add(servers.Server{ID: "batch", Host: "c1", State: servers.Active, LocalDisk: true}))
 		check := &serverCheck{node: "n1", nova: nova, state: func() *fsm.State { return state }, logger: hclog.NewNullLogger()}
 		registry := prometheus.NewRegistry()
 		must(registry.Register(check))
@@ -83,6 +88,9 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 			cl, _ := state.Cluster("prod@files")
 			if plan := check.lastPlan(&cl, "b"); (len(plan.Servers) == 3) != strings.Contains(want, "checked") {
 				t.Errorf("with %q, the last plan has %d instances", want, len(plan.Servers))
+			}
+			if got := strings.Join(check.lastUnselected(), " "); (got == "batch") != strings.Contains(want, "checked") {
+				t.Errorf("with %q, the unselected instances are %q", want, got)
 			}
 			time.Sleep(checkServersEvery)
 		}

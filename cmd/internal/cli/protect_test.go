@@ -30,6 +30,9 @@ func (n *diskNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/v1/status":
 		answer = client.Status{Leader: "node1"}
+	case r.URL.Query().Get("projects") == "shop":
+		http.Error(w, "shop is no ID", http.StatusBadRequest)
+		return
 	case strings.HasSuffix(r.URL.Path, "/plan"):
 		answer = n.plan
 	case r.Method == http.MethodPut:
@@ -46,6 +49,7 @@ func TestOnlyStoppingTheReplicationOfDisksNeedsConsent(t *testing.T) {
 		Cost: &client.DiskCost{FlattenBytes: 1 << 30, TargetBytes: 3 << 30, FlattenTime: "16s"},
 	}
 	stops := client.DiskPlan{Stop: 2}
+	warns := client.DiskPlan{Warnings: []string{"no instance has the property"}}
 	none := []string{}
 	for _, try := range []struct {
 		plan        client.DiskPlan
@@ -61,6 +65,8 @@ func TestOnlyStoppingTheReplicationOfDisksNeedsConsent(t *testing.T) {
 		{stops, "--rate 8", "", term.ExitDone, &client.DiskSelection{Projects: none, Property: "dr=yes", Rate: 8 << 20}},
 		{stops, "--none", "stopping the replication of 2 instances needs --yes", term.ExitUsage, nil},
 		{stops, "--none --yes", "", term.ExitDone, &client.DiskSelection{Projects: none}},
+		{warns, "--property a=b --yes", "warning: no instance has", term.ExitDone, &client.DiskSelection{Projects: none, Property: "a=b"}},
+		{stops, "--project shop --wait --yes", "shop is no ID", term.ExitRefused, nil},
 		{stops, "--none --all --yes", "excludes", term.ExitUsage, nil},
 		{stops, "--property dr --yes", "KEY=VALUE", term.ExitUsage, nil},
 		{stops, "--rate 0", "MiB per second", term.ExitUsage, nil},

@@ -95,7 +95,7 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 // describeLeftBehind counts the volumes that did not fail over, as the heading of their list.
 func describeLeftBehind(r client.FailoverResults) string {
 	const stayed = "without replication stayed on another site, and cannot be used until a failover back to it"
-	total := explain.Count(r.NotFollowed(), "volume")
+	total := advice.VolumesAndDisks(r.NotFollowed(), r.Disks, "")
 	switch {
 	case r.Failed == 0:
 		return total + " " + stayed

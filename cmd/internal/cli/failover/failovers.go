@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func failoversCommand(a *term.App) *cobra.Command {
@@ -141,7 +140,7 @@ func printFailover(w *term.Screen, f client.Failover) {
 	t.Add("attempt", fmt.Sprint(f.Attempt))
 	t.Add("executor", f.Executor)
 	t.Add("epoch", fmt.Sprint(f.Epoch))
-	stayed := explain.Count(f.Results.NotFollowed(), "volume")
+	stayed := advice.VolumesAndDisks(f.Results.NotFollowed(), f.Results.Disks, "")
 	if n := f.Results.Unreplicated; n > 0 {
 		stayed += fmt.Sprintf(", %d of them without replication", n)
 	}

@@ -57,8 +57,12 @@ code is 1 if a problem keeps an instance from being replicated.`,
 	return a.TakesReason(cmd)
 }
 
+// selectsSome reports whether the flags name projects or a property.
+func (p *diskProtection) selectsSome() bool {
+	return len(p.asked.Projects) > 0 || p.asked.Property != ""
+}
+
 func (p *diskProtection) checkFlags(cmd *cobra.Command) error {
-	selectsSome := len(p.asked.Projects) > 0 || p.asked.Property != ""
 	key, value, _ := strings.Cut(p.asked.Property, "=")
 	switch {
 	case cmd.Flags().Changed("property") && (key == "" || value == ""):
@@ -67,7 +71,7 @@ func (p *diskProtection) checkFlags(cmd *cobra.Command) error {
 		return term.Usage("--project needs the ID of a project")
 	case p.none && p.asked.SelectsAny():
 		return term.Usage("--none excludes --all, --project and --property")
-	case p.asked.All && selectsSome:
+	case p.asked.All && p.selectsSome():
 		return term.Usage("--all excludes --project and --property")
 	case cmd.Flags().Changed("rate") && (p.asked.Rate < 1 || p.asked.Rate > maxMebibyteRate):
 		return term.Usage("--rate %d must be 1 to %d MiB per second", p.asked.Rate, maxMebibyteRate)
@@ -95,6 +99,10 @@ func (p *diskProtection) run(cmd *cobra.Command, args []string) error {
 		return p.Reading(p.showPresent)(cmd, args)
 	case selects && !p.consent.Yes:
 		if err := p.askConsent(cmd, cluster); err != nil {
+			return err
+		}
+	case p.selectsSome():
+		if err := p.checkSelection(cmd, cluster); err != nil {
 			return err
 		}
 	}
@@ -171,6 +179,23 @@ func (p *diskProtection) showDryRun(cmd *cobra.Command, cluster string) error {
 	return p.Show(plan, func(w *term.Screen) { printDiskPlan(w, plan) })
 }
 
+// checkSelection prints the warnings of a dry run, and returns its refusal.
+func (p *diskProtection) checkSelection(cmd *cobra.Command, cluster string) error {
+	c, ctx, cancel, err := p.ClientFor(cmd, listTimeout)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	selection, err := p.selection(ctx, c, cluster)
+	if err != nil {
+		return err
+	}
+	defer p.IfSlow("waiting for Nova's list of all instances")()
+	plan, err := c.PlanDisks(ctx, cluster, selection)
+	printDiskWarnings(p.Err, plan)
+	return err
+}
+
 // askConsent shows the dry run. Only the deletion of replicas needs consent from a script.
 func (p *diskProtection) askConsent(cmd *cobra.Command, cluster string) error {
 	plan, err := p.plan(cmd, cluster)
@@ -212,11 +237,15 @@ func printDiskPlan(w *term.Screen, plan client.DiskPlan) {
 	for _, sentence := range advice.DiskPlan(plan) {
 		w.Say(sentence)
 	}
-	for _, warning := range plan.Warnings {
-		w.Line("warning: " + warning)
-	}
+	printDiskWarnings(w, plan)
 	if plan.Problem != "" {
 		w.Line("no replication starts until this is fixed: " + plan.Problem)
+	}
+}
+
+func printDiskWarnings(w *term.Screen, plan client.DiskPlan) {
+	for _, warning := range plan.Warnings {
+		w.Line("warning: " + warning)
 	}
 }
 
@@ -233,7 +262,7 @@ func printDiskReplication(w *term.Screen, r client.DiskReplication) {
 			problems.add(cmp.Or(in.Name, in.ID), in.Problem)
 		}
 	}
-	printFirstInstances(w, t, len(r.Instances), r.Waiting+r.Flattening+r.Copying+r.Replicated)
+	printFirstInstances(w, t, len(r.Instances), r.Total())
 	problems.print(w)
 	if !r.Selection.SelectsAny() && len(r.Instances) == 0 {
 		w.Say(r.Cluster + " replicates the disks of no instance.")

@@ -64,3 +64,33 @@ func TestTheWaitForDisksEndsWithTheirReplicasOrALastingProblem(t *testing.T) {
 		})
 	}
 }
+
+// lateMeasurement is like [oneInstance], but its replica is measured only at a given time.
+type lateMeasurement struct {
+	oneInstance
+
+	measuredAt time.Time
+}
+
+func (m lateMeasurement) PlanDisks(ctx context.Context, cluster string, s client.DiskSelection) (client.DiskPlan, error) {
+	plan, err := m.oneInstance.PlanDisks(ctx, cluster, s)
+	if time.Now().Before(m.measuredAt) {
+		plan.Unmeasured = plan.Keep
+	}
+	return plan, err
+}
+
+func TestTheWaitForDisksIncludesTheirMeasurementUpToALimit(t *testing.T) {
+	t.Parallel()
+	for delay, isAwaited := range map[time.Duration]bool{13 * time.Second: true, time.Hour: false} {
+		synctest.Test(t, func(t *testing.T) {
+			node := lateMeasurement{oneInstance{selectedAt: time.Now()}, time.Now().Add(time.Minute + delay)}
+			var progress strings.Builder
+			_, err := awaitDisks(t.Context(), node, "prod@ceph", term.NewScreen(&progress))
+			isMeasured := !time.Now().Before(node.measuredAt)
+			if err != nil || isMeasured != isAwaited || strings.Contains(progress.String(), "still unknown") == isAwaited {
+				t.Errorf("a delay of %s: measured is %v, with %v after:\n%s", delay, isMeasured, err, &progress)
+			}
+		})
+	}
+}

@@ -18,6 +18,8 @@ const (
 	diskPlanInterval = 5 * time.Second
 	// diskProblemTime is how long problems must last. A member looks at the disks every 10 s, so one may be solved already.
 	diskProblemTime = 30 * time.Second
+	// diskMeasureTime is how long the driver may take to report new replicas. Until then, their protection is unknown.
+	diskMeasureTime = 2 * time.Minute
 )
 
 // diskReader is the part of the API that shows the replication of Nova's disks.
@@ -32,12 +34,14 @@ type diskWait struct {
 	cluster  string
 	progress *term.Screen
 
-	last       client.DiskReplication
-	nextPlanAt time.Time
-	stuckSince time.Time // zero while an instance can advance
+	last         client.DiskReplication
+	nextPlanAt   time.Time
+	stuckSince   time.Time // zero while an instance can advance
+	replicatedAt time.Time // zero while an instance is not replicated
 }
 
-// awaitDisks waits until the selected instances are replicated, and no others. It returns what it has last seen, also with an error.
+// awaitDisks waits until the selected instances are replicated and measured, and no others are replicated.
+// It returns what it has last seen, also with an error.
 func awaitDisks(ctx context.Context, api diskReader, cluster string, progress *term.Screen) (client.DiskReplication, error) {
 	w := &diskWait{api: api, cluster: cluster, progress: progress}
 	for {
@@ -61,6 +65,7 @@ func (w *diskWait) look(ctx context.Context) (done bool, err error) {
 	}
 	if w.last.Advancing > 0 {
 		w.stuckSince = time.Time{}
+		w.replicatedAt = time.Time{}
 		return false, nil
 	}
 	if time.Now().Before(w.nextPlanAt) {
@@ -73,6 +78,8 @@ func (w *diskWait) look(ctx context.Context) (done bool, err error) {
 	switch unfinished := plan.Start + plan.Stop; {
 	case err != nil:
 		return false, err
+	case unfinished == 0 && plan.Unmeasured > 0:
+		return w.awaitMeasurement(ctx, plan.Unmeasured)
 	case unfinished == 0:
 		return true, w.readProgress(ctx)
 	case plan.Problems < unfinished:
@@ -85,6 +92,21 @@ func (w *diskWait) look(ctx context.Context) (done bool, err error) {
 			explain.Count(plan.Problems, "instance"), cmp.Or(first.Name, first.ID), first.Problem)
 	}
 	return false, nil
+}
+
+// awaitMeasurement is done only once the driver's time has passed.
+func (w *diskWait) awaitMeasurement(ctx context.Context, instances int) (done bool, err error) {
+	w.stuckSince = time.Time{}
+	if w.replicatedAt.IsZero() {
+		w.replicatedAt = time.Now()
+		w.progress.Line("waiting for the driver to measure the replicas")
+	}
+	if time.Since(w.replicatedAt) < diskMeasureTime {
+		return false, nil
+	}
+	w.progress.Line(fmt.Sprintf("warning: the protection of %s is still unknown; to see why, type: lockstep protection %s",
+		explain.Count(instances, "instance"), w.cluster))
+	return true, w.readProgress(ctx)
 }
 
 func (w *diskWait) readProgress(ctx context.Context) error {
