@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -132,8 +133,20 @@ type DiskMove struct {
 // and start a guest on a disk that is outdated or read-only.
 type DiskGate interface {
 	// PrepareDisks returns nil if the action may be sent now. It returns a [*DiskError] if the server is blocked.
-	// After any other error, the mover asks again.
+	// After any other error, such as [ErrChangesInTransit], the mover asks again.
 	PrepareDisks(ctx context.Context, move DiskMove) error
+}
+
+// ErrChangesInTransit delays the confirmation of a migration. That is normal, for about a minute.
+var ErrChangesInTransit = errors.New("the migration is confirmed once the former primary has received the last changes " +
+	"of the instance's disks: to see why that takes long, type `lockstep status`")
+
+// ListDisks names disks of a server, as in "disks ID_disk, _disk.swap". Only the first name has the server's ID.
+func ListDisks(server string, names []string) string {
+	if len(names) == 1 {
+		return "disk " + names[0]
+	}
+	return "disks " + strings.ReplaceAll(strings.Join(names, ", "), ", "+server, ", ")
 }
 
 // DiskError says why the active site's disks of a server must not be used.

@@ -3,9 +3,13 @@ package servers
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
+
+// transitReportDelay is how long [ErrChangesInTransit] may last before it counts as a fault.
+const transitReportDelay = 2 * time.Minute
 
 // errNoDiskGate means that the mover cannot check replicated disks.
 var errNoDiskGate = errors.New("this node cannot check the disks of the instance")
@@ -25,7 +29,19 @@ func (w *stepWorker) passDiskGate(ctx context.Context, t *trackedServer, action 
 		t.finish(fsm.ServerBlocked, problem.Cause+": "+diskRemedy(&t.server, problem))
 		return false, nil
 	}
+	if errors.Is(err, ErrChangesInTransit) && t.isUsualTransit() {
+		w.skipRounds(t)
+		return false, nil
+	}
 	return err == nil, err
+}
+
+// isUsualTransit notes that the server waits for [ErrChangesInTransit], and reports whether that has begun recently.
+func (t *trackedServer) isUsualTransit() bool {
+	if t.transitSince.IsZero() {
+		t.transitSince = time.Now()
+	}
+	return time.Since(t.transitSince) < transitReportDelay
 }
 
 // diskMoveOf returns what an action means for Nova's disks of a server. That is nothing within a site.

@@ -29,7 +29,11 @@ func (w *stepWorker) unattended() bool { return w.run.Auto != nil }
 func (w *stepWorker) postpone(t *trackedServer, fault string) {
 	t.fault = fmt.Sprintf("%.800s", fault)
 	t.Problem = t.fault
+	w.skipRounds(t)
+}
 
+// skipRounds is [stepWorker.postpone] for a wait that is no fault.
+func (w *stepWorker) skipRounds(t *trackedServer) {
 	// All servers resume together, which keeps their order. The interval leaves time for the rounds of the others.
 	rounds := len(w.tracked) / maxActiveServers
 	interval := recheckInterval + time.Duration(2*rounds)*minPause

@@ -41,6 +41,8 @@ type trackedServer struct {
 	disksSwitched bool
 	diskConsent   DiskConsent
 
+	transitSince time.Time // of the first [ErrChangesInTransit]
+
 	peerOnly     bool      // only peer runs list the server
 	sharedWith   []string  // ids of the peer runs that also receive the record
 	delayedSince time.Time // zero unless a delay applies

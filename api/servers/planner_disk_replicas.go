@@ -16,6 +16,10 @@ import (
 // acceptOutdated is the value of localDiskKey that consents to [AcceptsOutdatedDisks].
 const acceptOutdated = "accept-outdated"
 
+// awaitProtection is the advice before a failover, when the planner cannot tell whether the active site is lost.
+const awaitProtection = "if its site works, wait until `lockstep protection` shows the instance as protected; " +
+	"if the site is lost, fail over, and the run lists your choices if it blocks the instance"
+
 // The codes of the notes about replicated disks.
 const (
 	codeDiskMissing  = "disk_missing"
@@ -131,14 +135,17 @@ func (c *candidate) diskConsent() DiskConsent {
 
 // replicaProblem returns why the target lacks a complete set of the server's current disks, or nil.
 func (p *planner) replicaProblem(c *candidate) *Note {
-	for _, v := range c.replicas.records {
-		if _, stays := p.failoverEffect(&v); !stays {
-			continue
-		}
+	staying := slices.DeleteFunc(slices.Clone(c.replicas.records), func(v fsm.Volume) bool {
+		_, stays := p.failoverEffect(&v)
+		return !stays
+	})
+	if len(staying) > 0 {
+		v := staying[0]
 		if v.PendingAt != "" {
 			return new(p.volumeStaysBlocker(c.server, &v))
 		}
-		cause := cmp.Or(v.Disk.Owner.Problem, "disk "+v.Name+" had no complete replica, and has missed the failover")
+		missed := diskReplicas{records: staying}
+		cause := cmp.Or(v.Disk.Owner.Problem, "the failover has found no complete replica of "+ListDisks(c.ID, missed.names()))
 		return &Note{codeDiskMissing, cause + ": " + diskRemedy(c.server, &DiskError{Outdated: v.Disk.Owner.Problem != ""})}
 	}
 	if !p.disksHaveChanged(c) {
@@ -146,7 +153,7 @@ func (p *planner) replicaProblem(c *candidate) *Note {
 	}
 	const cause = "Nova has replaced or changed the instance's disks, and their replicas are not current yet: "
 	if p.Target != "" && (!p.Forced || p.assumesSiteLost()) {
-		return &Note{codeDiskOutdated, cause + "wait until `lockstep protection` shows the instance as protected"}
+		return &Note{codeDiskOutdated, cause + awaitProtection}
 	}
 	return &Note{codeDiskOutdated, cause + diskRemedy(c.server, &DiskError{Outdated: true})}
 }
@@ -159,7 +166,7 @@ func diskRemedy(s *Server, problem *DiskError) string {
 	remedy := "bring its site back and fail back, or accept blank disks with " +
 		"`openstack server set --property " + localDiskKey + "=" + disposable + " " + s.ID + "`"
 	if problem.Outdated {
-		remedy += " (the value " + acceptOutdated + " starts it on its earlier disks, if they are complete)"
+		remedy += " (the value " + acceptOutdated + " starts it on its earlier disks instead, but only if the new site still has them all)"
 	}
 	return remedy
 }
@@ -196,8 +203,7 @@ func (p *planner) replicaDoubts(c *candidate) []Note {
 	if !c.replicas.switched || p.Target == "" || c.replicas.records[0].Disk.Owner.Stage == fsm.DisksReplicated {
 		return nil
 	}
-	return []Note{{codeDiskCopying, "the first copy of the instance's disks has not ended: " +
-		"wait until `lockstep protection` shows the instance as protected"}}
+	return []Note{{codeDiskCopying, "the first copy of the instance's disks has not ended: " + awaitProtection}}
 }
 
 // replicaLosses returns what a server loses by its consent to other than its current disks.
@@ -206,7 +212,8 @@ func (p *planner) replicaLosses(c *candidate) []Note {
 	case p.replicaProblem(c) == nil, !c.hasLocalDisk(c.server):
 		return nil
 	case c.diskConsent() == AcceptsOutdatedDisks:
-		return []Note{{codeDiskOutdated, "the instance starts on the disks that it had before its last rebuild or resize"}}
+		return []Note{{codeDiskOutdated, "the instance starts on the disks that it had before its last rebuild or resize, " +
+			"but is blocked if the new site no longer has them all"}}
 	}
 	return []Note{rebuiltLoss()}
 }

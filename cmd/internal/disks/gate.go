@@ -2,7 +2,6 @@ package disks
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
@@ -17,9 +16,6 @@ type Gate struct {
 	Storage Storage
 }
 
-var errSnapshotRemains = errors.New("the migration is confirmed once the former primary has received the last changes " +
-	"of the instance's disks: if that takes long, see `lockstep status`")
-
 // PrepareDisks implements [servers.DiskGate].
 func (g *Gate) PrepareDisks(ctx context.Context, move servers.DiskMove) error {
 	state := g.State()
@@ -32,7 +28,7 @@ func (g *Gate) PrepareDisks(ctx context.Context, move servers.DiskMove) error {
 		req.TargetFollows = servers.FormerPrimaryFollows(state, cl.Name)
 		result, err := storage.RemoveResizeSnapshot(ctx, req)
 		if err == nil && !result.Arrived { //mutant:confirmed-before-the-snapshot-is-gone
-			return errSnapshotRemains
+			return servers.ErrChangesInTransit
 		}
 		return err
 	}

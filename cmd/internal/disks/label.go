@@ -49,10 +49,14 @@ func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *
 		case !d.Replicated || len(expected) == 0: // a clone inherits the label of its image
 			return &servers.DiskError{Cause: "image " + d.Name + " at " + site + " is no replica of the instance's disk"}
 		}
+		var missing []string
 		for _, name := range expected {
 			if !slices.Contains(present, name) { //mutant:missing-disk-unnoticed
-				return &servers.DiskError{Cause: "disk " + name + " has no replica at " + site}
+				missing = append(missing, name)
 			}
+		}
+		if len(missing) > 0 {
+			return &servers.DiskError{Cause: site + " has no replica of " + servers.ListDisks(d.Instance, missing)}
 		}
 		isOutdated = isOutdated || labelled != generation //mutant:outdated-disk-unnoticed
 	}

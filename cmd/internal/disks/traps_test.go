@@ -2,6 +2,7 @@ package disks_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -110,16 +111,33 @@ func TestG17_AMissingReplicaBlocksItsInstanceUntilTheFailback(t *testing.T) {
 	})
 }
 
+func TestABlockedInstanceNamesEachDiskThatMissedTheFailover(t *testing.T) {
+	withProtected(t, "i-swap", func(c *cloud, in *instance) {
+		c.pauseTracker()
+		c.locked(func() {
+			for _, name := range []string{in.ID + rootDisk, in.ID + swapDisk} {
+				c.stalled[name] = true
+				c.at[siteB][name].incomplete = true
+			}
+		})
+		c.switchSites(fsm.Forced)
+		c.want(in, fsm.ServerBlocked, siteA, "no complete replica of disks "+in.ID+rootDisk+", "+swapDisk+":")
+	})
+}
+
 func TestG17_TheGateNoticesAMissingDiskThatTheLogCallsPromoted(t *testing.T) {
-	withProtected(t, "i-ephemeral", func(c *cloud, in *instance) {
+	withProtected(t, "i-ephemeral-swap", func(c *cloud, in *instance) {
 		c.loseActiveSite()
 		c.failOver(fsm.Forced)
 		for c.activeSite() == siteA {
 			c.tick()
 		}
-		c.locked(func() { delete(c.at[siteB], in.ID+ephemeralDisk) })
+		c.locked(func() {
+			delete(c.at[siteB], in.ID+ephemeralDisk)
+			delete(c.at[siteB], in.ID+swapDisk)
+		})
 		c.finishRun()
-		c.want(in, fsm.ServerBlocked, siteA, "has no replica at site-b")
+		c.want(in, fsm.ServerBlocked, siteA, "site-b has no replica of disks "+in.ID+ephemeralDisk+", "+swapDisk)
 	})
 }
 
@@ -143,6 +161,7 @@ func TestG17_AChangeJustBeforeTheSiteLossBlocksItsInstanceUntilTheFailback(t *te
 				change(c, in)
 				c.switchSites(fsm.Forced)
 				c.want(in, fsm.ServerBlocked, siteA, "before the instance's last rebuild")
+				c.want(in, fsm.ServerBlocked, siteA, "only if the new site still has them all")
 
 				// The resync begins before the tracker has compared the disks with Nova.
 				c.locked(func() { c.linkDown = false })
@@ -229,6 +248,11 @@ func TestAMigrationIsConfirmedOnlyAfterItsSnapshotHasLeftTheFormerPrimary(t *tes
 			return err
 		}
 		c.failOver(fsm.Planned)
+		c.pass(2 * time.Minute)
+		run := c.lastRun()
+		if run.Servers[0].Problem != "" || slices.ContainsFunc(run.Steps, func(st fsm.Step) bool { return st.Fault != nil }) {
+			t.Errorf("a wait of less than two minutes is reported as a problem: %+v", run)
+		}
 		c.pass(time.Minute)
 		c.want(in, fsm.ServerMoving, siteB, "has received the last changes")
 		c.resume()
