@@ -104,6 +104,7 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			all.Cluster = p.Cluster
 			all.From = p.From
 			all.Target = p.Target
+			all.Mode = p.Mode
 			all.With = p.With
 			all.AssumedLost = p.AssumedLost
 		}
