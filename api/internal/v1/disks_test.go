@@ -455,6 +455,64 @@ func TestTheLostWritesOfADiskBecomeAVolumeOfItsProject(t *testing.T) {
 	}
 }
 
+func TestARescuedDiskGetsAReplicatedTypeThatFits(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t, func(cfg *api.Config) {
+		cfg.LostWrites = func(context.Context, string, string, string, int) ([]api.LostCopy, error) {
+			return []api.LostCopy{{Reference: "image", StorageID: webDiskID, SizeGiB: 2}}, nil
+		}
+	})
+	d.withNamedDisk(t)
+	d.failOver(t)
+	replicated := fsm.KeyValue{Key: client.SpecReplicated, Value: client.SpecYes}
+	onBackend := func(name string) []fsm.KeyValue {
+		return []fsm.KeyValue{replicated, {Key: "volume_backend_name", Value: name}}
+	}
+	for _, added := range []struct {
+		fsm.VolumeType
+
+		fits bool
+	}{
+		{fsm.VolumeType{Name: "private", Private: true, ExtraSpecs: onBackend("aa")}, false},
+		{fsm.VolumeType{Name: "elsewhere", ExtraSpecs: onBackend("bb")}, false},
+		{fsm.VolumeType{Name: "shared", ExtraSpecs: []fsm.KeyValue{{Key: "multiattach", Value: client.SpecYes}, replicated}}, false},
+		{fsm.VolumeType{Name: "usable", ExtraSpecs: onBackend("aa")}, true},
+	} {
+		added.ID = "id-" + added.Name
+		d.Do(t, fsm.CreateVolumeType{Type: added.VolumeType})
+		id := must(d.api.Rescue(t.Context(), apitest.ClusterAA, "default", client.RescueRequest{Reference: "image"}))
+		v, _ := d.Known().Volume(id)
+		if v.Replicated != added.fits || (v.VolumeType == added.Name) != added.fits {
+			t.Errorf("with the type %s: got %+v", added.Name, v)
+		}
+	}
+}
+
+func TestTheAdviceForOutdatedReplicasAlsoHoldsAfterASiteLoss(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	d.boot(t, fromImage("web", "shop"), fsm.DisksReplicated, "")
+	d.RecordDisks(t, fsm.DiskOwner{ID: "web", Host: "c1", Stage: fsm.DisksCopying}, "_disk")
+	plan := must(d.api.PlanServers(t.Context(), client.FollowRequest{Cluster: apitest.ClusterAA}, "site-b", client.Forced))
+	if got := fmt.Sprint(plan.Servers[0].Obstacles); !strings.Contains(got, "if its site works, wait") || !strings.Contains(got, "if the site is lost") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestTheErrorOfARunNamesItsInstance(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	const runID = "00000000-0000-5000-8000-0000000000f1"
+	d.Do(t, fsm.RequestFailover{ID: runID, Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned, Run: &fsm.RunOptions{Servers: true}})
+	task := d.ClaimStep(t)
+	blocked := fsm.RunServer{ID: webID, Name: "web", State: fsm.ServerBlocked, Problem: "no disk"}
+	d.Do(t, fsm.ReportServers{Task: task, Servers: []fsm.RunServer{blocked}}, fsm.EndStep{Task: task})
+	run := must(d.api.Run(t.Context(), runID))
+	if want := "first web (" + webID[:8] + ")"; !strings.Contains(run.Error, want) || !strings.Contains(run.Steps[task.Step].Message, want) {
+		t.Errorf("got %+v, want %q", run, want)
+	}
+}
+
 func TestCindersAPIShowsNothingOfADisk(t *testing.T) {
 	t.Parallel()
 	// Two deployments get the same history, but only one has a disk.

@@ -175,6 +175,9 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 			return fsm.Volume{}, web.FieldFault("project_id", project, fmt.Sprintf("these data belong to project %s: omit --project", lost.ProjectID))
 		}
 	}
+	if original.VolumeType == "" { // a disk of Nova, or a deleted volume
+		original.VolumeType = replicatedTypeFor(x.State, x.Param("name"), project)
+	}
 	v := likeOriginal(x, &original, cmp.Or(lost.Name, lost.ID))
 	v.ProjectID = project
 	v.Size = lost.Size

@@ -1,9 +1,11 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -58,12 +60,36 @@ func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (planView, error
 	for _, c := range p.Checks {
 		w := explain.Finding(c.Finding, p.Mode)
 		shown := checkView{Name: c.Name, Result: c.Result, Value: w.Value, Threshold: w.Threshold, Message: w.Message}
+		if found, ok := c.Finding.(preflight.Volumes); ok && found.Unreplicated > 0 {
+			shown.Message += "; " + describeUnreplicated(t.State, &v, found.Unreplicated)
+		}
 		if !w.MeasuredAt.IsZero() {
 			shown.MeasuredAt = &w.MeasuredAt
 		}
 		v.Checks = append(v.Checks, shown)
 	}
 	return v, nil
+}
+
+// describeUnreplicated names the first of the volumes that a plan leaves behind. Only a site that works can retype them.
+func describeUnreplicated(state *fsm.State, p *planView, count int) string {
+	const maxNamed = 3
+	var names []string
+	for left := range state.LeftBehind(p.Cluster, p.Target) {
+		v, _ := state.Volume(left.ID)
+		names = append(names, cmp.Or(v.Name, left.ID))
+		if len(names) == maxNamed {
+			break
+		}
+	}
+	text := "not replicated: " + strings.Join(names, ", ")
+	if count > len(names) {
+		text += fmt.Sprintf(" and %d more", count-len(names))
+	}
+	if p.Mode == fsm.Planned {
+		text += "; to take a volume along, first give it a replicated type: lockstep volume retype VOLUME TYPE --migrate --wait"
+	}
+	return text
 }
 
 // likeIt is how many earlier failovers the expected duration counts.

@@ -255,6 +255,7 @@ func TestPlanCountsVolumesWithoutReplication(t *testing.T) {
 		}
 	}
 	ask("site-b", "0 fail over, 1 stay")
+	ask("site-b", "; not replicated: "+volume)
 	ask("site-b", "1 lose their volume, because it stays")
 	apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": "forced"}), http.StatusAccepted)
 	n.Finish(t, "")
@@ -287,5 +288,25 @@ func TestPlanNamesTheContactThatARestartedMemberRecalls(t *testing.T) {
 	got := c.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
 	if !strings.Contains(string(got.Body), "up to 4.2s behind at the last contact") {
 		t.Errorf("got %s", got.Body)
+	}
+}
+
+func TestAPlannedFailoverNamesTheFirstUnreplicatedVolumesAndTheRemedy(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	for range 5 {
+		apitest.CreateVolume(t, c, obj{"size": 1, "name": "db"})
+	}
+	n.Work(t)
+	const named = "not replicated: db, db, db and 2 more"
+	for mode, want := range map[string]string{
+		"forced":  named + `"`,
+		"planned": named + "; to take a volume along, first give it a replicated type: lockstep volume retype",
+	} {
+		got := c.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": mode})
+		if !strings.Contains(string(got.Body), want) {
+			t.Errorf("%s: got %s, want %q", mode, got.Body, want)
+		}
 	}
 }

@@ -3,7 +3,9 @@ package v1
 import (
 	"iter"
 	"slices"
+	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -56,4 +58,38 @@ func (index rescueIndex) volumesFrom(source rescueSource) []fsm.Volume {
 	found := slices.Concat(index.byDescription[source.description], index.bySourceID[source.id])
 	slices.Reverse(found) // a repeated rescue must not displace the first one
 	return found
+}
+
+// replicatedTypeFor returns the name of a type that keeps a project's rescued data from staying behind in the
+// failback, or "". It prefers the project's default type.
+func replicatedTypeFor(state *fsm.State, cluster, project string) string {
+	if len(state.Targets(cluster)) == 0 {
+		return ""
+	}
+	preferred, _ := state.TypeNamed(state.DefaultTypeOf(project))
+	for _, t := range slices.Insert(slices.Collect(state.VolumeTypes()), 0, preferred) {
+		isPlain := !t.Encrypted() && !t.Multiattach() && !t.Retained
+		if t.Replicated() && isPlain && state.TypeOpenTo(&t, project) && suitsCluster(state, &t, cluster) {
+			return t.Name
+		}
+	}
+	return ""
+}
+
+// suitsCluster reports whether a replicated type demands nothing but the cluster's backend, or already has a
+// volume there. A rescue does not pass the scheduler, which would judge the other extra specs.
+func suitsCluster(state *fsm.State, t *fsm.VolumeType, cluster string) bool {
+	_, backend, _ := strings.Cut(cluster, "@")
+	demandsMore := func(spec fsm.KeyValue) bool {
+		return spec.Key != client.SpecReplicated && spec != fsm.KeyValue{Key: "volume_backend_name", Value: backend}
+	}
+	if !slices.ContainsFunc(t.ExtraSpecs, demandsMore) {
+		return true
+	}
+	for v := range state.ReplicatedVolumes(cluster) {
+		if v.VolumeType == t.Name {
+			return true
+		}
+	}
+	return false
 }

@@ -41,20 +41,36 @@ func runView(r *fsm.Run) client.Run {
 // runError returns why a run has ended early or has stopped, or nil.
 func runError(r *fsm.Run) *fsm.Refusal {
 	if failed := r.FailedSteps(); r.Error == nil && len(failed) > 0 && !isDrill(r) {
-		return r.Steps[failed[0]].Error
+		return withServerName(r, r.Steps[failed[0]].Error)
 	}
-	return r.Error
+	return withServerName(r, r.Error)
+}
+
+// withServerName returns a step's error with the name of its instance. The log has only the ID.
+func withServerName(r *fsm.Run, why *fsm.Refusal) *fsm.Refusal {
+	const serverArg = 1
+	if why == nil || why.Reason != fsm.ServersBehind || len(why.Args) <= serverArg {
+		return why
+	}
+	s, _ := r.Server(why.Args[serverArg])
+	if s.Name == "" {
+		return why
+	}
+	named := *why
+	named.Args = slices.Clone(why.Args)
+	named.Args[serverArg] = fmt.Sprintf("%s (%.8s)", s.Name, s.ID)
+	return &named
 }
 
 func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	v := client.RunStep{
 		Name: st.Name, Stage: string(st.Kind), State: string(st.State), Executor: st.Host, Attempt: st.Attempt,
-		Message: cmp.Or(explain.Refusal(st.Error), st.Message), RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
+		Message: cmp.Or(explain.Refusal(withServerName(r, st.Error)), st.Message), RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
 		StartedAt: st.StartedAt.Time(), FinishedAt: st.FinishedAt.Time(),
 	}
 	v.Retries = st.Retries
 	if r.Outcome == "" {
-		v.WaitsFor = explain.Refusal(st.Fault)
+		v.WaitsFor = explain.Refusal(withServerName(r, st.Fault))
 	}
 	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
 	case begins && st.Kind == fsm.StepFence && r.FencePending():
@@ -68,7 +84,7 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	for _, a := range st.Attempts {
 		v.Attempts = append(v.Attempts, client.StepAttempt{
 			Number: a.Number, Executor: a.Host, AssignedAt: a.AssignedAt.Time(), ClaimedAt: a.ClaimedAt.Time(),
-			EndedAt: a.EndedAt.Time(), End: string(a.End), Error: explain.Refusal(a.Error),
+			EndedAt: a.EndedAt.Time(), End: string(a.End), Error: explain.Refusal(withServerName(r, a.Error)),
 		})
 	}
 	return v
