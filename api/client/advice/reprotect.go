@@ -104,3 +104,9 @@ func StayedWhole(cl client.Cluster) string {
 	return explain.Count(cl.OutOfReach, "volume") + " stayed at another site as a whole: " +
 		"reprotect keeps such volumes, and they return with a failover to that site"
 }
+
+// UnreplicatedRescue warns that the new volume of a rescue is not replicated.
+func UnreplicatedRescue(v client.Volume) string {
+	return "the new volume is not replicated, so a failback or a failover would leave it behind; " +
+		"once it is available, give it a replicated type: lockstep volume retype " + v.ID + " TYPE --migrate --wait"
+}

@@ -109,7 +109,8 @@ func (r record) lost(servers []client.RunServer) []string {
 	lag, measuredAt := r.LostWrites()
 	switch {
 	case r.unneeded():
-		return []string{"Nothing."}
+		return []string{fmt.Sprintf("This request switched no site, so it does not show what an earlier failover to %s has lost. "+
+			"To find that failover, type: lockstep history failovers list", r.Target)}
 	case r.Phase == client.PhaseFailed && r.Unknown:
 		return []string{fmt.Sprintf("That depends on the next failover: it decides whether the data of %s or that of %s counts.", r.From, r.Target)}
 	case r.SwitchedAt.IsZero():

@@ -92,7 +92,7 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 		}, []string{"still promoting, in attempt 2", "| member | state |"}},
 		"unneeded": {func(f *client.Failover) {
 			*f = client.Failover{From: "site-b", Target: "site-b", Phase: client.PhaseDone, RequestedAt: at(0), FinishedAt: at(0)}
-		}, []string{"site-b was already in use", "No member took part", "Nothing."}},
+		}, []string{"site-b was already in use", "No member took part", "does not show what an earlier failover to site-b has lost"}},
 	} {
 		f := lossy()
 		tc.edit(&f)

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const (
@@ -91,6 +92,10 @@ func showRescue(x *web.Exchange, l *look) (sheet, error) {
 		s.Say = advice.Sentence{Level: advice.Bad, Text: fmt.Sprintf("The rescue into %s has failed.", v.Name), More: "Do not reprotect the site before another rescue has succeeded."}
 	case "available", "in-use":
 		s.Say.Level, s.Say.More, s.Next = advice.Good, "Its owner can attach it, and compare it with the volume in use.", l.next(cl)
+		if v.ReplicationStatus == string(fsm.ReplicationNotCapable) {
+			s.Say.Level = advice.Warn
+			s.Say.More += " " + capital(advice.UnreplicatedRescue(v))
+		}
 	}
 	s.offer(l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name}))
 	return s, nil

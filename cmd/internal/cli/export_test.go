@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -61,4 +62,19 @@ func TestAFailoverIsExportedFromANodeOrASnapshot(t *testing.T) {
 	if code, _, stderr = run(t, noNode, "failovers", "export", "f2", "--backup", path); code != term.ExitError || !strings.Contains(stderr, `failover "f2" could not be found`) {
 		t.Errorf("an unknown failover: exit code %d\n%s", code, stderr)
 	}
+}
+
+func TestTheLatestFailoverOfAnExportIsNoRepeat(t *testing.T) {
+	t.Parallel()
+	switched := client.Failover{ID: "f1", Cluster: "c", From: "default", Target: "site-b", Mode: client.Forced, Phase: client.PhaseDone, Attempt: 1, SwitchedAt: at}
+	ofAnother := switched
+	ofAnother.ID = "f2"
+	ofAnother.Cluster = "other"
+	repeat := client.Failover{ID: "f3", Cluster: "c", From: "site-b", Target: "site-b", Mode: client.Forced, Phase: client.PhaseDone}
+	export := func(want map[string]int, history ...client.Failover) {
+		answers := map[string]any{"/v1/failovers": jsonObject{"failovers": history}, "/v1/failovers/f1": switched, "/v1/failovers/f3": repeat}
+		newScreens(t, nil, answers).expect("history failovers export latest", term.ExitDone, want)
+	}
+	export(map[string]int{"failover of c from default to site-b": 1, "history failovers export f3": 1}, repeat, ofAnother, switched)
+	export(map[string]int{"This request switched no site": 1}, repeat, ofAnother)
 }

@@ -52,6 +52,15 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	failback := client.Failover{ID: "f1", Cluster: "c@x", From: "site-b", Target: "default", Mode: client.Planned, Phase: client.PhaseDone}
+	siteLoss := client.Failover{ID: "f0", From: "default", Target: "site-b", SwitchedAt: at, Runs: []client.Run{{Servers: []client.RunServer{
+		{ID: "started", Running: true, State: client.ServerBlocked},
+		{ID: "stayed", Running: true, State: client.ServerBlocked},
+		{ID: "moved", Running: true, State: client.ServerFollowed},
+		{ID: "off", State: client.ServerBlocked},
+	}}}}
+	instances := []client.PlannedServer{
+		{ID: "started", Status: "ACTIVE"}, {ID: "stayed", Status: "SHUTOFF"}, {ID: "moved", Status: "SHUTOFF"}, {ID: "off", Status: "SHUTOFF"},
+	}
 	answer := map[string]any{
 		"/v1/clusters":     jsonObject{"clusters": []client.Cluster{s.cluster}},
 		"/v1/clusters/c@x": s.cluster,
@@ -60,9 +69,19 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"/v1/guards":                                 client.Guards{Guards: s.guards},
 		"/v1/auto":                                   jsonObject{"policies": []client.AutoPolicy{s.policy}},
 		"/v1/failovers":                              failback,
+		"/v1/failovers/f0":                           siteLoss,
+		"/v1/servers/plan":                           client.ServerPlan{Servers: instances},
 		"/v1/failovers/f1":                           failback,
 	}[r.URL.Path]
 
+	if r.URL.Query().Has("dry_run") {
+		stranded := client.Check{Name: "volumes", Result: "warning", Message: "not replicated: db-rescued"}
+		_ = json.NewEncoder(w).Encode(client.Plan{Checks: []client.Check{stranded}})
+		return
+	}
+	if r.Method == http.MethodGet && r.URL.Path == "/v1/failovers" {
+		answer = jsonObject{"failovers": []client.Failover{failback, siteLoss}}
+	}
 	if r.Method != http.MethodGet {
 		s.changes = append(s.changes, strings.TrimPrefix(r.URL.Path, "/v1/"))
 	}
@@ -123,6 +142,14 @@ func TestAGuidedFailbackDoesEachStepOnceAndDiscardsOnlyWithConsent(t *testing.T)
 			}
 		}
 	}
+}
+
+func TestAGuidedFailbackNamesStrandedVolumesAndStoppedInstancesAlsoWithYes(t *testing.T) {
+	t.Parallel()
+	_, addr := newReturningSite(t)
+	screens{t, addr}.expect("failback c@x --guided --yes --discard-unreplicated", term.ExitDone, map[string]int{
+		"not replicated: db-rescued": 1, "openstack server start": 1, "openstack server start stayed": 1,
+	})
 }
 
 func TestAGuidedFailbackKeepsThePrimarysDataWhileTheClusterIsDown(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
@@ -103,4 +104,10 @@ func startAgent(t *testing.T, path, addr string) {
 	}
 	t.Cleanup(func() { _ = agent.Wait() }) // its context has ended
 	untilReady(t, addr)
+}
+
+func TestTheExpectedTimeOfAPlanSaysWhatItCovers(t *testing.T) {
+	t.Parallel()
+	newScreens(t, nil, map[string]any{"/v1/failovers": client.Plan{Cluster: "c", Possible: true, Expected: "5.6s"}}).
+		expect("failback c --dry-run", term.ExitDone, map[string]int{"the volumes usually switch in 5.6s; instances and hooks take extra time": 1})
 }

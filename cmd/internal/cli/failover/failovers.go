@@ -203,7 +203,8 @@ func failoverExportCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export ID", Short: "Export a failover's post-mortem as Markdown", Args: term.Arguments("ID"),
 		Long: `Export a failover's post-mortem as Markdown: a summary, the timeline, the members, the
-volumes that did not fail over, and the data loss. The failover may still be in progress.`,
+volumes that did not fail over, and the data loss. The failover may still be in progress.
+If the last request only repeated a failover, "latest" is the failover that switched the site.`,
 		Example: `  lockstep history failovers export latest > postmortem.md
   lockstep history failovers export 5b242380 --backup east.backup`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -237,6 +238,9 @@ func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failov
 			return f, err
 		}
 		defer cancel()
+		if id == Latest {
+			return latestToExport(ctx, a, c)
+		}
 		return named(ctx, c, id)
 	}
 	_, state, err := backup.Read(a, file)
@@ -256,3 +260,24 @@ func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failov
 	}
 	return f, json.Unmarshal(text, &f)
 }
+
+// latestToExport returns the latest failover. For a repeat it returns the one that has switched, which knows the data loss.
+func latestToExport(ctx context.Context, a *term.App, c *client.Client) (client.Failover, error) {
+	latest, err := named(ctx, c, Latest)
+	if err != nil || !isRepeat(latest) {
+		return latest, err
+	}
+	for f, err := range c.Failovers(ctx, "") {
+		if err != nil {
+			return f, err
+		}
+		if f.Subject() == latest.Subject() && f.Target == latest.Target && !f.SwitchedAt.IsZero() && !isRepeat(f) {
+			a.Err.Say("this is the failover that switched the site; for its last repeat, type: lockstep history failovers export " + latest.ID)
+			return c.Failover(ctx, f.ID)
+		}
+	}
+	return latest, nil
+}
+
+// isRepeat reports whether a failover was only for the instances or volumes that an earlier one had left.
+func isRepeat(f client.Failover) bool { return advice.Unneeded(f) || f.Completes }

@@ -64,6 +64,7 @@ func (g *guidedFailback) run() error {
 		}
 	}
 	g.Err.Blank()
+	g.remindOfStoppedInstances()
 	return g.Done("the failback is complete; to check your protection, type: lockstep status")
 }
 

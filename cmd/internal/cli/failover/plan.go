@@ -98,6 +98,9 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 	if err != nil {
 		return err
 	}
+	if !f.asks(a) && f.target == primary {
+		warnOfStrandedVolumes(a, cmd, name, f)
+	}
 	warning := advice.ServerStakes(f.run)
 	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
 		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
@@ -115,6 +118,20 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 	}
 	showStakes(a, p)
 	return a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", warning...)
+}
+
+// warnOfStrandedVolumes names what a failback leaves behind, for a user who will see no plan.
+func warnOfStrandedVolumes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) {
+	f.run = client.RunOptions{} // or the plan would wait for Nova
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return
+	}
+	defer cancel()
+	p, _ := planOf(ctx, c, name, f) // the request reports any error
+	if i := slices.IndexFunc(p.Checks, client.Check.Strands); i >= 0 {
+		a.Err.Say("warning: of the volumes, " + p.Checks[i].Message)
+	}
 }
 
 // stakes returns the plan of a failover for a user who will be asked. If the nodes do not
@@ -150,7 +167,7 @@ func showStakes(a *term.App, p client.Plan) {
 func printPlan(w *term.Screen, p client.Plan) {
 	w.Printf("%s: %s -> %s, %s\n", cmp.Or(p.Group, p.Cluster), p.From, cmp.Or(p.Target, "?"), p.Mode)
 	if p.Expected != "" {
-		w.Printf("usually done in %s\n", p.Expected)
+		w.Printf("the volumes usually switch in %s; instances and hooks take extra time\n", p.Expected)
 	}
 	w.Blank()
 	t := term.Table{Header: []string{"CHECK", "RESULT", "FOUND"}}

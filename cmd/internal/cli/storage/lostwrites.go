@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func lostWritesCommand(a *term.App) *cobra.Command {
@@ -73,6 +74,9 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		}
 		w.Printf("Site %s has these copies, which may contain writes that no other site has:\n", site)
 		w.Table(t)
+		if hasWriteAfterFailover(cl, site, all) {
+			w.Say("A last write after the failover need not mean split brain: it may be when Ceph replayed the image's journal, once the site was back.")
+		}
 		if warning := advice.DamageWarning(cl, site); warning != "" {
 			w.Say(warning)
 		}
@@ -84,6 +88,14 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 	} else {
 		w.Line("Each of these copies is rescued.")
 	}
+}
+
+// hasWriteAfterFailover reports whether a copy at a former primary was written after the cluster had left that site.
+func hasWriteAfterFailover(cl client.Cluster, site string, all []client.LostCopy) bool {
+	i := slices.IndexFunc(cl.OldSites, func(old client.OldSite) bool { return old.BackendID == site && !old.LeftAt.IsZero() })
+	return i >= 0 && slices.ContainsFunc(all, func(c client.LostCopy) bool {
+		return c.BackendID == site && c.WrittenAt.After(cl.OldSites[i].LeftAt)
+	})
 }
 
 // shortID keeps a row within a terminal. A copy without a record has only its id, so that stays whole.
@@ -137,7 +149,8 @@ func rescueCommand(a *term.App) *cobra.Command {
 		Use: "rescue [CLUSTER] VOLUME", Short: "Recover unreplicated writes into a new volume", Args: term.Arguments("[CLUSTER]", "VOLUME"),
 		Long: `Copy the former primary's version of a volume into a new volume of the same project and type.
 VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The original volume
-is not modified. The new volume counts toward the project's quota, and may exceed it.`,
+is not modified. The new volume counts toward the project's quota, and may exceed it.
+The copy of an instance's disk or of a deleted volume gets a replicated type, if one fits.`,
 		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -170,6 +183,9 @@ is not modified. The new volume counts toward the project's quota, and may excee
 			if err != nil {
 				return err
 			}
+			if isUnreplicated(ctx, c, v) {
+				a.Err.Say("warning: " + advice.UnreplicatedRescue(v))
+			}
 			cl, _ := c.Cluster(ctx, args[0]) // only for advice
 			return a.Show(v, func(w *term.Screen) {
 				printVolume(w, v, "")
@@ -184,6 +200,19 @@ is not modified. The new volume counts toward the project's quota, and may excee
 	flags.StringVar(&r.ProjectID, "project", "", "id of the project that gets it, if the list knows none; for administrators")
 	flags.BoolVar(&wait, "wait", false, "wait until the new volume is available")
 	return a.TakesReason(cmd)
+}
+
+// isUnreplicated judges by the type while a volume is being created, because it has no replication status then.
+func isUnreplicated(ctx context.Context, c *client.Client, v client.Volume) bool {
+	if v.ReplicationStatus != "" {
+		return v.ReplicationStatus == string(fsm.ReplicationNotCapable)
+	}
+	for t, err := range c.VolumeTypes(ctx) {
+		if err == nil && t.Name == v.VolumeType {
+			return t.ExtraSpecs[client.SpecReplicated] != client.SpecYes
+		}
+	}
+	return false
 }
 
 // findLost returns the one copy that a user means.
