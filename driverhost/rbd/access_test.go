@@ -6,20 +6,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 func TestADataPoolWithoutACapabilityIsNamed(t *testing.T) {
 	l := newLab(t)
-	l.tool("ceph", "osd", "pool", "create", "volumes-data", "1")
-	l.tool("rbd", "config", "pool", "set", "volumes", "rbd_default_data_pool", "volumes-data")
 	defer l.tool("rbd", "config", "pool", "remove", "volumes", "rbd_default_data_pool")
 	allow := func(osd string) {
 		l.tool("ceph", "auth", "caps", "client.lockstep", "mon", "profile rbd", "mgr", "profile rbd", "osd", osd)
 	}
 
 	withEach(t, func(t *testing.T, driver program) {
-		const capability = "profile rbd pool=volumes-data"
+		// Only the first creation of an image writes to its data pool.
+		dataPool := "data-" + uuid.NewString()
+		l.tool("ceph", "osd", "pool", "create", dataPool, "1")
+		l.tool("rbd", "config", "pool", "set", "volumes", "rbd_default_data_pool", dataPool)
+		capability := "profile rbd pool=" + dataPool
 		d := newDrilled(t, driver)
 		req := driverhost.VolumeRequest{Token: d.token(), Volume: plainVolume()}
 		_, err := d.driver.CreateVolume(d.leased(), req)
@@ -48,15 +52,17 @@ func TestAPoolWithoutACapabilityIsNamedAndWorksOnceItIsGranted(t *testing.T) {
 	allow("profile rbd pool=another")
 	defer allow(capability)
 
-	denied := d.open(ours, "default")
-	req := driverhost.VolumeRequest{Token: d.token(), Volume: plainVolume()}
+	denied := d.startDriver(ours, "default")
+	use := driverhost.FailoverCompletedRequest{Token: d.token(), ActiveBackendID: "default"}
 	for range 2 {
-		if _, err := denied.CreateVolume(d.leased(), req); err == nil || !strings.Contains(err.Error(), capability) {
+		if err := denied.FailoverCompleted(d.leased(), use); err == nil || !strings.Contains(err.Error(), capability) {
 			t.Fatalf("got %v, want an error that names the capability", err)
 		}
 	}
 
 	allow(capability)
+	d.must(denied.FailoverCompleted(d.leased(), use))
+	req := driverhost.VolumeRequest{Token: d.token(), Volume: plainVolume()}
 	_, err := denied.CreateVolume(d.leased(), req)
 	d.must(err)
 	d.must(denied.DeleteVolume(d.leased(), req))

@@ -130,6 +130,19 @@ func (l *lab) with(p program) func(string) failover {
 // open starts a driver program as an agent does, and tells it the active site.
 func (l *lab) open(p program, active string) driverhost.Driver {
 	l.Helper()
+	begin := time.Now()
+	d := l.startDriver(p, active)
+	ctx := driverhost.WithDeadline(l.Context(), hour{})
+	if err := d.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{Token: l.token(), ActiveBackendID: active}); err != nil {
+		l.Fatal(err)
+	}
+	l.Logf("%s is ready after %.1f s", p.name, time.Since(begin).Seconds())
+	return d
+}
+
+// startDriver starts a program, and does not yet tell it to use its site.
+func (l *lab) startDriver(p program, active string) driverhost.Driver {
+	l.Helper()
 	open, err := process.New(process.Config{
 		Command: []string{l.path(p.path)}, Options: p.options(l.dir),
 		Lock: filepath.Join(l.TempDir(), "lock"), Kill: 2 * time.Second,
@@ -137,7 +150,7 @@ func (l *lab) open(p program, active string) driverhost.Driver {
 	if err != nil {
 		l.Fatal(err)
 	}
-	ctx, begin := driverhost.WithDeadline(l.Context(), hour{}), time.Now()
+	ctx := driverhost.WithDeadline(l.Context(), hour{})
 	d, err := open(ctx, driverhost.OpenRequest{
 		Node: "node1", Host: "node1@ceph", Cluster: clusterName, ActiveBackendID: active, Lease: hour{}, Logger: hclog.NewNullLogger(),
 	})
@@ -145,10 +158,6 @@ func (l *lab) open(p program, active string) driverhost.Driver {
 		l.Fatal(err)
 	}
 	l.Cleanup(func() { _ = d.Close() })
-	if err := d.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{Token: l.token(), ActiveBackendID: active}); err != nil {
-		l.Fatal(err)
-	}
-	l.Logf("%s is ready after %.1f s", p.name, time.Since(begin).Seconds())
 	return d
 }
 
