@@ -330,7 +330,7 @@ func TestTheRemedyForARootVolumeIsNotToDetachIt(t *testing.T) {
 
 // A restored state lacks the failover that tells which site the cluster has left.
 func TestAServerLeavesTheLostSiteAfterAnAdoption(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("plain")
 		s.lose()
 		s.log.do(
