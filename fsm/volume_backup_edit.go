@@ -63,6 +63,8 @@ type DeleteVolumeBackup struct {
 	Forget bool   `cbor:"3,keyasint,omitempty"` // drop only the record, as for a store that is lost for good
 
 	Retain bool `cbor:"4,keyasint,omitempty" json:",omitempty" since:"6"` // the request is not an operator's
+
+	RequestedBy string `cbor:"5,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
 }
 
 func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
@@ -73,7 +75,7 @@ func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 		return noBackup(c.ID)
 	case !s.isProtected(&b):
 	case c.Forget && isLocked: // or the backup could be imported as a user's, and deleted //mutant:locked-backup-forgotten
-		return s.delayBackupRemoval(ChangeForgetBackup, &b, m)
+		return s.delayBackupRemoval(ChangeForgetBackup, &b, c.RequestedBy, m)
 	case c.Forget:
 	case c.Retain || isLocked || s.Increments(b.ID) > 0: //mutant:scheduled-backup-destroyed
 		return s.retainBackup(&b, m)

@@ -84,6 +84,8 @@ func (c UndeleteBackup) apply(s *State, _ Meta) error {
 // PurgeBackup deletes a retained backup from its store, before it expires. The retention lock delays that.
 type PurgeBackup struct {
 	ID string `cbor:"1,keyasint"`
+
+	RequestedBy string `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
 }
 
 func (c PurgeBackup) apply(s *State, m Meta) error {
@@ -92,18 +94,18 @@ func (c PurgeBackup) apply(s *State, m Meta) error {
 		return err
 	}
 	if s.isRetentionLocked() && s.isProtected(&b) { //mutant:locked-backup-purged
-		return s.delayBackupRemoval(ChangePurgeBackup, &b, m)
+		return s.delayBackupRemoval(ChangePurgeBackup, &b, c.RequestedBy, m)
 	}
 	return DeleteVolumeBackup{ID: c.ID}.destroy(s, 0, m)
 }
 
 // delayBackupRemoval accepts the links of a chain from the newest on, so that each can go when it is due.
-func (s *State) delayBackupRemoval(kind ChangeKind, b *VolumeBackup, m Meta) error {
+func (s *State) delayBackupRemoval(kind ChangeKind, b *VolumeBackup, user string, m Meta) error {
 	for _, other := range s.BackupsOf(b.VolumeID) {
 		if other.ParentID == b.ID && !s.IsDelayed(kind, other.ID) {
 			return hasIncrements(b.ID)
 		}
 	}
-	s.delayChange(DelayedChange{Kind: kind, Subject: b.ID}, m)
+	s.delayChange(DelayedChange{Kind: kind, Subject: b.ID, RequestedBy: user}, m)
 	return nil
 }

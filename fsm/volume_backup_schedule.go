@@ -143,6 +143,8 @@ type SetBackupSchedule struct {
 	// ExpireOrphaned is nil to keep the setting. A new schedule then has it, unless it takes over the
 	// backups of an earlier schedule with its name.
 	ExpireOrphaned *bool `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	RequestedBy string `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
 }
 
 func (c SetBackupSchedule) apply(s *State, m Meta) error {
@@ -168,7 +170,7 @@ func (c SetBackupSchedule) apply(s *State, m Meta) error {
 	deletesBackups := takesOverBackups || (exists && schedule.Shortens(&old))
 	weakensProtection := deletesBackups || (exists && schedule.omitsBackupsOf(&old))
 	if s.isRetentionLocked() && weakensProtection { //mutant:locked-schedule-shortened
-		s.delayChange(DelayedChange{Kind: ChangeSetSchedule, Subject: schedule.Name, Schedule: schedule}, m)
+		s.delayChange(DelayedChange{Kind: ChangeSetSchedule, Subject: schedule.Name, Schedule: schedule, RequestedBy: c.RequestedBy}, m)
 		return nil
 	}
 	s.cancelChange(ChangeSetSchedule, schedule.Name)
@@ -224,6 +226,8 @@ func (sc *BackupSchedule) checkSelection(s *State) error {
 // DeleteBackupSchedule removes a schedule. Its backups stay, and no longer expire. The retention lock delays that.
 type DeleteBackupSchedule struct {
 	Name string `cbor:"1,keyasint"`
+
+	RequestedBy string `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
 }
 
 func (c DeleteBackupSchedule) apply(s *State, m Meta) error {
@@ -231,7 +235,7 @@ func (c DeleteBackupSchedule) apply(s *State, m Meta) error {
 		return refuseField(ErrNotFound, ScheduleNotFound, "name", c.Name)
 	}
 	if s.isRetentionLocked() {
-		s.delayChange(DelayedChange{Kind: ChangeDeleteSchedule, Subject: c.Name}, m)
+		s.delayChange(DelayedChange{Kind: ChangeDeleteSchedule, Subject: c.Name, RequestedBy: c.RequestedBy}, m)
 		return nil
 	}
 	s.cancelChange(ChangeDeleteSchedule, c.Name)

@@ -42,6 +42,8 @@ type DelayedChange struct {
 
 	Policy   RetentionPolicy `cbor:"5,keyasint,omitzero"` // with [ChangeSetRetention]
 	Schedule BackupSchedule  `cbor:"6,keyasint,omitzero"` // with [ChangeSetSchedule]
+
+	RequestedBy string `cbor:"7,keyasint,omitempty"` // empty for a purge that the limit of retained volumes has caused
 }
 
 // changeKey is the same for all kinds of changes to one subject.
@@ -72,9 +74,20 @@ func (s *State) IsDelayed(kind ChangeKind, subject string) bool {
 	return waits
 }
 
+// DueAt estimates when a delayed change takes effect. The retention clock advances in steps, so the estimate
+// keeps its first value until the clock has really fallen behind.
+func (s *State) DueAt(c DelayedChange, now Time) Time {
+	first := c.RequestedAt.add(s.RetentionPolicy().Lock + maxClockStep)
+	present := now.add(max(c.Due-s.RetentionClock(), 0))
+	if present.Sub(first).Abs() <= maxClockStep {
+		return first
+	}
+	return present
+}
+
 func (s *State) isRetentionLocked() bool { return s.RetentionPolicy().Lock > 0 }
 
-// delayChange starts the delay of a change. Repeating a request does not restart it.
+// delayChange starts the delay of a change. Repeating a request changes neither its start nor its user.
 func (s *State) delayChange(c DelayedChange, m Meta) {
 	earlier, _ := deref(s.delayedChanges.Get(changeKey(c.Kind, c.Subject)))
 	if earlier.Kind == c.Kind && earlier.Policy == c.Policy && earlier.Schedule == c.Schedule {

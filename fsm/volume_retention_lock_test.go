@@ -37,7 +37,7 @@ func (l *log) delayedKinds() string {
 // locksRetention applies the commands of retained backups and of the lock, after schedulesBackups.
 func (l *log) locksRetention() {
 	l.do(deleteAsUser("night2"), fsm.UndeleteBackup{ID: "night2"}, lockFor(time.Hour), fsm.DeleteVolumeBackup{ID: "night2"})
-	l.do(lockFor(0), fsm.CancelDelayedChanges{}, fsm.PurgeBackup{ID: "night2"}, fsm.DeleteBackupSchedule{Name: "nightly"})
+	l.do(lockFor(0), fsm.CancelDelayedChanges{}, fsm.PurgeBackup{ID: "night2", RequestedBy: "eve"}, fsm.DeleteBackupSchedule{Name: "nightly"})
 	l.do(fsm.AdvanceRetentionClock{To: l.s.RetentionClock() + time.Minute})
 }
 
@@ -127,6 +127,19 @@ func TestTheRetentionLockAllowsWhatKeepsMore(t *testing.T) {
 	equal(t, "the delay", l.s.RetentionPolicy().Lock, 2*lockDelay)
 	l.conflict(fsm.DeleteVolumeBackup{ID: "monday", Forget: true}, fsm.VolumeBackupHasIncrements)
 	equal(t, "field", l.refusal(lockFor(time.Minute), fsm.ErrInvalid).Field, "lock")
+}
+
+func TestTheDueTimeOfAChangeMovesOnlyIfTheRetentionClockFallsBehind(t *testing.T) {
+	t.Parallel()
+	const second = fsm.Time(time.Second / time.Microsecond)
+	l := withLockedRetention(t)
+	l.do(lockFor(0))
+	change := slices.Collect(l.s.DelayedChanges())[0]
+	announced := l.s.DueAt(change, l.now)
+	equal(t, "before the clock's next step", l.s.DueAt(change, l.now+50*second), announced)
+	l.do(fsm.AdvanceRetentionClock{To: l.s.RetentionClock() + time.Minute})
+	equal(t, "after that step", l.s.DueAt(change, l.now), announced)
+	equal(t, "after an hour without a leader", l.s.DueAt(change, change.RequestedAt+3660*second), announced+3600*second)
 }
 
 func TestANewScheduleCannotTakeOverLockedBackups(t *testing.T) {

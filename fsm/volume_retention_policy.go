@@ -101,6 +101,7 @@ type SetRetention struct {
 
 	WithinQuota *bool          `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"`
 	Lock        *time.Duration `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"`
+	RequestedBy string         `cbor:"4,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
 }
 
 func (c SetRetention) apply(s *State, m Meta) error {
@@ -110,7 +111,7 @@ func (c SetRetention) apply(s *State, m Meta) error {
 		return err
 	}
 	if s.isRetentionLocked() && p.isWeakerThan(old) { //mutant:locked-policy-weakened
-		s.delayChange(DelayedChange{Kind: ChangeSetRetention, Policy: p}, m)
+		s.delayChange(DelayedChange{Kind: ChangeSetRetention, Policy: p, RequestedBy: c.RequestedBy}, m)
 		return nil
 	}
 	s.cancelChange(ChangeSetRetention, "")

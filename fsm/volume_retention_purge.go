@@ -12,6 +12,8 @@ const maxPurges = 16
 // The retention lock delays that. Repeating the command while the deletion is under way is harmless.
 type PurgeVolume struct {
 	ID string `cbor:"1,keyasint"`
+
+	RequestedBy string `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
 }
 
 func (c PurgeVolume) apply(s *State, m Meta) error {
@@ -23,7 +25,7 @@ func (c PurgeVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	if s.isRetentionLocked() && !s.hasExpired(v, m.At) { //mutant:locked-volume-purged
-		s.delayChange(DelayedChange{Kind: ChangePurgeVolume, Subject: v.ID}, m)
+		s.delayChange(DelayedChange{Kind: ChangePurgeVolume, Subject: v.ID, RequestedBy: c.RequestedBy}, m)
 		return nil
 	}
 	s.setExpiry(v, m.At, m) // so the leader repeats a deletion that fails
