@@ -30,6 +30,9 @@ func Breach(p preflight.Compliance, b fsm.Breach) string {
 
 // DrillCoverage says how many of today's volumes a drill has tested.
 func DrillCoverage(c preflight.DrillCoverage) string {
+	if c.Replicated == 0 {
+		return "no replicated volume is left"
+	}
 	text := fmt.Sprintf("%d of %s tested", c.Tested, Count(c.Replicated, "volume"))
 	if c.Newer > 0 {
 		text += fmt.Sprintf(", %d created since", c.Newer)

@@ -88,6 +88,13 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"no drill": {func(c *client.Cluster) { c.Promise.Sites[0].Passed = "" }, allProtected, "last drill : none;"},
 		"a sample": {func(c *client.Cluster) { c.Coverage.Drills[0].Tested = 1 }, allProtected, "last drill : 1 of 4 volumes tested;"},
+		"a drill whose volumes are deleted": {
+			func(c *client.Cluster) {
+				c.Coverage.Drills[0].Tested = 0
+				c.Coverage.Drills[0].Replicated = 0
+			},
+			allProtected, "last drill : no replicated volume is left;",
+		},
 		"an outdated drill": {
 			func(c *client.Cluster) {
 				c.Coverage.Drills[0].Tested = 1
