@@ -89,6 +89,10 @@ func TestADecisionSaysWhoAskedForWhat(t *testing.T) {
 	if d == nil || d.Reason != "two sites" || d.Asked.String() != "remove_node_after=48h unset=replace_voter_after voters=3" {
 		t.Errorf("rules for votes and members: %+v", d)
 	}
+	d = a.ask(auth.RoleOperator, http.MethodPut, "/v1/retention", `{"scope": "none", "period": "1h", "limit": "quota", "lock": "off"}`)
+	if d == nil || d.Asked.String() != "limit=quota lock=off period=1h scope=none" {
+		t.Errorf("the retention policy: %+v", d)
+	}
 }
 
 func TestADecisionTakesFromTheQueryWhatTheBodyLacks(t *testing.T) {

@@ -19,6 +19,8 @@ type BackupStore struct {
 
 	Backups         int `json:"backups"`           // that are restorable
 	SameSiteBackups int `json:"same_site_backups"` // those of them whose volume is at the store's site
+
+	UncheckedBackups int `json:"unchecked_backups"` // that await a check, as after a reset; not among Backups
 }
 
 // StoreOutage says that a member cannot use a backup store.

@@ -38,6 +38,7 @@ type DelayedChange struct {
 	Kind        string    `json:"kind"`              // set-retention, set-schedule, delete-schedule, purge-volume, purge-backup or forget-backup
 	Subject     string    `json:"subject,omitempty"` // the name of a schedule, or the id of a volume or backup
 	Description string    `json:"description"`
+	RequestedBy string    `json:"requested_by"` // empty for a purge that the limit of retained volumes has caused
 	RequestedAt time.Time `json:"requested_at"`
 	DueAt       time.Time `json:"due_at"` // an estimate, because the delay stands still without a leader
 }

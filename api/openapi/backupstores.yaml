@@ -54,6 +54,7 @@ components:
         foreign: {type: boolean, description: "Another deployment owns it, so imported backups cannot be deleted."}
         outages: [{record: {member: text, error: text, since: {type: string, format: date-time}}}]
         backups: {is: number, description: Restorable backups.}
+        unchecked_backups: {is: number, description: "Backups that await a check, as after a reset. They do not count as restorable."}
         same_site_backups: {is: number, description: Restorable backups whose volume is at the store's site.}
     catalog_entry:
       record:

@@ -63,6 +63,7 @@ components:
         kind: {type: string, enum: [set-retention, set-schedule, delete-schedule, purge-volume, purge-backup, forget-backup]}
         subject?: {is: text, description: "The name of a schedule, or the ID of a volume or backup."}
         description: text
+        requested_by: {is: text, description: "The user, as in the audit log. Empty for a purge that the limit of retained volumes has caused."}
         requested_at: {type: string, format: date-time}
         due_at: {type: string, format: date-time, description: "An estimate, because the delay stands still without a leader."}
     deleted_backup:

@@ -70,7 +70,7 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 		Name: x.Param("name"), VolumeID: asked.VolumeID, ProjectID: asked.ProjectID, TypeID: cmp.Or(t.ID, asked.VolumeType),
 		Every: every, Offset: time.Duration(at.Hour()*60+at.Minute()) * time.Minute, Keep: asked.Keep, FullEvery: asked.FullEvery,
 	}
-	cmd := fsm.SetBackupSchedule{Schedule: schedule, ExpireOrphaned: asked.ExpireOrphaned}
+	cmd := fsm.SetBackupSchedule{Schedule: schedule, ExpireOrphaned: asked.ExpireOrphaned, RequestedBy: x.Requester()}
 	if x.State.Supports(cmd) != nil && asked.ExpireOrphaned != nil && !*asked.ExpireOrphaned {
 		cmd.ExpireOrphaned = nil // they never expire in an older log format
 	}
@@ -84,7 +84,7 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 // deleteBackupSchedule answers DELETE /v1/backup-schedules/{name}.
 func deleteBackupSchedule(x *web.Exchange) error {
 	name := x.Param("name")
-	if err := x.Commit(name, fsm.DeleteBackupSchedule{Name: name}); err != nil {
+	if err := x.Commit(name, fsm.DeleteBackupSchedule{Name: name, RequestedBy: x.Requester()}); err != nil {
 		return err
 	}
 	x.WriteHeader(http.StatusNoContent)

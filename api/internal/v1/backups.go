@@ -38,7 +38,7 @@ func noBackup(id string) error {
 // forgetBackup answers DELETE /v1/volume-backups/{id}.
 func (h *Handlers) forgetBackup(x *web.Exchange) error {
 	id := x.Param("id")
-	if err := x.Commit(id, fsm.DeleteVolumeBackup{ID: id, Forget: true}); err != nil {
+	if err := x.Commit(id, fsm.DeleteVolumeBackup{ID: id, Forget: true, RequestedBy: x.Requester()}); err != nil {
 		return err
 	}
 	h.Log.Warn("backup forgotten", "backup", id, "user", x.User)

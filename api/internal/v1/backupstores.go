@@ -49,10 +49,16 @@ func listBackupStores(x *web.Exchange) (any, error) {
 	}
 	for b := range x.State.VolumeBackups(0) {
 		store, isConfigured := b.StoreAmong(stores)
-		if !isConfigured || !x.State.Restorable(&b) {
+		if !isConfigured || !b.Usable() {
 			continue
 		}
 		view := &views[slices.IndexFunc(views, func(v client.BackupStore) bool { return v.Name == store.Name })]
+		if fault := x.State.BackupFault(b.ID); fault != nil {
+			if fault.Reason == fsm.BackupUnchecked {
+				view.UncheckedBackups++
+			}
+			continue
+		}
 		view.Backups++
 		if isAtVolumeSite(x.State, &b, store) {
 			view.SameSiteBackups++

@@ -34,10 +34,7 @@ func listDeletedBackups(x *web.Exchange) (any, error) {
 func deletedBackupOf(x *web.Exchange, b *fsm.VolumeBackup) client.DeletedBackup {
 	row := client.DeletedBackup{
 		ID: b.ID, VolumeID: b.VolumeID, Project: b.ProjectID, Schedule: b.Schedule, Store: b.Store, Size: b.Size,
-		Status: string(b.Status), DataAt: b.DataAt.Time(), DeletedAt: b.DeletedAt.Time(),
-	}
-	if v, _ := x.State.Volume(b.VolumeID); x.Sees(v.ProjectID) {
-		row.VolumeName = v.Name
+		Status: string(b.Status), DataAt: b.DataAt.Time(), DeletedAt: b.DeletedAt.Time(), VolumeName: visibleVolumeName(x, b.VolumeID),
 	}
 	if fault := x.State.BackupFault(b.ID); fault != nil {
 		row.Problem = tell(x, fault)
@@ -52,7 +49,7 @@ func restoreDeletedBackup(x *web.Exchange) error {
 
 // purgeDeletedBackup answers DELETE /v1/deleted-backups/{id}.
 func purgeDeletedBackup(x *web.Exchange) error {
-	return commitOnDeletedBackup(x, fsm.PurgeBackup{ID: x.Param("id")})
+	return commitOnDeletedBackup(x, fsm.PurgeBackup{ID: x.Param("id"), RequestedBy: x.Requester()})
 }
 
 // commitOnDeletedBackup hides other projects' backups, in case a policy file opens a route to tenants.

@@ -82,7 +82,7 @@ func restoreDeletedVolume(x *web.Exchange) error {
 
 // purgeDeletedVolume answers DELETE /v1/deleted-volumes/{id}.
 func purgeDeletedVolume(x *web.Exchange) error {
-	return commitOnDeletedVolume(x, fsm.PurgeVolume{ID: x.Param("id")})
+	return commitOnDeletedVolume(x, fsm.PurgeVolume{ID: x.Param("id"), RequestedBy: x.Requester()})
 }
 
 // commitOnDeletedVolume hides other projects' volumes, in case a policy file opens a route to tenants.

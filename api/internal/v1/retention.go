@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -80,6 +81,7 @@ func (h *Handlers) setRetention(x *web.Exchange) error {
 	if isDefault && x.State.Supports(cmd) != nil {
 		cmd = fsm.SetRetention{Policy: cmd.Policy}
 	}
+	cmd.RequestedBy = x.Requester()
 	if err := x.Commit("the retention policy", cmd); err != nil {
 		return err
 	}
@@ -119,17 +121,52 @@ func listDelayedChanges(x *web.Exchange) (any, error) {
 	views := []client.DelayedChange{}
 	for c := range x.State.DelayedChanges() {
 		views = append(views, client.DelayedChange{
-			Kind: string(c.Kind), Subject: c.Subject, Description: explain.DelayedChange(c),
-			RequestedAt: c.RequestedAt.Time(), DueAt: dueAt(x.State, c, now),
+			Kind: string(c.Kind), Subject: c.Subject, Description: describeChange(x, c),
+			RequestedBy: c.RequestedBy, RequestedAt: c.RequestedAt.Time(), DueAt: dueAt(x.State, c, now),
 		})
 	}
 	slices.SortStableFunc(views, func(a, b client.DelayedChange) int { return a.DueAt.Compare(b.DueAt) })
 	return map[string]any{"changes": views}, nil
 }
 
+// describeChange adds the names of volumes and types to the description of a change.
+func describeChange(x *web.Exchange, c fsm.DelayedChange) string {
+	if t, exists := x.State.VolumeType(c.Schedule.TypeID); exists {
+		c.Schedule.TypeID = t.Name
+	}
+	c.Schedule.VolumeID = volumeWithName(x, c.Schedule.VolumeID)
+	switch c.Kind {
+	case fsm.ChangePurgeVolume:
+		c.Subject = volumeWithName(x, c.Subject)
+	case fsm.ChangePurgeBackup, fsm.ChangeForgetBackup:
+		b, _ := x.State.VolumeBackup(c.Subject)
+		if name := visibleVolumeName(x, b.VolumeID); name != "" {
+			c.Subject += fmt.Sprintf(" of volume %q", name)
+		}
+	case fsm.ChangeSetRetention, fsm.ChangeSetSchedule, fsm.ChangeDeleteSchedule:
+	}
+	return explain.DelayedChange(c)
+}
+
+// volumeWithName keeps the id and quotes the name, because tenants choose names.
+func volumeWithName(x *web.Exchange, id string) string {
+	if name := visibleVolumeName(x, id); name != "" {
+		return fmt.Sprintf("%s (%q)", id, name)
+	}
+	return id
+}
+
+// visibleVolumeName is empty if the volume is gone, or if the caller may not see it.
+func visibleVolumeName(x *web.Exchange, id string) string {
+	if v, _ := x.State.Volume(id); x.Sees(v.ProjectID) {
+		return v.Name
+	}
+	return ""
+}
+
 // dueAt estimates when a delayed change takes effect. A volume that expires earlier is purged then.
 func dueAt(state *fsm.State, c fsm.DelayedChange, now time.Time) time.Time {
-	due := now.Add(max(c.Due-state.RetentionClock(), 0))
+	due := state.DueAt(c, fsm.TimeOf(now)).Time().Truncate(time.Second)
 	v, known := state.Volume(c.Subject)
 	if c.Kind != fsm.ChangePurgeVolume || !known {
 		return due

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -107,6 +108,15 @@ func (x *Exchange) userName() string {
 	return noted(x.User)
 }
 
+// Requester returns the user to record with a change that the retention lock may delay. It is empty while
+// the log format has no lock, and cannot store that user.
+func (x *Exchange) Requester() string {
+	if x.Known().Supports(fsm.CancelDelayedChanges{}) != nil {
+		return ""
+	}
+	return fmt.Sprintf("%.*s", maxNoted, x.userName())
+}
+
 func (x *Exchange) roleNames() []string {
 	if x.known && x.rights == nil { // every caller may do everything
 		return []string{auth.RoleAdmin}
@@ -127,7 +137,8 @@ func isAsked(name string) bool {
 	switch name {
 	case "accept_findings", "address", "all", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",
 		"host", "hosts_off", "id", "keep", "leave", "level", "lost_hosts", "max_loss", "mode", "name", "new_size", "new_type", "project", "projects", "property", "rate", "reason", "readonly", "remove_node_after", "replace", "replace_voter_after", "sample", "secondary_backend_id",
-		"server", "servers", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters":
+		"server", "servers", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters",
+		"every", "expire_orphaned", "limit", "lock", "period", "scope":
 		return true
 	}
 	return false
