@@ -52,6 +52,25 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 	}
 }
 
+func TestTheCancellationOfADrillIsConfirmed(t *testing.T) {
+	t.Parallel()
+	r := runOf("running", "copy:done keep:running clean:pending")
+	r.Kind = client.KindDrill
+	r.Drill = &client.Drill{Passed: true}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		var answer any = r
+		if req.URL.Path == "/v1/drills" {
+			answer = client.DrillPage{Drills: []client.Run{r}}
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	defer s.Close()
+	code, stdout, stderr := run(t, s.URL, "history", "drills", "cancel", r.ID, "--yes")
+	if code != 0 || !strings.HasPrefix(stdout, "cancelled drill "+r.ID) {
+		t.Errorf("got the exit code %d, and %s%s", code, stdout, stderr)
+	}
+}
+
 func TestOnlyTheTableOfDrillsIsCutUnasked(t *testing.T) {
 	t.Parallel()
 	r := runOf("done", "copy:done clean:done")

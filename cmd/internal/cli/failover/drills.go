@@ -28,7 +28,11 @@ func drillsCommand(a *term.App) *cobra.Command {
 		kind.watchCommand(a, "Show the progress of a drill, and then its report", drillTimeout),
 	)
 	all.AddCommand(steerCommands(a, kind,
-		&steering{verb: "cancel", short: "End a drill now, and remove its copies", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errNotPassed},
+		&steering{
+			verb: "cancel", short: "End a drill now, and remove its copies",
+			call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errNotPassed,
+			accepted: "cancelled drill %s; to follow the removal of its copies, type: lockstep history drills watch %s",
+		},
 		&steering{verb: "abandon", short: "End a drill whose clean-up fails, and leave its copies", call: (*client.Client).AbandonDrill, stakes: advice.Abandoning, wanted: errNotPassed},
 	)...)
 	all.Long = `'lockstep drill' starts a drill, and 'lockstep rpo set --drill-every' schedules drills.

@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,7 @@ type steering struct {
 	stakes      func(client.Run) string // nil if the command asks nothing
 	wanted      error                   // an outcome that is no failure of this command
 	resumes     bool                    // the run continues, so its failover may begin
+	accepted    string                  // with %s for the id: said in place of the state of an unfinished run
 
 	kind    runKind
 	wait    bool
@@ -52,6 +54,9 @@ func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
 	defer cancel()
 	if r, err = s.send(ctx, a, c, r); err != nil {
 		return err
+	}
+	if !s.wait && s.accepted != "" && !r.Finished() {
+		return a.Show(r, func(w *term.Screen) { w.Say(strings.ReplaceAll(s.accepted, "%s", r.ID)) })
 	}
 	if !s.wait {
 		return showAccepted(a, r)
