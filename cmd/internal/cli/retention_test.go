@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,6 +49,127 @@ func TestAShorterHistoryAsksFirstAndWaitsForTheLock(t *testing.T) {
 	n.expect("volume retype db gold --wait", term.ExitDone, "leaves the backup schedule nightly")
 	n.expect("volume backup schedule list", term.ExitDone, "no longer selects 1 volume")
 	n.expect("protection", term.ExitUnprotected, "left its schedule")
+}
+
+func TestEachWaitingChangeNamesItsUserAndItsSubject(t *testing.T) {
+	t.Parallel()
+	n := startVaultNode(t)
+	n.expect("volume type create gold", term.ExitDone)
+	n.create("volume create --size 1 --name db --type gold")
+	volume := n.create("volume create --size 1 --name logs --type gold")
+	n.expect("volume backup schedule set nightly --type gold", term.ExitDone)
+	purged := n.awaitBackupOf("db")
+	forgotten := n.awaitBackupOf("logs")
+	n.expect("volume backup schedule set other --project theirs", term.ExitDone)
+	n.expect("volume retention set --period 7d --lock 3d", term.ExitDone)
+	n.expect("volume delete logs --wait", term.ExitDone)
+	n.expect("volume backup delete "+purged+" --wait", term.ExitDone)
+
+	token := filepath.Join(n.dir, "token")
+	n.write(token, os.O_CREATE, "eve:shop")
+	requests := []string{
+		"retention set --lock off", "deleted purge " + volume, "backup deleted purge " + purged, "backup forget " + forgotten,
+		"backup schedule set nightly --keep 1", "backup schedule delete other",
+	}
+	for _, request := range requests {
+		n.expect("volume "+request+" --yes --token-file "+token, term.ExitDone, "delays")
+	}
+	table := n.expect("volume retention changes", term.ExitDone, "for type gold", volume+` ("logs")`, purged+` of volume "db"`)
+	asJSON := n.expect("volume retention changes -o json", term.ExitDone)
+	if strings.Count(table, " eve ") != len(requests) || strings.Count(asJSON, `"requested_by": "eve"`) != len(requests) {
+		t.Errorf("want the user of %d changes in the table and in JSON", len(requests))
+	}
+}
+
+// awaitBackupOf returns the id of a volume's only backup. The volume may be in any project.
+func (n vaultNode) awaitBackupOf(volume string) string {
+	n.t.Helper()
+	var backups []struct{ ID string }
+	list := untilItSays(n.t, `"available"`, "volume backup list --all-projects -o json --volume "+volume+" --addr "+n.addr)
+	n.must(json.Unmarshal([]byte(list), &backups))
+	return backups[0].ID
+}
+
+// This follows docs/ransomware.md.
+func TestADeletedBackupIsRestoredForItsOwnerWhateverBecameOfTheVolume(t *testing.T) {
+	t.Parallel()
+	for _, fate := range []string{"overwritten", "deleted", "purged"} {
+		t.Run(fate, func(t *testing.T) {
+			t.Parallel()
+			n := startVaultNode(t)
+			token := filepath.Join(n.dir, "token")
+			n.write(token, os.O_CREATE, "owner:shop")
+			volume := n.create("volume create --size 1 --name db --token-file " + token)
+			n.write(n.fileOf(volume), 0, "orders")
+			n.expect("volume backup schedule set nightly --project shop", term.ExitDone)
+			backup := n.awaitBackupOf("db")
+			if fate == "purged" {
+				n.expect("volume retention set --period 1s", term.ExitDone)
+			}
+			n.expect("volume retention set --lock 3d", term.ExitDone)
+
+			n.write(n.fileOf(volume), 0, "ransom")
+			n.expect("volume backup delete "+backup+" --wait", term.ExitDone)
+			if fate != "overwritten" {
+				n.expect("volume delete "+volume+" --wait", term.ExitDone)
+				n.expect("volume backup list --all-projects --volume db", term.ExitRefused, "no volume of any project")
+				n.expect("volume backup rescue prod@files --all --volume db --backup "+backup, term.ExitError,
+					"store restore STORE prod@files --backup "+backup)
+			}
+			if fate == "purged" {
+				untilItSays(t, "No deleted volume", "volume deleted list --addr "+n.addr)
+			}
+
+			n.expect("volume backup schedule set nightly --keep 60", term.ExitDone)
+			n.expect("volume backup store import vault --dry-run", term.ExitDone, "DATA OF", backup, "db")
+			var restored []client.CatalogEntry
+			code, stdout, stderr := run(t, n.addr, strings.Fields("volume backup store restore vault prod@files -o json --backup "+backup)...)
+			if code != term.ExitDone {
+				t.Fatalf("got the exit code %d: %s", code, stderr)
+			}
+			n.must(json.Unmarshal([]byte(stdout), &restored))
+			n.expect("volume show "+restored[0].RestoredID, term.ExitDone, "name db", "available")
+			n.expect("volume list --token-file "+token, term.ExitDone, restored[0].RestoredID)
+			n.expectData(restored[0].RestoredID, "orders")
+			if fate == "purged" {
+				return
+			}
+
+			if fate == "deleted" {
+				n.expect("volume undelete "+volume, term.ExitDone)
+			}
+			n.expectData(volume, "ransom")
+			n.expect("volume backup undelete "+backup, term.ExitDone)
+			n.expect("volume backup restore "+backup+" --over "+volume+" --yes --wait", term.ExitDone)
+			n.expectData(volume, "orders")
+		})
+	}
+}
+
+func (n vaultNode) fileOf(volume string) string {
+	return filepath.Join(n.dir, "site-a/volumes/volume-"+volume)
+}
+
+func (n vaultNode) expectData(volume, want string) {
+	n.t.Helper()
+	f, err := os.Open(n.fileOf(volume))
+	n.must(err)
+	got, err := io.ReadAll(io.LimitReader(f, int64(len(want))))
+	n.must(err, f.Close())
+	if string(got) != want {
+		n.t.Errorf("the volume begins with %q, want %q", got, want)
+	}
+}
+
+func TestAStoreThatWasResetDoesNotLookEmpty(t *testing.T) {
+	t.Parallel()
+	n := startVaultNode(t)
+	untilItSays(t, "none yet", "volume backup store list --addr "+n.addr)
+	n.create("volume create --size 1 --name db")
+	n.create("volume backup create db")
+	n.must(os.Rename(filepath.Join(n.dir, "vault"), filepath.Join(n.dir, "unmounted"))) // so that no check ends
+	n.expect("volume backup store reset vault --yes", term.ExitDone, "nothing was deleted")
+	n.expect("volume backup store list", term.ExitDone, "1 unchecked not read yet", "have not checked yet")
 }
 
 func TestARequestNamesTheWaitingChangeThatItCancels(t *testing.T) {

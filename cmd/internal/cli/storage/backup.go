@@ -217,7 +217,7 @@ func backupListCommand(a *term.App) *cobra.Command {
 		Use: "list", Short: "List the backups, newest first", Args: cobra.NoArgs,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			if filter.VolumeID != "" && uuid.Validate(filter.VolumeID) != nil { // an id also finds those of a deleted volume
-				v, err := findVolume(ctx, c, filter.VolumeID, term.ToRead)
+				v, err := findVolumeToList(ctx, c, filter)
 				if err != nil {
 					return err
 				}
@@ -237,6 +237,19 @@ func backupListCommand(a *term.App) *cobra.Command {
 	cmd.Flags().StringVar(&filter.VolumeID, "volume", "", "list only the backups of this volume, by id or name")
 	cmd.Flags().BoolVar(&filter.AllProjects, "all-projects", false, "list those of all projects, as an administrator")
 	return a.MayBeStale(cmd)
+}
+
+func findVolumeToList(ctx context.Context, c *client.Client, filter client.VolumeBackupFilter) (client.Volume, error) {
+	if !filter.AllProjects {
+		return findVolume(ctx, c, filter.VolumeID, term.ToRead)
+	}
+	all := c.VolumesOfAllProjects(ctx, client.VolumeFilter{})
+	v, err := find(ctx, "volume", filter.VolumeID, term.ToRead, c.Volume, all, volumeIDAndName)
+	if errors.Is(err, errNotInProject) {
+		const unknown = "no volume of any project has the id or name %q: for a deleted volume, give its full id"
+		return v, term.Exit(term.ExitRefused, fmt.Errorf(unknown, filter.VolumeID))
+	}
+	return v, err
 }
 
 func printBackups(w *term.Screen, list []listedBackup) {

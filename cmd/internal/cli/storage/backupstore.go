@@ -40,11 +40,11 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 	t := term.Table{Header: []string{"STORE", "STATUS", "SITE", "FOR", "BACKUPS", "OWNER", "LOCATION"}}
 	var notes []string
 	for _, s := range stores {
-		owner := cmp.Or(s.Owner, "no marker")
-		if s.Foreign {
-			owner += " (foreign)"
+		t.Add(s.Name, storeStatus(s), s.Site, strings.Join(s.For, ","), storeBackups(s), storeOwner(s), s.Location)
+		if s.UncheckedBackups > 0 {
+			notes = append(notes, fmt.Sprintf("%s has %s that the nodes have not checked yet. They do that automatically.",
+				s.Name, explain.Count(s.UncheckedBackups, "backup")))
 		}
-		t.Add(s.Name, storeStatus(s), s.Site, strings.Join(s.For, ","), strconv.Itoa(s.Backups), owner, s.Location)
 		for _, outage := range s.Outages {
 			notes = append(notes, fmt.Sprintf("%s on %s, since %s: %s",
 				s.Name, outage.Member, term.Clock(outage.Since), outage.Error))
@@ -60,6 +60,35 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 	}
 	for _, note := range notes {
 		w.Say(note)
+	}
+}
+
+// storeBackups counts no store as empty whose backups are merely not checked or not imported.
+func storeBackups(s client.BackupStore) string {
+	switch {
+	case s.UncheckedBackups > 0 && s.Backups > 0:
+		return fmt.Sprintf("%d, and %d unchecked", s.Backups, s.UncheckedBackups)
+	case s.UncheckedBackups > 0:
+		return fmt.Sprintf("%d unchecked", s.UncheckedBackups)
+	case s.Foreign && s.Backups == 0:
+		return "none imported"
+	default:
+		return strconv.Itoa(s.Backups)
+	}
+}
+
+func storeOwner(s client.BackupStore) string {
+	switch {
+	case s.Foreign:
+		return s.Owner + " (foreign)"
+	case s.Owner != "":
+		return s.Owner
+	case s.UncheckedBackups > 0 || storeStatus(s) != "available":
+		return "not read yet"
+	case s.Backups == 0:
+		return "none yet" // the first backup writes the marker
+	default:
+		return "no marker"
 	}
 }
 
@@ -91,7 +120,8 @@ func storeResetCommand(a *term.App) *cobra.Command {
 This deletes nothing. Its backups are in doubt until a check has found them, and schedules
 make new ones at once. To drop the records of backups that the new store lacks, use
 'lockstep volume backup forget'.`,
-		RunE: a.Changing("reset %s", (*client.Client).ResetBackupStore),
+		RunE: a.Changing("reset %s: nothing was deleted, but its backups count as restorable only after the nodes have "+
+			"found them there again; to follow that, type: lockstep volume backup store list", (*client.Client).ResetBackupStore),
 	}, "resetting a backup store", "If the store is merely not mounted, new backups will go to the nodes' own disks.")
 }
 

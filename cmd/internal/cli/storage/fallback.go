@@ -139,6 +139,8 @@ func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, er
 	case r.all:
 		if r.volume != "" {
 			noteRetained(ctx, r.app, r.Client, r.project, r.volume)
+			r.app.Err.Line("hint: to restore a backup of a deleted volume for its owner, type: " +
+				"lockstep volume backup store restore STORE " + r.cluster + " --backup " + cmp.Or(r.request.BackupID, "ID"))
 		}
 		return nil, fmt.Errorf("no volume matches; to see the volumes, type: lockstep protection %s --all", r.cluster)
 	case r.volume != "", r.project != "", r.request.Into != "":

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -13,6 +14,9 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
+
+// errNotInProject is the part of an error that says where [find] has looked in vain.
+var errNotInProject = errors.New("in your project")
 
 // onVolume returns a command's RunE, which finds the volume of its first argument for fn to change.
 func onVolume(a *term.App, fn func(context.Context, *client.Client, client.Volume) error) func(*cobra.Command, []string) error {
@@ -26,8 +30,10 @@ func onVolume(a *term.App, fn func(context.Context, *client.Client, client.Volum
 }
 
 func findVolume(ctx context.Context, c *client.Client, name string, least int) (client.Volume, error) {
-	return find(ctx, "volume", name, least, c.Volume, c.Volumes(ctx), func(v client.Volume) (string, string) { return v.ID, v.Name })
+	return find(ctx, "volume", name, least, c.Volume, c.Volumes(ctx), volumeIDAndName)
 }
+
+func volumeIDAndName(v client.Volume) (id, name string) { return v.ID, v.Name }
 
 func findBackup(ctx context.Context, c *client.Client, name string, least int) (client.VolumeBackup, error) {
 	all := c.VolumeBackups(ctx, client.VolumeBackupFilter{})
@@ -63,8 +69,8 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 		return none, err
 	}
 	if !slices.Contains(ids, id) {
-		const unknown = "no %[1]s has the id or name %[2]q in your project: see 'lockstep %[1]s list', or give the full id for another project"
-		return none, term.Exit(term.ExitRefused, fmt.Errorf(unknown, noun, typed))
+		const unknown = "no %[1]s has the id or name %[2]q %[3]w: see 'lockstep %[1]s list', or give the full id for another project"
+		return none, term.Exit(term.ExitRefused, fmt.Errorf(unknown, noun, typed, errNotInProject))
 	}
 	return get(ctx, id)
 }

@@ -32,9 +32,9 @@ func printDelayedChanges(w *term.Screen, changes []client.DelayedChange) {
 		w.Say("No change is waiting.")
 		return
 	}
-	t := term.Table{Header: []string{"REQUESTED", "DUE", "CHANGE"}}
+	t := term.Table{Header: []string{"REQUESTED", "USER", "DUE", "CHANGE"}}
 	for _, change := range changes {
-		t.Add(term.Clock(change.RequestedAt), term.Clock(change.DueAt), change.Description)
+		t.Add(term.Clock(change.RequestedAt), change.RequestedBy, term.Clock(change.DueAt), change.Description)
 	}
 	w.Table(t)
 	w.Blank()

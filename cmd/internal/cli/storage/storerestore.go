@@ -47,6 +47,8 @@ That includes volumes which were deleted after their backup. Each becomes a new 
 CLUSTER, with its original name, project and type. Import the store and create the volume
 types first. Repeating the command restores no backup twice.
 
+With --backup, it restores just that backup for its project, even if the volume still exists.
+
 A damaged backup is skipped in favour of an older one, and the exit code is then 4.`,
 		Example: "  lockstep volume backup store restore vault prod@ceph --dry-run\n" +
 			"  lockstep volume backup store restore vault prod@ceph",
