@@ -39,7 +39,7 @@ type Config struct {
 	VolumeNameTemplate   string `json:"volume_name_template"`   // the default is "volume-%s"
 	SnapshotNameTemplate string `json:"snapshot_name_template"` // the default is "snapshot-%s"
 
-	isNovaPool bool // see [Config.forDisks]
+	isNovaPool bool // the pools of the sites are Nova's
 }
 
 // SiteConfig tells how to reach the pool of a site. The key of the user stays in its file,
@@ -120,19 +120,6 @@ func (c Config) validate() error {
 }
 
 func (c Config) hasNovaPool() bool { return c.Sites[Primary].NovaPool != "" }
-
-// forDisks returns the configuration in which Nova's pools take the place of the volumes' pools. It has no
-// sites if the backend has no such pools.
-func (c Config) forDisks() Config {
-	disks := Config{Sites: map[string]SiteConfig{}, Mirroring: c.Mirroring, isNovaPool: true}
-	for id, s := range c.Sites {
-		if s.NovaPool != "" {
-			s.Pool = s.NovaPool
-			disks.Sites[id] = s
-		}
-	}
-	return disks
-}
 
 // naming has the templates for the names of images and snapshots.
 type naming struct {
