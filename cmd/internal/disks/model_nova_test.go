@@ -361,7 +361,7 @@ func (c *cloud) shelve(in *instance) {
 	})
 }
 
-// unshelve uses whatever images the active site has. Nothing stops a tenant who is quicker than the tracker.
+// unshelve uses whatever images the active site has. A tenant can unshelve before the tracker has set them aside.
 func (c *cloud) unshelve(in *instance) {
 	choose := func() { in.Host = hostsAt(c.activeSite())[0] }
 	hasOldDisks := len(c.at[c.activeSite()].namesOf(in.ID)) > 0
