@@ -93,9 +93,22 @@ func (r record) followed() string {
 		return text + " so far."
 	}
 	if r.Results.Failed > 0 {
-		return fmt.Sprintf("%s, and %s did not.", text, explain.Count(r.Results.Failed, "volume"))
+		return fmt.Sprintf("%s, and %s did not.", text, r.countLeftBehind(r.Results.Failed))
 	}
 	return text + ", and so did every replicated volume."
+}
+
+// countLeftBehind names n of the volumes and disks that did not follow. The record counts the disks only in total.
+func (r record) countLeftBehind(n uint64) string {
+	total := r.Results.NotFollowed()
+	disks := r.Results.Disks
+	switch {
+	case n == total, disks == 0, disks == total:
+		return advice.VolumesAndDisks(n, disks, "")
+	case n == 1:
+		return "1 volume or disk"
+	}
+	return fmt.Sprintf("%d volumes or disks", n)
 }
 
 // unneeded reports whether the target was in use already, with open gates.
@@ -130,10 +143,10 @@ func (r record) lost(servers []client.RunServer) []string {
 		lost = append(lost, strings.ToUpper(note[:1])+note[1:]+".")
 	}
 	if r.Results.Failed > 0 {
-		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", explain.Count(r.Results.Failed, "volume"), r.Target))
+		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", r.countLeftBehind(r.Results.Failed), r.Target))
 	}
 	if r.Results.Unreplicated > 0 {
-		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", explain.Count(r.Results.Unreplicated, "volume")))
+		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", r.countLeftBehind(r.Results.Unreplicated)))
 	}
 	if r.Contact.Down {
 		lost = append(lost, fmt.Sprintf("Time: the cluster had been down since %s UTC, for %s before the request.",

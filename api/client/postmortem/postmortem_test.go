@@ -77,6 +77,12 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 		"planned": {func(f *client.Failover) { f.Mode, f.Results = client.Planned, client.FailoverResults{} }, []string{
 			"promoted site-b in attempt 2", "so did every replicated volume", "No data: the storage copied the last writes before it closed default", "management calls for 7.31s",
 		}},
+		"with failed disks": {func(f *client.Failover) { f.Results = client.FailoverResults{Failed: 2, Disks: 2} }, []string{
+			"and 2 disks did not.", "2 disks did not fail over",
+		}},
+		"with a disk of either kind": {func(f *client.Failover) { f.Results = client.FailoverResults{Failed: 1, Unreplicated: 2, Disks: 1} }, []string{
+			"1 volume or disk did not fail over", "2 volumes or disks without replication",
+		}},
 		"with the last contact": {func(f *client.Failover) { f.Contact = client.Contact{At: at(-90_000), Lag: "1.2s", Down: true} }, []string{
 			"at 2026-11-22 02:58:30 UTC, those of at most 1.2s", "down since 2026-11-22 02:58:30 UTC, for 1m30s before the request",
 		}},
