@@ -265,7 +265,7 @@ func (l *lab) alone(active string) failover {
 		if failed := lines.Text(); failed != "0" {
 			err = fmt.Errorf("%s volumes failed", failed)
 		}
-		_ = in.Close()
+		_ = cmd.Process.Kill() // at its exit, Python would wait for ever for the thread that has loaded Cinder
 		_ = cmd.Wait()
 		return err
 	}
