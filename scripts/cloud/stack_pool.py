@@ -43,9 +43,8 @@ class NovaPool:
         self.rbd(site, "mirror", "pool", "peer", "set", NOVA_POOL, peer["uuid"], "direction", direction)
 
     def receives(self, site: str) -> bool:
-        """Reports whether a mirror daemon works on the pool at a site."""
-        status = json.loads(self.rbd(site, "mirror", "pool", "status", NOVA_POOL, "--verbose", "--format", "json"))
-        return any(image.get("state", "").startswith("up+") for image in status["images"])
+        """Reports whether a mirror daemon works on the pool at a site. With tx-only, the pool's status omits a daemon that still does."""
+        return bool(self.ceph.run(site, "rados", "--pool", NOVA_POOL, "listwatchers", "rbd_mirror_leader").strip())
 
     @contextmanager
     def image(self, site: str, name: str) -> Iterator[Any]:

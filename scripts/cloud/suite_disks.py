@@ -22,7 +22,7 @@ HOME_HOST = COMPUTE_HOSTS[HOME]
 WITH_SWAP = Kind((LOCAL_ROOT, SWAP), flavor="swap")
 KINDS = {
     "whole": Kind((LOCAL_ROOT, EPHEMERAL, SWAP, VOLUME), flavor="whole", image="deleted", config_drive=True),
-    "reverted": WITH_SWAP,  # its resize is reverted in time, and its first start at the target fails
+    "reverted": WITH_SWAP,  # one resize is reverted in time, the next is confirmed, and its first start at the target fails
     "late": WITH_SWAP,  # its resize is reverted while replication is cut
     "rebuilt": Kind((LOCAL_ROOT,)),  # it is rebuilt while replication is cut
     "missing": WITH_SWAP,  # the replica of its swap disk is missing
@@ -54,8 +54,8 @@ class DiskStory:
 
     def steps(self) -> list[Callable[[], None]]:
         return [self.create_instances, self.protect, self.live_through_a_drill, self.migrate_live, self.revert_in_time,
-                self.cut_replication, self.change_disks_unreplicated, self.lose_site, self.accept_outdated_disks, self.reprotect,
-                self.fail_back, self.switch_over]
+                self.confirm_resize, self.cut_replication, self.change_disks_unreplicated, self.lose_site, self.accept_outdated_disks,
+                self.reprotect, self.fail_back, self.switch_over]
 
     def each(self, *names: str) -> list[ProtectedInstance]:
         return [self.instances[name] for name in names]
@@ -149,6 +149,16 @@ class DiskStory:
         expect(replica == reverted.records["vda"][:len(replica)], f"the protected replica has the reverted data: {replica}")
         say("ok   the replica has followed a reverted resize")
 
+    def confirm_resize(self) -> None:
+        instance = self.instances["reverted"]
+        instance.resize()
+        instance.act("confirmResize", then="ACTIVE")
+        instance.expect_intact()
+        instance.write()
+        instance.await_protected()
+        instance.await_replicas(TARGET)
+        say("ok   the replica has followed a confirmed resize")
+
     def cut_replication(self) -> None:
         self.instances["whole"].write()
         for instance in self.instances.values():
@@ -157,6 +167,7 @@ class DiskStory:
         self.forecast = Forecast(self.cloud, self.each("whole", "reverted"), TARGET)
         self.forecast.expect_problems()
 
+        expect(self.pool.receives(TARGET), "no mirror daemon works at the target")
         self.pool.set_direction(TARGET, "tx-only")
         until("the mirror daemon to stop", lambda: not self.pool.receives(TARGET))
 
