@@ -142,11 +142,22 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 		}
 	}
 	for v := range p.state.Disks() {
-		if id := v.Disk.Owner.ID; v.Replicated && p.routes[clusterOf(&v)] != nil {
+		if id := v.Disk.Owner.ID; p.affectsDisk(&v) {
 			own[id] = own[id] || clusterOf(&v) == p.Cluster
 		}
 	}
 	return records, own
+}
+
+// affectsDisk reports whether the failover concerns one of Nova's disks. A disk that is not replicated yet stays
+// usable on its host. But if that host is lost with its site, the run must report the instance.
+func (p *planner) affectsDisk(v *fsm.Volume) bool {
+	r, affected := p.routes[clusterOf(v)]
+	if !affected {
+		return false
+	}
+	host := v.Disk.Owner.Host
+	return v.Replicated || (p.hostLost(host) && r.sourceHosts[host])
 }
 
 // otherConsumers returns the consumers of volumes that Nova does not know. A deleted server without an

@@ -202,7 +202,10 @@ class DiskStory:
         self.console.type("failover", self.console.name, TARGET, "--instances", "--hosts-off", "--enable", "--yes", "--wait", codes=(INCOMPLETE,))
         run = self.console.cluster()["run"]
         self.forecast.expect_outcome(run, TARGET)
-        self.expect_blocked(run, late="from before", rebuilt="from before", missing="_disk.swap")
+        self.expect_blocked(run, late="from before", missing="_disk.swap")
+
+        # The cause depends on whether the loss has interrupted the flattening of the new disk. The remedy does not.
+        self.expect_blocked(run, rebuilt="lockstep:local_disk=disposable")
 
         expect(reverted.actions().count("evacuate") == 2, f"the first start of reverted has not failed: {reverted.actions()}")
         for instance in whole, reverted:

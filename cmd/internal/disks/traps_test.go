@@ -177,6 +177,31 @@ func TestG17_AChangeJustBeforeTheSiteLossBlocksItsInstanceUntilTheFailback(t *te
 	}
 }
 
+func TestG17_AnInstanceWhoseDiskAwaitsFlatteningIsBlockedUntilTheFailback(t *testing.T) {
+	withProtected(t, "i-plain", func(c *cloud, in *instance) {
+		c.do(fsm.SelectDisks{Cluster: cluster, Selection: fsm.DiskSelection{All: true, Rate: 1 << 20}})
+		c.boot("i-ahead") // the pause after its flattening delays the next one
+		c.pass(15 * time.Second)
+		c.locked(func() { c.linkDown = true })
+		c.tenant(c.rebuild, in)
+		c.pass(10 * time.Second)
+		if stage := c.log.Applied().DisksOf(in.ID)[0].Disk.Owner.Stage; stage != fsm.DisksFlattening {
+			t.Fatalf("the stage is %s", stage)
+		}
+		c.switchSites(fsm.Forced)
+		c.want(in, fsm.ServerBlocked, siteA, "would erase the instance's local disk")
+
+		c.locked(func() { c.linkDown = false })
+		c.repairOldSite()
+		c.switchSites(fsm.Planned)
+		c.repairOldSite()
+		c.pass(5 * time.Minute)
+		c.wantProtected(in)
+		c.switchSites(fsm.Planned)
+		c.want(in, fsm.ServerFollowed, siteB, "")
+	})
+}
+
 func TestAPlannedFailoverStopsNoInstanceWhileAReplicaIsOutdated(t *testing.T) {
 	withProtected(t, "i-swap", func(c *cloud, in *instance) {
 		c.pauseTracker()
