@@ -153,11 +153,7 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 // usable on its host. But if that host is lost with its site, the run must report the instance.
 func (p *planner) affectsDisk(v *fsm.Volume) bool {
 	r, affected := p.routes[clusterOf(v)]
-	if !affected {
-		return false
-	}
-	host := v.Disk.Owner.Host
-	return v.Replicated || (p.hostLost(host) && r.sourceHosts[host])
+	return affected && (v.Replicated || p.hostLostWithSite(v.Disk.Owner.Host, r))
 }
 
 // otherConsumers returns the consumers of volumes that Nova does not know. A deleted server without an

@@ -38,6 +38,11 @@ type candidate struct {
 // hostLost reports whether a host is declared to be powered off, see collectLostHosts.
 func (p *planner) hostLost(host string) bool { return p.lostHostSet[host] }
 
+// hostLostWithSite reports whether a lost host belongs to the site that a route leaves.
+func (p *planner) hostLostWithSite(host string, r *route) bool {
+	return p.hostLost(host) && r.sourceHosts[host]
+}
+
 // hostDown reports whether Nova calls a host down that is not declared lost. Its guests may still run.
 func (p *planner) hostDown(host string) bool {
 	return host != "" && !p.hostLost(host) && !p.hosts.byName[host].Up
@@ -88,7 +93,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 func (p *planner) needsNoRecovery(c *candidate) bool {
 	state := c.server.State
 	failedMove := state == Broken && c.incomplete
-	lostWithSite := p.hostLost(c.Host) && c.route.sourceHosts[c.Host]
+	lostWithSite := p.hostLostWithSite(c.Host, c.route)
 	return state != unknown && !c.outdated && c.replicas.areOnItsHost() && !failedMove && !lostWithSite
 }
 
