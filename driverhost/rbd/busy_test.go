@@ -24,7 +24,7 @@ import (
 
 var (
 	busyMode      = flag.String("busy.mode", "journal", "mirroring mode: journal or snapshot")
-	busyDriver    = flag.String("busy.driver", "ours", "ours for lockstep-driver-rbd, or hosted for Cinder's RBDDriver")
+	busyDriver    = flag.String("busy.driver", "ours", "ours for lockstep-driver-rbd, or hosted for the same through rbddriver.py")
 	busySeed      = flag.Uint64("busy.seed", 0, "seed of the disasters, the volume operations and the clients; 0 skips TestBusyPool")
 	busyImages    = flag.Int("busy.images", 300, "number of replicated volumes")
 	busyClients   = flag.Int("busy.clients", 50, "number of those that a client writes continuously")

@@ -15,9 +15,6 @@ import (
 // checkVerification has the sampled replicas verified under load, and then one with a planted
 // difference. The other replicas are verified at the default schedule.
 func (p *busyPool) checkVerification() {
-	if *busyDriver == "hosted" { // it has no background verification
-		return
-	}
 	p.awaitVerified(p.sampled)
 
 	// No client writes behind the first ring, so only a repair removes this byte.

@@ -252,12 +252,7 @@ func TestClonesShareDataAndOutliveTheirParents(t *testing.T) {
 		c.writeAt(child, 200)
 		grandchild := c.fromVolume(child)
 		c.writeAt(boot, 300)
-		c.wantClones(boot)
-		wantCopies := c.wantClones
-		if driver.name == hosted.name { // it clones only Glance images
-			wantCopies = c.wantFullCopies
-		}
-		wantCopies(restored, child, grandchild)
+		c.wantClones(boot, restored, child, grandchild)
 
 		// Neither a server on a clone nor the mark of a backup prevents the deletion of a parent.
 		attached, err := ceph.OpenImage(c.pool, "volume-"+grandchild.ID, ceph.NoSnapshot)
@@ -267,7 +262,7 @@ func TestClonesShareDataAndOutliveTheirParents(t *testing.T) {
 		c.deleteSnapshot(snapshot)
 		c.deleteVolumes(boot, child)
 		c.must(nil, attached.Close())
-		wantCopies(restored, grandchild)
+		c.wantClones(restored, grandchild)
 
 		c.deleteVolumes(restored, grandchild)
 		c.wantNothingLeft()
@@ -395,7 +390,7 @@ func TestClonesNeverDependOnAReplicatedVolume(t *testing.T) {
 	for _, test := range []struct {
 		driver program
 		mode   rbd.Mirroring
-	}{{ours, rbd.Journal}, {ours, rbd.Snapshot}, {hosted, rbd.Journal}} {
+	}{{ours, rbd.Journal}, {ours, rbd.Snapshot}} {
 		t.Run(fmt.Sprint(test.driver.name, ", ", test.mode), func(t *testing.T) {
 			c := newCloneLab(t, test.driver)
 			image := c.glanceImage(1 << 20)
@@ -429,7 +424,7 @@ func TestClonesNeverDependOnAReplicatedVolume(t *testing.T) {
 
 func TestClonesStayReadableForAServerWhileAncestorsAreFlattened(t *testing.T) {
 	withEach(t, func(t *testing.T, driver program) {
-		c := newCloneLab(t, cinderAlone()) // both drivers flatten Cinder's clones to delete a parent
+		c := newCloneLab(t, cinderAlone()) // the driver flattens Cinder's clones to delete a parent
 		root := c.original()
 		child := c.fromVolume(root)
 		grandchild := c.fromVolume(child)

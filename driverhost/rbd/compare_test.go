@@ -35,7 +35,6 @@ func BenchmarkFailover(b *testing.B) {
 		"alone":  func(l *lab) func(string) failover { return l.alone },
 		"librbd": func(l *lab) func(string) failover { return l.bare },
 		"floor":  func(l *lab) func(string) failover { return l.floor },
-		"hosted": func(l *lab) func(string) failover { return l.with(hosted) },
 		"ours":   func(l *lab) func(string) failover { return l.with(ours) },
 	} {
 		b.Run(name, func(b *testing.B) {

@@ -24,10 +24,10 @@ const snapshotMode = `, "mirroring": "snapshot"`
 
 var oursWithSnapshots = program{name: "snapshot mode", path: ours.path, options: func(dir string) []byte { return options(dir, snapshotMode) }}
 
-// drillers runs a test with each driver, and with both modes of mirroring.
+// drillers runs a test with both modes of mirroring.
 func drillers(t *testing.T, test func(*drilled)) {
 	t.Helper()
-	for _, p := range []program{ours, oursWithSnapshots, hosted} {
+	for _, p := range []program{tested(), oursWithSnapshots} {
 		t.Run(p.name, func(t *testing.T) { test(newDrilled(t, p)) })
 	}
 }

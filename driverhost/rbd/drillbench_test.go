@@ -22,7 +22,7 @@ import (
 // and clones through librbd alone. Meanwhile it measures how long a write to another volume takes
 // to reach its replica.
 func BenchmarkDrill(b *testing.B) {
-	for _, p := range []program{ours, oursWithSnapshots, hosted} {
+	for _, p := range []program{ours, oursWithSnapshots} {
 		b.Run(p.name, func(b *testing.B) {
 			d := newDrilled(b, p)
 			all := d.filled(*count + 1)

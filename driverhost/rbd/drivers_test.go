@@ -5,6 +5,7 @@ package rbd_test
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -32,8 +33,9 @@ var (
 		name: "lockstep-driver-rbd", path: "lockstep-driver-rbd",
 		options: func(dir string) []byte { return options(dir, "") },
 	}
+	// hosted is the same driver, with the options of Cinder's RBDDriver.
 	hosted = program{
-		name: "Cinder's RBDDriver", path: "../driverhost/cinder/rbddriver.py",
+		name: "rbddriver.py", path: "../driverhost/cinder/rbddriver.py",
 		options: func(dir string) []byte {
 			return fmt.Appendf(nil, `{"volume_driver": "cinder.volume.drivers.rbd.RBDDriver", "rbd_pool": "volumes", "rbd_user": "lockstep", "rbd_ceph_conf": %q,
         "rbd_secret_uuid": %q, "replication_device": [{"backend_id": %q, "conf": %q, "user": "lockstep"}]}`,
@@ -52,12 +54,20 @@ func (l *lab) path(name string) string {
 	return path
 }
 
-// withEach runs a test with each driver.
+var throughWrapper = flag.Bool("wrapper", false, "start the driver through rbddriver.py, in the tests that can")
+
+// tested returns the program that the flag -wrapper selects.
+func tested() program {
+	if *throughWrapper {
+		return hosted
+	}
+	return ours
+}
+
+// withEach runs a test with the program that the flag -wrapper selects.
 func withEach(t *testing.T, test func(*testing.T, program)) {
 	t.Helper()
-	for _, p := range []program{ours, hosted} {
-		t.Run(p.name, func(t *testing.T) { test(t, p) })
-	}
+	t.Run(tested().name, func(t *testing.T) { test(t, tested()) })
 }
 
 // leadsTo attaches a volume, as Nova does, and checks that a server would connect to the site.

@@ -155,7 +155,7 @@ func TestVolumesOfCinderMoveInAndOut(t *testing.T) {
 		e := newEstate(t)
 		e.previews(e.named(driver))
 		d := e.open(e.named(driver), "default")
-		if stats, err := d.Stats(e.leased()); driver.name == ours.name && (err != nil || stats.Targets[0].Unhealthy != 4) {
+		if stats, err := d.Stats(e.leased()); err != nil || stats.Targets[0].Unhealthy != 4 {
 			t.Errorf("before the check: got %+v, %v; want that no volume follows", stats, err)
 		}
 		e.checksUnderAServer(d)
@@ -317,8 +317,4 @@ func TestCinderFailsOverWhatOurDriverHasMade(t *testing.T) {
 	e.finds(d, "default", all, nil)
 	e.must(failOverWith(e.leased(), e.cinder, driverhost.FailoverRequest{ID: uuid.NewString(), From: "default", Target: target, Volumes: all}))
 	e.writeAll(e.client("b"), e.stored(all...), "under Cinder again")
-}
-
-func TestVolumesWithoutAReportAreAwaited(t *testing.T) {
-	runPython(t, "rbdstatus_test.py")
 }

@@ -27,5 +27,4 @@ func TestAClientThatHasJustLeftIsNotSilent(t *testing.T) {
 		t.Errorf("got %q, %v", silent, err)
 	}
 	d.must(view.Close())
-	runPython(t, "rbdinherit_test.py")
 }

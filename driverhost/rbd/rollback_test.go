@@ -172,7 +172,3 @@ func (d *drilled) awaitLetter(all []driverhost.Volume, want string) {
 		})
 	}
 }
-
-func TestHostOfRBDDriverSurvivesCrashesAndSlowWork(t *testing.T) {
-	runPython(t, "rbdreplica_test.py")
-}

@@ -80,10 +80,9 @@ func TestDeletionsWorkInAFullPool(t *testing.T) {
 		program program
 		fill    func(*drilled) (lift func())
 	}{
-		"journal, byte quota":    {ours, func(d *drilled) func() { return d.setQuota("a", "max_bytes", 1) }},
+		"journal, byte quota":    {tested(), func(d *drilled) func() { return d.setQuota("a", "max_bytes", 1) }},
 		"journal, full OSD":      {ours, func(d *drilled) func() { return d.fillOSD("a") }},
 		"snapshot, object quota": {oursWithSnapshots, func(d *drilled) func() { return d.setQuota("a", "max_objects", 1) }},
-		"hosted, byte quota":     {hosted, func(d *drilled) func() { return d.setQuota("a", "max_bytes", 1) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDrilled(t, tc.program)

@@ -158,12 +158,6 @@ func (d *drilled) followsASwitch(all []driverhost.Volume) {
 	want := d.sums(d.b, all)
 	d.rot(all[1])
 	all[1].Suspect = true
-	if d.program.name == hosted.name { // Lockstep's driver repairs the replica
-		d.refusesPlanned(all[1:], "run rbd mirror image resync volumes/volume-"+all[1].ID)
-		d.must(onAll(d.b, all[1:], (*ceph.Image).MirrorResync))
-		d.send(all[1:])
-		d.replicated(d.b, all, want)
-	}
 	d.server("a", all[1])
 	d.must(failOverWith(d.leased(), d.driver, d.plannedRequest(all)))
 	d.hasStrays(all)

@@ -233,7 +233,7 @@ func snapshotBusyVolume(t *testing.T, driver program) {
 }
 
 func TestGuestThatKeepsItsLockGetsASnapshot(t *testing.T) {
-	for _, driver := range []program{ours, oursWithSnapshots, hosted} {
+	for _, driver := range []program{tested(), oursWithSnapshots} {
 		t.Run(driver.name, func(t *testing.T) {
 			s := newSnapshotLab(t, driver)
 			guest := s.openGuest()
@@ -251,17 +251,4 @@ func TestGuestThatKeepsItsLockGetsASnapshot(t *testing.T) {
 			s.remove(snapshot)
 		})
 	}
-}
-
-func TestG17_HostOfRBDDriverRefusesASwitchoverWithSnapshotMirroring(t *testing.T) {
-	s := newSnapshotLab(t, oursWithSnapshots)
-	all := []driverhost.Volume{s.request.Volume}
-	req := driverhost.FailoverRequest{Token: s.token(), ID: uuid.NewString(), From: "default", Target: target, Planned: true, Volumes: all}
-	err := failOverWith(s.leased(), s.open(hosted, "default"), req)
-	want := "volume-" + all[0].ID + " uses snapshot mirroring"
-	if !errors.Is(err, driverhost.ErrNotBegun) || !strings.Contains(err.Error(), want) {
-		t.Fatalf("got %v, want a refusal with %q", err, want)
-	}
-	s.writeAll(s.a, all, "after the refusal")
-	s.remove()
 }

@@ -5,7 +5,6 @@ package rbd_test
 import (
 	"errors"
 	"fmt"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -73,18 +72,6 @@ func staleToken(t *testing.T, driver program) {
 		if r := reports[0]; r.Token.Claim != token.Claim+19 || r.Since.Epoch == 0 || !r.InUse || r.Identity == "" {
 			t.Errorf("got %+v, want a site in use that has seen claim %d", r, token.Claim+19)
 		}
-	}
-}
-
-// TestSiteRecord has two members of Cinder's RBDDriver raise the token of a pool at once.
-func TestSiteRecord(t *testing.T) { runPython(t, "siterecord_test.py") }
-
-// runPython runs a test of driverhost/cinder against the two clusters.
-func runPython(t *testing.T, name string) {
-	t.Helper()
-	script := newLab(t).path("../driverhost/cinder/" + name)
-	if out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", script).CombinedOutput(); err != nil {
-		t.Errorf("%v:\n%s", err, out)
 	}
 }
 

@@ -49,11 +49,11 @@ type imaged struct {
 	want                       map[string][]byte // by the id of the volume
 }
 
-// Both drivers share one outage, which takes most of the time.
+// Both modes share one outage, which takes most of the time.
 func TestVolumesKeepImagesAndRevertsThroughAFailover(t *testing.T) {
 	l := newLab(t)
 	ctx := driverhost.WithDeadline(t.Context(), hour{})
-	all := []*imaged{l.imaged(ours, rbd.Journal), l.imaged(ours, rbd.Snapshot), l.imaged(hosted, rbd.Journal)}
+	all := []*imaged{l.imaged(tested(), rbd.Journal), l.imaged(tested(), rbd.Snapshot)}
 	for _, step := range []func(*imaged, context.Context){(*imaged).create, (*imaged).arrive, (*imaged).change, (*imaged).arrive} {
 		for _, one := range all {
 			step(one, ctx)
