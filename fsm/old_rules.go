@@ -72,6 +72,10 @@ const (
 	freesRetainedTypes rule = 6 // see volume_retention_types.go
 	ordersBackupsByLog rule = 6 // backups and transfers record their place in the log; see volume_backup_order.go
 	protectsBackups    rule = 6 // scheduled backups outlast their users and on-site backups; see old_format5.go
+
+	ordersRetiredKeys rule = 7 // a retired key records its place in the log
+	keepsDiskFindings rule = 7 // a finding about a disk's replica outlasts a resize
+	blocksVolumes     rule = 7 // G26; see volume_divergence.go
 )
 
 // has reports whether a rule applies.
