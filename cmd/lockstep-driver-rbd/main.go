@@ -1,7 +1,8 @@
 //go:build ceph
 
 // Command lockstep-driver-rbd is the storage driver for Ceph RBD. An agent starts it for
-// the backends whose configuration names it, and for each call of a backup store in Ceph.
+// the backends whose configuration names it or rbddriver.py,
+// and for each call of a backup store in Ceph.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
@@ -29,9 +31,15 @@ func run() int {
 }
 
 func serve(ctx context.Context) error {
-	if len(os.Args) == 2 && os.Args[1] == ceph.Subcommand {
+	switch strings.Join(os.Args[1:], " ") {
+	case ceph.Subcommand:
 		signal.Ignore(syscall.SIGPIPE) // without its agent, the program must still release the image's lock
 		return ceph.Serve(ctx, os.Stdin, os.Stdout, images.Work)
+	case "cinder-options": // from rbddriver.py
+		return rbd.Serve(ctx, rbd.ParseCinderConfig)
+	case "cinder-options --check": // earlier releases fail here, so rbddriver.py can tell them apart
+		return nil
+	default:
+		return rbd.Serve(ctx, rbd.ParseConfig)
 	}
-	return rbd.Serve(ctx)
 }

@@ -21,13 +21,26 @@ func (d *Driver) mayBeClone(v driverhost.Volume) bool {
 	return !d.cfg.FullCopies && !v.Replicated
 }
 
-// flattenUnlessShared turns the new clone of another volume into a full copy, unless the two may
-// share data.
-func (d *Driver) flattenUnlessShared(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
-	if !d.mayBeClone(v) {
+// cloneDepth returns how many ancestors a clone of a snapshot may have.
+func (d *Driver) cloneDepth(snapshot string) int {
+	switch b := d.cfg.cinder; {
+	case b == nil:
+		return maxCloneDepth
+	case b.FlattenFromSnapshot && d.snapshotID(snapshot) != "":
+		return 0
+	default:
+		return b.MaxCloneDepth
+	}
+}
+
+// flattenUnlessShared turns the new clone of another volume's snapshot into a full copy, unless the two
+// volumes may share data.
+func (d *Driver) flattenUnlessShared(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume, snapshot string) error {
+	depth := d.cloneDepth(snapshot)
+	if !d.mayBeClone(v) || depth == 0 {
 		return flatten(ctx, image)
 	}
-	suitable, err := p.hasSuitableAncestors(image, maxCloneDepth)
+	suitable, err := p.hasSuitableAncestors(image, depth)
 	if err != nil {
 		return fmt.Errorf("read the ancestors of %s: %w", image.GetName(), err)
 	}

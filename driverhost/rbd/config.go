@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/cinderoptions"
 )
 
 // Primary is the backend id of the primary site.
@@ -40,6 +42,8 @@ type Config struct {
 	SnapshotNameTemplate string `json:"snapshot_name_template"` // the default is "snapshot-%s"
 
 	isNovaPool bool // the pools of the sites are Nova's
+
+	cinder *cinderoptions.Backend // nil unless [ParseCinderConfig] has read the options
 }
 
 // SiteConfig tells how to reach the pool of a site. The key of the user stays in its file,
@@ -59,6 +63,8 @@ type SiteConfig struct {
 	AuthUsername string `json:"auth_username"` // their Ceph user, without "client."; the default is User
 	SecretUUID   string `json:"secret_uuid"`   // libvirt's secret with the key of that user; the cluster's fsid if empty
 	ClusterName  string `json:"cluster_name"`  // their name for the cluster; the default is "ceph"
+
+	cinder *cinderoptions.Backend // as in [Config]
 }
 
 // Mirroring is a mode of rbd-mirror.
@@ -100,7 +106,7 @@ func (c Config) validate() error {
 	for _, id := range slices.Sorted(maps.Keys(c.Sites)) {
 		s := c.Sites[id]
 		switch {
-		case !filepath.IsAbs(s.Conf):
+		case !filepath.IsAbs(s.Conf) && c.cinder == nil: // RBDDriver lets Ceph find its default file
 			return fmt.Errorf("options: sites: %s: conf: %q is not an absolute path", id, s.Conf)
 		case s.User == "":
 			return fmt.Errorf("options: sites: %s: user is missing", id)
@@ -125,6 +131,7 @@ func (c Config) hasNovaPool() bool { return c.Sites[Primary].NovaPool != "" }
 type naming struct {
 	volume, snapshot string
 	isNovaPool       bool // the images are Nova's disks, and have Nova's names
+	forCinder        bool // Cinder's RBDDriver may have to use the images
 }
 
 func (c Config) naming() naming {
@@ -132,6 +139,7 @@ func (c Config) naming() naming {
 		volume:     cmp.Or(c.VolumeNameTemplate, "volume-%s"),
 		snapshot:   cmp.Or(c.SnapshotNameTemplate, "snapshot-%s"),
 		isNovaPool: c.isNovaPool,
+		forCinder:  c.cinder != nil,
 	}
 }
 

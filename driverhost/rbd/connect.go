@@ -29,11 +29,14 @@ type connectionData struct {
 	Ports        []string `json:"ports"`
 	ClusterName  string   `json:"cluster_name"`
 	AuthEnabled  bool     `json:"auth_enabled"`
-	AuthUsername string   `json:"auth_username"`
+	AuthUsername *string  `json:"auth_username"`
 	SecretType   string   `json:"secret_type"`
 	SecretUUID   string   `json:"secret_uuid"`
 	VolumeID     string   `json:"volume_id"`
 	Discard      bool     `json:"discard"`
+
+	PhysicalBlockSize string `json:"physical_block_size,omitempty"`
+	LogicalBlockSize  string `json:"logical_block_size,omitempty"`
 }
 
 // InitializeConnection implements [driverhost.Driver]. It changes nothing: Ceph gives access
@@ -55,8 +58,11 @@ func (s *site) connectionInfo(ctx context.Context, name, volumeID string) (json.
 			}
 			data := connectionData{
 				Name: s.cfg.Pool + "/" + name, ClusterName: cmp.Or(s.cfg.ClusterName, "ceph"),
-				AuthEnabled: true, AuthUsername: cmp.Or(s.cfg.AuthUsername, s.cfg.User), SecretType: "ceph",
+				AuthEnabled: true, AuthUsername: new(cmp.Or(s.cfg.AuthUsername, s.cfg.User)), SecretType: "ceph",
 				VolumeID: volumeID, Discard: true,
+			}
+			if s.cfg.cinder != nil {
+				addCinderConnection(&data, s.cfg.cinder, s.id)
 			}
 			fsid, err := p.conn.GetFSID()
 			if err != nil {

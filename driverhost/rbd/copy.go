@@ -78,7 +78,7 @@ func (d *Driver) copyFromSnapshot(ctx context.Context, p *pool, source driverhos
 	}
 	return p.withImage(d.imageOf(v), func(i *rbd.Image) error {
 		// An earlier release may have left an unfinished clone under the volume's name.
-		if err := d.flattenUnlessShared(ctx, p, i, v); err != nil {
+		if err := d.flattenUnlessShared(ctx, p, i, v, snapshot); err != nil {
 			return err
 		}
 		if err := growImage(ctx, i, v.SizeGiB); err != nil {
@@ -117,7 +117,7 @@ func (d *Driver) cloneIncoming(ctx context.Context, p *pool, source, snapshot st
 		if err := i.SetMetadata(clonedKey, v.ID); err != nil {
 			return fmt.Errorf("mark %s as cloned: %w", i.GetName(), err)
 		}
-		return d.flattenUnlessShared(ctx, p, i, v)
+		return d.flattenUnlessShared(ctx, p, i, v, snapshot)
 	})
 }
 

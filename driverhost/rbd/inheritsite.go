@@ -72,10 +72,10 @@ func (p *pool) admitResync(ctx context.Context, token driverhost.Token, active *
 	return p.admitToken(ctx, token, nil)
 }
 
-// protectIfInherited protects a snapshot of an inherited pool, or Cinder could not copy it. Other pools may
-// have members of earlier releases, which could not delete it then.
+// protectIfInherited protects a snapshot of an inherited pool or of rbddriver.py, or Cinder could not
+// copy it. Other pools may have members of earlier releases, which could not delete it then.
 func (p *pool) protectIfInherited(image *rbd.Image, snapshot string) error {
-	if inherited, err := p.isInherited(); !inherited {
+	if inherited, err := p.isInherited(); !inherited && !p.forCinder {
 		return err
 	}
 	if err := image.GetSnapshot(snapshot).Protect(); err != nil && cephCode(err) != codeBusy { // busy: it is protected

@@ -11,8 +11,9 @@ import (
 )
 
 // Serve serves the driver to the agent that started this process.
-func Serve(ctx context.Context) error {
-	var s sharedSites
+// parse is [ParseConfig] or [ParseCinderConfig].
+func Serve(ctx context.Context, parse func(options []byte) (Config, error)) error {
+	s := sharedSites{parse: parse}
 	open := func(_ context.Context, req driverhost.OpenRequest, options []byte) (driverhost.Driver, error) {
 		cfg, sites, err := s.sitesOf(options)
 		if err != nil {
@@ -44,6 +45,8 @@ func Serve(ctx context.Context) error {
 // sharedSites has the sites of this process. The agent reads them every two seconds, so reads use
 // the connections of the driver.
 type sharedSites struct {
+	parse func(options []byte) (Config, error)
+
 	mu    sync.Mutex
 	sites *backendSites // nil before the first call
 }
@@ -56,7 +59,7 @@ type backendSites struct {
 
 // sitesOf returns the sites of the backend. All calls have the same options.
 func (s *sharedSites) sitesOf(options []byte) (Config, *backendSites, error) {
-	cfg, err := ParseConfig(options)
+	cfg, err := s.parse(options)
 	if err != nil {
 		return cfg, nil, err
 	}

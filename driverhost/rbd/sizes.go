@@ -56,9 +56,14 @@ const sizeLifetime = 10 * time.Minute
 // imagesPerRenewal lets measurements that are two seconds apart renew all sizes within sizeLifetime.
 const imagesPerRenewal = 300
 
-// provisionedGiB returns the sum of the sizes of all volumes at the active site.
+// provisionedGiB returns the sum of the sizes of all volumes at the active site, or of all images if
+// Cinder's options say that the pool is shared.
 func (d *Driver) provisionedGiB(ctx context.Context, p *pool) (sum float64, err error) {
-	names, err := p.listVolumes()
+	list := p.listVolumes
+	if d.cfg.cinder != nil && d.cfg.cinder.SharedPool {
+		list = func() ([]string, error) { return rbd.GetImageNames(p.io) }
+	}
+	names, err := list()
 	if err != nil {
 		return 0, err
 	}

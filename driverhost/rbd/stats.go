@@ -107,6 +107,9 @@ func (d *Driver) measureSite(ctx context.Context, s *site) (m activeMeasurement,
 		if m.stats.ProvisionedGiB, err = d.provisionedGiB(ctx, p); err != nil {
 			return err
 		}
+		if d.cfg.cinder != nil {
+			addCinderStats(&m.stats, d.cfg.cinder)
+		}
 		m.here = s.monitorViewWithSetup(ctx)
 		m.lacksCompleteKey = d.lackingCompleteKey(ctx, p, m.here.images)
 		return nil
