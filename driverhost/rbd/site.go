@@ -142,13 +142,9 @@ func (s *site) errClosed() error {
 
 // openPool connects to a pool. commandTimeout bounds each command to a monitor or manager.
 func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, error) {
-	conn, err := rados.NewConnWithUser(cfg.User)
+	conn, err := cfg.newConn()
 	if err != nil {
 		return nil, err
-	}
-	if err := conn.ReadConfigFile(cfg.Conf); err != nil {
-		conn.Shutdown()
-		return nil, fmt.Errorf("read %s: %w", cfg.Conf, err)
 	}
 	options := map[string]string{
 		"client_mount_timeout": seconds(connectTimeout),
