@@ -291,14 +291,14 @@ func (d *deployment) checkAutoFailover(want effects) {
 
 func (d *deployment) checkPlanAndRequest(mode fsm.Mode, want preflight.Effect) {
 	c := apitest.NewClient(d.T, d.server)
-	body := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": mode}
+	body := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": mode, "allow_attached_volume": true}
 	if d.leaderless {
 		apitest.WantStatus(d.T, c.Do(http.MethodPost, "/v1/failovers", body), http.StatusServiceUnavailable)
 		return
 	}
 
 	plan, err := d.client().PlanFailover(d.Context(), client.FailoverRequest{
-		Cluster: apitest.ClusterAA, BackendID: "site-b", Mode: string(mode),
+		Cluster: apitest.ClusterAA, BackendID: "site-b", Mode: string(mode), AllowAttached: true,
 	})
 	d.must(err)
 	objects := slices.ContainsFunc(plan.Checks, func(c client.Check) bool {

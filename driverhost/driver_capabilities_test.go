@@ -30,7 +30,7 @@ func TestUndeclaredCallsAreNeverMade(t *testing.T) {
 		"demote": {
 			lacks: func(c *driverhost.Capabilities) { c.Demote, c.Reprotect = false, false },
 			ask: func(n *node) {
-				request := fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned}
+				request := fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned, Attached: true}
 				if _, err := n.apply("", request); fsm.CodeOf(err) != fsm.ErrInvalid {
 					n.tb.Errorf("RequestFailover = %v", err)
 				}

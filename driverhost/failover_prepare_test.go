@@ -73,7 +73,7 @@ func TestPreparation(t *testing.T) {
 		if err := n.prepare(); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want the end of its time", err)
 		}
-		n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned})
+		n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned, Attached: true})
 		owesDrain := func() bool {
 			synctest.Wait()
 			task, _ := n.Applied().Todo(hostName, 1)

@@ -322,7 +322,7 @@ func memberWith(tb testing.TB, d *driver) *node {
 // promote requests failover f with this member as the executor.
 func (n *node) promote(mode fsm.Mode) {
 	n.tb.Helper()
-	n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: mode})
+	n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: mode, Attached: true})
 	synctest.Wait()
 	n.assign("f", hostName)
 	synctest.Wait()

@@ -42,7 +42,7 @@ func missed(tb testing.TB) *node {
 
 func (n *node) promoteNext(target string, mode fsm.Mode) {
 	n.tb.Helper()
-	n.must(fsm.RequestFailover{ID: "next", Cluster: clusterName, Target: target, Mode: mode})
+	n.must(fsm.RequestFailover{ID: "next", Cluster: clusterName, Target: target, Mode: mode, Attached: true})
 	synctest.Wait()
 	n.assign("next", hostName)
 	synctest.Wait()

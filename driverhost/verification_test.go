@@ -294,7 +294,7 @@ func TestAnErrorIsNeitherADifferenceNorAVerification(t *testing.T) {
 func TestAFailoverOrARewriteCancelsAComparison(t *testing.T) {
 	t.Parallel()
 	for name, cmd := range map[string]fsm.Command{
-		"failover": fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned},
+		"failover": fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned, Attached: true},
 		"deletion": fsm.DeleteVolume{ID: "v"},
 	} {
 		bubble(t, name, func(t *testing.T) {

@@ -148,7 +148,7 @@ func TestAnUploadNamesTheImageStoreOfTheVolumeType(t *testing.T) {
 
 func TestACopyThatTakesLong(t *testing.T) {
 	t.Parallel()
-	planned := fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned}
+	planned := fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Planned, Attached: true}
 	bubble(t, "holds up neither other operations nor a drain", func(t *testing.T) {
 		n := inCloud(t)
 		n.on("download", untilCancelled)

@@ -74,7 +74,7 @@ func TestOpenThatHangsDoesNotHoldUpAForcedFailover(t *testing.T) {
 	for mode, drains := range map[fsm.Mode]bool{fsm.Forced: true, fsm.Planned: false} {
 		bubble(t, string(mode), func(t *testing.T) {
 			n := hangs(t)
-			n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: mode})
+			n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: mode, Attached: true})
 			time.Sleep(1900 * time.Millisecond)
 			if n.proposed("MemberDrained") != 0 {
 				t.Error("the member drained while its driver was being opened")

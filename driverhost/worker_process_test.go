@@ -226,7 +226,7 @@ func (r *reborn) hanging(context.Context) error {
 func TestCallThatHangsDoesNotHoldUpAForcedFailover(t *testing.T) {
 	t.Parallel()
 	ask := func(n *node, mode fsm.Mode) {
-		n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: mode})
+		n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: mode, Attached: true})
 		synctest.Wait()
 	}
 	drained := func(n *node) bool {

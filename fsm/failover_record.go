@@ -136,6 +136,9 @@ type Failover struct {
 	ChangedSnapshots     []string `cbor:"57,keyasint,omitempty" json:"changed_snapshots,omitempty" since:"6"`
 
 	DamageRisk DamageRisk `cbor:"58,keyasint,omitzero" json:"damage_risk,omitzero" since:"6"` // set by the switch
+
+	// AttachedClients counts the [Writers] of a planned failover at its switch.
+	AttachedClients uint64 `cbor:"70,keyasint,omitempty" json:"attached_clients,omitempty" since:"7"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

@@ -27,7 +27,7 @@ type RequestFailover struct {
 	Reason      string `cbor:"5,keyasint,omitempty"`
 	RequestedBy string `cbor:"6,keyasint,omitempty"`
 	Group       string `cbor:"7,keyasint,omitempty"` // switch only this group of the cluster
-	Attached    bool   `cbor:"8,keyasint,omitempty"` // switch the group even if its volumes are in use
+	Attached    bool   `cbor:"8,keyasint,omitempty"` // switch even if a group is in use, or a planned failover has [Writers]
 
 	Contact Contact `cbor:"9,keyasint,omitzero" since:"3"` // as the node that was asked knows it
 
@@ -62,6 +62,11 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	}
 	if err := c.admitRunOptions(s); err != nil {
 		return err
+	}
+	if s.has(asksAboutWriters) {
+		if err := c.checkWriters(s, c.MeansToStop); err != nil {
+			return err
+		}
 	}
 
 	// A request with hooks or with options gets a run. If steps must precede a planned failover, the run

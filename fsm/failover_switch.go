@@ -49,6 +49,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	next.Error = nil
 	next.Recovery = c.Recovery
 	next.DamageRisk = s.DamageRiskOf(f)
+	next.AttachedClients = s.countWriters(f)
 	next.noteChangedSnapshots(s.promoteChangedSnapshots(f.Cluster, f.Group, f.Target, m))
 	next.endAttempt(AttemptSwitched, nil, m)
 

@@ -42,6 +42,17 @@ func (s *State) firstRegistration(c RegisterService, m Meta) {
 	}
 }
 
+// MeansToStop reports whether the request's run would stop an instance, provided that Nova knows it.
+func (c RequestFailover) MeansToStop(instance string) bool {
+	return c.Run != nil && c.Run.Servers && !slices.Contains(c.Run.Leave, instance)
+}
+
+// stoppedFor returns a function that tells which instances the run of a planned failover has stopped.
+func (s *State) stoppedFor(f *Failover) func(instance string) bool {
+	r, _ := s.Run(f.ID)
+	return r.hasStopped
+}
+
 // setFoundingDefaults gives a new deployment its settings.
 func (s *State) setFoundingDefaults() { s.putRetentionPolicy(new(foundingRetention())) }
 

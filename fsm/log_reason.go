@@ -227,6 +227,7 @@ const (
 	GroupReplicationForbids Reason = "group_replication_forbids"
 	GroupedVolumeStatus     Reason = "grouped_volume_status"
 	GroupedVolumeAttached   Reason = "grouped_volume_attached"
+	ClientsAttached         Reason = "clients_attached"
 
 	// Group types.
 	GroupTypeNotFound       Reason = "group_type_not_found"

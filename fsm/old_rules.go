@@ -76,6 +76,7 @@ const (
 	ordersRetiredKeys rule = 7 // a retired key records its place in the log
 	keepsDiskFindings rule = 7 // a finding about a disk's replica outlasts a resize
 	blocksVolumes     rule = 7 // G26; see volume_divergence.go
+	asksAboutWriters  rule = 7 // see failover_writers.go; before, only [State.Screen] asks for consent
 )
 
 // has reports whether a rule applies.

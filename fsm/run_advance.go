@@ -202,9 +202,10 @@ func (s *State) beginFailoverStep(r *Run, st *Step, m Meta) {
 	request := RequestFailover{
 		ID: r.nextFailoverID(st), Cluster: r.Cluster, Target: r.Target, Mode: r.Mode,
 		Reason: r.Reason, RequestedBy: r.RequestedBy, Contact: r.Contact,
+		Attached: r.Attached || !s.has(asksAboutWriters), // an older format does not record the consent
 	}
 	cl, _ := s.clusters.Get(r.Cluster)
-	if err := cmp.Or(request.admit(s, cl), s.refuseWithoutPartner(r)); err != nil {
+	if err := cmp.Or(request.admit(s, cl), s.refuseWithoutPartner(r), request.checkWriters(s, r.hasStopped)); err != nil {
 		why, _ := errors.AsType[*Refusal](err)
 		s.failFailoverStep(r, st, why, m)
 		return

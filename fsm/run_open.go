@@ -189,6 +189,7 @@ func (c RequestFailover) newRun(s *State, cl *Cluster, steps []Step) *Run {
 		Contact:     c.Contact,
 		Steps:       steps,
 		Completes:   c.completes(s, cl),
+		Attached:    c.Attached && s.has(asksAboutWriters),
 	}
 }
 

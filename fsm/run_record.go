@@ -91,6 +91,8 @@ type Run struct {
 	ServersExpiry time.Duration `cbor:"30,keyasint,omitempty" json:"-" since:"5"`
 
 	Completes bool `cbor:"35,keyasint,omitempty" json:"completes,omitempty" since:"6"` // as in its [Failover]
+
+	Attached bool `cbor:"40,keyasint,omitempty" json:"allow_attached_volume,omitempty" since:"7"` // as in its request
 }
 
 // Frozen returns the run without its index, and whether it has ended. Then it never changes again.

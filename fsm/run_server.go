@@ -79,6 +79,12 @@ func (r *Run) Server(id string) (RunServer, bool) {
 	return RunServer{}, false
 }
 
+// hasStopped reports whether a server is off, once a planned run has reached its failover.
+func (r *Run) hasStopped(id string) bool {
+	server, listed := r.Server(id)
+	return listed && server.State != ServerLeft //mutant:left-server-counts-as-stopped
+}
+
 func (r *Run) findServer(id string) (int, bool) {
 	return slices.BinarySearchFunc(r.Servers, id, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
 }

@@ -44,4 +44,5 @@ type FailoverSummary struct {
 	LeftBehind  uint64 `json:"left_behind,omitempty"`   // as in [FailoverResults.NotFollowed]
 
 	LeftBehindDisks uint64 `json:"left_behind_disks,omitempty"` // as in [FailoverResults].Disks
+	AttachedClients uint64 `json:"attached_clients,omitempty"`  // as in [Failover]
 }

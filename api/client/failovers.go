@@ -57,6 +57,10 @@ type Failover struct {
 
 	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
 
+	// AttachedClients counts the clients that a planned failover has not stopped. What they wrote during
+	// the switch, or afterwards, is not in the volumes.
+	AttachedClients uint64 `json:"attached_clients,omitempty"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -136,7 +140,7 @@ const (
 // Modes of a failover.
 const (
 	Forced  = "forced"  // presumes that the site in use is lost
-	Planned = "planned" // loses no data
+	Planned = "planned" // loses no data of the clients that are stopped
 )
 
 // Subject returns what is failing over: the cluster, the host or the group.
@@ -224,8 +228,9 @@ const (
 )
 
 // FailoverRequest describes a failover of a cluster or a host, or of one replication
-// group there. Set exactly one of Cluster and Host. Lockstep rejects a failover of
-// attached volumes unless AllowAttached is set.
+// group there. Set exactly one of Cluster and Host. Unless AllowAttached is set, Lockstep
+// rejects the failover of a group with attached volumes, and a planned failover with attached
+// clients that its run does not stop.
 type FailoverRequest struct {
 	Cluster       string `json:"cluster,omitempty"`
 	Host          string `json:"host,omitempty"`
@@ -255,6 +260,9 @@ type Plan struct {
 
 	// Servers is set if the request asks that servers follow, and Nova has answered.
 	Servers *ServerPlan `json:"servers,omitempty"`
+
+	// AttachedClients counts the clients that a planned failover would not stop. They need AllowAttached.
+	AttachedClients uint64 `json:"attached_clients,omitempty"`
 }
 
 // Check is one thing that decides how a failover would go.

@@ -9,7 +9,7 @@ paths:
       summary: Start a failover, or show what it would do
       query: [dry_run]
       description: The body names either a `cluster` or a `host`. With `group`, only that replication group fails over. By default, a failover to `default` is planned and any other is forced. A planned failover is rejected with `conflict` while no member can reach the target, or while a server that is to follow cannot.
-      body: {record: {cluster?: short_text, host?: short_text, group?: short_text, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, servers?: {type: [boolean, "null"], description: "The servers of Nova follow."}, enable?: {type: [boolean, "null"], description: "Enable the cluster at the end."}, lost_hosts?: {is: name_list, description: "Compute hosts that are surely powered off. Their servers are evacuated."}, hosts_off?: {type: [boolean, "null"], description: "All compute hosts of the site that is left are surely powered off."}, old_disks_removed?: {type: [boolean, "null"], description: "No site still has disks that Nova left there in earlier runs."}, with?: {is: name_list, description: "The other clusters that leave the site now, each by a request of its own."}, leave?: {is: name_list, description: "IDs or names of servers that must not be touched."}, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
+      body: {record: {cluster?: short_text, host?: short_text, group?: short_text, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached, or if a planned failover has attached clients that it does not stop."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, servers?: {type: [boolean, "null"], description: "The servers of Nova follow."}, enable?: {type: [boolean, "null"], description: "Enable the cluster at the end."}, lost_hosts?: {is: name_list, description: "Compute hosts that are surely powered off. Their servers are evacuated."}, hosts_off?: {type: [boolean, "null"], description: "All compute hosts of the site that is left are surely powered off."}, old_disks_removed?: {type: [boolean, "null"], description: "No site still has disks that Nova left there in earlier runs."}, with?: {is: name_list, description: "The other clusters that leave the site now, each by a request of its own."}, leave?: {is: name_list, description: "IDs or names of servers that must not be touched."}, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
       responses:
         "200": {description: The plan. Only with `dry_run`., content: {application/json: {schema: plan}}}
         "202": &begun
@@ -45,6 +45,7 @@ components:
         target: text
         mode: mode
         completes?: {is: boolean, description: The failover would promote only pending volumes.}
+        attached_clients?: {is: number, description: 'Clients that a planned failover would not stop. They need `allow_attached_volume`.'}
         possible: {is: boolean, description: No check has failed.}
         expected: {is: text, description: "Median duration of the last failovers like it, for example 2.1s. Empty without one."}
         checks: [plan_check]
@@ -107,6 +108,7 @@ components:
         changed_snapshot_count?: {is: number, description: Snapshots that the switch has promoted with other bytes.}
         changed_snapshots?: {is: [text], description: The IDs of the first 20.}
         damage_risk?: damage_risk
+        attached_clients?: {is: number, description: Clients that a planned failover has not stopped. Their last writes may be lost.}
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
         run?: {is: uuid, description: The run around this failover.}
         runs?: {is: [run], description: "That run, and the later ones in which servers followed, oldest first. Lists leave them out."}

@@ -53,6 +53,7 @@ components:
         at: {type: string, format: date-time, description: "Of the switch, or else of its end."}
         lag?: {is: duration, description: The lost writes of a forced failover. Absent if unknown.}
         may_lose_more?: {const: true, description: Its record names losses that the lag does not cover.}
+        attached_clients?: {is: number, description: Clients that a planned failover has not stopped. Their last writes may be lost.}
         left_behind?: {type: integer, description: Volumes and disks of Nova that did not follow.}
         left_behind_disks?: {type: integer, description: The disks among the first of them.}
     protection_cause:

@@ -232,7 +232,7 @@ func TestAPlannedFailoverStopsNoServerWhileOneIsBlocked(t *testing.T) {
 		c.add(servers.Server{ID: "s"}, servers.Server{ID: "locked", Name: "db", Locked: true})
 		c.run(fsm.RunStopped, failover(fsm.Planned, fsm.RunOptions{}))
 		c.want("s", "waiting active []")
-		c.do(fsm.CancelRun{ID: "f"}, fsm.RequestFailover{ID: "g", Cluster: cluster, Mode: fsm.Planned, Run: &fsm.RunOptions{Servers: true, Leave: []string{"db"}}})
+		c.do(fsm.CancelRun{ID: "f"}, fsm.RequestFailover{ID: "g", Cluster: cluster, Mode: fsm.Planned, Attached: true, Run: &fsm.RunOptions{Servers: true, Leave: []string{"db"}}})
 		c.step()
 		c.add(servers.Server{ID: "after-the-list"})
 		c.run(fsm.RunDone)

@@ -202,6 +202,9 @@ func volumesWords(v preflight.Volumes) Words {
 
 func attachmentsWords(a preflight.Attachments) Words {
 	var outcomes []string
+	if a.Writers > 0 {
+		outcomes = append(outcomes, Count(a.Writers, "client")+" would keep running and lose the last writes, which needs your consent")
+	}
 	if a.Cut > 0 {
 		outcomes = append(outcomes, fmt.Sprintf("%d lose their volume, because it stays", a.Cut))
 	}

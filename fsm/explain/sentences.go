@@ -245,6 +245,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.GroupReplicationForbids: "Group {value} replication status must be {3...}, but current status is: {1}. Cannot {2} replication.",
 	fsm.GroupedVolumeStatus:     "Volume {value} status must be ['available', 'in-use'], but current status is: {1}. Cannot failover replication.",
 	fsm.GroupedVolumeAttached:   "Volume {value} is attached but allow_attached_volume flag is False. Cannot failover replication.",
+	fsm.ClientsAttached: "attached clients that this switchover does not stop would lose their last writes ({1} in all, one on volume {2}): " +
+		"detach them, or add --instances for Nova instances; to switch all the same, use lockstep switchover with --allow-attached",
 
 	// Group types.
 	fsm.GroupTypeNotFound:       "Group type {value} could not be found.",

@@ -1,12 +1,17 @@
 package preflight
 
-import "strconv"
+import (
+	"fmt"
+	"strconv"
+)
 
 // Attachments tells what a failover does to the servers that are connected to volumes.
 type Attachments struct {
 	Reconnect int // they must connect again
 	Cut       int // their volumes stay behind
 	Hosts     int // those of Reconnect that name no instance, so that Nova cannot reconnect them
+
+	Writers uint64 // the clients that a planned failover does not mean to stop, see [fsm.Writers]
 
 	Nova   bool // a member can move Nova's servers
 	Follow bool // the request asks for that
@@ -15,7 +20,7 @@ type Attachments struct {
 // warns leaves instances to the plan of the servers, which names those that Nova does not know.
 func (a Attachments) warns() bool {
 	if a.Follow && a.Nova {
-		return a.Hosts+a.Cut > 0
+		return a.Hosts+a.Cut > 0 || a.Writers > 0
 	}
 	return a.Reconnect+a.Cut > 0
 }
@@ -24,11 +29,15 @@ func (a Attachments) fingerprint() string {
 	if a.Reconnect+a.Cut == 0 {
 		return ""
 	}
+	if a.Writers > 0 {
+		return fmt.Sprint(a.Cut, a.Writers)
+	}
 	return strconv.Itoa(a.Cut)
 }
 
 func (s subject) checkAttachments() Finding {
 	found := Attachments{Nova: s.state.HasNova(s.Cluster) && s.Group == "", Follow: s.Run != nil && s.Run.Servers}
+	found.Writers = s.state.Writers(s.RequestFailover, s.MeansToStop).Count
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		if !s.missed(&v) {
 			all, hosts := s.connections(v.ID)

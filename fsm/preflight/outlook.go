@@ -33,7 +33,8 @@ func Survey(state, private *fsm.State, cl *fsm.Cluster, e Evidence) []Outlook {
 			site = e.otherSite(state, cl.Name, id, active)
 		}
 		failoverIn := func(mode fsm.Mode) subject {
-			request := Try(private, fsm.RequestFailover{Cluster: cl.Name, Target: id, Mode: mode})
+			// Attached clients need only the operator's consent.
+			request := Try(private, fsm.RequestFailover{Cluster: cl.Name, Target: id, Mode: mode, Attached: true})
 			s := subject{state: state, Request: request, Evidence: e}
 			s.Unreached = presumeReach(request, active, site)
 			return s

@@ -72,7 +72,7 @@ func (s *story) failover(m *Member, cluster string) {
 	id := s.name("f")
 	s.note("%s failover %s of %s to %s requested at %s", mode, id, cluster, target, m.ID)
 	s.do(m, history.Request{Kind: history.RequestFailover, Cluster: cluster, ID: id, Target: target},
-		fsm.RequestFailover{ID: id, Cluster: cluster, Target: target, Mode: mode}, func() { s.asked = append(s.asked, asked{id, cluster}) })
+		fsm.RequestFailover{ID: id, Cluster: cluster, Target: target, Mode: mode, Attached: true}, func() { s.asked = append(s.asked, asked{id, cluster}) })
 }
 
 // abort aborts the latest failover that a client requested.

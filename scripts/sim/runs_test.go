@@ -153,7 +153,7 @@ func (r *runStory) operate() {
 }
 
 func (r *runStory) failOver(mode fsm.Mode) {
-	c := fsm.RequestFailover{ID: r.name("f"), Cluster: ClusterName, Target: sites()[r.rnd.IntN(3)], Mode: mode}
+	c := fsm.RequestFailover{ID: r.name("f"), Cluster: ClusterName, Target: sites()[r.rnd.IntN(3)], Mode: mode, Attached: true}
 	if r.rnd.IntN(8) > 0 {
 		c.Run = &fsm.RunOptions{Servers: true, Enable: r.rnd.IntN(2) == 0}
 		if mode == fsm.Planned || r.rnd.IntN(2) == 0 { // otherwise only the fence names them

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Glance answers whether a cluster is protected. Every screen that says so lays out this answer.
@@ -177,6 +178,8 @@ func failoverFact(cl client.Cluster) Fact {
 // lostWrites says what a failover that has switched has lost.
 func lostWrites(f client.FailoverSummary) string {
 	switch {
+	case f.AttachedClients > 0:
+		return "may have lost the last writes of " + explain.Count(f.AttachedClients, "attached client")
 	case f.Mode != client.Forced:
 		return "lost no writes"
 	case f.Lag == "":

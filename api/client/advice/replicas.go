@@ -108,12 +108,17 @@ func (s Site) Replicas() string {
 }
 
 // RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: changed snapshots, possible damage,
-// the volumes that may have lost more, and how far apart related volumes can be. The notes have no final period.
+// the clients that a planned failover has not stopped, the volumes that may have lost more, and how far
+// apart related volumes can be. The notes have no final period.
 func RecoveryNotes(f client.Failover) []string {
 	r := f.Recovery
 	notes := changedSnapshotNotes(f)
 	if warning := damageWarning(f.DamageRisk); warning != "" {
 		notes = append(notes, warning)
+	}
+	if f.AttachedClients > 0 {
+		notes = append(notes, fmt.Sprintf("%s kept running, and may have lost the last writes; to list stale attachments, "+
+			"type: lockstep volume attachment list --stale", explain.Count(f.AttachedClients, "attached client")))
 	}
 	if r == nil {
 		return notes

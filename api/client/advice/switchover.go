@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // CanSwitchOver reports whether the active site of a cluster works, so that a switchover to a target would
@@ -35,4 +36,12 @@ func workingCloudFlags(clusters ...client.Cluster) string {
 		flags += " --enable"
 	}
 	return flags + " --wait"
+}
+
+// AttachedStakes returns what an operator must know before allowing a planned failover with attached clients.
+func AttachedStakes(clients uint64) []string {
+	if clients == 0 {
+		return nil
+	}
+	return []string{explain.Count(clients, "attached client") + " will keep running, and lose the writes that are made during the switch."}
 }

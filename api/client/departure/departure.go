@@ -28,6 +28,8 @@ type Order struct {
 	Priority []string // clusters that go first
 	Except   []string // clusters that stay
 
+	AllowAttached bool // as in [client.FailoverRequest]; groups always have it
+
 	// Key identifies one confirmation. An order that is sent again with it repeats no failover,
 	// not even one that has failed. It may be empty.
 	Key string
@@ -155,7 +157,7 @@ func positionIn(list []string, name string) int {
 
 // Stakes returns what an operator must know before confirming the moves of an order.
 func (o Order) Stakes(moves Moves) []string {
-	lines := advice.ServerStakes(o.RunOptions)
+	lines := append(advice.ServerStakes(o.RunOptions), advice.AttachedStakes(moves.AttachedClients())...)
 	switching := 0
 	for _, m := range moves {
 		if m.Due() && !m.serversOnly {
@@ -168,4 +170,21 @@ func (o Order) Stakes(moves Moves) []string {
 			"what has not been replicated yet stays behind.")
 	}
 	return lines
+}
+
+// AttachedClients sums up the clients that the checked moves would not stop.
+func (moves Moves) AttachedClients() (sum uint64) {
+	for _, m := range moves {
+		if m.Checked != nil {
+			sum += m.Checked.AttachedClients
+		}
+	}
+	return sum
+}
+
+// AllowAttached replaces [Order].AllowAttached for the requests that follow.
+func (moves Moves) AllowAttached(allowed bool) {
+	for _, m := range moves {
+		m.order.AllowAttached = allowed
+	}
 }

@@ -130,6 +130,8 @@ func (r record) lost(servers []client.RunServer) []string {
 		return []string{"No data: no switch was committed."}
 	case r.Mode == client.Planned && behind(servers) > 0:
 		lost = append(lost, fmt.Sprintf("What instances that stayed behind have written to %s after it was demoted. The storage copied all earlier writes.", r.From))
+	case r.AttachedClients > 0:
+		lost = append(lost, fmt.Sprintf("What attached clients have written to %s during the switch, or since. The storage copied all earlier writes.", r.From))
 	case r.Mode == client.Planned:
 		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))
 	case lag != "":

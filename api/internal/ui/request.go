@@ -38,6 +38,7 @@ func (h *Handlers) newRequest(x *web.Exchange) error {
 func runRequest(x *web.Exchange, form url.Values) client.RunRequest {
 	return client.RunRequest{RunOptions: optionsOf(form), FailoverRequest: client.FailoverRequest{
 		Cluster: x.Param("name"), BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
+		AllowAttached: form.Has("allow_attached"),
 	}}
 }
 
@@ -117,10 +118,10 @@ func overdue(ctx context.Context) bool {
 }
 
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for
-// the cluster's name before a forced failover, and before one that stops servers.
+// the cluster's name before a forced failover, and before one that stops servers or leaves clients running.
 func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	r := request{sending: sending{Key: form.Get("key")}, Asked: runRequest(x, form)}
-	if (r.Asked.Mode != client.Planned || r.Asked.Servers) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
+	if (r.Asked.Mode != client.Planned || r.Asked.Servers || r.Asked.AllowAttached) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
 	c, _, err := h.connect(x)

@@ -101,7 +101,7 @@ func TestServersFollowFromThePage(t *testing.T) {
 func TestARunIsSteeredFromThePage(t *testing.T) {
 	t.Parallel()
 	n, b := cloud(t, fsm.StepOffer{Name: "flush", Kind: fsm.StepBefore}, fsm.StepOffer{Name: "mail", Kind: fsm.StepBefore})
-	n.Do(t, fsm.RequestFailover{ID: "r1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned})
+	n.Do(t, fsm.RequestFailover{ID: "r1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned, Attached: true})
 	const page = "/ui/runs/r1"
 	wantNoText(t, b.open(page, nil), "/retry")
 	wantText(t, b.open("/ui/failovers/r1", nil), `href="`+page+`"`)

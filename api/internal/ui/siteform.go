@@ -68,7 +68,7 @@ func (*leaving) Verdict(m *departure.Move) advice.Sentence {
 func orderOf(x *web.Exchange, form url.Values) departure.Order {
 	return departure.Order{
 		Site: x.Param("site"), Target: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"), RunOptions: optionsOf(form),
-		Priority: split(form.Get("priority")), Except: form["except"], Key: form.Get("key"),
+		Priority: split(form.Get("priority")), Except: form["except"], Key: form.Get("key"), AllowAttached: form.Has("allow_attached"),
 	}
 }
 
@@ -197,7 +197,7 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 	if o.Mode != client.Planned && o.Mode != client.Forced {
 		return objection(http.StatusBadRequest, "The mode %q must be planned or forced.", web.Cut(o.Mode))
 	}
-	if err := confirm(form, o.Site); err != nil && (o.Mode == client.Forced || o.Servers) { //mutant:site-without-confirmation
+	if err := confirm(form, o.Site); err != nil && (o.Mode == client.Forced || o.Servers || o.AllowAttached) { //mutant:site-without-confirmation
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime+patience)

@@ -111,7 +111,7 @@ func TestAnInstanceThatHasNotFollowedItsDisksIsNotProtected(t *testing.T) {
 	})
 	d.boot(t, fromImage("stayed", "shop"), fsm.DisksReplicated, "")
 	d.boot(t, fromImage("moved", "shop"), fsm.DisksReplicated, "")
-	d.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned})
+	d.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned, Attached: true})
 	d.Finish(t, "")
 	d.nova.Edit("moved", func(g *novatest.Guest) { g.Host = "c2" })
 	d.RecordDisks(t, fsm.DiskOwner{ID: "moved", Host: "c2", Generation: "none", Stage: fsm.DisksReplicated}, "_disk")

@@ -30,6 +30,8 @@ type planView struct {
 
 	Completes bool               `json:"completes,omitempty"`
 	Servers   *client.ServerPlan `json:"servers,omitempty"`
+
+	AttachedClients uint64 `json:"attached_clients,omitempty"`
 }
 
 // checkView is one thing that decides how a failover would go.
@@ -128,6 +130,7 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 		c, plan := h.checkServers(x, r)
 		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed
 	}
+	p.AttachedClients = writersOf(x.State, before.Request(), p.Servers).Count
 	return x.JSON(http.StatusOK, p)
 }
 

@@ -81,6 +81,8 @@ type failoverView struct {
 
 	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
 
+	AttachedClients uint64 `json:"attached_clients,omitempty"`
+
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -100,7 +102,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
-		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes,
+		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes, AttachedClients: f.AttachedClients,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 	}
 	if r, ok := t.RunOfFailover(f.ID); ok {

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -153,15 +154,32 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 		return c, nil
 	}
 	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(servers.Follows), len(p.Servers)-p.Count(servers.Current))
+	shown := serverPlan(q, p)
+	withoutConsent := writersOf(x.State, r, shown).Refusal()
 	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover)); {
 	case err != nil:
 		c.Message = err.Error()
+	case withoutConsent != nil && !r.Attached:
+		c.Message = explain.Error(withoutConsent)
 	case len(caveats) > 0:
 		c.Result, c.Message = preflight.Warning, c.Value+"; "+strings.Join(caveats, "; ")
 	default:
 		c.Result, c.Message = preflight.Passed, c.Value
 	}
-	return c, serverPlan(q, p)
+	return c, shown
+}
+
+// writersOf returns the clients that a planned failover would not stop. Only the plan of its servers, which
+// may be nil, tells which instances Nova does not know, and which are left behind by name.
+func writersOf(state *fsm.State, r preflight.Request, plan *client.ServerPlan) fsm.Writers {
+	if plan == nil {
+		return state.Writers(r.RequestFailover, r.MeansToStop)
+	}
+	stopped := map[string]bool{}
+	for _, s := range plan.Servers {
+		stopped[s.ID] = s.Outlook != client.ServerLeft || s.Way == string(fsm.WayDelete)
+	}
+	return state.Writers(r.RequestFailover, func(instance string) bool { return stopped[instance] })
 }
 
 // caveatsOf names what keeps a plan from passing, although no server is blocked.

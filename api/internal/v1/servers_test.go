@@ -55,6 +55,25 @@ func TestPlanAndRequestAgreeAboutServers(t *testing.T) {
 	}
 }
 
+func TestAnInstanceThatIsLeftBehindByNameNeedsConsent(t *testing.T) {
+	t.Parallel()
+	n, s := withNova(t)
+	c := goClient(t, s)
+	r := toSiteB(client.Planned, client.RunOptions{Servers: true, Leave: []string{"cache", "web"}})
+	if p := must(c.PlanRun(t.Context(), r)); p.Possible || p.AttachedClients != 1 {
+		t.Errorf("the plan is possible: %t, with %d attached clients", p.Possible, p.AttachedClients)
+	}
+	_, err := c.RequestRun(t.Context(), r, "")
+	if _, open := n.Known().OpenRun(apitest.ClusterAA); open || !strings.Contains(fmt.Sprint(err), "--allow-attached") {
+		t.Errorf("without consent: run open %t, error %v", open, err)
+	}
+
+	r.AllowAttached = true
+	if _, err := c.RequestRun(t.Context(), r, ""); err != nil {
+		t.Errorf("with consent: %v", err)
+	}
+}
+
 // silentNova never answers.
 type silentNova struct{ servers.Compute }
 

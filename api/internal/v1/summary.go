@@ -69,6 +69,7 @@ func summaryOf(state *fsm.State, f *fsm.Failover) *client.FailoverSummary {
 		At: cmp.Or(f.SwitchedAt, f.FinishedAt).Time(), LeftBehind: f.FailedCount + f.Unreplicated, LeftBehindDisks: disksLeftBehind(state, f),
 	}
 	if f.Mode != fsm.Forced {
+		summary.AttachedClients = f.AttachedClients
 		return summary
 	}
 	record := client.Failover{Contact: contactOf(f), Recovery: web.RecoveryOf(f)}

@@ -381,7 +381,7 @@ func (c *cloud) failOver(mode fsm.Mode, leave ...string) bool {
 	c.event("request of a " + string(mode) + " failover")
 	options := &fsm.RunOptions{Servers: true, HostsOff: mode == fsm.Forced, Leave: leave}
 	id := fmt.Sprint("f", c.log.Applied().Index())
-	return c.try(fsm.RequestFailover{ID: id, Cluster: cluster, Target: otherSite(c.activeSite()), Mode: mode, Run: options}) == nil
+	return c.try(fsm.RequestFailover{ID: id, Cluster: cluster, Target: otherSite(c.activeSite()), Mode: mode, Run: options, Attached: true}) == nil
 }
 
 func (c *cloud) recoverInstances() {

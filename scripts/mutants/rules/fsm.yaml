@@ -1824,3 +1824,15 @@
   rule: forced backups displace no locked history
   new: 'return age < 0'
   tests: [./fsm ForcedBackupsDisplaceNo]
+
+- name: writers-need-no-consent
+  guarantee: G17
+  rule: a planned failover with clients that keep running needs consent
+  new: 'if c.Attached || c.Run == nil {'
+  tests: [./fsm SwitchoverWithAttachedClientsNeedsConsent]
+
+- name: left-server-counts-as-stopped
+  guarantee: G17
+  rule: an instance that a run leaves behind may still write
+  new: 'return listed && server.ID != ""'
+  tests: [./fsm RunSwitchesOnlyWithClients]

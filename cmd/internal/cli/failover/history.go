@@ -84,6 +84,9 @@ func failoverEntry(f client.Failover) historyEntry {
 	if f.Phase == client.PhaseDone && f.Partial() {
 		entry.Result = "partly done"
 	}
+	if f.AttachedClients > 0 {
+		entry.Result += ", with attached clients"
+	}
 	if lag, _ := f.LostWrites(); f.Phase == client.PhaseDone && f.Mode == client.Forced && lag != "" {
 		entry.Result += ", lost up to " + advice.ShownLag(lag)
 	}

@@ -35,7 +35,9 @@ func planFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags)
 	return nil
 }
 
+// planOf shows attached clients as a warning, and not as a refusal, because the user can consent to them.
 func planOf(ctx context.Context, c *client.Client, name string, f failoverFlags) (p client.Plan, err error) {
+	f.attached = f.attached || (f.group == "" && f.mode == client.Planned)
 	err = clusterOrHost(name, func(cluster, host string) error {
 		p, err = c.PlanRun(ctx, f.request(cluster, host))
 		return err
@@ -91,33 +93,47 @@ func switchoverOffer(a *term.App, cmd *cobra.Command, p client.Plan) []string {
 	return advice.SwitchoverOffer(p.From, cl.Name+" "+p.Target)
 }
 
-// confirmPlanned does the same for a planned failover, but only if volumes stay behind or
-// servers stop. Programs are not asked, because no data is lost unless they name a server to leave.
-func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+// confirmPlanned does the same for a planned failover, but only if volumes stay behind, servers stop, or
+// clients keep running. It reports whether the user allows attached clients. Programs are not asked: the
+// nodes refuse what would lose writes, unless a flag allows it.
+func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags) (allowAttached bool, _ error) {
 	p, err := stakes(a, cmd, name, f)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if !f.asks(a) && f.target == primary {
 		warnOfStrandedVolumes(a, cmd, name, f)
 	}
-	warning := advice.ServerStakes(f.run)
-	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
-		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
-	}
-	if f.alwaysAsk {
-		warning = append(warning, fmt.Sprintf("This switches %s to %s, and loses no data.", cmp.Or(f.group, name), cmp.Or(p.Target, f.target, "its replication target")))
-	}
+
+	warning := plannedWarning(p, name, f)
 	hasPlan := p.Version != ""
 	willBeRefused := hasPlan && !p.Possible // the request will say why
 	isExemptProgram := !a.CanAsk() && !f.run.HostsOff
 	needsConsent := len(warning) > 0 && !willBeRefused && !isExemptProgram
 	hasConsentFlag := f.consent != (term.Consent{})
 	if !needsConsent && !hasConsentFlag {
-		return nil
+		return f.attached, nil
 	}
+
+	// A person consents only to the clients that the plan has shown.
 	showStakes(a, p)
-	return a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", warning...)
+	return f.allowsAttached() || p.AttachedClients > 0, a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", warning...)
+}
+
+// plannedWarning returns the lines that precede the confirmation of a planned failover.
+func plannedWarning(p client.Plan, name string, f failoverFlags) []string {
+	warning := append(advice.ServerStakes(f.run), advice.AttachedStakes(p.AttachedClients)...)
+	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
+		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
+	}
+	if !f.alwaysAsk {
+		return warning
+	}
+	action := fmt.Sprintf("This switches %s to %s", cmp.Or(f.group, name), cmp.Or(p.Target, f.target, "its replication target"))
+	if p.AttachedClients > 0 || f.attached {
+		return append(warning, action+".")
+	}
+	return append(warning, action+", and loses no data.")
 }
 
 // warnOfStrandedVolumes names what a failback leaves behind, for a user who will see no plan.

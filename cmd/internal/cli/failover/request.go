@@ -56,6 +56,11 @@ func (f *failoverFlags) callLimit() time.Duration {
 // asks reports whether a person will confirm the request.
 func (f *failoverFlags) asks(a *term.App) bool { return a.CanAsk() && f.consent == (term.Consent{}) }
 
+// allowsAttached reports whether the flags consent to attached clients. A group needs the explicit flag.
+func (f *failoverFlags) allowsAttached() bool {
+	return f.attached || (f.consent != term.Consent{} && f.group == "" && f.mode == client.Planned)
+}
+
 func (f *failoverFlags) registerMode(cmd *cobra.Command, mode string) {
 	cmd.Flags().StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
 }
@@ -64,7 +69,7 @@ func (f *failoverFlags) registerMode(cmd *cobra.Command, mode string) {
 func (f *failoverFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.group, "group", "", "fail over only the replication group with this id")
-	flags.BoolVar(&f.attached, "allow-attached", false, "with --group: fail over even if volumes of the group are attached")
+	flags.BoolVar(&f.attached, "allow-attached", false, "switch even if clients that this command does not stop are attached")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
 	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one failover")
 	flags.BoolVar(&f.wait, "wait", f.wait, "wait until the failover and its run end, and show their progress")
@@ -80,9 +85,6 @@ func (f *failoverFlags) register(cmd *cobra.Command) {
 func (f *failoverFlags) validate() error {
 	if modes := []string{client.Forced, client.Planned}; !slices.Contains(modes, f.mode) {
 		return term.Usage("--mode %q: must be one of %s", f.mode, strings.Join(modes, ", "))
-	}
-	if f.attached && f.group == "" {
-		return term.Usage("--allow-attached needs --group")
 	}
 	if !f.run.Servers && f.run.HostsOff {
 		return term.Usage("--hosts-off needs --instances")
@@ -123,11 +125,13 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 	if f.plan {
 		return planFailover(a, cmd, name, f)
 	}
-	ask := confirmPlanned
+	var err error
 	if f.mode == client.Forced {
-		ask = confirmForced
+		err = confirmForced(a, cmd, name, f)
+	} else {
+		f.attached, err = confirmPlanned(a, cmd, name, f)
 	}
-	if err := ask(a, cmd, name, f); err != nil {
+	if err != nil {
 		return err
 	}
 	c, ctx, cancel, err := a.ClientFor(cmd, f.limit())

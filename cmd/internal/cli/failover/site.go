@@ -53,7 +53,7 @@ func siteAlone(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return fmt.Errorf("unexpected argument %q: --site selects the clusters, and --to their target", args[0])
 	}
-	for _, other := range []string{"group", "allow-attached", "idempotency-key", "plan-version"} {
+	for _, other := range []string{"group", "idempotency-key", "plan-version"} {
 		if flags.Changed(other) {
 			return fmt.Errorf("--site and --%s: must not be both", other)
 		}
@@ -73,6 +73,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 		return err
 	}
 	order := departure.Order{Site: s.site, Target: f.target, Mode: f.mode, Reason: f.reason, RunOptions: f.run, Priority: s.priority, Except: s.except}
+	order.AllowAttached = f.mode == client.Planned // so the plan only warns of attached clients
 	plan, err := planSite(a, cmd, order, f.callLimit())
 	if err != nil {
 		return err
@@ -102,6 +103,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	if err := confirmMoves(a, order, plan, f); err != nil {
 		return err
 	}
+	plan.AllowAttached(f.allowsAttached() || (f.asks(a) && plan.AttachedClients() > 0))
 	if err := carryOut(a, cmd, plan, moves, f); err != nil {
 		return err
 	}
@@ -133,14 +135,15 @@ func planSite(a *term.App, cmd *cobra.Command, order departure.Order, limit time
 	return moves, nil
 }
 
-// confirmMoves shows the plan. It asks once for all failovers that are not under way yet, if they are forced or stop servers.
+// confirmMoves shows the plan. It asks once for all failovers that are not under way yet, if they are forced,
+// stop servers, or leave clients running.
 func confirmMoves(a *term.App, o departure.Order, moves departure.Moves, f failoverFlags) error {
 	printMoves(a.Err, moves)
 	a.Err.Blank()
 	if err := moves.Veto(); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
-	needed := ((o.Servers || f.alwaysAsk) && a.CanAsk()) || o.HostsOff || o.Mode == client.Forced
+	needed := ((o.Servers || f.alwaysAsk || moves.AttachedClients() > 0) && a.CanAsk()) || o.HostsOff || o.Mode == client.Forced
 	if f.consent == (term.Consent{}) && (!needed || !slices.ContainsFunc(moves, (*departure.Move).Due)) {
 		return nil
 	}

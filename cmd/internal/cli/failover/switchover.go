@@ -24,6 +24,9 @@ By default, the command leaves a working cloud. It waits for the end, moves the 
 if Nova is configured, which reboots them, and enables the cluster unless an operator has
 disabled it. Pass --wait=false, --instances=false or --enable=false to change that.
 
+An attached client that the command does not stop loses what it writes during the switch.
+Such clients need your consent: at the prompt, with --allow-attached, or with --yes.
+
 With --site, every cluster that is active at that site switches over.`,
 		Example: `  lockstep switchover --dry-run
   lockstep switchover prod@files site-b --reason 'power maintenance'
