@@ -3,6 +3,7 @@ package file
 import (
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -71,20 +72,62 @@ func hasWriter(path string) (some bool) {
 	return some
 }
 
+// tick is twice the longest step of the clock that gives files their times.
+const tick = 20 * time.Millisecond
+
 // atRest reports whether no write to a flushed file is under way, and each later one will change
 // its state. The caller has taken that state before.
 func atRest(f *os.File, state fileState) bool {
-	const tick = 20 * time.Millisecond // twice the longest one of the kernel's clock
-	fd, changed := int(f.Fd()), time.Unix(0, state.Changed)
+	fd := int(f.Fd())
 	switch some, known := writers(fd); {
 	case some: //mutant:writer-taken-for-rest
 		return false
 	case onFileSystem(fd, unix.TMPFS_MAGIC): // it notes no write to a mapped page
 		return false
 	case !known:
-		return time.Since(changed) >= readAgain
-	case changed.Nanosecond() == 0: // the file system may count whole seconds
+		return time.Since(time.Unix(0, state.Changed)) >= readAgain
+	}
+	return state.tickHasPassed()
+}
+
+// tickHasPassed reports whether a write to a local file would now get a later time than the last one.
+func (s fileState) tickHasPassed() bool {
+	changed := time.Unix(0, s.Changed)
+	if changed.Nanosecond() == 0 { // the file system may count whole seconds
 		return time.Since(changed) >= settled
 	}
 	return time.Since(changed) >= tick
+}
+
+// showsEveryWrite reports whether each write that begins from now on will change the state of a file,
+// which may have writers. The caller has taken that state before.
+func showsEveryWrite(f *os.File, state fileState) bool {
+	if !state.tickHasPassed() {
+		return false
+	}
+	if atRest(f, state) {
+		return true
+	}
+
+	// A dirty mapped page changes without a trace. These file systems protect it when they write it
+	// back, and update the times at its next change.
+	fd := int(f.Fd())
+	isLocal := func(magic int64) bool { return onFileSystem(fd, magic) }
+	if !slices.ContainsFunc([]int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC}, isLocal) {
+		return false
+	}
+	return unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT) == nil //mutant:mapped-write-unnoticed
+}
+
+// currentState returns the state of an open file. On NFS it asks the server, which also drops
+// outdated data from the cache.
+func currentState(f *os.File) (fileState, error) {
+	var stat unix.Statx_t
+	err := unix.Statx(int(f.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_FORCE_SYNC, unix.STATX_BASIC_STATS, &stat)
+	if err != nil {
+		return fileState{}, about("stat", f.Name(), err)
+	}
+	nanos := func(t unix.StatxTimestamp) int64 { return time.Unix(t.Sec, int64(t.Nsec)).UnixNano() }
+	size := int64(stat.Size) //nolint:gosec // the kernel's sizes are signed
+	return fileState{Inode: stat.Ino, Size: size, ModTime: nanos(stat.Mtime), Changed: nanos(stat.Ctime)}, nil
 }

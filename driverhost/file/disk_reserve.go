@@ -140,7 +140,7 @@ func unsupported(err error) bool {
 // run is a range of adjacent blocks.
 type run struct{ first, end int64 }
 
-// runs are blocks in ascending order.
+// runs are blocks. Those that are added in ascending order share a run.
 type runs []run
 
 func (r *runs) add(index int64) {

@@ -23,12 +23,23 @@ func eachBlock(ctx context.Context, f *os.File, size, blockSize int64, visit fun
 // eachBlockFrom is like [eachBlock], and begins with the block that has the index first.
 func eachBlockFrom(ctx context.Context, f *os.File, first, size, blockSize int64, visit func(index int64, data []byte) error) error {
 	b := blockReader{f: f, size: size, blockSize: blockSize}
-	for next := first; next*blockSize < size; {
-		start, end, err := dataExtent(f, next*blockSize, size)
-		if err != nil || start >= size {
+	return b.each(ctx, first, visit)
+}
+
+// blockReader reads the blocks of a file, and keeps its buffers from one pass to the next.
+type blockReader struct {
+	f               *os.File
+	size, blockSize int64
+	buf, zero       []byte
+}
+
+func (b *blockReader) each(ctx context.Context, first int64, visit func(index int64, data []byte) error) error {
+	for next := first; next*b.blockSize < b.size; {
+		start, end, err := dataExtent(b.f, next*b.blockSize, b.size)
+		if err != nil || start >= b.size {
 			return err
 		}
-		for next = start / blockSize; next*blockSize < end; next++ {
+		for next = start / b.blockSize; next*b.blockSize < end; next++ {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
@@ -39,12 +50,6 @@ func eachBlockFrom(ctx context.Context, f *os.File, first, size, blockSize int64
 		}
 	}
 	return nil
-}
-
-type blockReader struct {
-	f               *os.File
-	size, blockSize int64
-	buf, zero       []byte
 }
 
 func (b *blockReader) read(index int64, visit func(index int64, data []byte) error) error {

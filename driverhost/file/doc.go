@@ -39,9 +39,8 @@
 // Replication also copies the snapshots of replicated volumes. A snapshot shares no
 // blocks with its volume, neither on disk nor in transfer.
 //
-// Replication reads files while others write to them. A replica is therefore a
-// block-by-block copy of a running volume, not a snapshot of one moment. DESIGN.md
-// explains what follows from that.
+// The driver reads files while others write to them. A copy counts only if it is
+// crash-consistent, which takes a reflink or a pause in the writes. DESIGN.md has the proofs.
 //
 // The package needs Linux.
 //
@@ -55,5 +54,5 @@
 //	replica_  the rounds of replication
 //	failover  demotion, promotion and drills
 //	site      a site's layout, token, journal and reports
-//	disk_     files that survive power loss, a full disk and hostile links
+//	disk_     files that survive power loss, a full disk and hostile links; copies of files in use
 package file

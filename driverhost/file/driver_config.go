@@ -36,7 +36,7 @@ type Config struct {
 	ReplicationInterval time.Duration `yaml:"replication_interval"`
 
 	// BlockSize is the unit of comparison and copying in bytes. It is a power of two from
-	// MinBlockSize to MaxBlockSize. Comparing a volume takes about 40 bytes of memory for
+	// MinBlockSize to MaxBlockSize. Comparing a volume takes about 80 bytes of memory for
 	// each block with data.
 	BlockSize int64 `yaml:"block_size"`
 

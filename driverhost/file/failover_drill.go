@@ -178,10 +178,17 @@ func (o *drilling) judgeAge(holder *site, read reading) error {
 	if err != nil {
 		return err
 	}
-	round, _ := holder.lastSync() // without one, the reading alone counts
-	asOf := time.Unix(0, max(read.Read, round.Started.UnixNano(), 0))
+	last, _ := holder.lastSync() // without one, the reading alone counts
+	round := holder.newestRound(last)
+	asOf := time.Unix(0, max(read.Read, 0))
+	if point := round.recoveryPoint(o.name()); point.After(asOf) {
+		asOf = point
+	}
 	if o.Age = max(time.Since(asOf), 0); fi.ModTime().Add(settled).Before(asOf) {
 		o.Age = 0 // nothing was written since
+	}
+	if round.isBroken(o.name(), o.d.busyGrace()) {
+		return fmt.Errorf("its replica is not being updated: %s", round.Failed[o.name()])
 	}
 	if o.Age > o.d.overdue() {
 		return fmt.Errorf("its replica has not been updated for %s: see lockstep status for why replication fails", o.Age.Round(time.Second))

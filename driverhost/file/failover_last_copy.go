@@ -187,6 +187,7 @@ func (p *promotion) lastPair(m *memory) *pair {
 func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
 	p := m.lastPair(m.read)
 	p.last = true //mutant:planned-trusts-times
+	p.retryTime = plannedRetryTime
 	p.unread = make(map[string]struct{}, len(m.req.Volumes))
 	for _, v := range m.req.Volumes {
 		if !v.Missed {

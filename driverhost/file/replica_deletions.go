@@ -3,6 +3,7 @@ package file
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -112,8 +113,11 @@ func (p *pair) repeatNoted(ctx context.Context, kind, what string, repeat func(n
 			err = p.src.exclusive(ctx, func(siteState) error { return p.src.dropNote(kind, p.dst.id, name) })
 		}
 		errs.add(what, name, err)
+		if err != nil {
+			p.failed[name] = fmt.Errorf("%s %s: %w", what, name, err)
+		}
 	}
-	return errors.Join(errs...)
+	return ofReplicas(errors.Join(errs...))
 }
 
 // dropNote removes a note that a peer has repeated. The caller holds the site's lock.

@@ -3,6 +3,7 @@ package file
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -10,39 +11,42 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
-// faults holds the last error of this driver at each target, by its directory. The text is empty if all is
-// well.
+// faults holds the last error of this driver at each target, by its directory. It is nil if all is well.
 type faults struct {
 	mu   sync.Mutex
-	text map[string]string
+	last map[string]error
 }
 
-func newFaults() *faults { return &faults{text: make(map[string]string)} }
+func newFaults() *faults { return &faults{last: make(map[string]error)} }
 
 // set records how a round ended, and reports whether that differs from the last round.
 func (f *faults) set(target string, err error) bool {
-	text := ""
-	if err != nil {
-		text = err.Error()
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	news := f.text[target] != text
-	f.text[target] = text
+	news := fmt.Sprint(f.last[target]) != fmt.Sprint(err)
+	f.last[target] = err
 	return news
 }
 
 func (f *faults) forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	clear(f.text)
+	clear(f.last)
 }
 
-func (f *faults) get(target string) string {
+// ofLink returns why the link to a target has failed as a whole, or "".
+func (f *faults) ofLink(target string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.text[target]
+	err := f.last[target]
+	if _, isRecorded := errors.AsType[recordedError](err); isRecorded || err == nil {
+		return ""
+	}
+	return err.Error()
 }
+
+// recordedError is the error of a partial round, which the target has recorded for each replica.
+type recordedError struct{ error }
 
 // memory is what one driver knows about one pair from its last rounds. It is valid as
 // long as source, target and token stay the same.
@@ -119,7 +123,11 @@ func (d *Driver) replicateFrom(ctx context.Context, src, dst *site, m *memory, s
 	}
 	if !dst.justSynced(src, from, d.cfg.ReplicationInterval) {
 		m.recall(from, to)
-		err = d.pair(src, dst, from.Token, m).round(ctx)
+		p := d.pair(src, dst, from.Token, m)
+		err = p.round(ctx)
+		if len(p.recorded.Failed) > 0 {
+			err = p.recorded.fault(d.busyGrace())
+		}
 	}
 	return errors.Join(err, l.unlock())
 }
@@ -202,7 +210,10 @@ func (s *site) justSynced(src *site, from siteState, interval time.Duration) boo
 }
 
 func (d *Driver) pair(src, dst *site, token driverhost.Token, m *memory) *pair {
-	return &pair{src: src, dst: dst, token: token, blockSize: d.cfg.BlockSize, log: d.log, torn: map[string]error{}, open: map[string]bool{}, memory: m}
+	return &pair{
+		src: src, dst: dst, token: token, blockSize: d.cfg.BlockSize, log: d.log, retryTime: roundRetryTime,
+		torn: map[string]error{}, open: map[string]bool{}, failed: map[string]error{}, memory: m,
+	}
 }
 
 // recall clears the memory if it is about another pair, or about an earlier state of this

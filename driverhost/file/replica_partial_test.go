@@ -2,6 +2,7 @@ package file_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,10 +30,34 @@ func TestG17_OneMissingVolumeHidesNoOtherReplica(t *testing.T) {
 	if gone := measure().Replicas[0]; gone.State != driverhost.ReplicaBroken || gone.RecoveryPoint.After(lostAt) {
 		t.Errorf("the missing volume has the replica %+v", gone)
 	}
+	if link := measure().Targets[0]; !link.Healthy || link.Unhealthy != 1 || !link.LastSync.After(lostAt) {
+		t.Errorf("the link is %+v", link)
+	}
 
 	must(t, os.Rename(hidden, b.volume(primary, "gone")))
 	b.synced(d, secondary)
 	if replicas := measure().Replicas; replicas != nil {
 		t.Errorf("after a complete round, got %+v", replicas)
+	}
+}
+
+func TestFailedSnapshotCountsAgainstItsVolume(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary)
+	d := b.open("node1", primary)
+	create(t, d, epoch(1), replicated("v1"))
+	create(t, d, epoch(1), replicated("v2"))
+	snapshot := driverhost.Snapshot{ID: "s1", Volume: replicated("v1")}
+	must(t, failure(d.CreateSnapshot(t.Context(), driverhost.SnapshotRequest{Token: epoch(1), Snapshot: snapshot})))
+	b.synced(d, secondary)
+
+	must(t, os.Remove(b.path(primary, "snapshots", "snapshot-s1")))
+	var stats driverhost.Stats
+	eventually(t, "a round without the snapshot", func() bool {
+		stats, _ = d.Stats(t.Context())
+		return len(stats.Replicas) == 2
+	})
+	if !strings.Contains(stats.Replicas[0].Error, "snapshot-s1") || stats.Replicas[1].State != driverhost.ReplicaReplicating {
+		t.Errorf("got %+v", stats.Replicas)
 	}
 }

@@ -14,6 +14,13 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
+// The values of pair.retryTime at the start of a round. A busy volume fails a switchover, but only
+// misses any other round.
+const (
+	roundRetryTime   = time.Second
+	plannedRetryTime = 2 * copyTimeout
+)
+
 // pair is one round of replication from a source to a target. Only the process that holds
 // the target's replication lock may make one.
 type pair struct {
@@ -41,8 +48,13 @@ type pair struct {
 	suspect          map[string]bool  // replicas that must be read whole
 	open             map[string]bool  // files in place at the target that have a writer
 
-	failed  map[string]string // errors of the replicas that this round could not update, by name
-	partial bool              // nothing else has failed; see [partialRound]
+	// retryTime is how long the round may still wait for pauses in the writes. Each busy volume gets
+	// half of the rest, so no number of them holds up the others.
+	retryTime time.Duration
+
+	failed   map[string]error // errors of the replicas that this round could not update, by name
+	partial  bool             // nothing else has failed
+	recorded partialRound     // what the target has stored about that; zero if nothing
 
 	*memory
 }
@@ -94,15 +106,18 @@ func (p *pair) round(ctx context.Context) error {
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
 	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
+	linkFailed := failsLink(err)
 	for _, step := range []func(context.Context) error{p.copyOwners, p.replaceNoted, p.releaseNoted, p.redoAll, p.reviewHeld} {
 		if ends(ctx, err) {
 			break
 		}
-		err = errors.Join(err, step(ctx))
+		stepErr := step(ctx)
+		linkFailed = linkFailed || failsLink(stepErr)
+		err = errors.Join(err, stepErr)
 	}
 	if !ends(ctx, err) {
 		copyErr := p.copyAll(ctx)
-		p.partial = p.partial && err == nil && !p.last && p.sourceHolds() == nil
+		p.partial = p.partial && !linkFailed && !p.last && p.sourceHolds() == nil
 		err = errors.Join(err, copyErr)
 	}
 	if err == nil {
@@ -212,7 +227,6 @@ func (p *pair) copyAll(ctx context.Context) error {
 			others = append(others, name)
 		}
 	}
-	p.failed = map[string]string{}
 	var errs firstErrors
 	err = p.syncAll(ctx, following, &errs)
 	if err == nil {
@@ -225,8 +239,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 		return err
 	}
 	unlisted := p.checkListed(names)
-	fewFailed := len(p.failed) > 0 && len(p.failed) < min(len(names), maxPartialFailures)
-	p.partial = fewFailed && damaged == nil && unlisted == nil
+	p.partial = len(p.failed) > 0 && p.onlyFewFailed(names) && damaged == nil && unlisted == nil
 	return errors.Join(damaged, errors.Join(errs...), unlisted) //mutant:unlisted-volume-counts-as-replicated
 }
 
@@ -249,7 +262,7 @@ func (p *pair) syncAll(ctx context.Context, names []string, errs *firstErrors) e
 		}
 		errs.add("replicate", name, err)
 		if err != nil {
-			p.failed[name] = outcome(err)
+			p.failed[name] = err
 		}
 		driverhost.ReportProgress(ctx)
 	}
@@ -263,6 +276,16 @@ func (p *pair) finish(ctx context.Context, started time.Time, failed error) erro
 		if errors.Is(err, errNewer) { // a damaged record is empty, and is replaced
 			return err
 		}
+
+		// This record comes first, or a reader in between would take the link for broken.
+		var unrecorded error
+		if p.partial {
+			unrecorded = p.recordPartial(started, r)
+		}
+		if unrecorded != nil {
+			p.recorded = partialRound{}
+		}
+
 		if p.turn.own != "" {
 			r.Round = p.turn.own
 		}
@@ -276,11 +299,7 @@ func (p *pair) finish(ctx context.Context, started time.Time, failed error) erro
 		if err != nil {
 			return err
 		}
-		err = p.dst.replaceVital(p.dst.file("synced"), append(data, '\n'))
-		if err != nil || !p.partial {
-			return err
-		}
-		return p.recordPartial(started)
+		return errors.Join(unrecorded, p.dst.replaceVital(p.dst.file("synced"), append(data, '\n')))
 	})
 }
 

@@ -175,6 +175,22 @@ func (c *comparison) begin() error {
 	return nil
 }
 
+// readSource captures one instant of the source, and takes the sums of its blocks. For store, see [capture].
+func (c *comparison) readSource(ctx context.Context, store func(index int64, data []byte) error) error {
+	source := capture{site: c.src, source: c.source, size: c.next.Size, blockSize: c.blockSize, timeout: c.retryTime / 2}
+	source.store = func(index int64, data []byte) error {
+		if len(data) == 0 {
+			delete(c.next.Sums, index)
+		} else {
+			c.next.Sums[index] = sumOf(data)
+		}
+		return store(index, data)
+	}
+	err := source.run(ctx)
+	c.retryTime -= min(source.retried, source.timeout)
+	return err
+}
+
 // end follows the reading of the source, and prepares the seal of its copy.
 func (c *comparison) end() error {
 	c.sealed = seal{}
@@ -243,11 +259,9 @@ func (c *comparison) copyWhole(ctx context.Context, tmp string) error {
 	if err != nil {
 		return err
 	}
-	err = eachBlock(ctx, c.source, c.next.Size, c.blockSize, func(index int64, data []byte) error {
-		c.next.Sums[index] = sumOf(data)
+	err = c.readSource(ctx, func(index int64, data []byte) error {
 		c.copied += int64(len(data))
-		_, err := dst.WriteAt(data, index*c.blockSize)
-		return err
+		return putBlock(dst, index*c.blockSize, c.blockSize, data)
 	})
 	if err == nil {
 		err = errors.Join(c.end(), dst.Chmod(modeReadOnly))

@@ -219,18 +219,19 @@ func (c *comparison) allocate(fresh runs) error {
 	return errors.Join(allocate(f, fresh, c.blockSize, size), f.Close())
 }
 
-// writeChanges writes the changes that turn base into the source.
+// writeChanges writes the changes that turn base into one instant of the source. If a block changes
+// meanwhile, it gets a further record, which overrides the earlier one.
 func (c *comparison) writeChanges(ctx context.Context, w *deltaWriter, base blockMap) error {
-	err := eachBlock(ctx, c.source, c.next.Size, c.blockSize, func(index int64, data []byte) error {
-		s := sumOf(data)
-		c.next.Sums[index] = s
+	recorded := map[int64]bool{}
+	err := c.readSource(ctx, func(index int64, data []byte) error {
 		was, had := base.Sums[index]
-		if was == s {
+		if !recorded[index] && (len(data) == 0 || was == c.next.Sums[index]) {
 			return nil
 		}
-		if !had {
+		if !had && !recorded[index] {
 			w.fresh.add(index)
 		}
+		recorded[index] = true
 		return w.block(index, data)
 	})
 	for index := range base.Sums {

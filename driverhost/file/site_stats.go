@@ -34,10 +34,9 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 			out.Groups = append(out.Groups, t)
 		}
 	}
-	isFaulty := func(t driverhost.TargetStats) bool { return !t.Healthy }
-	if slices.ContainsFunc(slices.Concat(out.Targets, out.Groups), isFaulty) {
-		out.Replicas = d.replicaStats(parts)
-	}
+	out.Replicas = d.replicaStats(parts)
+	requireReplicas(out.Targets, out.Replicas)
+	requireReplicas(out.Groups, out.Replicas)
 	out.Strays = d.strays(ctx, parts)
 	if s.storage.silent.Load() { // Statfs would hang, too
 		if _, err := s.state(); err != nil {
@@ -57,6 +56,17 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	return out, s.usable(&fs)
 }
 
+// requireReplicas fails the targets with broken replicas that no list names. Their lag would pass for that
+// of all volumes.
+func requireReplicas(targets []driverhost.TargetStats, replicas []driverhost.ReplicaStats) {
+	for i, t := range targets {
+		isOfTarget := func(r driverhost.ReplicaStats) bool { return r.BackendID == t.BackendID }
+		if t.Unhealthy > 0 && !slices.ContainsFunc(replicas, isOfTarget) {
+			targets[i] = driverhost.TargetStats{BackendID: t.BackendID, Group: t.Group, Lag: -1, Error: t.Error}
+		}
+	}
+}
+
 // includeGroup makes each target as bad as it is for a group at the active site. Until its first
 // round has ended, a group counts like a new volume, and delays the next round of the backend.
 func (d *Driver) includeGroup(out *driverhost.Stats, p part) {
@@ -68,16 +78,18 @@ func (d *Driver) includeGroup(out *driverhost.Stats, p part) {
 		t := &out.Targets[i]
 		dst := p.sites[t.BackendID]
 		r, _ := d.readTarget(src, dst) // the round has the same error
-		if r.Tried.IsZero() && d.faults.get(dst.dir) == "" {
+		if r.Tried.IsZero() && d.faults.ofLink(dst.dir) == "" {
 			continue
 		}
 		g := d.targetStats(src, dst, out.At)
 		if !r.Tried.IsZero() && g.LastSync.Before(t.LastSync) {
 			t.LastSync, t.Lag = g.LastSync, g.Lag
 		}
-		if t.Healthy && !g.Healthy {
-			t.Healthy, t.Error = false, fmt.Sprintf("group %s: %s", p.group, g.Error)
+		if t.Healthy && !g.Healthy || t.Error == "" && g.Error != "" {
+			t.Healthy = g.Healthy
+			t.Error = fmt.Sprintf("group %s: %s", p.group, g.Error)
 		}
+		t.Unhealthy += g.Unhealthy
 	}
 }
 
@@ -124,25 +136,41 @@ func (d *Driver) overdue() time.Duration {
 	return max(overdueAtLeast, overdueIntervals*d.cfg.ReplicationInterval)
 }
 
+// busyGrace is how long a volume may be too busy to copy before its replica counts as broken. It ends
+// well before the link is overdue.
+func (d *Driver) busyGrace() time.Duration { return d.overdue() / 3 }
+
 func (d *Driver) targetStats(src, dst *site, now time.Time) driverhost.TargetStats {
 	t := driverhost.TargetStats{BackendID: dst.id, Lag: -1}
 	r, err := d.readTarget(src, dst)
-	if err == nil && !r.Started.IsZero() {
-		t.LastSync, t.Lag = r.Started, max(0, now.Sub(r.Started))
+	t.LastSync = r.Started
+
+	// If only single replicas have failed in the last round, the link works for the others.
+	newest := dst.newestRound(r)
+	isPartial := len(newest.Failed) > 0 && !newest.Started.Before(r.Tried)
+	if isPartial {
+		t.LastSync, t.Unhealthy = newest.summarize(d.busyGrace())
 	}
-	switch fault := d.faults.get(dst.dir); {
+	if !t.LastSync.IsZero() {
+		t.Lag = max(0, now.Sub(t.LastSync))
+	}
+
+	switch fault, idle := d.faults.ofLink(dst.dir), now.Sub(newest.Started); {
 	case err != nil:
 		t.Error = err.Error()
-	case r.Error != "":
+	case r.Error != "" && !isPartial:
 		t.Error = r.Error
 	case fault != "":
 		t.Error = fault
 	case t.LastSync.IsZero():
 		t.Error = "no complete copy yet"
-	case t.Lag > d.overdue():
-		t.Error = fmt.Sprintf("no complete round of replication for %s", t.Lag.Round(time.Second))
+	case idle > d.overdue():
+		t.Error = fmt.Sprintf("no complete round of replication for %s", idle.Round(time.Second))
 	}
 	t.Healthy = t.Error == ""
+	if broken := newest.fault(d.busyGrace()); t.Healthy && broken != nil {
+		t.Error = outcome(broken)
+	}
 	return t
 }
 

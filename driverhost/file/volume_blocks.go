@@ -79,7 +79,7 @@ func (d *Driver) viewBlocks(req driverhost.BlocksRequest, view func(*os.File) er
 	if err != nil {
 		return err
 	}
-	return errors.Join(view(f), f.Close())
+	return errors.Join(view(f), j.checkUnwritten(f), f.Close())
 }
 
 // changeBlocks changes the file of a job under the site's lock, and then syncs it. A later sync

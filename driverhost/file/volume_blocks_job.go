@@ -19,6 +19,22 @@ type jobFile struct {
 	site *site
 	path string
 	was  fs.FileInfo
+
+	inPlace bool // the job only reads, and its file is the volume itself
+}
+
+// checkUnwritten returns an error if someone writes to a volume that a job reads in place, although
+// no server has it attached. The blocks that the job has read would not belong together.
+func (j jobFile) checkUnwritten(f *os.File) error {
+	if !j.inPlace {
+		return nil
+	}
+	now, err := f.Stat()
+	if err == nil && !now.ModTime().Equal(j.was.ModTime()) {
+		return fmt.Errorf("%w: it has no attachment, but changed while it was read, so the copy would not be "+
+			"crash-consistent: stop the process that writes to it, and try again", driverhost.ErrBusy)
+	}
+	return err
 }
 
 func (j jobFile) open(flag int) (*os.File, error) {
@@ -64,6 +80,7 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 		j.path, err = j.site.frozen(req), j.site.freeze(ctx, req)
 	default:
 		j.path = j.site.place(volumePrefix + req.Volume.StorageID())
+		j.inPlace = !req.Write
 	}
 	if err != nil {
 		return j, err

@@ -32,8 +32,8 @@ func (f *draft) discard() {
 	}
 }
 
-// stageCopy copies the file at a path to a draft. It returns no draft if the name is
-// already in place.
+// stageCopy makes a crash-consistent copy of the file at a path. It returns no draft if
+// the name is already in place.
 func (s *site) stageCopy(ctx context.Context, token driverhost.Token, name, source string) (f *draft, err error) {
 	err = s.exclusive(ctx, func(st siteState) error {
 		if err := s.enter(st, token); err != nil {
@@ -48,7 +48,7 @@ func (s *site) stageCopy(ctx context.Context, token driverhost.Token, name, sour
 	if err != nil || f == nil {
 		return f, err
 	}
-	if err := copyFile(ctx, f.File, openRead, source); err != nil {
+	if err := s.captureFile(ctx, f.File, source); err != nil {
 		return f, err
 	}
 	return f, s.sync(f.File)
@@ -114,7 +114,8 @@ func (s *site) publishDraft(f *draft, name string, mode fs.FileMode) error {
 	return s.publish(f.Name(), s.place(name))
 }
 
-// copyFile copies the file at a path to the empty file dst, with holes for zeros.
+// copyFile copies the file at a path to the empty file dst, with holes for zeros. Nothing may write
+// to the source meanwhile; see [site.captureFile].
 func copyFile(ctx context.Context, dst *os.File, open func(string) (*os.File, error), source string) (err error) {
 	src, err := open(source)
 	if err != nil {

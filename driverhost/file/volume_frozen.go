@@ -38,7 +38,7 @@ func (s *site) freeze(ctx context.Context, req driverhost.BlocksJob) error {
 		return err
 	}
 	volume := s.place(volumePrefix + req.Volume.StorageID())
-	if err := cloneOrCopy(ctx, f.File, volume); err != nil {
+	if err := s.cloneOrCopy(ctx, f.File, volume); err != nil {
 		return fmt.Errorf("make a frozen copy: %w", err)
 	}
 	if err := s.sync(f.File); err != nil {
@@ -68,7 +68,7 @@ func (s *site) unlessFrozen(ctx context.Context, req driverhost.BlocksJob, step 
 
 // cloneOrCopy prefers a reflink, which shows one instant and takes no space. It begins no copy that
 // would fill the file system, because the writes of servers would fail then.
-func cloneOrCopy(ctx context.Context, dst *os.File, source string) error {
+func (s *site) cloneOrCopy(ctx context.Context, dst *os.File, source string) error {
 	if withDescriptor(source, os.O_RDONLY, func(fd int) error { return unix.IoctlFileClone(int(dst.Fd()), fd) }) == nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func cloneOrCopy(ctx context.Context, dst *os.File, source string) error {
 	if err := errors.Join(dst.Truncate(0), space(dst, allocated(fi)+reserveSize)); err != nil {
 		return err
 	}
-	return copyFile(ctx, dst, openRead, source)
+	return s.captureFile(ctx, dst, source)
 }
 
 // dropFrozen removes the frozen copies of the volume with this file name.

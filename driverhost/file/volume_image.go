@@ -36,7 +36,7 @@ func (d *Driver) ReadImage(ctx context.Context, req driverhost.ImageRequest) err
 }
 
 func (d *Driver) readImage(ctx context.Context, req driverhost.ImageRequest) error {
-	_, path, err := d.locate(req.Volume, req.Token)
+	s, path, err := d.locate(req.Volume, req.Token)
 	if err != nil {
 		return err
 	}
@@ -44,5 +44,5 @@ func (d *Driver) readImage(ctx context.Context, req driverhost.ImageRequest) err
 	if err != nil {
 		return err
 	}
-	return errors.Join(copyFile(ctx, dst, openRead, path), dst.Close())
+	return errors.Join(s.captureFile(ctx, dst, path), dst.Close())
 }

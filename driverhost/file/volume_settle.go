@@ -164,7 +164,7 @@ func (s *settling) closeAt(other siteSeen) error {
 // site may have writes of the old one.
 func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined) error {
 	v := s.req.Volume
-	f, err := s.home.fillDraft(ctx, s.req.Token, v, func(dst *os.File) error { return copyFile(ctx, dst, openRead, other.place(s.name)) })
+	f, err := s.home.fillDraft(ctx, s.req.Token, v, func(dst *os.File) error { return other.captureFile(ctx, dst, other.place(s.name)) })
 	defer f.discard()
 	if err != nil {
 		return err

@@ -97,5 +97,5 @@
 - name: failed-replica-counts-as-current
   guarantee: G17
   rule: a partial round does not cover a replica that has failed in it
-  new: 'if problem, failed := t.newest.Failed[name]; failed && false {'
+  new: 'if _, failed := r.Failed[name]; failed && false {'
   tests: [./driverhost/file G17_OneMissingVolume]

@@ -148,9 +148,10 @@
 - name: full-target-deletions-last
   guarantee: data
   rule: deletions reach a full target before any change that needs space there
-  lines: 2
+  lines: 3
   new: |
     err := p.redoAll(ctx)
+    linkFailed := failsLink(err)
     for _, step := range []func(context.Context) error{p.releaseNoted, p.copyAll, p.deleteNoted} {
   tests: [./driverhost/file OnAFullTarget]
 
@@ -502,3 +503,27 @@
   rule: a return to earlier data is a write
   new: 'if false && strings.HasPrefix(v.Line, p.dstID) && shared(v) {'
   tests: [./driverhost/file ReturnToEarlierData]
+
+- name: torn-copy-counts
+  guarantee: G17
+  rule: a copy of a volume that never pauses fails
+  new: 'return nil'
+  tests: [./driverhost/file G17_CopyOfABusyVolume]
+
+- name: times-prove-a-copy
+  guarantee: G17
+  rule: unchanged times prove a copy only where they show every write
+  new: 'timesSuffice := true'
+  tests: [./driverhost/file G17_CopyOfABusyVolume]
+
+- name: mapped-write-unnoticed
+  guarantee: G17
+  rule: dirty mapped pages are written back before the times of their file prove a copy
+  new: 'return true'
+  tests: [./driverhost/file G17_CopyNoticesWrites]
+
+- name: undone-write-unnoticed
+  guarantee: G17
+  rule: two equal passes prove a copy only if the times of its source have not changed
+  new: 'if err == nil && now != before && false {'
+  tests: [./driverhost/file G17_CopyIsNotFooled]
