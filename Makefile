@@ -40,7 +40,7 @@ NEEDS_ui         := chromium=chromium npm=npm
 NEEDS_terminal   := tmux=tmux
 NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
 NEEDS_install    := $(NEEDS_tags) rpm=rpm jq=jq curl=curl
-NEEDS_root       := mkfs.ext4=e2fsprogs
+NEEDS_root       := mkfs.ext4=e2fsprogs mkfs.xfs=xfsprogs
 NEEDS_cache      := strace=strace
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
