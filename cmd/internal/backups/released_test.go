@@ -30,6 +30,29 @@ func TestReleasedBackupsRestoreAndContinue(t *testing.T) {
 	s.holds(s.save(3, d, &incremental), d.data)
 }
 
+// The code of 0.6.0 wrote this catalog of version 2 into a directory store.
+func TestAReleasedCatalogKeepsTheOrderAndTheOwnerOfABackup(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata/2084af5c")))
+	catalog, err := backups.OpenCatalog(backups.Config{Directory: dir})
+	must(t, err)
+
+	marker := fsm.StoreMarker{Deployment: "east", Origin: 7, Store: "vault"}
+	if got, err := catalog.ReadMarker(t.Context()); err != nil || got != marker {
+		t.Errorf("got the marker %+v, %v, want %+v", got, err, marker)
+	}
+	if got, err := catalog.ListEntries(t.Context()); err != nil || !slices.Equal(got, []string{id(1)}) {
+		t.Errorf("got the entries %q, %v", got, err)
+	}
+	want := catalogEntry(1)
+	want.Backup.Position = fsm.LogPosition{Incarnation: 2, Index: 40}
+	want.Backup.OwnerID = "farm"
+	if got, err := catalog.ReadEntry(t.Context(), id(1)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+}
+
 // The code of 0.5.0 wrote this catalog into a directory store.
 func TestAReleasedCatalogOpens(t *testing.T) {
 	t.Parallel()

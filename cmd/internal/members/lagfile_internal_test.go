@@ -70,6 +70,31 @@ func TestThirtyDaysOfLagsOutlastRestartsAndNothingOlderDoes(t *testing.T) {
 	})
 }
 
+// The code of 0.6.0 wrote this history. It measured 1 s in the first minute of the simulated clock, 9 s in the
+// second, and 2 s two hours later.
+func TestAReleasedHistoryOfLagsOpens(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS("testdata/2084af5c")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2*time.Hour + time.Minute)
+		log := keeping(t, dir, func(m *Members) {
+			if got, want := m.HourlyLags("c", time.Now())["site-b"], []time.Duration{9 * time.Second, -1, 2 * time.Second}; !slices.Equal(got, want) {
+				t.Errorf("hours: got %v, want %v", got, want)
+			}
+			minutes := slices.Concat([]time.Duration{time.Second, 9 * time.Second}, slices.Repeat([]time.Duration{-1}, 119), []time.Duration{2 * time.Second})
+			if got := m.Lags("c", time.Now())["site-b"]; !slices.Equal(got, minutes) {
+				t.Errorf("minutes: got %v, want %v", got, minutes)
+			}
+		})
+		if log != "" {
+			t.Errorf("the node has logged %q", log)
+		}
+	})
+}
+
 func TestNoFileOfLagsStopsANode(t *testing.T) {
 	t.Parallel()
 	const first = `{"version":1,"clusters":{"c":{"now":"2000-01-01T00:00:00Z","by_site":{"site-b":[7000000000]},"hours_by_site":{"site-b":[7000000000]}}}}`
