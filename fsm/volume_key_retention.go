@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"strconv"
 )
 
 // RetiredKey is an encryption key that its record no longer names. A state backup of any age may still name
@@ -19,6 +20,12 @@ type RetiredKey struct {
 	Site       string `cbor:"6,keyasint,omitempty"`
 	StorageID  string `cbor:"7,keyasint,omitempty"`
 	VolumeType string `cbor:"8,keyasint,omitempty"`
+	Group      string `cbor:"9,keyasint,omitempty" json:",omitempty" since:"7"` // its replica group
+
+	// These place the retirement in the log: among other retirements, and among the switches of Cluster.
+	// They are zero if an older format has retired the key.
+	Index uint64 `cbor:"10,keyasint,omitempty" json:",omitempty" since:"7"`
+	Epoch uint64 `cbor:"11,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 // KeyRetirement says why a record stopped naming a key.
@@ -36,7 +43,7 @@ const (
 const maxRetiredKeys = 64
 
 type retiredKeyTable struct {
-	retiredKeys tree[string, *RetiredKey] // by record/key/storage
+	retiredKeys tree[string, *RetiredKey] // by record/key/storage/index
 }
 
 func (t *retiredKeyTable) copyFrom(s *State) { t.retiredKeys = copyOf(s.retiredKeys) }
@@ -47,7 +54,19 @@ func (t *retiredKeyTable) sections(*State) []section {
 
 func (t *retiredKeyTable) putRetiredKey(k *RetiredKey) { t.retiredKeys.Set(k.tableKey(), k) }
 
-func (k *RetiredKey) tableKey() string { return childKey(childKey(k.RecordID, k.KeyID), k.StorageID) }
+// tableKey includes the index, because a revert can bring a key back, which is then retired a second time.
+func (k *RetiredKey) tableKey() string {
+	key := childKey(childKey(k.RecordID, k.KeyID), k.StorageID)
+	if k.Index == 0 {
+		return key
+	}
+	return childKey(key, strconv.FormatUint(k.Index, 10))
+}
+
+// compareRetirements orders keys by the log. Those without an index are older than all others.
+func compareRetirements(a, b RetiredKey) int {
+	return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.At, b.At))
+}
 
 // RetiredKeysOf returns the former keys of a volume, the oldest first.
 func (s *State) RetiredKeysOf(volume string) (all []RetiredKey) {
@@ -55,7 +74,7 @@ func (s *State) RetiredKeysOf(volume string) (all []RetiredKey) {
 		all = append(all, *k)
 		return true
 	})
-	slices.SortStableFunc(all, func(a, b RetiredKey) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(all, compareRetirements)
 	return all
 }
 
@@ -69,10 +88,17 @@ func (s *State) retireKey(v *Volume, cause KeyRetirement, at Time) {
 		s.retiredKeys.Delete(earlier[0].tableKey())
 	}
 	seen, _ := s.derive(v)
-	s.putRetiredKey(&RetiredKey{
+	k := &RetiredKey{
 		RecordID: v.ID, KeyID: v.KeyID, Cause: cause, At: at,
 		Cluster: v.clusterName(), Site: seen.Site, StorageID: cmp.Or(v.NameID, v.ID), VolumeType: v.VolumeType,
-	})
+	}
+	if s.has(ordersRetiredKeys) {
+		cl, _ := s.Cluster(k.Cluster)
+		k.Group = v.ReplicaGroup
+		k.Index = s.index
+		k.Epoch = cl.Epoch
+	}
+	s.putRetiredKey(k)
 }
 
 // replaceKey gives a volume another key, unless that is empty. The caller stores the volume.
@@ -107,24 +133,6 @@ func (s *State) retireKeysOfDropped(v *Volume) {
 func (s *State) needsRetiredKey(k *RetiredKey) bool {
 	_, volumeExists := s.volumes.Get(k.RecordID)
 	return volumeExists || k.Cause == KeyUseUnknown || s.mayHaveLostWrites(k.Cluster) //mutant:key-of-lost-writes-deleted
-}
-
-// KeyOfLostWrites returns the key of a copy at a former primary, if its volume has lost that key since.
-// WrittenAt is the copy's last write, or zero if that is unknown.
-func (s *State) KeyOfLostWrites(cluster, site, storageID string, writtenAt Time) (first RetiredKey, found bool) {
-	cl, _ := s.Cluster(cluster)
-	for k := range values(s.retiredKeys) {
-		if k.StorageID != storageID || k.Cause != KeyDataReplaced || k.At < cmp.Or(writtenAt, cl.SwitchedAt) {
-			continue
-		}
-		// An overwrite at the copy's own site ends after its last write, and the copy has the new key.
-		overwroteCopy := k.Site == site && k.At < cl.SwitchedAt
-		if !overwroteCopy && (!found || k.At < first.At) {
-			first = k
-			found = true
-		}
-	}
-	return first, found
 }
 
 // SetVolumeKey corrects the key id of an encrypted volume, for example after an old state backup was

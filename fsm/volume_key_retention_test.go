@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -68,4 +69,60 @@ func TestASnapshotKeepsAKeyThatItsVolumeHasForgotten(t *testing.T) {
 		l.done(fsm.ReimageVolume{ID: "v", Image: fsm.Image{ID: "i", Encrypted: true}, KeyID: fmt.Sprint("new", i)})
 	}
 	equal(t, "unused keys", l.unusedKeys("k1", "new0"), "[new0]")
+}
+
+// withReplicatedKey returns a log with the encrypted, replicated volume db, whose key is "first".
+func withReplicatedKey(t *testing.T) *log {
+	t.Helper()
+	l := withKeys(t)
+	create := encrypted("db", "first")
+	create.Volume.Replicated = true
+	l.done(create, backUpWithKey("k1"))
+	return l
+}
+
+func (l *log) restoresWithKey(key string) {
+	l.tb.Helper()
+	l.done(fsm.RestoreVolume{ID: "db", BackupID: "b", KeyID: key})
+}
+
+// keyOfCopy returns the retired key for a copy of db at the first site, as a replica that has read a snapshot has it.
+func (l *log) keyOfCopy(writtenAt fsm.Time) string {
+	k, _ := restored(l.tb, l.s).KeyOfLostWrites(dev, "default", "db", writtenAt)
+	return k.KeyID
+}
+
+func TestNoClockChoosesTheKeyOfUnreplicatedWrites(t *testing.T) {
+	t.Parallel()
+	const hour = fsm.Time(time.Hour / time.Microsecond)
+	l := withReplicatedKey(t)
+	l.now += 10 * hour
+	l.restoresWithKey("lost")
+	l.now -= hour // each leader's clock is behind that of the last
+	l.failsOver("f", "site-b")
+	equal(t, "retired key while the volume still has it", l.keyOfCopy(l.now), "")
+
+	// The key comes back, as by a revert, and is retired again.
+	for _, key := range []string{"second", "lost", "third"} {
+		l.now -= hour
+		l.restoresWithKey(key)
+	}
+	for _, writtenAt := range []fsm.Time{0, 1, l.now, l.now + 100*hour} {
+		equal(t, fmt.Sprint("key of a copy written at ", writtenAt), l.keyOfCopy(writtenAt), "lost")
+	}
+}
+
+func TestEachFailoverLeavesACopyWithItsOwnKey(t *testing.T) {
+	t.Parallel()
+	l := withReplicatedKey(t)
+	l.failsOver("away", "site-b")
+	l.restoresWithKey("second")
+	lateWrite := l.now
+	l.failsOver("back", "default")
+	equal(t, "key after the failback", l.keyOfCopy(lateWrite), "first")
+
+	l.failsOver("again", "site-b")
+	l.restoresWithKey("third")
+	equal(t, "key of the first copy", l.keyOfCopy(lateWrite), "first")
+	equal(t, "key of the second copy", l.keyOfCopy(l.now+1), "second")
 }

@@ -186,7 +186,7 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 	return v, nil
 }
 
-// useKeyOfCopy gives the original of a lost copy the key and the type that it had when the copy was written.
+// useKeyOfCopy gives the original of a lost copy the key and the type that it had when it left the site of the copy.
 func useKeyOfCopy(x *web.Exchange, original *fsm.Volume, lost LostCopy) {
 	var writtenAt fsm.Time
 	if !lost.WrittenAt.IsZero() {
