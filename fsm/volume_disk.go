@@ -133,19 +133,30 @@ func (c RecordDisks) apply(s *State, m Meta) error {
 		return err
 	}
 
-	// A record describes one image. Findings about an earlier image of that name no longer apply.
 	for _, old := range s.DisksOf(c.Owner.ID) {
-		sameImage := func(found FoundDisk) bool {
-			return found.ID == old.ID && found.Replicated == old.Replicated && c.Owner.Generation == old.Disk.Owner.Generation
-		}
-		if !slices.ContainsFunc(c.Disks, sameImage) {
-			s.dropDisk(old.ID)
-		}
+		c.dropOutdated(s, &old)
 	}
 	for _, found := range c.Disks {
 		c.put(s, cl, found, m)
 	}
 	return nil
+}
+
+// dropOutdated forgets a disk that has gone, or whose record describes an earlier generation.
+//
+// A resize begins a generation, but keeps the image and its replica. So the findings about a replica stay
+// until the disk is reported as not replicated, as a new image is, or until a verification clears them.
+func (c RecordDisks) dropOutdated(s *State, old *Volume) {
+	keepsReplica := slices.ContainsFunc(c.Disks, func(found FoundDisk) bool {
+		return found.ID == old.ID && found.Replicated == old.Replicated
+	})
+	if keepsReplica && c.Owner.Generation == old.Disk.Owner.Generation {
+		return
+	}
+	if !keepsReplica || !s.has(keepsDiskFindings) {
+		s.clearSuspects(slices.Values(s.SuspectsOf(old.ID)))
+	}
+	s.dropDisk(old.ID)
 }
 
 // check refuses a report that would take over the record of anything else.
@@ -192,11 +203,10 @@ func (c RecordDisks) put(s *State, cl *Cluster, found FoundDisk, m Meta) {
 	s.addVolume(v)
 }
 
-// dropDisk forgets a disk. Unlike [State.dropVolume], it sends no notice, because no user has known the record.
+// dropDisk forgets a disk, but not its findings. Unlike [State.dropVolume], it sends no notice, because no user has known the record.
 func (s *State) dropDisk(id string) {
 	v, _ := s.stored(id)
 	s.dropResult(&v)
-	s.clearSuspects(slices.Values(s.SuspectsOf(id)))
 	s.verifications.Delete(id)
 	s.removeVolume(&v)
 }

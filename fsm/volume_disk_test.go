@@ -218,3 +218,27 @@ func TestAnExportWaitsUntilNoDiskIsReplicated(t *testing.T) {
 	l.conflict(fsm.BeginExport{}, fsm.ExportOfDisks)
 	l.do(disksOf(l.s, "i"), fsm.BeginExport{})
 }
+
+func TestG17_AResizeKeepsTheFindingThatAReplicaDiffers(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	report := disksOf(l.s, "i", "root", "swap")
+	l.do(report)
+	for _, id := range []string{"i-root", "i-swap"} {
+		l.reportsVerification(fsm.VerificationReport{VolumeID: id, Site: "site-b", Problem: "differs at 7"})
+	}
+
+	// The resize removes the swap disk. The generation is empty until the disks have their new label.
+	report.Disks = report.Disks[:1]
+	report.Disks[0].Size++
+	for _, generation := range []string{"", "req-2"} {
+		report.Owner.Generation = generation
+		l.do(report)
+	}
+	equal(t, "findings about the resized disk", len(l.s.SuspectsOf("i-root")), 1)
+	equal(t, "findings about the removed disk", len(l.s.SuspectsOf("i-swap")), 0)
+
+	report.Disks[0].Replicated = false
+	l.do(report)
+	equal(t, "findings about a new image", len(l.s.SuspectsOf("i-root")), 0)
+}

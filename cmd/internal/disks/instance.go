@@ -178,6 +178,14 @@ func (in *instance) replicate(ctx context.Context) (finished bool, err error) {
 		return true, in.record(ctx, in.owner(fsm.DisksFlattening, in.flattener.problemOf(in.server.ID)))
 	}
 
+	// A finding about the replica of a replaced image does not apply to the new one. This report clears it.
+	hasOutdatedFinding := func(d driverhost.InstanceDisk) bool { return isNew(d) && len(in.state.SuspectsOf(d.ID)) > 0 }
+	if slices.ContainsFunc(in.disks, hasOutdatedFinding) {
+		if err := in.record(ctx, in.owner(fsm.DisksCopying, "")); err != nil {
+			return false, err
+		}
+	}
+
 	// Record the disks before their replication starts, so that a failover never misses one that it has demoted.
 	req := in.request()
 	req.Names = namesOf(in.disks)

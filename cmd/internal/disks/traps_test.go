@@ -246,6 +246,26 @@ func TestG17_ARevertedResizeGetsANewReplica(t *testing.T) {
 	})
 }
 
+func TestG17_AFindingAboutAReplicaOutlastsAResizeButNoRebuild(t *testing.T) {
+	withProtected(t, "i-plain", func(c *cloud, in *instance) {
+		disk := c.log.Applied().DisksOf(in.ID)[0].ID
+		differs := fsm.VerificationReport{VolumeID: disk, Site: siteB, Problem: "differs at 7"}
+		c.do(fsm.ReportVerification{Host: member, Epoch: 1, Reports: []fsm.VerificationReport{differs}})
+		wantFindings := func(after string, want int) {
+			c.pass(2 * time.Minute)
+			if got := c.log.Applied().SuspectsOf(disk); len(got) != want {
+				c.t.Errorf("after %s: got the findings %v, want %d", after, got, want)
+			}
+		}
+
+		c.tenant(c.resize, in)
+		c.tenant(c.confirmResize, in)
+		wantFindings("a resize", 1)
+		c.tenant(c.rebuild, in)
+		wantFindings("a rebuild", 0)
+	})
+}
+
 func TestG17_AFailedStartDeletesNoDisk(t *testing.T) {
 	withProtected(t, "i-ephemeral-swap", func(c *cloud, in *instance) {
 		c.locked(func() { in.failingStarts = 2 })
