@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
@@ -93,6 +94,15 @@ type (
 
 // Sealer encrypts the secrets of imported records before they enter the log.
 type Sealer = v1.Sealer
+
+// NoMemberAnswers returns the error for a request that needs a driver while no member of its cluster can be
+// asked. Its status is 503, because a client would take 404 for the answer about its record.
+func NoMemberAnswers() error {
+	return &web.Fault{
+		Status: http.StatusServiceUnavailable, Code: "node_unreachable",
+		Message: "No volume service of this backend is running. Try again later; an operator can find the cause with: lockstep status",
+	}
+}
 
 // The image service.
 type (

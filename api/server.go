@@ -202,7 +202,8 @@ type Config struct {
 	// Keys returns the ids of the node's keys for the secrets of drivers. Nil means none.
 	Keys func() []string
 
-	// Sealer keeps the secrets of records that move in or out. If nil, such records are refused.
+	// Sealer keeps the secrets of records that move in or out, and opens the connection info of attachments.
+	// If nil, such records are refused, and each read of an attachment asks a driver.
 	Sealer Sealer
 
 	// Space returns the size and the free space of the site in use in GiB, as this node's
@@ -298,12 +299,16 @@ func (s *Server) addSurfaces() error {
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
 		Measured: s.measured, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies, FromItself: s.fromItself,
 	})
+	var unseal func(context.Context, string) (string, error)
+	if s.cfg.Sealer != nil {
+		unseal = s.cfg.Sealer.Unseal
+	}
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{
 		Log: s.log, Local: s.cfg.Local, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
 		Glance: s.cfg.Glance, NovaAttachment: s.cfg.NovaAttachment, DefaultZone: s.cfg.DefaultZone, ManageableSnapshots: s.cfg.ManageableSnapshots,
 		ZoneFallback: s.cfg.ZoneFallback, Placement: cmp.Or(s.cfg.Placement, new(scheduler.DefaultRules())), ServerHost: s.cfg.serverHost,
-		Barbican: s.cfg.Barbican, SkipSignatures: s.cfg.SkipSignatures,
+		Barbican: s.cfg.Barbican, SkipSignatures: s.cfg.SkipSignatures, Unseal: unseal,
 		Manageable: func(ctx context.Context, cluster, after string, limit int) ([]kit.Existing, error) {
 			found, err := s.cfg.Manageable(ctx, cluster, after, limit)
 			return cinder.Convert[kit.Existing](found), err

@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +19,10 @@ type Connection struct {
 	ReadOnly     bool            `json:"read_only"`
 	Ends         bool            `json:"ends"`          // the server no longer needs the connection
 	All          bool            `json:"all,omitempty"` // with Ends and without a connector: no server keeps its access
+
+	// Renews asks the driver although its last answer is kept, unless that would change the storage. With Ends,
+	// it repeats the end of a connection only for a driver that such a request may have asked meanwhile.
+	Renews bool `json:"renews,omitempty"`
 }
 
 // Disconnecter is a driver with the capability Disconnect.
@@ -67,12 +72,19 @@ func (vc *volumeConnector) connect(
 	if err := vc.measurements.refuseSwitched(c.VolumeID); err != nil && !c.Ends {
 		return nil, err
 	}
-	if info, ok := vc.keptInfo(ctx, c); ok {
-		return info, nil
+	exporter, exports := driver.(Exporter)
+	exports = exports && driver.Capabilities().Export
+	if exports && c.Ends && c.Renews {
+		return nil, nil
 	}
-	if exporter, ok := driver.(Exporter); ok && driver.Capabilities().Export && vc.records.keepsSecrets() {
+	kept, isKept := vc.keptInfo(ctx, c)
+	if isKept && (exports || !c.Renews) {
+		return kept, nil
+	}
+	if exports && vc.records.keepsSecrets() {
 		return vc.export(ctx, driver, exporter, token, c)
 	}
+
 	req, due, err := vc.records.describer(ctx, driver).connection(token, c)
 	switch {
 	case !due:
@@ -84,7 +96,19 @@ func (vc *volumeConnector) connect(
 	if err == nil {
 		err = CheckConnection(info)
 	}
-	return info, err
+	if err != nil || bytes.Equal(info, kept) {
+		return info, err
+	}
+	return info, vc.keepForReads(ctx, token, c, info)
+}
+
+// keepForReads commits the answer of a driver that is no [Exporter], so that any node can show the attachment
+// while no member runs. The log takes no such change during a move from or to Cinder.
+func (vc *volumeConnector) keepForReads(ctx context.Context, token Token, c Connection, info json.RawMessage) error {
+	if !vc.records.keepsSecrets() || vc.cfg.State.Applied().Moving() != nil {
+		return nil
+	}
+	return vc.keepExport(ctx, token, c, Export{Info: info})
 }
 
 // disconnectAll ends the recorded connections of a volume and, if the driver can, all others.

@@ -61,9 +61,8 @@ func (vc *volumeConnector) export(
 	return made.Info, errors.Join(err, vc.keepExport(ctx, token, c, made))
 }
 
-// keptInfo returns the info that is kept for a connection: an [Exporter]'s, or the one that Cinder
-// gave to the server. Info whose key is missing counts as absent,
-// because the driver can make new one.
+// keptInfo returns the info that is kept for a connection: the driver's last answer, or the one that Cinder
+// gave to the server. Info whose key is missing counts as absent, because the driver can make new one.
 func (vc *volumeConnector) keptInfo(ctx context.Context, c Connection) (json.RawMessage, bool) {
 	s := vc.cfg.State.Applied()
 	a, _ := s.Attachment(c.AttachmentID)

@@ -77,8 +77,14 @@ const connector = `{"host":"compute","initiator":"iqn"}`
 // hosting starts a member with a vendor's driver and a volume v, which has attachments a and b.
 func hosting(t *testing.T) (*node, *vendor) {
 	t.Helper()
+	return hostingWith(t, true)
+}
+
+// hostingWith is hosting for a driver with or without the capability Export.
+func hostingWith(t *testing.T, exports bool) (*node, *vendor) {
+	t.Helper()
 	d, w := &vendor{driver: newDriver()}, newWorld(t)
-	d.can.Whole, d.can.Export, d.can.Tend, d.can.Prepare = true, true, true, true
+	d.can.Whole, d.can.Export, d.can.Tend, d.can.Prepare = true, exports, true, true
 	w.must(fsm.FinalizeFormat{Format: fsm.Format})
 	n := start(w, d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
 		cfg.Sealer, svc.Open = &d.sealer, opener(d.driver, d)
@@ -192,6 +198,36 @@ func TestG3_NoPeriodicWorkDuringAFailover(t *testing.T) {
 		time.Sleep(5 * time.Hour)
 		if n.count("tend") != 1 {
 			t.Errorf("got %q", n.heard())
+		}
+	})
+}
+
+func TestEveryDriversConnectionIsKeptForReads(t *testing.T) {
+	bubble(t, "and a renewal replaces it", func(t *testing.T) {
+		n, d := hostingWith(t, false)
+		renewal := driverhost.Connection{VolumeID: "v", AttachmentID: "a", Connector: []byte(connector), Renews: true}
+		for _, monitor := range []string{"old", "new"} {
+			d.info = fmt.Sprintf(`{"driver_volume_type": "rbd", "data": {"hosts": [%q]}}`, monitor)
+			if got, err := n.host.Connect(t.Context(), clusterName, renewal); err != nil || string(got) != d.info {
+				t.Fatalf("got %s and %v, want %s", got, err, d.info)
+			}
+			a, _ := n.Applied().Attachment("a")
+			if sealed, _ := n.Applied().ExportedToReaders(&a); sealed != hex.EncodeToString([]byte(d.info)) {
+				t.Errorf("the state keeps %q, want the sealed form of %s", sealed, d.info)
+			}
+		}
+	})
+	bubble(t, "and a renewal changes no password", func(t *testing.T) {
+		n, _ := hosting(t)
+		renewal := driverhost.Connection{VolumeID: "v", AttachmentID: "a", Connector: []byte(connector), Renews: true}
+		for range 2 {
+			if _, err := n.host.Connect(t.Context(), clusterName, renewal); err != nil || n.count("export") != 1 {
+				t.Errorf("got %v after %q", err, n.heard())
+			}
+		}
+		renewal.Ends = true
+		if _, err := n.host.Connect(t.Context(), clusterName, renewal); err != nil || n.count("terminate") != 0 {
+			t.Errorf("the repeated end: got %v after %q", err, n.heard())
 		}
 	})
 }

@@ -37,7 +37,7 @@ type Attachment struct {
 	Connector  string       `cbor:"14,keyasint,omitempty" bytes:"16384"`     // what the server says about itself, as JSON; only if the storage needs it
 	Site       string       `cbor:"15,keyasint,omitempty"`                   // where the server's connection leads
 	SiteEpoch  uint64       `cbor:"16,keyasint,omitempty"`                   // epoch that had led to Site when the server connected
-	Export     Export       `cbor:"17,keyasint,omitzero" json:"-" since:"3"` // only if the driver cannot tell it again without a change
+	Export     Export       `cbor:"17,keyasint,omitzero" json:"-" since:"3"` // the last answer of the driver
 }
 
 // MaxConnector is the greatest length of a connector in bytes.

@@ -2,8 +2,9 @@ package fsm
 
 import "iter"
 
-// Some storage makes up credentials when it connects a server, and cannot tell them again. The
-// state keeps them for the driver. Members encrypt them first, so the log holds only sealed texts.
+// The state keeps the connection info of each attachment, so that reading it needs no driver. Some storage
+// also makes up credentials when it connects a server, and cannot tell them again. Members encrypt both
+// first, so the log holds only sealed texts.
 
 // MaxSealed is the greatest length of sealed connection info in bytes.
 const MaxSealed = 96 << 10

@@ -3,9 +3,11 @@ package members
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -81,12 +83,20 @@ func (q question[Q, A]) ask(ctx context.Context, p raftnode.PeerStatus, about Q)
 }
 
 // askAny asks this node's service in a cluster, and then the other members one by one until one
-// answers. It returns the error of the last.
+// answers. It returns the error of the last that has a member, or else [api.NoMemberAnswers].
+//
+// It never returns [fsm.ErrNotFound]. The asker has found its record in a fresh state, so that error only says
+// that a node has no member in the cluster, or that its state is behind.
 func (q question[Q, A]) askAny(ctx context.Context, cluster string, about Q) (A, error) {
 	answer, err := q.here(ctx, about)
 	if err == nil {
 		return answer, nil
 	}
+	failure := api.NoMemberAnswers()
+	if !errors.Is(err, fsm.ErrNotFound) {
+		failure = err
+	}
+
 	others, unknown := q.members.others(cluster)
 	if unknown != nil {
 		return answer, unknown
@@ -97,10 +107,13 @@ func (q question[Q, A]) askAny(ctx context.Context, cluster string, about Q) (A,
 		}
 		answer, err = q.ask(ctx, p, about)
 		if err == nil {
-			break
+			return answer, nil
+		}
+		if !errors.Is(err, fsm.ErrNotFound) {
+			failure = err
 		}
 	}
-	return answer, err
+	return answer, failure
 }
 
 // asRefusal turns an internal error into a refusal, so that the user sees the driver's message.

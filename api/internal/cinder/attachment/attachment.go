@@ -34,8 +34,15 @@ func noAttachment(id string) error {
 }
 
 // findAttachment returns the attachment that the path names if the caller may see it.
+// During an import, a missing attachment may not have arrived yet, so the error is not 404.
 func findAttachment(x *kit.Exchange) (fsm.Attachment, error) {
-	return kit.Find(x, x.Param("id"), (*fsm.State).Attachment, func(a fsm.Attachment) string { return a.ProjectID }, noAttachment)
+	missing := func(id string) error {
+		if why := x.State.Moving(); why != nil && why.Reason == fsm.MovingIn {
+			return why
+		}
+		return noAttachment(id)
+	}
+	return kit.Find(x, x.Param("id"), (*fsm.State).Attachment, func(a fsm.Attachment) string { return a.ProjectID }, missing)
 }
 
 // answerAttachment answers with the current attachment after applying change to the
@@ -52,22 +59,6 @@ func answerAttachment(x *kit.Exchange, id string, change func(*fsm.Attachment)) 
 		return err
 	}
 	return x.JSON(http.StatusOK, map[string]any{"attachment": row})
-}
-
-func showAttachment(x *kit.Exchange) error {
-	if x.Param("id") == "detail" {
-		return attachmentList(x, attachmentRow)
-	}
-	a, err := findAttachment(x)
-	if err != nil {
-		return err
-	}
-	if x.Allowed("volume:attachment_update") != nil { //mutant:readers-get-the-storages-password
-		// The driver's connection info gives access to the data, and asking for it changes
-		// the storage. A caller who only reads gets neither.
-		return x.JSON(http.StatusOK, map[string]any{"attachment": attachmentRow(x, &a)})
-	}
-	return answerAttachment(x, a.ID, func(*fsm.Attachment) {})
 }
 
 // connectorOf returns the connector in a body. It rejects overlong text in the fields

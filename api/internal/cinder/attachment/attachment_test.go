@@ -100,7 +100,7 @@ func TestDetachNamesOneOfSeveralAttachments(t *testing.T) {
 }
 
 // A driver that connects servers is asked for each attachment, at the site in use. No list
-// shows its answer, and the state does not keep it.
+// shows its answer.
 func TestDriverConnectsServers(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -22,6 +21,17 @@ func accessMode(c kit.Connection) string {
 // connects reports whether servers need the storage's driver to reach a volume.
 func connects(x *kit.Exchange, v *fsm.Volume) bool {
 	return x.State.Connects(cmp.Or(v.Cluster, v.Host))
+}
+
+// connectedByDriver is like connects for an attachment. While the cluster has no member that has opened its
+// driver, as after the last one was replaced, the stored connector shows that a driver made the connection.
+func connectedByDriver(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) bool {
+	for svc := range x.State.Members(cmp.Or(v.Cluster, v.Host)) {
+		if svc.Reported.Epoch > 0 {
+			return connects(x, v)
+		}
+	}
+	return a.Connector != ""
 }
 
 // refuseUncertain returns an error for a volume whose connection might lead to the wrong side, or to
@@ -46,11 +56,16 @@ func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol 
 	if err != nil {
 		return "", nil, err
 	}
+	addVolumeFields(x, v, data)
+	return protocol, data, nil
+}
+
+// addVolumeFields adds to a driver's connection what only the state knows.
+func addVolumeFields(x *kit.Exchange, v *fsm.Volume, data map[string]any) {
 	data["encrypted"] = v.KeyID != ""
 	if limits := limitsOf(x.State, v); limits != nil {
 		data["qos_specs"] = limits
 	}
-	return protocol, data, nil
 }
 
 // askDriver returns the connection that a cluster's driver gives, with the fields that Cinder adds.
@@ -59,6 +74,11 @@ func askDriver(x *kit.Exchange, cluster string, c kit.Connection) (protocol stri
 	if err != nil {
 		return "", nil, fmt.Errorf("connect volume %s: %w", c.VolumeID, err)
 	}
+	return parseConnection(info, c)
+}
+
+// parseConnection decodes a driver's answer, and adds Cinder's defaults.
+func parseConnection(info []byte, c kit.Connection) (protocol string, data map[string]any, err error) {
 	var answer struct {
 		Type string         `json:"driver_volume_type"`
 		Data map[string]any `json:"data"`
@@ -81,11 +101,18 @@ func localConnection(x *kit.Exchange, v *fsm.Volume, mode string) map[string]any
 // ConnectionInfo returns the connection_info of an attachment, or nil without a connection. It
 // may ask the driver.
 func ConnectionInfo(x *kit.Exchange, a *fsm.Attachment) (info map[string]any, err error) {
+	return requestInfo(x, a, false)
+}
+
+// requestInfo is [ConnectionInfo]. For renews, see [kit.Connection].
+func requestInfo(x *kit.Exchange, a *fsm.Attachment, renews bool) (info map[string]any, err error) {
 	v, asks := needsDriver(x, a)
 	if !asks {
 		return localInfo(x, a), nil
 	}
-	protocol, info, err := connectionInfo(x, &v, connectionOf(&v, a))
+	c := connectionOf(&v, a)
+	c.Renews = renews
+	protocol, info, err := connectionInfo(x, &v, c)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +130,7 @@ func needsDriver(x *kit.Exchange, a *fsm.Attachment) (fsm.Volume, bool) {
 // localInfo returns the connection_info of an attachment that needs no driver, or nil.
 func localInfo(x *kit.Exchange, a *fsm.Attachment) map[string]any {
 	v, ok := x.State.Volume(a.VolumeID)
-	if !ok || !a.Connected || connects(x, &v) || refuseUncertain(x, &v) != nil {
+	if !ok || !a.Connected || connectedByDriver(x, &v, a) || refuseUncertain(x, &v) != nil {
 		return nil
 	}
 	info := localConnection(x, &v, accessMode(connectionOf(&v, a)))
@@ -111,8 +138,8 @@ func localInfo(x *kit.Exchange, a *fsm.Attachment) map[string]any {
 	return info
 }
 
-// addConnection adds the connection info of one attachment to its row. Rows of lists go
-// without it if only the driver knows it, because a list would call the driver for each row.
+// addConnection asks the driver for the connection info of one attachment, and adds it to the row. Rows of
+// lists go without it, because it may hold secrets.
 func addConnection(x *kit.Exchange, a *fsm.Attachment, row map[string]any) error {
 	v, asks := needsDriver(x, a)
 	if !asks {
@@ -121,7 +148,7 @@ func addConnection(x *kit.Exchange, a *fsm.Attachment, row map[string]any) error
 	if err := x.Serving(); err != nil {
 		return err
 	}
-	info, err := ConnectionInfo(x, a)
+	info, err := requestInfo(x, a, true)
 	if err != nil {
 		return err
 	}
@@ -146,13 +173,9 @@ func stillAttached(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) error {
 
 // disconnected repeats disconnect after the attachments are gone. It ends connections that
 // another request has made since the first call, and whose attachment that request still
-// found. No request connects again while the driver's answer is kept.
+// found. While the driver's answer is kept, only a renewal connects again.
 func disconnected(x *kit.Exchange, v *fsm.Volume, ended ...fsm.Attachment) {
-	ended = slices.DeleteFunc(slices.Clone(ended), func(a fsm.Attachment) bool {
-		_, kept := x.State.Exported(&a)
-		return kept
-	})
-	if err := disconnect(x, v, ended...); err != nil {
+	if err := endConnections(x, v, ended, true); err != nil {
 		x.Log.Warn("connection may be left", "volume", v.ID, "error", err)
 	}
 }
@@ -168,6 +191,10 @@ func readOnly(v *fsm.Volume, a *fsm.Attachment) bool {
 
 // disconnect makes the driver end the connections of attachments that are about to go.
 func disconnect(x *kit.Exchange, v *fsm.Volume, ending ...fsm.Attachment) error {
+	return endConnections(x, v, ending, false)
+}
+
+func endConnections(x *kit.Exchange, v *fsm.Volume, ending []fsm.Attachment, isRepeat bool) error {
 	if !connects(x, v) {
 		return nil
 	}
@@ -180,6 +207,9 @@ func disconnect(x *kit.Exchange, v *fsm.Volume, ending ...fsm.Attachment) error 
 		}
 		c := connectionOf(v, &a)
 		c.Ends = true
+		if isRepeat {
+			_, c.Renews = x.State.Exported(&a)
+		}
 		if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
 			return fmt.Errorf("end the connection of attachment %s: %w", a.ID, err)
 		}

@@ -30,6 +30,9 @@ type Config struct {
 	// connection that ends.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
 
+	// Unseal decrypts the connection info that the state keeps. If nil, only drivers tell it.
+	Unseal func(ctx context.Context, sealed string) (string, error)
+
 	// Barbican has the keys. If nil, requests that need a key or a certificate are refused.
 	Barbican Barbican
 
@@ -73,6 +76,10 @@ type Connection struct {
 	ReadOnly     bool            `json:"read_only"`
 	Ends         bool            `json:"ends"`          // the server no longer needs the connection
 	All          bool            `json:"all,omitempty"` // with Ends and without a connector: no server keeps its access
+
+	// Renews asks the driver although its last answer is kept, unless that would change the storage. With Ends,
+	// it repeats the end of a connection only for a driver that such a request may have asked meanwhile.
+	Renews bool `json:"renews,omitempty"`
 }
 
 // Existing is a volume on a cluster's storage that an operator could adopt.

@@ -43,7 +43,10 @@ func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error)
 		svc, known = memberUp(x.State, kit.WithoutPool(cluster), x.Local(kit.WithoutPool(cluster)), up)
 	}
 	if svc.IsStandby() {
-		svc, known = memberUp(x.State, svc.Cluster, "", up)
+		svc, _ = memberUp(x.State, svc.Cluster, "", up) // without an active member, the service is unavailable
+	}
+	if host == "" && !known {
+		known = hasMembers(x.State, kit.WithoutPool(cluster))
 	}
 	cl, _ := x.State.Cluster(svc.ClusterName())
 	disabled := svc.Disabled && (svc.Cluster == "" || cl.Disabled)
@@ -56,6 +59,16 @@ func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error)
 		return svc, web.BadRequest(msgUnavailable)
 	}
 	return svc, nil
+}
+
+// hasMembers reports whether a cluster has any member, even if only standbys.
+func hasMembers(state *fsm.State, cluster string) bool {
+	for svc := range state.Members(cluster) {
+		if svc.Cluster == cluster {
+			return true
+		}
+	}
+	return false
 }
 
 // memberUp returns a cluster member. It prefers one that is up, then one that can work, and

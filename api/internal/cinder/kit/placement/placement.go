@@ -174,9 +174,12 @@ func ServingIn(state *fsm.State, cl *fsm.Cluster, up map[string]web.Presence) []
 	return hosts
 }
 
-// RefuseBroken rejects a new volume for a member that is in error. It would stay creating.
+// RefuseBroken rejects a new volume for a member that is in error or was removed. It would stay creating.
 func RefuseBroken(x *kit.Exchange, host string) error {
-	svc, _ := x.State.Service(host)
+	svc, exists := x.State.Service(host)
+	if !exists { // the log would refuse with 404, which a client takes for a missing source or group
+		return noBackend("no volume service of the backend is running; try again later")
+	}
 	cl, _ := x.State.Cluster(svc.ClusterName())
 	if why := cmp.Or(svc.CannotWork(&cl), x.State.Foreign(host)); why != nil { //mutant:copy-for-a-member-in-error
 		return web.BadRequest("%sNo valid backend was found: %s cannot work: %s", kit.PrefixInvalid, host, web.Cut(explain.Refusal(why)))
