@@ -60,46 +60,41 @@ type command struct {
 	code int
 }
 
-// script returns commands that work with a filled deployment of a release, and change nothing.
-func script(r version) []command {
-	lines := []command{
+// script returns commands of the manual of 0.6.0 that work with a filled deployment, and change nothing.
+func script() []command {
+	return []command{
 		{"version", 0},
 		{"status", 0},
-		{"peers list", 0},
+		{"node list", 0},
+		{"node member list", 0},
+		{"node quorum show", 0},
+		{"node quorum simulate --lose node1", 0},
+		{"node autopilot get", 0},
+		{"node log-level list", 0},
 		{"cluster list", 0},
 		{"cluster show " + cluster, 0},
-		{"service list", 0},
-		{"failovers list", 0},
+		{"cluster site list", 0},
+		{"history failovers list", 0},
 		{"volume list", 0},
 		{"volume show late", 0},
-		{"policy list", 0},
+		{"volume snapshot list", 0},
+		{"volume type list", 0},
+		{"volume attachment list", 0},
+		{"volume quota show admin", 0},
+		{"security policy list", 0},
+		{"upgrade status", 0},
 		{"config validate missing.yaml", 1},
 		{"failover " + cluster + " " + primary, 2}, // lacks --yes
 		{"volume show missing", 3},
 		{"failover " + cluster + " missing --yes", 3},
 	}
-	if r.upgrade == withStop {
-		return append(lines, command{"snapshot list", 0})
-	}
-	return append(lines, []command{
-		{"volume snapshot list", 0},
-		{"type list", 0},
-		{"attachment list", 0},
-		{"quota show admin", 0},
-		{"site list", 0},
-		{"quorum show", 0},
-		{"upgrade status", 0},
-		{"operator autopilot get", 0},
-		{"log-level list", 0},
-		{"quorum simulate --lose node1", 0},
-	}...)
 }
 
-// printed runs a script with the program of a version. It returns the fields that the commands
+// printed runs the script with the program of a version. It returns the fields that the commands
 // print as JSON, or an error if one ends with another exit code.
-func (d *deployment) printed(v version, script []command) (offer, error) {
+func (d *deployment) printed(v version) (offer, error) {
 	o := offer{}
-	for _, c := range script {
+	for _, c := range script() {
 		out, err := d.lockstep(v, c.line+" -o json")
 		if code := exitCode(err); code != c.code {
 			return nil, errors.Join(fmt.Errorf("lockstep %s: exit code %d, want %d", c.line, code, c.code), err)

@@ -4,37 +4,49 @@ package compat_test
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
-// Help and completion leave out what is hidden. So a program inside each version lists it all.
+// A program inside each version lists its commands, flags and keys. Of a release, only those count that its docs
+// show. In this tree, a hidden one still keeps a script working.
 func TestCommandsFlagsAndKeysStay(t *testing.T) {
-	compare(t, func(t *testing.T, v version) offer {
-		added := filepath.Join(tree.source, "scripts/compat/testdata/surface")
-		files := object{"cmd/internal/surface/main.go": filepath.Join(added, "main.go")}
-		if v.name == "df4a9ef" {
-			files["cmd/internal/cli/commands.go"] = filepath.Join(added, "root.go.txt")
-		}
-		overlay, err := json.Marshal(object{"Replace": files})
+	compare(t, checkCommands, func(t *testing.T, v version) offer {
+		surface := filepath.Join(tree.source(t), "scripts/compat/testdata/surface/main.go")
+		overlay, err := json.Marshal(object{"Replace": object{"cmd/internal/surface/main.go": surface}})
 		must(t, err)
 		path := filepath.Join(t.TempDir(), "overlay.json")
 		must(t, os.WriteFile(path, overlay, 0o600))
-		return offerOf(run(t, v.source, "go", "run", "-overlay", path, "./cmd/internal/surface"))
-	}, withStop, rolling)
+		list := []string{"go", "run", "-overlay", path, "./cmd/internal/surface"}
+		if !v.isDocumented {
+			return offerOf(run(t, v.source(t), append(list, "-hidden")...))
+		}
+
+		// The reference of the commands is generated from the help, which has all that is not hidden.
+		shown := offerOf(run(t, v.source(t), list...))
+		words := offerOf(strings.Join(regexp.MustCompile(`\w+`).FindAllString(userDocs(t, v), -1), "\n"))
+		key := regexp.MustCompile(`^(?:configuration key|option of) .*?(\w+)$`)
+		maps.DeleteFunc(shown, func(thing string, _ bool) bool {
+			match := key.FindStringSubmatch(thing)
+			return match != nil && !words[match[1]]
+		})
+		return shown
+	})
 }
 
 // The scripts in answers_test.go check that commands still end with these codes.
 func TestExitCodesStay(t *testing.T) {
-	compare(t, func(t *testing.T, v version) offer {
+	compare(t, checkExitCodes, func(t *testing.T, v version) offer {
 		codes := offer{}
-		for _, match := range regexp.MustCompile(`(?m)^ *(\d+)  `).FindAllStringSubmatch(run(t, "", v.program, "help", "exit-codes"), -1) {
+		for _, match := range regexp.MustCompile(`(?m)^ *(\d+)  `).FindAllStringSubmatch(run(t, "", v.program(t), "help", "exit-codes"), -1) {
 			codes.add("exit code %s", match[1])
 		}
 		return codes
-	}, withStop, rolling)
+	})
 }
 
 // A key may stay and yet refuse a value. So this tree must accept the example of a release, also
@@ -45,12 +57,12 @@ func TestConfigurationsStayValid(t *testing.T) {
 		"log_store":        {"boltdb"},
 		"bootstrap_expect": {"0", "1", "5"},
 	}
-	eachRelease(t, func(t *testing.T, r version) {
-		example := run(t, "", r.program, "config", "example")
+	eachRelease(t, isDocumented, func(t *testing.T, r version) {
+		example := run(t, "", r.program(t), "config", "example")
 		path := filepath.Join(t.TempDir(), "example.yaml")
 		validate := func(v version, text string) error {
 			must(t, os.WriteFile(path, []byte(text), 0o600))
-			_, err := output(t.Context(), "", v.program, "config", "validate", path)
+			_, err := output(t.Context(), "", v.program(t), "config", "validate", path)
 			return err
 		}
 		must(t, validate(r, example))
@@ -63,5 +75,5 @@ func TestConfigurationsStayValid(t *testing.T) {
 				}
 			}
 		}
-	}, withStop, rolling)
+	})
 }

@@ -58,23 +58,34 @@ type node struct {
 
 func (n *node) address(offset int) string { return fmt.Sprintf("127.0.0.1:%d", n.port+offset) }
 
+// security returns the parent of the commands for certificates and tokens.
+func (v version) security() []string {
+	if v.commit != "" && !v.isDocumented {
+		return nil
+	}
+	return []string{"security"}
+}
+
 // plan prepares a deployment without starting it. The given version makes its certificates
 // and its token.
 func plan(t *testing.T, v version, size int) *deployment {
 	t.Helper()
 	d := &deployment{T: t, dir: devcluster.TestDir(t), active: primary, snapshotEvery: rarely, written: map[string]content{}}
 	t.Cleanup(func() { d.stop(d.nodes...) })
-	run(t, d.dir, v.program, "tls", "ca", "create", "--deployment", "east")
-	run(t, d.dir, v.program, "tls", "gossip-key", "create")
+	security := func(args ...string) string {
+		return run(t, d.dir, slices.Concat([]string{v.program(t)}, v.security(), args)...)
+	}
+	security("tls", "ca", "create", "--deployment", "east")
+	security("tls", "gossip-key", "create")
 	for i := range size {
 		port, err := freeport.Find(t.Context(), 3)
 		must(t, err)
 		d.nodes = append(d.nodes, &node{name: fmt.Sprint("node", i+1), port: port})
-		run(t, d.dir, v.program, "tls", "cert", "create", d.nodes[i].name, "--host", "127.0.0.1")
+		security("tls", "cert", "create", d.nodes[i].name, "--host", "127.0.0.1")
 	}
 
 	var made object
-	must(t, json.Unmarshal([]byte(run(t, d.dir, v.program, "token", "create", "--user", "alice", "--role", "admin", "-o", "json")), &made))
+	must(t, json.Unmarshal([]byte(security("token", "create", "--user", "alice", "--role", "admin", "-o", "json")), &made))
 	d.token = text(made, "token")
 	d.save("alice.token", d.token)
 	d.saveJSON("tokens.yaml", object{"tokens": []any{made["entry"]}})
@@ -135,11 +146,12 @@ func (d *deployment) configure(n *node) string {
 // launch starts agents of a version, and does not wait for them.
 func (d *deployment) launch(v version, nodes ...*node) {
 	d.Helper()
+	program := v.program(d.T)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, n := range nodes {
 		var err error
-		n.process, err = devcluster.StartProcess(d.Context(), []string{v.program, "agent", "--config", d.configure(n)}, d.path(n.name+".log"))
+		n.process, err = devcluster.StartProcess(d.Context(), []string{program, "agent", "--config", d.configure(n)}, d.path(n.name+".log"))
 		must(d.T, err)
 	}
 }
@@ -238,7 +250,7 @@ func (d *deployment) lockstep(v version, line string) (string, error) {
 	for _, n := range d.running() {
 		addrs = append(addrs, n.address(0))
 	}
-	argv := []string{v.program, "--addr", strings.Join(addrs, ","), "--cacert", "tls/ca.pem", "--token-file", "alice.token"}
+	argv := []string{v.program(d.T), "--addr", strings.Join(addrs, ","), "--cacert", "tls/ca.pem", "--token-file", "alice.token"}
 	return output(d.Context(), d.dir, append(argv, strings.Fields(line)...)...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,14 +16,14 @@ import (
 // An agent of this tree fails over and back with the driver programs of a release.
 func TestReleasedDriversWork(t *testing.T) {
 	const python = "driverhost/python"
-	eachRelease(t, func(t *testing.T, r version) {
+	eachRelease(t, isDocumented, func(t *testing.T, r version) {
 		for name, program := range map[string]func(*deployment) string{
 			"file":    func(d *deployment) string { return d.fileDriver(r) },
-			"example": func(*deployment) string { return filepath.Join(r.source, python, "example.py") },
+			"example": func(*deployment) string { return filepath.Join(r.source(t), python, "example.py") },
 			"example with this tree's library": func(d *deployment) string {
-				example, err := os.ReadFile(filepath.Join(r.source, python, "example.py"))
+				example, err := os.ReadFile(filepath.Join(r.source(t), python, "example.py"))
 				must(d.T, err)
-				must(d.T, os.CopyFS(d.path("lockstep_driver"), os.DirFS(filepath.Join(tree.source, python, "lockstep_driver"))))
+				must(d.T, os.CopyFS(d.path("lockstep_driver"), os.DirFS(filepath.Join(tree.source(t), python, "lockstep_driver"))))
 				return d.program(string(example))
 			},
 		} {
@@ -38,16 +39,18 @@ func TestReleasedDriversWork(t *testing.T) {
 				d.thereAndBack()
 				if name != "file" { // the example's old site waits for an operator
 					d.failOver(secondary, "forced")
-					d.keeps("metrics of old sites", documentedMetrics(t, r, ofOldSites), d.metrics)
+					ofOldSites := shownMetrics(t, r)
+					maps.DeleteFunc(ofOldSites, func(metric string, _ bool) bool { return !strings.HasPrefix(metric, "lockstep_cluster_old_site,") })
+					d.keeps("metrics of old sites", ofOldSites, d.metrics)
 				}
 			})
 		}
-	}, rolling)
+	})
 }
 
 // The agent cannot speak the protocol of such a release. It says so once, and leaves the sites alone.
 func TestDriversOfAnotherProtocolAreRefused(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r version) {
+	eachRelease(t, needsStop, func(t *testing.T, r version) {
 		const advice = "docs/upgrade.md"
 		d := plan(t, tree, 1)
 		n := d.nodes[0]
@@ -67,12 +70,12 @@ func TestDriversOfAnotherProtocolAreRefused(t *testing.T) {
 		if _, err := os.Stat(d.path(primary)); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the driver has set up its site: %v", err)
 		}
-	}, withStop)
+	})
 }
 
 // fileDriver returns a driver program that runs the file driver of a release.
 func (d *deployment) fileDriver(r version) string {
-	return d.program(fmt.Sprintf("#!/bin/sh\nexec '%s' driver file\n", r.program))
+	return d.program(fmt.Sprintf("#!/bin/sh\nexec '%s' driver file\n", r.program(d.T)))
 }
 
 // program saves a driver program, and returns its path.

@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"go/types"
 	"io"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -16,28 +17,19 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-func TestExportedGoNamesStay(t *testing.T) {
+func TestTheGoClientAndTheDriverSDKStay(t *testing.T) {
 	t.Parallel()
-	exceptions, err := entries("exceptions.txt")
-	must(t, err)
-	unused := slices.Clone(exceptions)
 	now := publicPackages(t, tree)
 	for _, r := range releases {
-		var breaks []string
-		for _, change := range incompatible(publicPackages(t, r), now) {
-			found := r.name + " " + change
-			covers := func(exception string) bool { return strings.HasPrefix(found, exception) }
-			unused = slices.DeleteFunc(unused, covers)
-			if !slices.ContainsFunc(exceptions, covers) {
-				breaks = append(breaks, found)
-			}
+		if !r.isDocumented {
+			continue
 		}
-		if slices.Sort(breaks); len(breaks) > 0 {
-			t.Errorf("this tree must keep the Go API of %s:\n\t%s", r.name, strings.Join(breaks, "\n\t"))
-		}
-	}
-	for _, exception := range unused {
-		t.Errorf("exceptions.txt: %q no longer applies: remove it", exception)
+		t.Run(r.name, func(t *testing.T) {
+			before := publicPackages(t, r)
+			shown := sdkOf(before, sdkRoots(t, r, now))
+			broken := slices.DeleteFunc(incompatible(before, now), func(change string) bool { return !shown.isAffectedBy(change) })
+			must(t, accepted.of(r.name, checkGo).excuse(broken))
+		})
 	}
 }
 
@@ -96,7 +88,7 @@ func TestOnlyAnAliasExcusesAnotherTypeName(t *testing.T) {
 	}
 }
 
-// exportedTypes returns the types of a module by the names that apidiff uses, as in ./api.Status.
+// exportedTypes returns the types of a module by the names that apidiff uses, as in ./driverhost.Volume.
 func exportedTypes(m *apidiff.Module) map[string]types.Type {
 	found := map[string]types.Type{}
 	for _, p := range m.Packages {
@@ -142,18 +134,15 @@ func addMembers(o offer, path string, t types.Type, within []types.Type) {
 	}
 }
 
-// publicPackages loads the packages that another module can import, from the compiler's cache.
+// publicPackages loads the client and the packages of the driver SDK, from the compiler's cache.
 func publicPackages(t *testing.T, v version) *apidiff.Module {
 	t.Helper()
-	paths := strings.Fields(run(t, v.source, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))
-	paths = slices.DeleteFunc(paths, func(path string) bool {
-		return strings.Contains(path+"/", "/internal/") || strings.HasPrefix(path, module+"/scripts/")
-	})
-	if len(paths) == 0 {
-		t.Fatalf("%s has no public package: mend this check", v.name)
+	paths := []string{module + clientPackage[1:]}
+	for _, path := range slices.Sorted(maps.Values(sdkPackages())) {
+		paths = append(paths, module+path[1:])
 	}
 	compiled := map[string]string{}
-	for line := range strings.Lines(run(t, v.source, append([]string{"go", "list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)) {
+	for line := range strings.Lines(run(t, v.source(t), append([]string{"go", "list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		compiled[path] = file
 	}

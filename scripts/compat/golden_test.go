@@ -14,8 +14,8 @@ import (
 
 // The tests of fsm read these files. They prove nothing if the files change with the code.
 func TestReleasedGoldenFilesStay(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r version) {
-		released, now := os.DirFS(r.source), os.DirFS(tree.source)
+	eachRelease(t, anyRelease, func(t *testing.T, r version) {
+		released, now := os.DirFS(r.source(t)), os.DirFS(tree.source(t))
 		for _, pattern := range []string{"fsm/testdata/log-*.txt", "fsm/testdata/snapshot-*.cbor"} {
 			names, err := fs.Glob(released, pattern)
 			if err != nil || len(names) == 0 {
@@ -33,14 +33,14 @@ func TestReleasedGoldenFilesStay(t *testing.T) {
 				}
 			}
 		}
-	}, withStop, rolling)
+	})
 }
 
 // A folder testdata/RELEASE holds what that release wrote. Its files stay as they were first
 // committed. Only the pages that describe them may change.
 func TestFixturesOfReleasesStay(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r version) {
-		added := run(t, tree.source, "git", "-c", "core.quotePath=false", "log", "--reverse", "--format=", "--raw", "--no-abbrev", "--no-renames",
+	eachRelease(t, anyRelease, func(t *testing.T, r version) {
+		added := run(t, tree.source(t), "git", "-c", "core.quotePath=false", "log", "--reverse", "--format=", "--raw", "--no-abbrev", "--no-renames",
 			"--diff-filter=A", r.commit+"..HEAD", "--", ":(glob)**/testdata/"+r.name+"/**", ":(glob,exclude)**/README.md")
 		seen := map[string]bool{}
 		for line := range strings.Lines(added) { // :MODE MODE BLOB BLOB A<tab>NAME
@@ -50,10 +50,10 @@ func TestFixturesOfReleasesStay(t *testing.T) {
 			}
 			seen[name] = true
 			blob := strings.Fields(change)[3]
-			got, err := os.ReadFile(filepath.Join(tree.source, name))
-			if err != nil || string(got) != run(t, tree.source, "git", "cat-file", "blob", blob) {
+			got, err := os.ReadFile(filepath.Join(tree.source(t), name))
+			if err != nil || string(got) != run(t, tree.source(t), "git", "cat-file", "blob", blob) {
 				t.Errorf("%s has changed or is missing: restore it with 'git cat-file blob %s'", name, blob)
 			}
 		}
-	}, withStop, rolling)
+	})
 }

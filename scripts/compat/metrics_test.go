@@ -3,8 +3,6 @@
 package compat_test
 
 import (
-	"errors"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,7 +14,7 @@ import (
 var (
 	metricType  = regexp.MustCompile(`^# TYPE (lockstep_\w+) (\w+)`)
 	metricLabel = regexp.MustCompile(`[{,](\w+)="`)
-	metricRow   = regexp.MustCompile("(?m)^\\| `(lockstep_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
+	metricRow   = regexp.MustCompile("(?m)^\\| `(lockstep_\\w+)` \\| (\\w+) \\|([^|]*)\\| (.*)")
 )
 
 // metrics returns the metrics of all nodes, with their types and labels.
@@ -42,42 +40,34 @@ func (d *deployment) metrics() (offer, error) {
 	return o, nil
 }
 
-// The nodes of these tests lack some metrics. Those must at least stay on the page.
+// The nodes of these tests lack some metrics. Those must at least stay on the page, which is generated from
+// the code. There, they may have become the earlier name of another.
 func TestDocumentedMetricsStay(t *testing.T) {
-	compare(t, func(t *testing.T, v version) offer { return documentedMetrics(t, v, func(string) bool { return true }) }, rolling)
+	eachRelease(t, isDocumented, func(t *testing.T, r version) {
+		must(t, r.checkKept(checkMetrics, listedMetrics(t, r, false), listedMetrics(t, tree, true)))
+	})
 }
 
-// ofOldSites matches a metric that the file driver lacks, because it never leaves a site waiting.
-func ofOldSites(name string) bool { return name == "lockstep_cluster_old_site" }
-
-// usual matches the metrics of a deployment with the file driver, and without Nova or a backup schedule.
-func usual(name string) bool {
-	return !ofOldSites(name) && !strings.HasPrefix(name, "lockstep_servers_") && !strings.HasPrefix(name, "lockstep_backup_schedule_")
-}
-
-// documentedMetrics returns the wanted metrics that a version lists, if it has such a page.
-func documentedMetrics(t *testing.T, r version, wanted func(name string) bool) offer {
+// shownMetrics returns the metrics of a release that running nodes of this tree must keep.
+func shownMetrics(t *testing.T, r version) offer {
 	t.Helper()
-	o := offer{}
-	page, err := os.ReadFile(filepath.Join(r.source, "docs/reference/metrics.md"))
-	if errors.Is(err, fs.ErrNotExist) {
-		page, err = os.ReadFile(filepath.Join(r.source, "docs/metrics.md")) // its place in 94e01b46
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return o
-	}
+	return accepted.of(r.name, checkMetrics).removeFrom(listedMetrics(t, r, false))
+}
+
+// listedMetrics returns the metrics in the reference of a version.
+func listedMetrics(t *testing.T, v version, withEarlierNames bool) offer {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(v.source(t), "docs/reference/metrics.md"))
 	must(t, err)
+	o := offer{}
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
-		if !wanted(row[1]) {
+		if !withEarlierNames && strings.HasPrefix(row[4], "Earlier name of ") {
 			continue
 		}
 		o.add("%s, %s", row[1], row[2])
 		for _, label := range regexp.MustCompile(`\w+`).FindAllString(row[3], -1) {
 			o.add("%s, label %s", row[1], label)
 		}
-	}
-	if len(o) == 0 {
-		t.Fatal("found no metric in metrics.md: mend this check")
 	}
 	return o
 }

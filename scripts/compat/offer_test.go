@@ -15,6 +15,8 @@ import (
 // "lockstep status: flag --stale, bool". A later version may only add to it.
 type offer map[string]bool
 
+var errNoOffer = errors.New("found nothing that the release offers: fix this check")
+
 func (o offer) add(format string, args ...any) { o[fmt.Sprintf(format, args...)] = true }
 
 // offerOf makes an offer of the lines of a text.
@@ -34,7 +36,7 @@ func (o offer) lackedBy(later offer) []string {
 // too, because the check could not fail.
 func (o offer) keptBy(later offer) error {
 	if len(o) == 0 {
-		return errors.New("found nothing that the release offers: mend this check")
+		return errNoOffer
 	}
 	if gone := o.lackedBy(later); len(gone) > 0 {
 		return fmt.Errorf("this tree must keep what the release offered:\n\t%s", strings.Join(gone, "\n\t"))
@@ -42,14 +44,22 @@ func (o offer) keptBy(later offer) error {
 	return nil
 }
 
-// compare holds what this tree offers to the releases that upgrade in one of the given ways.
-func compare(t *testing.T, find func(*testing.T, version) offer, ways ...string) {
+// checkKept is like [offer.keptBy] for what the docs of a release show, to which exceptions apply.
+func (v version) checkKept(c check, shown, now offer) error {
+	if len(shown) == 0 {
+		return errNoOffer
+	}
+	return accepted.of(v.name, c).excuse(shown.lackedBy(now))
+}
+
+// compare holds what this tree offers to each documented release.
+func compare(t *testing.T, c check, find func(*testing.T, version) offer) {
 	t.Helper()
 	t.Parallel()
 	now := find(t, tree)
 	for _, r := range releases {
-		if slices.Contains(ways, r.upgrade) {
-			t.Run(r.name, func(t *testing.T) { must(t, find(t, r).keptBy(now)) })
+		if r.isDocumented {
+			t.Run(r.name, func(t *testing.T) { must(t, r.checkKept(c, find(t, r), now)) })
 		}
 	}
 }

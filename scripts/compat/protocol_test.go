@@ -13,8 +13,8 @@ import (
 
 // Names count as well as numbers, because drivers in Python use them.
 func TestTheDriverProtocolStays(t *testing.T) {
-	compare(t, func(t *testing.T, v version) offer {
-		source := &protocompile.SourceResolver{ImportPaths: []string{filepath.Join(v.source, "driverhost/process/driverpb")}}
+	compare(t, checkProtocol, func(t *testing.T, v version) offer {
+		source := &protocompile.SourceResolver{ImportPaths: []string{filepath.Join(v.source(t), "driverhost/process/driverpb")}}
 		compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(source)}
 		files, err := compiler.Compile(t.Context(), "driver.proto")
 		must(t, err)
@@ -34,7 +34,7 @@ func TestTheDriverProtocolStays(t *testing.T) {
 			return nil
 		}))
 		return protocol
-	}, rolling)
+	})
 }
 
 func typeOf(field protoreflect.FieldDescriptor) string {
@@ -49,15 +49,15 @@ func typeOf(field protoreflect.FieldDescriptor) string {
 }
 
 func TestThePythonLibraryKeepsItsNames(t *testing.T) {
-	compare(t, func(t *testing.T, v version) offer {
-		return offerOf(run(t, "", "/usr/bin/python3", "-B", "testdata/names.py", filepath.Join(v.source, "driverhost/python"), "lockstep_driver"))
-	}, rolling)
+	compare(t, checkPython, func(t *testing.T, v version) offer {
+		return offerOf(run(t, "", "/usr/bin/python3", "-B", "testdata/names.py", filepath.Join(v.source(t), "driverhost/python"), "lockstep_driver"))
+	})
 }
 
 // Vendors write subclasses of it.
 func TestTheCinderHostKeepsItsNames(t *testing.T) {
-	compare(t, func(t *testing.T, v version) offer {
-		host := filepath.Join(v.source, "driverhost/cinder")
+	compare(t, checkCinderHost, func(t *testing.T, v version) offer {
+		host := filepath.Join(v.source(t), "driverhost/cinder")
 		return offerOf(run(t, "", "/usr/bin/python3", "-B", "testdata/names.py", host, "driver", "CinderDriver", "first", "number", "snapshot_update"))
-	}, rolling)
+	})
 }

@@ -21,7 +21,7 @@ import (
 
 // All nodes of the release stop, and this tree continues with their data.
 func TestUpgradeWithAStop(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r version) {
+	eachRelease(t, needsStop, func(t *testing.T, r version) {
 		d := fill(t, r)
 		before := d.look()
 		last := d.nodes[2]
@@ -32,8 +32,8 @@ func TestUpgradeWithAStop(t *testing.T) {
 		d.keepsWorking(before)
 
 		d.stop(last)
-		d.succeed(tree, "peers remove "+last.name) // that release needed no --yes
-	}, withStop)
+		d.succeed(tree, "node remove --yes "+last.name)
+	})
 }
 
 // refusesToRunAlone upgrades one node while the release runs on the others. The node must end with
@@ -44,7 +44,7 @@ func (d *filled) refusesToRunAlone(n *node) {
 	before := d.files(n)
 	ctx, cancel := context.WithTimeout(d.Context(), devcluster.Patience)
 	defer cancel()
-	_, err := output(ctx, d.dir, tree.program, "agent", "--config", d.configure(n))
+	_, err := output(ctx, d.dir, tree.program(d.T), "agent", "--config", d.configure(n))
 	if exitCode(err) != 8 || !strings.Contains(err.Error(), "all nodes must stop") {
 		d.Fatalf("a node of this tree among those of the release: got %v, want exit code 8 and that all nodes must stop", err)
 	}
@@ -74,10 +74,16 @@ func (d *deployment) files(n *node) offer {
 // version reads a snapshot of the other. make disaster tries the other orders, and fails over
 // between two of the restarts.
 func TestUpgradeNodeByNode(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r version) {
+	eachRelease(t, isRolling, func(t *testing.T, r version) {
 		d := fill(t, r)
-		d.succeed(r, "snapshot save east.snapshot")
-		d.save("postmortem.md", d.succeed(r, "failovers export "+d.failover))
+		save := "state save"
+		export := "history failovers export"
+		if !r.isDocumented {
+			save = "snapshot save"
+			export = "failovers export"
+		}
+		d.succeed(r, save+" east.snapshot")
+		d.save("postmortem.md", d.succeed(r, export+" "+d.failover))
 		backedUp := d.note("records", d.volumeRecords)
 		before := d.look()
 		counts := regexp.MustCompile(`\.in_use = |^/v1/clusters/\S+ \.volumes = `) // the load changes them
@@ -104,16 +110,16 @@ func TestUpgradeNodeByNode(t *testing.T) {
 
 		d.stop(d.nodes...)
 		for _, n := range d.nodes {
-			run(t, d.dir, tree.program, "audit", "verify", d.path(n.name, "audit"), "--export", "postmortem.md")
+			run(t, d.dir, tree.program(t), "security", "audit", "verify", d.path(n.name, "audit"), "--export", "postmortem.md")
 			must(t, os.RemoveAll(d.path(n.name)))
 		}
-		run(t, d.dir, tree.program, "snapshot", "restore", "east.snapshot", d.configure(d.nodes[0]), "--yes")
+		run(t, d.dir, tree.program(t), "state", "restore", "east.snapshot", d.configure(d.nodes[0]), "--yes")
 		d.launch(tree, d.nodes[0])
 		d.keeps("records of the backup", backedUp, d.volumeRecords)
-	}, rolling)
+	})
 }
 
-// sight is what the nodes of a release showed.
+// sight is what the nodes of a release showed. Of one before [firstDocumented], it has only the records.
 type sight struct{ records, printed, routes, metrics offer }
 
 func (d *filled) volumeRecords() (offer, error) { return d.records(d.stored...) }
@@ -124,25 +130,31 @@ func (d *filled) allRecords() (offer, error) {
 
 func (d *filled) look() sight {
 	d.Helper()
-	s := sight{
-		records: d.note("records", d.allRecords),
-		printed: d.note("output", func() (offer, error) { return d.printed(d.release, script(d.release)) }),
-		routes:  d.note("routes", d.routes),
-		metrics: d.note("metrics", d.metrics),
+	s := sight{records: d.note("records", d.allRecords)}
+	if !d.release.isDocumented {
+		return s
 	}
-	maps.Copy(s.metrics, documentedMetrics(d.T, d.release, usual))
+	s.routes = d.note("routes", d.routes)
+	printed := d.note("output", func() (offer, error) { return d.printed(d.release) })
+	s.printed = accepted.of(d.release.name, checkOutput).removeFrom(printed)
+	s.metrics = d.note("metrics", d.metrics)
+	shown := shownMetrics(d.T, d.release)
+	maps.DeleteFunc(s.metrics, func(metric string, _ bool) bool { return !shown[metric] })
 	return s
 }
 
-// showsTheSame checks that the nodes of this tree answer as those of the release did, to the
-// commands of both.
+// showsTheSame checks that the nodes of this tree have the records of the release. If that is documented,
+// they must also answer as its nodes did, to the commands of both.
 func (d *filled) showsTheSame(before sight) {
 	d.Helper()
 	d.keeps("records", before.records, d.allRecords)
-	for _, v := range []version{tree, d.release} {
-		d.keeps("fields that "+v.name+" prints", before.printed, func() (offer, error) { return d.printed(v, script(d.release)) })
+	if !d.release.isDocumented {
+		return
 	}
-	if err := before.routes.keptBy(d.note("routes", d.routes)); err != nil {
+	for _, v := range []version{tree, d.release} {
+		d.keeps("fields that "+v.name+" prints", before.printed, func() (offer, error) { return d.printed(v) })
+	}
+	if err := d.release.checkKept(checkRoutes, before.routes, d.note("routes", d.routes)); err != nil {
 		d.Error(err)
 	}
 }
@@ -154,7 +166,9 @@ func (d *filled) keepsWorking(before sight) {
 	copied := d.create("volume", object{"size": 2, "snapshot_id": d.snapshot})
 	d.holds(d.active, copied, d.frozenBytes)
 	d.holds(primary, d.plain, d.plainBytes)
-	d.keeps("metrics", before.metrics, d.metrics)
+	if d.release.isDocumented {
+		d.keeps("metrics", before.metrics, d.metrics)
+	}
 }
 
 // underLoad runs step while clients create volumes and write to them. No request may fail for

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// formerNames maps the commands of earlier releases to the present ones. Scripts still use them,
-// so no entry may be removed. An entry includes the subcommands.
+// formerNames maps the commands of earlier releases to the present ones. An entry includes the subcommands.
+// Only a name that the command reference of 0.6.0 or a later release shows must stay; make compat checks that.
 func formerNames() map[string]string {
 	return map[string]string{
 		"attachment":             "volume attachment",

@@ -1,10 +1,12 @@
 // Command surface prints the commands, flags and configuration keys of the version that it is
-// compiled into, hidden ones included.
+// compiled into. With -hidden, it includes those that the help leaves out.
 package main
 
 import (
 	"fmt"
+	"os"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,14 +21,20 @@ func main() {
 	root := cli.Commands()
 	root.Version = "any"
 	root.InitDefaultVersionFlag()
-	command(root.Name(), root)
+	command(root.Name(), root, slices.Contains(os.Args, "-hidden"))
 	keys("configuration key ", reflect.TypeFor[config.Config]())
 	keys("option of the file driver ", reflect.TypeFor[file.Config]())
 }
 
-func command(path string, cmd *cobra.Command) {
+func command(path string, cmd *cobra.Command, withHidden bool) {
+	if cmd.Hidden && !withHidden {
+		return
+	}
 	fmt.Println("command", path)
 	flag := func(f *pflag.Flag) {
+		if f.Hidden && !withHidden {
+			return
+		}
 		fmt.Printf("%s: flag --%s, %s\n", path, f.Name, f.Value.Type())
 		if f.Shorthand != "" {
 			fmt.Printf("%s: flag -%s for --%s\n", path, f.Shorthand, f.Name)
@@ -39,7 +47,7 @@ func command(path string, cmd *cobra.Command) {
 	cmd.InheritedFlags().VisitAll(flag)
 	for _, child := range cmd.Commands() {
 		for _, name := range append([]string{child.Name()}, child.Aliases...) {
-			command(path+" "+name, child)
+			command(path+" "+name, child, withHidden)
 		}
 	}
 }
