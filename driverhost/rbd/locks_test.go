@@ -3,6 +3,7 @@
 package rbd_test
 
 import (
+	"os/exec"
 	"testing"
 
 	ceph "github.com/ceph/go-ceph/rbd"
@@ -27,4 +28,15 @@ func TestAClientThatHasJustLeftIsNotSilent(t *testing.T) {
 		t.Errorf("got %q, %v", silent, err)
 	}
 	d.must(view.Close())
+
+	// lockstep assess makes the same check in Python.
+	d.runPython("cmd/internal/assess/cephreader/rbdflaws_test.py")
+}
+
+// runPython runs a test in Python against the two clusters. Its path begins at the root of the source.
+func (l *lab) runPython(path string) {
+	l.Helper()
+	if out, err := exec.CommandContext(l.Context(), "/usr/bin/python3", "-B", l.path("../"+path)).CombinedOutput(); err != nil {
+		l.Errorf("%v:\n%s", err, out)
+	}
 }

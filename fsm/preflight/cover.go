@@ -43,8 +43,8 @@ const (
 	// The replica is being copied, or has not been measured yet.
 	Syncing Cause = "syncing"
 
-	// The driver does not report replication lag. This applies to all Cinder drivers except RBDDriver
-	// with `rbddriver.py`, unless a `replication_probe` is configured and succeeds.
+	// The driver does not report replication lag. This applies to all Cinder drivers, unless a
+	// `replication_probe` is configured and succeeds.
 	DriverSilent Cause = "driver_silent"
 
 	// The driver counts faulty replicas, but names only the first and reports no lag for the rest.

@@ -10,7 +10,7 @@ from story_move import Cloud
 
 
 def from_the_primary_site(cloud: Cloud) -> None:
-    say("a Cinder at its primary site moves in, and keeps RBDDriver")
+    say("a Cinder at its primary site moves in, and keeps its options with rbddriver.py")
     cloud.move_in()
     cloud.work()
     cloud.lose("default", to=TARGET)

@@ -94,11 +94,10 @@ func suites() []step {
 		{name: "release", all: "release release-test VERSION=v0.0.0"},
 		{
 			name: "ceph", limit: 4 * time.Hour,
-			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
+			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=WrapperLosesASite",
 		},
 		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
 		{name: "ceph-busy", all: "ceph-busy", limit: 10 * time.Hour},
-		{name: "ceph-busy-hosted", all: "ceph-busy-small MODES=journal BUSY=-busy.driver=hosted", limit: time.Hour},
 		{name: "ceph-busy-newer", all: "ceph-busy-small SUITES='trixie forky'", limit: 3 * time.Hour},
 		{name: "bad-day-ceph", all: "bad-day-ceph"},
 		{name: "diskfaults", all: "diskfaults", limit: 3 * time.Hour},

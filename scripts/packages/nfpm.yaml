@@ -17,9 +17,11 @@ overrides:
   deb:
     depends: [passwd]
     recommends: [ca-certificates, qemu-utils]
+    suggests: [lockstep-driver-rbd]
   rpm:
     depends: [shadow-utils]
     recommends: [qemu-img]
+    suggests: [lockstep-driver-rbd]
 
 contents:
   - {src: lockstep, dst: /usr/bin/lockstep, file_info: {mode: 0755}}

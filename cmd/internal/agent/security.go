@@ -109,7 +109,11 @@ func CheckFiles(cfg config.Config) error {
 		}
 	}
 	for _, backend := range cfg.Backends {
-		if _, err := Options(backend); err != nil {
+		options, err := Options(backend)
+		if err == nil {
+			err = checkWrapper(backend, options)
+		}
+		if err != nil {
 			errs = append(errs, fmt.Errorf("backend %s: %w", backend.Name, err))
 		}
 		if backend.Driver == config.DriverFile {

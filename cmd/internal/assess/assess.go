@@ -64,8 +64,7 @@ type backend struct {
 	flaws      []string          // that would stop the cutover
 	unchecked  string            // why there may be further flaws
 
-	usesSnapshots bool              // for mirroring
-	images        map[string]string // POOL/IMAGE, by volume
+	images map[string]string // POOL/IMAGE, by volume
 
 	hasActiveInstance bool // one of its instances runs on a compute host of the active site
 }

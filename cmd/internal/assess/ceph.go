@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/cinderoptions"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -45,8 +46,6 @@ type cephResult struct {
 	Flaws      []string              `json:"flaws"`      // at the active site
 	Unreadable int                   `json:"unreadable"` // images there
 	Targets    map[string]cephTarget `json:"targets"`
-
-	UsesSnapshots bool `json:"uses_snapshots"` // for the mirroring of some image
 }
 
 type cephTarget struct {
@@ -85,7 +84,6 @@ func (a *assessment) readCeph(ctx context.Context, b *backend) error {
 		b.images[v.ID] = request.Pool + "/" + v.Image
 	}
 	b.flaws = result.Flaws
-	b.usesSnapshots = result.UsesSnapshots
 	b.unchecked = ""
 	if result.Unreadable > 0 {
 		b.unchecked = explain.Count(result.Unreadable, "image") + " could not be read"
@@ -129,7 +127,7 @@ func (a *assessment) newCephRequest(b *backend) (cephRequest, error) {
 	return request, nil
 }
 
-func cephVolumesOf(batch *fsm.CheckBatch, ceph *cinderconf.Ceph) []cephVolume {
+func cephVolumesOf(batch *fsm.CheckBatch, ceph *cinderoptions.Layout) []cephVolume {
 	snapshots := map[string][]string{}
 	for _, s := range batch.Snapshots {
 		snapshots[s.VolumeID] = append(snapshots[s.VolumeID], strings.Replace(ceph.SnapshotTemplate, "%s", s.ID, 1))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -15,16 +16,20 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
-	"github.com/lockstep-storage/lockstep/driverhost/cinder"
 )
 
 const (
 	databaseReader = "read-cinder.py"
-	cephReader     = "rbdassess.py"
+	cephReader     = "cephreader/rbdassess.py"
 
 	maxErrorOutput = 2048 // bytes
 	pipeCloseDelay = 5 * time.Second
 )
+
+// cephReaderFiles has [cephReader] and the modules that it imports, so that a Cinder host needs only this program.
+//
+//go:embed cephreader/rbdassess.py cephreader/rbdcls.py cephreader/rbdflaws.py cephreader/rbdlag.py
+var cephReaderFiles embed.FS
 
 // Python names the interpreter that runs Cinder. It has the libraries for Cinder's database and for Ceph.
 type Python string
@@ -83,7 +88,7 @@ func (p Python) runScript(ctx context.Context, name string, args []string, input
 }
 
 func unpackScripts(dir string) error {
-	if err := os.CopyFS(dir, cinder.CephReader()); err != nil {
+	if err := os.CopyFS(dir, cephReaderFiles); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, databaseReader), []byte(dump.Script()), 0o600)

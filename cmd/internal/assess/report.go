@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -222,8 +223,9 @@ func (a *assessment) limits() []string {
 	}
 	sharing := map[string]int{}
 	for _, b := range a.sortedBackends() {
-		if b.usesSnapshots {
-			limits = append(limits, b.Cinder+" mirrors by snapshots, so the report assumes that you migrate to lockstep-driver-rbd.")
+		if cinderconf.IsCeph(b.driver) && len(b.targets()) > 1 {
+			limits = append(limits, b.Cinder+" has several targets. Unless you keep only one, it needs Cinder's plain RBDDriver, "+
+				"which has no planned failover and reports no lag.")
 		}
 		if b.Site != fsm.DefaultBackendID {
 			limits = append(limits, b.Cinder+" has failed over. After a migration, Lockstep must reprotect the primary before it can fail back.")

@@ -3,11 +3,11 @@ package cinderconf
 import (
 	"cmp"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/cinderoptions"
 )
 
 // Backend is one section of enabled_backends.
@@ -25,8 +25,6 @@ type Backend struct {
 const (
 	// defaultDriver is Cinder's default for volume_driver.
 	defaultDriver = "cinder.volume.drivers.lvm.LVMVolumeDriver"
-	// rbdDriver is the driver that has a host program of its own, beside the one for all drivers.
-	rbdDriver = "cinder.volume.drivers.rbd.RBDDriver"
 	// zoningSection configures the zoning of Fibre Channel switches.
 	zoningSection = "fc-zone-manager"
 	// maxName bounds the names in a node's configuration, in bytes.
@@ -84,8 +82,7 @@ func (c *converter) convertBackend(name string) Backend {
 	if options["volume_driver"] == nil {
 		b.Options["volume_driver"] = defaultDriver
 	}
-	if b.Options["volume_driver"] == rbdDriver {
-		c.completeCephBackend(&b)
+	if b.Options["volume_driver"] == cinderoptions.Class && c.completeCephBackend(&b) {
 		return b
 	}
 
@@ -96,12 +93,6 @@ func (c *converter) convertBackend(name string) Backend {
 	c.addRootSections(&b, more)
 	c.addSections(&b, more)
 	return b
-}
-
-// completeCephBackend completes a backend of RBDDriver. Its program reads the identities from Ceph.
-func (c *converter) completeCephBackend(b *Backend) {
-	b.Driver = filepath.Join(filepath.Dir(c.driver), "rbddriver.py")
-	c.addSections(b, map[string]map[string]*option{commonSection: c.common})
 }
 
 // dropReservedOptions removes the options whose names the host of the drivers uses for itself.

@@ -1,69 +1,63 @@
 package cinderconf
 
 import (
-	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"path/filepath"
 
-	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/cinderoptions"
 )
 
-// Ceph says how Cinder's RBDDriver reaches the images of a backend.
-type Ceph struct {
-	Pool             string
-	VolumeTemplate   string              // has %s in place of the id
-	SnapshotTemplate string              // likewise
-	Sites            map[string]CephSite // by backend id
-}
-
-// CephSite has the arguments of a connection to one Ceph cluster.
-type CephSite struct{ Cluster, Conf, User string }
-
 // IsCeph reports whether a value of volume_driver names Cinder's RBDDriver.
-func IsCeph(driver string) bool { return driver == rbdDriver }
+func IsCeph(driver string) bool { return driver == cinderoptions.Class }
 
 // ReadCeph returns the Ceph settings of a backend's section, with RBDDriver's defaults. Unlike
 // [Convert], it does not fail because of options that it does not need.
-func ReadCeph(files []File, section string) (Ceph, error) {
+func ReadCeph(files []File, section string) (cinderoptions.Layout, error) {
 	all, err := parse(files)
 	if err != nil {
-		return Ceph{}, err
+		return cinderoptions.Layout{}, err
 	}
 	c := converter{files: files, all: all, warned: map[string]bool{}}
-	common := all.find(commonSection)
 	options := c.optionsWithDefaults(all.find(section))
-	if !IsCeph(c.valueOf(options["volume_driver"])) {
-		return Ceph{}, fmt.Errorf("no file configures Ceph in the section [%s]: "+
+	own := func(name string) string { return c.valueOf(options[name]) }
+	common := func(name string) string { return c.setting(all.find(commonSection), name) }
+	if !IsCeph(own("volume_driver")) {
+		return cinderoptions.Layout{}, fmt.Errorf("no file configures Ceph in the section [%s]: "+
 			"pass the cinder.conf of its cinder-volume", section)
 	}
 
-	user := c.valueOf(options["rbd_user"])
-	primary := CephSite{
-		Cluster: cmp.Or(c.valueOf(options["rbd_cluster_name"]), "ceph"),
-		Conf:    c.valueOf(options["rbd_ceph_conf"]),
-		User:    cmp.Or(user, "admin"),
-	}
-	ceph := Ceph{
-		Pool:             cmp.Or(c.valueOf(options["rbd_pool"]), "rbd"),
-		VolumeTemplate:   cmp.Or(c.setting(common, "volume_name_template"), "volume-%s"),
-		SnapshotTemplate: cmp.Or(c.setting(common, "snapshot_name_template"), "snapshot-%s"),
-		Sites:            map[string]CephSite{fsm.DefaultBackendID: primary},
-	}
-	devices := options["replication_device"]
-	if devices == nil {
-		return ceph, c.err
-	}
-	for _, line := range devices.values {
-		parts, err := c.parseDevice(devices, line)
-		if err != nil {
-			return Ceph{}, fmt.Errorf("%s: replication_device: %w", line.place, err)
-		}
-		if id := parts["backend_id"].plain; id != "" {
-			ceph.Sites[id] = CephSite{
-				Cluster: id,
-				Conf:    cmp.Or(parts["conf"].plain, "/etc/ceph/"+id+".conf"),
-				User:    cmp.Or(parts["user"].plain, user, "cinder"),
+	var devices []cinderoptions.Section
+	if o := options["replication_device"]; o != nil {
+		for _, line := range o.values {
+			parts, err := c.parseDevice(o, line)
+			if err != nil {
+				return cinderoptions.Layout{}, fmt.Errorf("%s: replication_device: %w", line.place, err)
 			}
+			devices = append(devices, func(name string) string { return parts[name].plain })
 		}
 	}
-	return ceph, c.err
+	layout := cinderoptions.ReadLayout(own, common, devices)
+	return layout, c.err
+}
+
+// completeCephBackend gives a backend of RBDDriver to rbddriver.py, which reads the identities from Ceph.
+// It reports false if only Cinder's own driver can serve the backend.
+func (c *converter) completeCephBackend(b *Backend) bool {
+	c.addSections(b, map[string]map[string]*option{commonSection: c.common})
+	options, err := json.Marshal(b.Options)
+	if err == nil {
+		_, err = cinderoptions.Parse(options)
+	}
+	if unserved, ok := errors.AsType[*cinderoptions.UnservedError](err); ok {
+		c.warn("backend %s gets Cinder's plain RBDDriver, without planned failovers, drills, verification and backups: %s: "+
+			"to get them, remove that setting and convert again", b.Name, unserved.Reason)
+		return false
+	}
+	if err != nil {
+		c.warn("backend %s: %v", b.Name, err)
+	}
+	b.Driver = filepath.Join(filepath.Dir(c.driver), cinderoptions.Wrapper)
+	return true
 }

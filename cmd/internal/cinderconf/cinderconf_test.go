@@ -64,7 +64,7 @@ func TestConvert(t *testing.T) {
 		array.Secrets["san_password"] != "/etc/secrets/array-san_password" {
 		t.Errorf("got %+v and %+v", ceph, array)
 	}
-	if ceph.Driver != "/usr/libexec/rbddriver.py" || array.Driver != "/usr/libexec/driver.py" {
+	if ceph.Driver != "/usr/libexec/driver.py" || array.Driver != "/usr/libexec/driver.py" { // rbddriver.py takes one target
 		t.Errorf("drivers %s and %s", ceph.Driver, array.Driver)
 	}
 	options, err := ceph.Options.JSON(nil)

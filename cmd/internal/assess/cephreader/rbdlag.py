@@ -24,7 +24,6 @@ class JournalHistory:
 
     def __init__(self) -> None:
         self.recovery_point = 0.0
-        self.is_idle = False  # the replica has caught up, and nothing was written between the last two samples
         self._pending: list[tuple[Position, float]] = []  # samples that the replica has not reached, the oldest first
         self._last = Position()
 
@@ -38,5 +37,4 @@ class JournalHistory:
 
         while self._pending and self._pending[0][0] <= replica:
             _, self.recovery_point = self._pending.pop(0)
-        self.is_idle = not self._pending and volume == self._last
         self._last = volume

@@ -29,7 +29,7 @@ BATCH = 1000  # images that wait for a thread
 
 # In seconds:
 TIMEOUT = 20  # of each request
-COMMIT_MARGIN = 5  # as in rbdmonitor.py
+COMMIT_MARGIN = 5  # that a client may need to save its position in the journal
 WATCH_FOR = 75  # rbd-mirror may save its position in a journal only every 30 s; ceph.go announces this wait
 WATCH_EVERY = 3
 REPORT_EXPIRES = 300  # rbd-mirror reports every 30 s
@@ -106,7 +106,7 @@ def read_original(site: Site, volume: dict[str, Any], has_target: bool) -> Origi
     try:
         with site.open(volume["image"]) as image:
             found.flaw = rbdflaws.mirroring_flaw(image, volume["replicated"], has_target)
-            if found.flaw in ("", rbdflaws.SNAPSHOT_MODE):  # that mode only decides which driver to use
+            if not found.flaw:
                 found.flaw = rbdflaws.size_flaw(image, volume["size_gib"])
             if not found.flaw and volume["replicated"] and rbdflaws.silent_owners(site, image):
                 found.flaw = rbdflaws.SILENT
@@ -248,8 +248,7 @@ def assess(request: dict[str, Any]) -> dict[str, Any]:
             measured[settings["id"]] = {"error": str(error)}
         except ERRORS as error:
             measured[settings["id"]] = {"error": describe(settings, error)}
-    return {"flaws": found, "unreadable": sum(bool(one.error) for one in originals), "targets": measured,
-            "uses_snapshots": any(one.uses_snapshots for one in originals)}
+    return {"flaws": found, "unreadable": sum(bool(one.error) for one in originals), "targets": measured}
 
 
 if __name__ == "__main__":
