@@ -16,7 +16,7 @@ type Cause string
 const (
 	NoTarget         Cause = "no_target"          // the backend has only one site
 	Unreplicated     Cause = "unreplicated"       // the volume's type is not replicated, or its driver has created no replica
-	FailoverPending  Cause = "failover_pending"   // a forced failover could not read the replica
+	FailoverPending  Cause = "failover_pending"   // a forced failover could not promote the replica
 	LeftBehind       Cause = "left_behind"        // a failover left the volume at another site
 	Switched         Cause = "switched"           // the volume was promoted or demoted manually
 	NotReprotected   Cause = "not_reprotected"    // replication to the former primary has not resumed
