@@ -252,8 +252,8 @@ func TestUpgradedWrapperRefusesWithStepsThatWork(t *testing.T) {
 	plain := l.path(cinderAlone().path)
 	n.reconfigure(n.all[0], l.path(hosted.path), plain, unserved, `"identities": {`+identities.String()+`}, `+unserved)
 	n.settled("default")
-	n.leadsTo("default", all[0])
 	n.create(1)
+	n.leadsTo("default", all[0])
 
 	// Without the option, the group that the earlier release has filled can fail over alone.
 	n.reconfigure(n.all[0], plain, l.path(hosted.path), unserved+", ", "")
