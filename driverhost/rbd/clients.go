@@ -73,19 +73,19 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 		return err
 	}
 
-	// Blocklist them all at once. The monitors put commands that arrive together into one OSD map.
-	addresses := slices.Sorted(maps.Keys(clients))
-	errs = inParallelN(blocklistAtOnce, addresses, withProgress(ctx, func(address string) error {
+	return cmp.Or(d.blocklistAll(ctx, p, slices.Sorted(maps.Keys(clients)), role), unreadable)
+}
+
+// blocklistAll blocklists clients all at once. The monitors put commands that arrive together into one OSD map.
+func (d *Driver) blocklistAll(ctx context.Context, p *pool, addresses []string, role siteRole) error {
+	errs := inParallelN(blocklistAtOnce, addresses, withProgress(ctx, func(address string) error {
 		d.log.Info("blocklisting a client of the volumes", "address", address)
 		return p.blocklist(address, role.blocklistDuration())
 	}))
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	if err := p.conn.WaitForLatestOSDMap(); err != nil {
-		return err
-	}
-	return unreadable
+	return p.conn.WaitForLatestOSDMap()
 }
 
 // blocklistAtOnce is how many blocklist commands are in flight. Each occupies a thread.
@@ -139,7 +139,47 @@ func (p *pool) clientsOf(name string, readers map[uint64]bool) (addresses []stri
 	return addresses, err
 }
 
-// blocklist adds an entry for a client's address, or replaces it.
+// otherWatchers returns the other clients that have an image open for writing.
+func (p *pool) otherWatchers(image *rbd.Image) ([]rbd.ImageWatcher, error) {
+	watchers, err := image.ListWatchers()
+	if err != nil {
+		return nil, fmt.Errorf("list the clients of %s: %w", image.GetName(), err)
+	}
+	own := p.conn.GetInstanceID()
+	return slices.DeleteFunc(watchers, func(w rbd.ImageWatcher) bool { return uint64(w.Id) == own }), nil
+}
+
+// notifyWithin is how long a client may take to answer a notification. librbd allows as much.
+const notifyWithin = 5 * time.Second
+
+// notifyClients sends a notification to the watchers of an image. It returns the ids of those that answer in time,
+// and of the others.
+func (p *pool) notifyClients(imageID string, notification []byte) (answered, late map[uint64]bool, err error) {
+	answers, timeouts, err := p.io.NotifyWithTimeout(cls.Header(imageID), notification, notifyWithin)
+	if err != nil && len(timeouts) == 0 {
+		return nil, nil, fmt.Errorf("notify the clients of image %s: %w", imageID, err)
+	}
+	answered = map[uint64]bool{}
+	for _, answer := range answers {
+		answered[uint64(answer.NotifierID)] = true
+	}
+	late = map[uint64]bool{}
+	for _, timeout := range timeouts {
+		late[uint64(timeout.NotifierID)] = true
+	}
+	return answered, late, nil
+}
+
+// readBlocklist returns the single clients that the site has blocklisted, each with the end of its entry.
+func (p *pool) readBlocklist() (map[string]time.Time, error) {
+	listing, _, err := p.conn.MonCommand([]byte(`{"prefix": "osd blocklist ls"}`))
+	if err != nil {
+		return nil, fmt.Errorf("read the blocklist: %w", err)
+	}
+	return parseBlocklist(string(listing)), nil
+}
+
+// blocklist adds an entry for a client's address. Ceph keeps the end of an existing entry, and reports success.
 func (p *pool) blocklist(address string, blocked time.Duration) error {
 	command := fmt.Appendf(nil, `{"prefix": "osd blocklist", "blocklistop": "add", "addr": %q, "expire": %.1f}`,
 		address, blocked.Seconds()) // Ceph refuses a number without a point

@@ -24,6 +24,7 @@ type imageCopy struct {
 	id      string
 	created time.Time
 	objects native.Objects // of the image itself
+	demoted bool           // only for a source: no client writes to it, and its replica has all its writes
 }
 
 func (p *pool) copyOf(image *rbd.Image) (imageCopy, error) {
@@ -108,11 +109,13 @@ type point struct {
 	snapshots []cls.Snapshot
 	// ofSnapshot says that the point is a user snapshot, which no repair can write to.
 	ofSnapshot bool
+	// afterDemotion says that neither side changes any more.
+	afterDemotion bool
 }
 
-// live reports whether both sides keep changing. That is so with journal mirroring, which has no
-// common point: there a difference counts only after the replica has caught up.
-func (pt point) live() bool { return pt.source.Snapshot == cls.Head }
+// live reports whether both sides keep changing. That is so with journal mirroring, which has no common
+// point before a demotion: there a difference counts only after the replica has caught up.
+func (pt point) live() bool { return pt.source.Snapshot == cls.Head && !pt.afterDemotion }
 
 // candidates returns up to limit objects from first on that either site may have. It stays within
 // one page of [fingerprints], and also returns where the next search begins.
@@ -168,6 +171,7 @@ var errNothingCopied = errors.New("the replica has received no mirror snapshot s
 
 func (c *comparison) pointAt(sourceSnapshot, replicaSnapshot uint64, snapshots []cls.Snapshot) (pt point, err error) {
 	pt.snapshots = snapshots
+	pt.afterDemotion = c.source.demoted
 	if pt.source, err = c.source.contentAt(sourceSnapshot); err != nil {
 		return point{}, err
 	}
@@ -183,7 +187,7 @@ func (c *comparison) pointAt(sourceSnapshot, replicaSnapshot uint64, snapshots [
 // checkPoint returns [errCopying] if what was just read may not belong to the point. rbd-mirror adds a
 // snapshot to the replica before it writes there, and a removed snapshot has undefined content.
 func (c *comparison) checkPoint(pt point) error {
-	if pt.live() {
+	if pt.source.Snapshot == cls.Head { // with journal mirroring, the point has no snapshot to lose
 		return nil
 	}
 	now, err := c.replica.snapshots()

@@ -39,6 +39,9 @@ func (d *Driver) checkReplicas(ctx context.Context, req driverhost.DemoteRequest
 	if err := h.refuseReplacedDisks(ctx); err != nil {
 		return h, notBegun(err)
 	}
+	if err := h.cutOffPausedServers(ctx); err != nil {
+		return h, notBegun(err)
+	}
 	if err := h.awaitReplicas(ctx); err != nil {
 		return h, err
 	}
@@ -75,6 +78,9 @@ var _ driverhost.Preparer = (*Driver)(nil)
 func (d *Driver) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
 	h, err := d.newSwitchover(ctx, req)
 	if err != nil {
+		return err
+	}
+	if err := h.cutOffPausedServers(ctx); err != nil {
 		return err
 	}
 	if err := h.sendMarks(ctx, h.images); err != nil {
@@ -172,6 +178,11 @@ func (h switchover) findSplitBrain(ctx context.Context, images []string) error {
 		}
 	}
 	return nil
+}
+
+// cutOffPausedServers must precede the marks, for which librbd would break a paused server's lock.
+func (h switchover) cutOffPausedServers(ctx context.Context) error {
+	return h.from.withPool(ctx, func(p *pool) error { return h.d.cutOffPausedServers(ctx, p, h.images) })
 }
 
 func (h switchover) sendMarks(ctx context.Context, images []string) error {
@@ -300,6 +311,7 @@ func checkMarkArrived(image *rbd.Image, failover string) error {
 // demoteAll marks and demotes those of the images that are primary, and removes all from the roster.
 // Only rbd-mirror can write to them afterwards. failover is empty if no promotion follows.
 func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failover string) error {
+	servers := d.newServerCutoff(ctx, p, images)
 	err := p.forEachPrimary(ctx, images, func(i *rbd.Image) error {
 		mark, _ := i.GetMetadata(markKey)
 		if failover != "" && mark != failover {
@@ -307,7 +319,7 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 				return err
 			}
 		}
-		if err := d.demoteImage(ctx, p, i, failover); err != nil {
+		if err := d.demoteImage(ctx, servers, i, failover); err != nil {
 			return err
 		}
 		driverhost.ReportProgress(ctx)
@@ -316,28 +328,26 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 	if err != nil {
 		return err
 	}
+	if err := p.recordExpiringEntries(); err != nil {
+		return err
+	}
 	return p.removeFromRoster(images...)
 }
 
-// demoteImage makes one image read-only.
-//
-// With snapshot mirroring, a write that waits for the lock during Ceph's demotion succeeds after the
-// last mirror snapshot, and is never replicated. So it first takes the lock, which makes the
-// clients flush their writes, and then blocklists them.
-func (d *Driver) demoteImage(ctx context.Context, p *pool, image *rbd.Image, failover string) error {
+// demoteImage makes one image read-only. It first takes the lock, which makes the clients flush their
+// writes, and then blocklists them.
+func (d *Driver) demoteImage(ctx context.Context, servers serverCutoff, image *rbd.Image, failover string) error {
 	mode, err := modeOf(image)
 	if err != nil {
 		return err
 	}
-	if mode == Snapshot {
-		if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
-			return fmt.Errorf("take the lock: %w", err)
-		}
-		if err := d.blocklistClients(ctx, p, []string{image.GetName()}, atOldSite); err != nil {
-			return err
-		}
+	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
+		return fmt.Errorf("take the lock: %w", err)
 	}
-	if err := d.noteLastChanges(p, image, mode, failover); err != nil {
+	if err := servers.beforeDemotion(ctx, image, mode); err != nil {
+		return err
+	}
+	if err := d.noteLastChanges(servers.p, image, mode, failover); err != nil {
 		return err
 	}
 	return image.MirrorDemote()

@@ -17,9 +17,10 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
-// With snapshot mirroring, rbd-mirror loses ranges that a guest has zeroed, and can truncate data
-// next to them. So a failover compares and repairs the replicas twice: before the demotion, while the
-// servers still write, and between the demotion and the promotion, for the last changes.
+// rbd-mirror does not notice that a replica differs from its source. With snapshot mirroring, it loses
+// ranges that a guest has zeroed. In either mode, a client can write past the journal, or into the replica.
+// So a planned failover compares and repairs the replicas before the demotion. If an image has changed
+// since, it does so again between the demotion and the promotion.
 
 // forcedComparisonWithin is how long a forced failover spends on comparisons, in all.
 const forcedComparisonWithin = 10 * time.Second
@@ -37,7 +38,8 @@ type comparisonNotes struct {
 type comparisonNote struct {
 	source           string      // identity of the pool that a planned failover leaves
 	equalAt          uint64      // the snapshot of the source at which the replica was found equal, or 0
-	uncompared       lastChanges // between that snapshot and the demotion
+	equalAtTags      uint64      // with a journal: its number of tags at that time, or 0 if a client had the lock
+	uncompared       lastChanges // between that comparison and the demotion
 	changedSnapshots []string    // ids
 }
 
@@ -92,6 +94,11 @@ func (n *comparisonNotes) changedSnapshots(failover string) []string {
 	return ids
 }
 
+// differenceError is a difference between the two sites that a comparison has not repaired.
+type differenceError struct{ error }
+
+func (e differenceError) Unwrap() error { return e.error }
+
 // repairAll makes a replica and its snapshots equal to the source, or says why it cannot. It returns
 // the ids of the snapshots that still differ.
 func (d *Driver) repairAll(ctx context.Context, c *comparison, selected selection) (changedSnapshots []string, err error) {
@@ -100,19 +107,17 @@ func (d *Driver) repairAll(ctx context.Context, c *comparison, selected selectio
 		return nil, err
 	}
 	if c.damage != nil {
-		return nil, c.damage
+		return nil, differenceError{c.damage}
 	}
-	if c.mode == Snapshot {
-		changedSnapshots, _, err = c.compareSnapshots(ctx)
-	}
+	changedSnapshots, _, err = c.compareSnapshots(ctx)
 	if c.repaired > 0 {
 		d.log.Info("replica repaired", "image", c.name, "bytes", c.repaired)
 	}
 	return changedSnapshots, err
 }
 
-// repairReplicas compares the replicas that may differ: all with snapshot mirroring, and those that a
-// drill or a verification has found faulty.
+// repairReplicas compares what has changed since each replica's last verification. It compares all data of
+// a replica that a drill or a verification has found faulty.
 func (h switchover) repairReplicas(ctx context.Context) error {
 	if h.from == h.target {
 		return nil
@@ -128,8 +133,8 @@ func (h switchover) repairReplicas(ctx context.Context) error {
 		}
 		return errors.Join(inParallel(h.images, withProgress(ctx, func(name string) error {
 			image, isMirrored := images[name]
-			if !isMirrored || (image.Journal && !suspect[name]) {
-				h.d.notes.set(h.req.ID, name, comparisonNote{source: from.identity})
+			isCompared := h.d.notes.get(h.req.ID, name).source == from.identity // by an earlier call
+			if !isMirrored || isCompared {
 				return nil
 			}
 			// If the image is no longer primary, an earlier call has compared and demoted it.
@@ -146,15 +151,23 @@ func (h switchover) repairReplicas(ctx context.Context) error {
 
 func (h switchover) repairReplica(ctx context.Context, name string, suspect bool) error {
 	note, err := compareImage(ctx, h.from, h.target, name, func(c *comparison) (note comparisonNote, err error) {
+		var tags uint64
+		if c.mode == Journal {
+			if tags, err = c.source.tagsIfUnlocked(); err != nil {
+				return note, err
+			}
+		}
 		c.full = suspect
 		if note.changedSnapshots, err = h.d.repairAll(ctx, c, allObjects); err != nil {
 			return note, err
 		}
-		if c.incomplete && c.mode == Journal { // no second comparison follows
+		// The second comparison reads only objects with new versions, which damage on a disk does not give.
+		if c.incomplete && c.full && c.mode == Journal {
 			return note, fmt.Errorf("%w: stop its server, and fail over again", errStillChanging)
 		}
 		if !c.incomplete {
 			note.equalAt = c.firstPoint
+			note.equalAtTags = tags
 		}
 		note.source = c.source.p.identity
 		return note, nil
@@ -165,8 +178,28 @@ func (h switchover) repairReplica(ctx context.Context, name string, suspect bool
 	return err
 }
 
-// noteLastChanges runs just before an image is demoted. With snapshot mirroring, no server can write
-// to it by then.
+// tagsIfUnlocked returns the number of tags in an image's journal, or 0 if a client has the image's lock.
+// Any later write needs the lock, whose acquisition adds a tag.
+func (c imageCopy) tagsIfUnlocked() (uint64, error) {
+	tags, err := c.p.classes().TagCount(c.id)
+	if err != nil {
+		return 0, err
+	}
+	lock, err := c.p.io.ListLockers(cls.Header(c.id), exclusiveLockName)
+	if err != nil || lock.NumLockers > 0 {
+		return 0, err
+	}
+	return tags, nil
+}
+
+// changedSinceTags knows that nothing has changed if only the caller has taken the image's lock since
+// [imageCopy.tagsIfUnlocked].
+func (c imageCopy) changedSinceTags(before uint64) lastChanges {
+	now, err := c.p.classes().TagCount(c.id)
+	return lastChanges{known: err == nil && before > 0 && now == before+1}
+}
+
+// noteLastChanges runs just before an image is demoted, while the caller has its lock.
 func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, failover string) error {
 	source, err := p.copyOf(image)
 	if err != nil {
@@ -178,9 +211,10 @@ func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, fail
 		return source.noteUnverifiedDemotion()
 	}
 	if mode == Journal {
-		return source.noteVerifiedDemotion()
+		note.uncompared = source.changedSinceTags(note.equalAtTags)
+	} else {
+		note.uncompared = source.changedSince(note.equalAt)
 	}
-	note.uncompared = source.changedSince(note.equalAt)
 	d.notes.set(failover, image.GetName(), note)
 	if !note.verified() {
 		return source.noteUnverifiedDemotion()
@@ -215,34 +249,55 @@ func (c imageCopy) changedSince(snapshot uint64) lastChanges {
 	return lastChanges{known: true, objects: replica.ChangedObjects(maps)}
 }
 
-// hasCopiedDemotion reports whether an image has snapshot mirroring, and is a copy of an image that
-// was demoted at the other site. It returns an error while that demotion has not arrived.
-func (p *pool) hasCopiedDemotion(image *rbd.Image) (bool, error) {
-	mode, err := modeOf(image)
-	if err != nil || mode != Snapshot {
-		return false, err
+var errDemotionUnderway = errors.New("the demotion of the other site has not arrived")
+
+// hasCopiedDemotion reports whether an image is a copy of an image that was demoted at the other site,
+// and not itself the last to be demoted. It returns an error while that demotion has not arrived.
+func (p *pool) hasCopiedDemotion(image *rbd.Image, mode Mirroring) (bool, error) {
+	if mode == Snapshot {
+		plan, err := p.planRollback(image)
+		if err == nil && (plan.Needed() || !plan.LastComplete.Demoted) {
+			return false, errDemotionUnderway
+		}
+		return plan.LastComplete.NonPrimary, err
 	}
-	plan, err := p.planRollback(image)
+	id, err := image.GetId()
 	if err != nil {
 		return false, err
 	}
-	if plan.Needed() || !plan.LastComplete.Demoted {
-		return false, errors.New("the demotion of the other site has not arrived")
+	tag, err := p.classes().NewestTag(id)
+	if err == nil && !tag.Demoted {
+		return false, errDemotionUnderway
 	}
-	return plan.LastComplete.NonPrimary, nil
+	return tag.AfterPeer, err
 }
 
-// repairLastChanges makes a replica equal to its demoted source. A forced failover does that only as
-// far as time allows.
+// repairLastChanges makes a replica equal to its demoted source, and keeps former servers from changing it
+// again. A forced failover compares only with snapshot mirroring, and only as far as time allows.
 func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image) error {
 	name := image.GetName()
-	note := o.d.notes.get(o.req.ID, name)
-	if note.verified() || o.returnsToItsSite(name) {
-		return nil
+	mode, err := modeOf(image)
+	if err != nil || mode == "" || o.returnsToItsSite(name) {
+		return err
 	}
-	copied, err := o.p.hasCopiedDemotion(image)
+	copied, err := o.p.hasCopiedDemotion(image, mode)
 	if err != nil || !copied {
 		return err
+	}
+
+	// A former server may have written to the replica after the first comparison.
+	note := o.d.notes.get(o.req.ID, name)
+	hadServers, err := o.d.cutOffFormerServers(ctx, o.p, image)
+	if err != nil {
+		return err
+	}
+	if hadServers {
+		note.uncompared = lastChanges{}
+		o.d.notes.set(o.req.ID, name, note)
+	}
+
+	if note.verified() || (mode == Journal && !o.req.Planned) {
+		return nil
 	}
 	if !o.req.Planned {
 		var cancel context.CancelFunc
@@ -268,6 +323,7 @@ func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, selec
 	}
 	from := d.otherSite(to.id)
 	changedSnapshots, err = compareImage(ctx, from, to, name, func(c *comparison) ([]string, error) {
+		c.source.demoted = true
 		snapshots, err := d.repairAll(ctx, c, selected)
 		if err != nil {
 			return nil, err

@@ -21,7 +21,7 @@ type flawError string
 
 func (f flawError) Error() string { return string(f) }
 
-// driverhost/cinder/rbdflaws.py finds the same flaws.
+// cmd/internal/assess/cephreader/rbdflaws.py finds the same flaws.
 const (
 	errAbsent          flawError = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
 	errStale           flawError = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
@@ -243,6 +243,9 @@ func (p *pool) markComplete(ctx context.Context, image *rbd.Image, mark string) 
 		return nil
 	}
 	if err := p.refuseSilentOwner(image); err != nil {
+		return err
+	}
+	if err := p.refreshInheritedClients(image); err != nil {
 		return err
 	}
 	err := image.SetMetadata(completeKey, "true")

@@ -77,11 +77,16 @@ func (d *Driver) ensureMirrored(ctx context.Context, p *pool, image *rbd.Image, 
 		return fmt.Errorf("its mode is %s, and its type asks for %s: change to an unreplicated type first: %w", current, wanted, errors.ErrUnsupported)
 	}
 
+	if current != "" {
+		if err := p.refreshInheritedClients(image); err != nil {
+			return err
+		}
+	}
 	if err := image.SetMetadata(completeKey, "true"); err != nil {
 		return err
 	}
 	if current == "" {
-		return startMirroring(ctx, image, wanted)
+		return p.startMirroring(ctx, image, wanted)
 	}
 	if current == Snapshot {
 		return p.createMirrorSnapshot(ctx, image) // or the key waits for the next one on the schedule
@@ -115,29 +120,30 @@ func modeOf(image *rbd.Image) (Mirroring, error) {
 }
 
 // startMirroring enables the mirroring of an image, after it has added what one of Cinder's may lack.
-func startMirroring(ctx context.Context, image *rbd.Image, mode Mirroring) error {
+func (p *pool) startMirroring(ctx context.Context, image *rbd.Image, mode Mirroring) error {
 	// Ceph mirrors no clone of an unmirrored parent, such as a Glance image.
 	if err := flatten(ctx, image); err != nil {
 		return err
 	}
 
 	// Both modes get the exclusive lock, by which a failover verifies that an image accepts writes.
-	required := rbd.FeatureExclusiveLock | rbd.FeatureJournaling
-	cephMode := rbd.ImageMirrorModeJournal
-	if mode == Snapshot {
-		required = rbd.FeatureExclusiveLock
-		cephMode = rbd.ImageMirrorModeSnapshot
-	}
 	features, err := image.GetFeatures()
 	if err != nil {
 		return err
 	}
-	if missing := required &^ features; missing != 0 {
-		if err := image.UpdateFeatures(missing, true); err != nil {
+	if err := p.enforceExclusiveLock(ctx, image, features); err != nil {
+		return err
+	}
+
+	if mode == Snapshot {
+		return image.MirrorEnable(rbd.ImageMirrorModeSnapshot)
+	}
+	if features&rbd.FeatureJournaling == 0 {
+		if err := image.UpdateFeatures(rbd.FeatureJournaling, true); err != nil {
 			return err
 		}
 	}
-	return image.MirrorEnable(cephMode)
+	return image.MirrorEnable(rbd.ImageMirrorModeJournal)
 }
 
 // syncPointPrefix begins the name of a snapshot that the mirror daemon takes for the first

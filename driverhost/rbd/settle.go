@@ -22,10 +22,10 @@ var _ driverhost.Settler = (*Driver)(nil)
 
 // settlement is one call of SettleVolume. home is the site at which the image should be primary.
 type settlement struct {
-	d           *Driver
-	home, other *pool
-	name        string
-	homeSite    *site
+	d                   *Driver
+	home, other         *pool
+	homeSite, otherSite *site
+	name                string
 }
 
 // SettleVolume implements [driverhost.Settler]. It reconciles a promotion or a demotion by hand. That is
@@ -49,7 +49,7 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 				return err
 			}
 		}
-		s := settlement{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home}
+		s := settlement{d: d, home: here, other: there, name: d.imageOf(req.Volume), homeSite: home, otherSite: other}
 		return s.run(ctx)
 	})
 }
@@ -93,12 +93,18 @@ func (s settlement) promoteAtHome(ctx context.Context) error {
 
 	// Fetch what was written at the other site, and demote the image there.
 	if atOther.Primary {
+		if err := s.d.cutOffPausedServers(ctx, s.other, images); err != nil {
+			return err
+		}
 		err := catchUp(ctx, s.other, s.home, s.name)
 		if errors.Is(err, errDiverged) {
 			errs := s.promotion().forcePromoteAll(ctx, images)
 			return withStatusHint(errs[0])
 		}
 		if err != nil {
+			return err
+		}
+		if err := s.repairHome(ctx); err != nil {
 			return err
 		}
 		if err := s.d.demoteAll(ctx, s.other, images, ""); err != nil {
@@ -109,6 +115,36 @@ func (s settlement) promoteAtHome(ctx context.Context) error {
 	afterDemotion := func(image *rbd.Image) error { return s.afterDemotion(ctx, image) }
 	errs := s.promotion().promoteAll(ctx, images, settleWithin, afterDemotion)
 	return withStatusHint(errs[0])
+}
+
+// repairHome compares the two images while the other one still serves.
+func (s settlement) repairHome(ctx context.Context) error {
+	// No comparison has preceded the promotion at the other site, so home may have the only intact copy.
+	err := s.home.viewImage(s.name, func(image *rbd.Image) error {
+		formerPrimary, err := s.home.copyOf(image)
+		if err != nil {
+			return err
+		}
+		return formerPrimary.noteUnverifiedDemotion()
+	})
+	if err != nil {
+		return err
+	}
+	_, err = compareImage(ctx, s.otherSite, s.homeSite, s.name, func(c *comparison) ([]string, error) {
+		return s.d.repairAll(ctx, c, allObjects)
+	})
+	return s.withChoiceOfCopy(err)
+}
+
+// withChoiceOfCopy replaces the advice of a comparison, which assumes that the volume's own site is primary.
+func (s settlement) withChoiceOfCopy(err error) error {
+	if _, differs := errors.AsType[differenceError](err); !differs {
+		return err
+	}
+	s.d.log.Warn("image differs between the sites", "image", s.name, "error", err)
+	return fmt.Errorf("%s differs between the sites, and either may have the intact copy: check its data, then at site %s run "+
+		"rbd mirror image resync %s/%[1]s to keep the data of site %[4]s, or rbd mirror image promote --force %[3]s/%[1]s to keep its own, "+
+		"and run lockstep cluster settle again", s.name, s.homeSite.id, s.homeSite.cfg.Pool, s.otherSite.id)
 }
 
 // promotion returns a promotion at home that accepts a half-rewritten image. The image is the volume
@@ -122,12 +158,16 @@ func (s settlement) afterDemotion(ctx context.Context, image *rbd.Image) error {
 	if err := cmp.Or(checkComplete(image, true), s.home.refuseUnfinishedCopy(image)); err != nil {
 		return err
 	}
-	copied, err := s.home.hasCopiedDemotion(image)
-	if err == nil && copied {
+	mode, err := modeOf(image)
+	if err != nil {
+		return err
+	}
+	copied, err := s.home.hasCopiedDemotion(image, mode)
+	if err == nil && copied && s.other.mayExist(s.name) {
 		_, err = s.d.repairDemoted(ctx, s.homeSite, s.name, allObjects)
 	}
 	if err != nil {
-		return err
+		return s.withChoiceOfCopy(err)
 	}
 	return image.MirrorPromote(false)
 }

@@ -22,13 +22,18 @@ func medianOf(times []time.Duration) time.Duration {
 }
 
 // BenchmarkVerifiedSwitchover times planned failovers of verified images, with the previous release's
-// driver and with this one in turn. Snapshot mirroring is the mode in which a failover compares.
+// driver and with this one in turn. Run each mode on clusters of its own, as make bench-ceph-verify does.
 func BenchmarkVerifiedSwitchover(b *testing.B) {
+	b.Run("journal", func(b *testing.B) { benchmarkSwitchover(b, ours) })
+	b.Run("snapshot", func(b *testing.B) { benchmarkSwitchover(b, oursWithSnapshots) })
+}
+
+func benchmarkSwitchover(b *testing.B, tested program) {
 	const goal = 1.5
-	previous := oursWithSnapshots
+	previous := tested
 	previous.name = "previous"
 	previous.path += "-previous"
-	d := newDrilled(b, oursWithSnapshots)
+	d := newDrilled(b, tested)
 	g := &guest{drilled: d, here: d.a, there: d.b, site: "default", other: target}
 	all := d.filled(*count)
 	for _, offset := range []int64{objectBytes, 2 * objectBytes, 3 * objectBytes} {
@@ -38,9 +43,13 @@ func BenchmarkVerifiedSwitchover(b *testing.B) {
 		}))
 	}
 
+	if tested.name == ours.name {
+		d.mayTurnRound(all)
+	}
+
 	// Each driver fails over in both directions.
 	times := map[string][]time.Duration{}
-	for _, p := range []program{previous, oursWithSnapshots, oursWithSnapshots, previous, previous, oursWithSnapshots} {
+	for _, p := range []program{previous, tested, tested, previous, previous, tested} {
 		g.replicateAndVerify(all)
 		want := d.sums(g.here, all)
 		failOver := d.with(p)(g.site)
@@ -54,7 +63,7 @@ func BenchmarkVerifiedSwitchover(b *testing.B) {
 	}
 
 	baseline := medianOf(times[previous.name])
-	current := medianOf(times[oursWithSnapshots.name])
+	current := medianOf(times[tested.name])
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(baseline.Seconds(), "previous-s")
 	b.ReportMetric(current.Seconds(), "s")

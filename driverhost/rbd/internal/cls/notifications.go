@@ -1,0 +1,17 @@
+package cls
+
+// The types of notifications that librbd exchanges on an image's header.
+const (
+	notifyHeaderUpdate   = 3
+	notifySnapshotRemove = 9
+)
+
+// HeaderUpdate returns the notification that an image's header has changed. librbd only notes that, and
+// reads the header during its next request.
+func HeaderUpdate() []byte { return encoder{}.structure(encoder{}.uint32(notifyHeaderUpdate)) }
+
+// RefreshRequest returns a notification that librbd answers only after it has read a changed header. It asks
+// the owner of the image's lock to remove a snapshot that does not exist.
+func RefreshRequest() []byte {
+	return encoder{}.structure(encoder{}.uint32(notifySnapshotRemove).string("lockstep: no such snapshot"))
+}
