@@ -85,6 +85,14 @@ func (ms *measurementStore) lastStats() (Stats, bool) {
 	return *ms.stats, true
 }
 
+// lastStatsOfWorkingSite is like lastStats, but also returns false if the active site has failed its last measurement.
+func (ms *measurementStore) lastStatsOfWorkingSite() (Stats, bool) {
+	stats, measured := ms.lastStats()
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return stats, measured && !ms.down
+}
+
 // forgetStats drops measurements that no driver renews.
 func (ms *measurementStore) forgetStats() {
 	ms.mu.Lock()

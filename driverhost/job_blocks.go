@@ -63,6 +63,9 @@ func (j *job) describeForDriver(ctx context.Context) (BlocksJob, error) {
 
 // openDisk opens the job's volume or snapshot, which must have at least minSize bytes.
 func (j *job) openDisk(ctx context.Context, minSize int64) (sizedDisk, error) {
+	if err := refuseBlockedInput(j.env.state.Applied(), j.op); err != nil {
+		return sizedDisk{}, err
+	}
 	for range maxOpenSteps + 1 {
 		opened, err := j.runOpenStep(ctx)
 		switch {

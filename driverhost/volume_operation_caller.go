@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // maxLosses is how many driver processes may end during one operation before it fails. The
@@ -79,8 +80,20 @@ func (oc *operationCaller) callAdmitted(
 ) (result, error) {
 	onLoss := func() { oc.noteLoss(op.ID) }
 	return oc.inGate(ctx, driver, op, onLoss, func(ctx context.Context, token Token) (callOutput, error) {
-		return call(ctx, oc.records.describer(ctx, driver), token)
+		records := oc.records.describer(ctx, driver)
+		if err := refuseBlockedInput(records.State, op); err != nil { //mutant:member-copies-a-blocked-volume
+			return callOutput{}, err
+		}
+		return call(ctx, records, token)
 	})
+}
+
+// refuseBlockedInput fails an operation that would copy a volume which a failover has blocked since.
+func refuseBlockedInput(s *fsm.State, op fsm.Operation) error {
+	if err := s.RefuseBlockedInput(op); err != nil {
+		return errors.New(explain.Error(err))
+	}
+	return nil
 }
 
 // gatedCall is a driver call that the gate has admitted with a token.

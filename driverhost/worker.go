@@ -314,6 +314,10 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	verifier := &replicaVerifier{
 		member: w.member, status: w.status, records: w.records, measurements: w.measurements, process: driver,
 	}
+	confirmer := &replicaConfirmer{member: w.member, measurements: w.measurements}
+	if compares, ok := driver.(Verifier); ok && driver.Capabilities().Verify {
+		confirmer.comparer = &changeComparer{member: w.member, status: w.status, records: w.records, process: driver, driver: compares}
+	}
 
 	// These loops run beside the failover tasks, and end with this driver.
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
@@ -324,6 +328,7 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	wg.Go(func() { w.monitor.run(ctx, driver) })
 	wg.Go(func() { w.periodicWork.run(ctx, driver) })
 	wg.Go(func() { verifier.run(ctx) })
+	wg.Go(func() { confirmer.run(ctx) })
 	wg.Go(func() { w.importChecker.run(ctx, driver) })
 	wg.Go(func() { w.requests.run(ctx, driver) })
 	return w.taskRunner.run(ctx, driver)

@@ -381,9 +381,10 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	case old.State != OldSiteClosed: //mutant:open-site-resynchronised
 		return old.unprotectedReason()
 	}
-	if err := s.refuseRescuing(c.Cluster, old.BackendID); err != nil {
+	if err := cmp.Or(s.refuseRescuing(c.Cluster, old.BackendID), s.refuseOverwritingIntact(c.Cluster, old.BackendID)); err != nil {
 		return err
 	}
+	s.forgetIntactCopies(c.Cluster, old.BackendID) // those of retained volumes
 	next := new(*old)
 	next.State = OldSiteResyncing
 	next.AskedIn = m.Index

@@ -139,6 +139,10 @@ type Failover struct {
 
 	// AttachedClients counts the [Writers] of a planned failover at its switch.
 	AttachedClients uint64 `cbor:"70,keyasint,omitempty" json:"attached_clients,omitempty" since:"7"`
+
+	// The volumes that the switch has promoted and blocked: their number, and the first ones.
+	BlockedCount uint64          `cbor:"75,keyasint,omitempty" json:"blocked_count,omitempty" since:"7"`
+	Blocked      []BlockedVolume `cbor:"76,keyasint,omitempty" json:"blocked,omitempty" since:"7"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

@@ -42,6 +42,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 		s.clearSuspects(s.Suspects(f.Cluster, f.Group, f.Target))
 	}
 
+	doubtful := s.doubtfulVolumes(f.Cluster, f.Target)
 	next, cl := s.editFailover(f)
 	next.Phase = Switching
 	next.StepAt = m.At
@@ -69,6 +70,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 
 	s.switchTo(next, cl, m)
 	s.putCluster(cl, m)
+	next.noteBlocked(s.blockMovedVolumes(doubtful, f.Mode, m))
 	s.putFailover(next, m)
 	return nil
 }

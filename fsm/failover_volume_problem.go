@@ -20,6 +20,8 @@ func (s *State) VolumeProblem(id string) *Refusal {
 		return s.pendingReason(&seen)
 	case lost:
 		return s.notPromoted(&v, seen.FailedEpoch)
+	case seen.Blocked != 0:
+		return s.blockReason(id)
 	case seen.busy():
 		return nil
 	}
@@ -71,11 +73,11 @@ type SnapshotProblem struct {
 }
 
 // SnapshotProblems yields the snapshots of a volume that are in error. It yields none while
-// the volume is out of reach, because that explains them all.
+// the volume is out of reach or blocked, because that explains them all.
 func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 	return func(yield func(SnapshotProblem) bool) {
 		site, lost := s.LostAt(volume)
-		if lost {
+		if lost || s.RefuseBlocked(volume) != nil {
 			return
 		}
 		eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
@@ -86,6 +88,9 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 			why := s.statusProblem(volume, sn.ID, sn.Status, sn.Nominal, s.createdIn(sn.Index))
 			if slices.Contains(sn.AbsentAt, site) {
 				why = refuseField(ErrConflict, SnapshotAbsent, "site", site)
+			}
+			if s.hasFormerOwnersDamage(&sn, site) {
+				why = refuseField(ErrConflict, SnapshotBlocked, "site", site)
 			}
 			return why == nil || yield(SnapshotProblem{sn, why})
 		})

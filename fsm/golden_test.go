@@ -83,6 +83,9 @@ func (l *log) everything(format uint8) {
 		l.locksRetention()
 		l.recordsDisks()
 	}
+	if format > 6 {
+		l.blocksVolumes()
+	}
 	l.leavesUnfinished(format)
 	if format > 3 {
 		l.notifies()

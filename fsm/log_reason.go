@@ -489,6 +489,15 @@ const (
 	ReplicaDiffers    Reason = "replica_differs"
 	SnapshotChanged   Reason = "snapshot_changed"
 
+	// Blocked volumes.
+	VolumeBlocked        Reason = "volume_blocked"
+	VolumeNotBlocked     Reason = "volume_not_blocked"
+	VolumeOfTwoProjects  Reason = "volume_of_two_projects"
+	BlockedVolumeOffered Reason = "blocked_volume_offered"
+	BlockNotAsShown      Reason = "block_not_as_shown"
+	SiteHasIntactCopy    Reason = "site_has_intact_copy"
+	SnapshotBlocked      Reason = "snapshot_blocked"
+
 	// The disks that Nova keeps itself.
 	CannotReplicateDisks Reason = "cannot_replicate_disks"
 	DisksNeedSiteHosts   Reason = "disks_need_site_hosts"

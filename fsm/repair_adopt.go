@@ -33,6 +33,7 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 		return refuse(ErrStale, StorageReportedAnew, c.Cluster, newest.Seen.Epoch, newest.Seen.Claim, active.BackendID)
 	}
 
+	doubtful := s.doubtfulVolumes(c.Cluster, active.BackendID)
 	cl := new(*old)
 	cl.Unadopted = false
 	cl.AdoptedBy = c.AdoptedBy
@@ -51,6 +52,7 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 		s.askSurvey(cl, old.ActiveBackendID, m.Index) //mutant:adoption-without-a-survey
 	}
 	s.putCluster(cl, m)
+	s.blockMovedVolumes(doubtful, Forced, m) // the failovers that the log lacks may have been forced
 	s.cancelOutdatedRun(c.Cluster, m)
 	return nil
 }

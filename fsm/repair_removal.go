@@ -165,6 +165,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 	}
 
 	s.unbind(key)
+	s.forgetIntactCopies(c.Cluster, c.BackendID)
 	if isOldSite {
 		forgotten := &OldSite{Cluster: c.Cluster, BackendID: old.BackendID, State: OldSiteForgotten, LeftAt: old.LeftAt}
 		s.putOldSite(forgotten, m)

@@ -56,6 +56,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
 	s.keepAttachments(r.now.attachments, m)
+	r.keepDivergences(from)
 	r.keepOwners(from)
 	s.keepForgotten(r.now, m)
 
@@ -77,6 +78,24 @@ func (r *restoration) dropReplacedAttachments() {
 		if saved.Index != present.Index || volumeDiffers {
 			_ = DeleteAttachments{VolumeID: saved.VolumeID, ID: saved.ID}.apply(r.State, r.m) // both exist
 		}
+	}
+}
+
+// keepDivergences takes the backup's divergences of the volumes that the present state knows nothing about.
+func (r *restoration) keepDivergences(from *State) {
+	for saved := range values(from.divergences) {
+		_, isPresent := r.now.volumes.Get(saved.VolumeID)
+		if _, isKnown := r.Divergence(saved.VolumeID, saved.Site); isPresent || isKnown {
+			continue
+		}
+
+		// The backup does not tell what has happened since.
+		saved.Index = r.m.Index
+		saved.IntactAt = ""
+		if v, _ := from.Volume(saved.VolumeID); v.Blocked == 0 {
+			saved.Mixed = saved.Causes.Has(CauseTransfer)
+		}
+		r.putDivergence(&saved) //mutant:restore-unblocks-a-volume
 	}
 }
 

@@ -281,7 +281,11 @@ func (s *State) recordSuspects(r *Run, found []DrilledVolume, m Meta) {
 		if earlier, ok := s.suspects.Get(f.key()); ok && s.has(rechecksReplicas) { //mutant:recheck-hides-an-old-finding
 			f.FirstDrill = cmp.Or(earlier.FirstDrill, earlier.Drill)
 		}
-		earlier, _ := deref(s.suspects.Get(f.key()))
+		earlier, foundEarlier := deref(s.suspects.Get(f.key()))
+		if s.has(blocksVolumes) {
+			wasRead := v.Follows && v.Copied
+			f.Untested = !wasRead && (!foundEarlier || earlier.Untested)
+		}
 		if s.has(verifiesReplicas) {
 			f.Differs = earlier.Differs
 			f.FoundIn = m.Index

@@ -48,6 +48,7 @@ type State struct {
 	clusterVerificationTable
 	verificationTable
 	changedSnapshotTable
+	divergenceTable
 	storeTable
 	backupTable
 	backupScheduleTable
@@ -114,6 +115,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.clusterVerificationTable, stays},
 		{&s.verificationTable, stays},
 		{&s.changedSnapshotTable, stays},
+		{&s.divergenceTable, stays},
 		{&s.storeTable, stays},
 		{&s.backupTable, stays},
 		{&s.backupScheduleTable, stays},

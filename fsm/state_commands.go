@@ -213,6 +213,9 @@ var commands = [...]declaration{
 	190: bounded(aUser[SelectDisks]).since(6),
 	191: grows(theService[RecordDisks]).since(6),
 	192: bounded(theService[LocateDisks]).since(6),
+	193: bounded(theService[ConfirmReplicas]).since(7),
+	194: bounded(aUser[AcceptVolume]).since(7),
+	195: bounded(aUser[RecordWriteAccess]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

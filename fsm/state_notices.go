@@ -128,6 +128,10 @@ func volumeStory(s *State, cmd Command) story {
 	case AcceptTransfer:
 		t, _ := s.Transfer(c.ID)
 		return span(ofVolume, t.VolumeID, "transfer.accept")
+	case AcceptVolume:
+		if v, _ := s.Volume(c.ID); v.Blocked.Has(CauseTransfer) { // billing must learn of the return
+			return span(ofVolume, c.ID, "transfer.accept")
+		}
 	}
 	return story{}
 }

@@ -44,6 +44,7 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 			return s.checkAttachable(v)
 		case status == from:
 			v.Status = to
+			s.noteWriteAccess(v.ID)
 			if c.Step == StepUnreserve && s.attached(v.ID) {
 				v.Status = StatusInUse
 			}
@@ -93,6 +94,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		a.ProjectID, a.VolumeID = s.projectOf(&a, v), v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
 		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt, a.Export = m.At, m.At, s.place(m), 0, Export{}
 		v.Status = to
+		s.noteWriteAccess(v.ID)
 		if a.Status == AttachAttached {
 			a.AttachedAt = m.At
 			s.connect(&a, v)
@@ -195,6 +197,9 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 		}
 		if _, lost := s.derive(v); lost { //mutant:lost-volumes-connected
 			return refuseField(ErrConflict, VolumeLost, "volume_id", v.ID)
+		}
+		if err := s.RefuseBlocked(v.ID); err != nil { //mutant:blocked-volume-connected
+			return err
 		}
 		if c.forbiddenBy(v) {
 			return refuseField(ErrConflict, VolumeInError, "status", v.Status, v.ID)

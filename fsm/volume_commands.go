@@ -147,6 +147,7 @@ func endCreate(e *ending) {
 		return
 	}
 	e.v.Status = StatusAvailable
+	e.noteFilled(e.v, e.op, e.m)
 	if e.v.Partial && e.op.Job.BackupID == "" { // it has its image now
 		e.v.Partial, e.v.Bootable = false, true
 	}

@@ -152,6 +152,9 @@ func (s *State) allInReach() bool {
 		if s.OutOfReach(cl.Name) > 0 {
 			return false
 		}
+		for range s.BlockedVolumes(cl.Name) {
+			return false
+		}
 		for g := range s.Moves(cl.Name, "") {
 			if g.From != cl.ActiveBackendID {
 				return false

@@ -25,6 +25,7 @@ func TestUnreplicatedWritesKeepTheirKey(t *testing.T) {
 	l.done(create, backUpWithKey("k1"))
 	lastWrite := l.now
 	l.done(fsm.RestoreVolume{ID: "db", BackupID: "b", KeyID: "lost"})
+	l.confirmsReplicas()
 	l.claimed("f", "site-b")
 	switched := l.completed("f", 0)
 	switched.OldSite = fsm.OldSiteUnreachable

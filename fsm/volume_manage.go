@@ -56,6 +56,7 @@ func endManage(e *ending) {
 	if e.why = e.report.adoption(e.State, e.v); e.why == nil {
 		e.v.Status, e.v.Size = StatusAvailable, e.report.Size
 		e.storedHere()
+		e.noteFirstCopy(e.v, e.m)
 	}
 }
 

@@ -27,6 +27,7 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
 	s.restartVerification(v.ID, m)
 	s.restores.Delete(v.ID)
+	s.swapDivergences(v.ID, other.ID)
 
 	// Record the owner at the new storage, and notify billing of a new type.
 	if owner, _ := s.Owner(v.ID); owner.Since != 0 {
@@ -89,6 +90,11 @@ func (mg *Migration) finish(s *State, m Meta) {
 	if err != nil { // the volume no longer exists
 		s.discard(unusedSide, m)
 		return
+	}
+
+	// The migration has waited for the replica at only one target, and with a problem for none.
+	if mg.Switched && (mg.Problem != nil || len(s.BackendIDs(v.clusterName())) > 2) {
+		s.noteChange(v, CauseFirstCopy, m)
 	}
 
 	var failure *Refusal

@@ -112,6 +112,9 @@ func (l *moving) loseSite() {
 	if mg, _ := l.s.Migration("v"); !l.arrived && mg.To.Cluster == dev && l.held["copy"] != "" && !mg.Switched {
 		l.held["copy"] = "half"
 	}
+	if l.arrived {
+		l.confirmsReplicas()
+	}
 	l.failsOver("f1", "site-b")
 }
 

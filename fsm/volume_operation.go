@@ -209,6 +209,9 @@ func (s *State) admitOperation(v *Volume, op *Operation) error {
 	if err := s.serves(cl); err != nil {
 		return err
 	}
+	if err := s.RefuseBlocked(v.ID); err != nil && op.Kind != OpDeleteVolume { //mutant:operation-on-a-blocked-volume
+		return err
+	}
 	op.VolumeID, op.Cluster = v.ID, cl.Name
 	return cmp.Or(s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
 }

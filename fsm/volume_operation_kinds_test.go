@@ -171,7 +171,10 @@ func (o *owing) crash() {
 	})
 }
 
-func (o *owing) failOver() { o.repeats(func() { o.failsOver("f1", "site-b") }) }
+func (o *owing) failOver() {
+	o.confirmsReplicas()
+	o.repeats(func() { o.failsOver("f1", "site-b") })
+}
 
 func (o *owing) restore() { o.repeats(func() { o.do(o.upload(backup(o.tb, o.s))) }) }
 

@@ -15,7 +15,11 @@ func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 		return s.heldRefusal("volume_id", v.ID)
 	}
 	v.Partial = true
-	return s.begin(v, op, m)
+	if err := s.begin(v, op, m); err != nil {
+		return err
+	}
+	s.noteWriteAccess(v.ID)
+	return nil
 }
 
 // endOverwrite ends one of the three, or the copy of a migration. None is harmless, or a client that waits would take
@@ -24,6 +28,7 @@ func endOverwrite(e *ending) {
 	if e.why != nil {
 		return
 	}
+	formerKey := e.v.KeyID
 	e.v.Status = StatusReserved
 	e.v.Partial = false
 	e.replaceKey(e.v, e.op.KeyID, KeyDataReplaced, e.m)
@@ -35,4 +40,11 @@ func endOverwrite(e *ending) {
 		e.v.followImage(sn.ImageMetadata)
 		e.replaceKey(e.v, sn.KeyID, KeyDataReplaced, e.m)
 	}
+
+	// A replica may have the earlier data, or a mixture.
+	causes := map[OperationKind]DivergenceCauses{OpRestoreVolume: CauseRestore, OpReimageVolume: CauseReimage, OpRevertVolume: CauseRevert}[e.op.Kind]
+	if e.v.KeyID != formerKey {
+		causes |= CauseNewKey
+	}
+	e.noteChange(e.v, causes, e.m) //mutant:overwrite-ignores-the-replica
 }

@@ -71,6 +71,7 @@ func (s *State) takeAway(id string, to owner, group string, m Meta) {
 		return
 	}
 	s.giveVolume(v, to)
+	s.noteUnloggedTransfer(v)
 	s.dropAttachments(id)
 	s.followAttachments(v)
 	if v.GroupID != group {

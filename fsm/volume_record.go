@@ -126,6 +126,8 @@ type Volume struct {
 	PendingAt string `cbor:"65,keyasint,omitempty" json:",omitempty" since:"6"`
 
 	Disk *InstanceDisk `cbor:"66,keyasint,omitempty" json:",omitempty" since:"6"` // with [RoleDisk], and only then
+
+	Blocked DivergenceCauses `cbor:"-" json:",omitempty" since:"7"` // derived: why nothing may read it at its site, see volume_blocked.go
 }
 
 // VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
@@ -207,7 +209,10 @@ func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
 	default:
 		out.ReplicationStatus = cl.settledStatus()
 	}
-	if lost && !out.busy() {
+	if d, diverges := s.Divergence(v.ID, out.Site); diverges && !lost { //mutant:unconfirmed-replica-is-available
+		out.Blocked = d.Causes
+	}
+	if (lost || out.Blocked != 0) && !out.busy() {
 		out.PreviousStatus, out.Status, out.Nominal = out.Status, StatusError, false
 	}
 	if lost || out.Replicated {
@@ -311,6 +316,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.dropTransfer(v.ID)
 	s.clearSuspects(slices.Values(s.SuspectsOf(v.ID)))
 	s.verifications.Delete(v.ID)
+	s.dropDivergences(v.ID)
 	s.restores.Delete(v.ID)
 	s.forgetDeletedSnapshotsOf(v.ID)
 	s.cancelChange(ChangePurgeVolume, v.ID)

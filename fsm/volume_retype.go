@@ -78,6 +78,7 @@ func (s *State) retype(v *Volume, name string) {
 
 func endRetype(e *ending) {
 	if e.why == nil {
+		wasReplicated := e.v.Replicated
 		e.retype(e.v, e.op.VolumeType)
 		if !e.v.Replicated {
 			e.skipFailoverMessages(e.v, e.m.At)
@@ -85,6 +86,9 @@ func endRetype(e *ending) {
 		}
 		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
 		e.storedHere()
+		if !wasReplicated {
+			e.noteFirstCopy(e.v, e.m)
+		}
 	}
 	e.followAttachments(e.v)
 }

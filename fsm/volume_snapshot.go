@@ -74,8 +74,13 @@ func (s *State) Snapshot(id string) (Snapshot, bool) {
 	if v.reverting() && s.LatestSnapshot(v.ID) == id {
 		out.Status = StatusRestoring
 	}
-	if seen, lost := s.derive(&v); lost || slices.Contains(sn.AbsentAt, seen.Site) { //mutant:absent-snapshot-looks-whole
+	seen, lost := s.derive(&v)
+	if lost || slices.Contains(sn.AbsentAt, seen.Site) { //mutant:absent-snapshot-looks-whole
 		out.Status, out.Nominal = StatusError, false
+	}
+	if seen.Blocked != 0 || s.hasFormerOwnersDamage(sn, seen.Site) { //mutant:snapshot-of-a-blocked-volume
+		out.Status = StatusError
+		out.Nominal = false
 	}
 	if v.Status == StatusDeleting && v.busy() { // all its snapshots are deleted with it
 		out.Status, out.Nominal = StatusDeleting, false
@@ -175,6 +180,9 @@ func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	}
 	op, err := s.snapshotRemoval(c.ID, c.Host)
 	if err := cmp.Or(seen.refuseGrouped(), err); err != nil {
+		return err
+	}
+	if err := s.RefuseBlocked(seen.VolumeID); err != nil && kind == OpUnmanageSnapshot {
 		return err
 	}
 	if op.Kind = kind; seen.Reference != "" { //mutant:unadopted-snapshot-deleted

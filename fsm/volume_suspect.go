@@ -19,6 +19,9 @@ type Suspect struct {
 
 	Differs bool   `cbor:"6,keyasint,omitempty" json:",omitempty" since:"6"` // the verification has found a difference
 	FoundIn uint64 `cbor:"7,keyasint,omitempty" json:",omitempty" since:"6"` // log index of the last finding
+
+	// Untested says that drills have failed before they could read the replica, so it is not known to be damaged.
+	Untested bool `cbor:"8,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 func (f *Suspect) key() string { return childKey(f.VolumeID, f.Site) }
@@ -64,6 +67,7 @@ func (s *State) noteDifference(volume, site, problem string, m Meta) {
 	f.Site = site
 	f.Problem = problem
 	f.Differs = true
+	f.Untested = false
 	f.FoundIn = m.Index
 	s.suspects.Set(f.key(), &f)
 }

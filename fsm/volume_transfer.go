@@ -97,6 +97,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 		v.Status, v.Nominal = StatusAwaitingTransfer, false
 		t.CreatedAt, t.Index = m.At, s.place(m)
 		s.putTransfer(&t)
+		s.noteChange(v, CauseOffer, m)
 		s.rekey(v, c.KeyID, KeyTransferBegun, m)
 		return nil
 	})
@@ -149,6 +150,7 @@ func (c DeleteTransfer) apply(s *State, m Meta) error {
 	}
 	return s.editVolumeWith(t.VolumeID, m, func(v, _ *Volume) error {
 		v.Status = StatusAvailable
+		s.noteOfferWithdrawn(v.ID)
 		s.rekey(v, c.KeyID, KeyTransferEnded, m)
 		return nil
 	})
@@ -182,6 +184,7 @@ func (c AcceptTransfer) apply(s *State, m Meta) error {
 		s.giveVolume(v, to)
 		s.changeHands(v.ID, to, m)
 		s.tellOwner(v, m)
+		s.noteNewOwner(v)
 		s.rekey(v, c.KeyID, KeyTransferEnded, m)
 		v.Status = StatusAvailable
 		return nil

@@ -128,6 +128,9 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 		cluster := s.ClusterVerification(cl.Name)
 		stored, _ := deref(s.verifications.Get(v.ID))
 		_, sourceFaulty := s.suspects.Get(childKey(v.ID, v.Site))
+		if block, isBlocked := s.Divergence(v.ID, v.Site); isBlocked && stored.TrustedIn < block.Index {
+			sourceFaulty = true
+		}
 		for _, site := range sites {
 			if site == v.Site {
 				continue

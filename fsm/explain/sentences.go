@@ -387,8 +387,19 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
-	fsm.SettlingFailed:    "it could not be brought back to its site",
-	fsm.OwnerNotRecorded:  "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
+	fsm.VolumeBlocked: "volume {value} is blocked, because a failover to {1} has promoted a replica that was damaged or not confirmed ({2}); " +
+		"to see what an operator can do, type: lockstep volume accept {value}",
+	fsm.VolumeNotBlocked: "volume {value} is not blocked; to see its status, type: lockstep volume show {value}",
+	fsm.VolumeOfTwoProjects: "volume {value} may have data of both its former and its present owner, so neither can get it: " +
+		"recover its data with \"lockstep lost-writes list {1}\" or from a backup, then delete it",
+	fsm.BlockedVolumeOffered: "volume {value} may have data that its owner had erased before offering it; " +
+		"to withdraw the offer, type: openstack volume transfer request delete {1}",
+	fsm.BlockNotAsShown: `the request must name what it accepts for volume {value}: the causes "{1}", and the project "{2}"`,
+	fsm.SiteHasIntactCopy: "site {value} has the only intact copy of the blocked volume {2}, which a resync would overwrite: " +
+		"rescue that copy with \"lockstep lost-writes list {1}\" if you need it, then delete the volume, or type: lockstep volume accept {2}",
+	fsm.SnapshotBlocked:  "a failover to {value} has promoted a damaged replica of it, which may have data that a former owner had erased: delete it",
+	fsm.SettlingFailed:   "it could not be brought back to its site",
+	fsm.OwnerNotRecorded: "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
 
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep history drills list`,

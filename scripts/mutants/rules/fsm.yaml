@@ -998,7 +998,7 @@
 - name: absent-snapshot-looks-whole
   guarantee: G17
   rule: a snapshot is available only at a site that has it
-  new: 'if seen, lost := s.derive(&v); lost || slices.Contains(sn.AbsentAt, seen.ID) {'
+  new: 'if lost || slices.Contains(sn.AbsentAt, seen.ID) {'
   tests: [./fsm TestG17_Snapshot]
 
 - name: adoption-opens-a-held-cluster

@@ -22,6 +22,11 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if err := cmp.Or(x.Serving(), refuseUncertain(x, v), x.State.RefuseMaintenance(v.ID)); err != nil {
 		return err
 	}
+	if x.State.AwaitsFirstWrite(v.ID) { // no attachment records this connection
+		if err := x.ActOnVolume(v, fsm.RecordWriteAccess{VolumeID: v.ID}); err != nil {
+			return err
+		}
+	}
 	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: v.ReadOnly() || v.AttachedReadOnly()}
 	protocol, data, err := connectionInfo(x, v, c)
 	if err != nil {

@@ -1,0 +1,166 @@
+package driverhost_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// lagging is a driver whose measurements a test decides.
+type lagging struct {
+	*comparer
+
+	statsGuard sync.Mutex
+	measure    func(*driverhost.Stats) error
+}
+
+func (d *lagging) Stats(context.Context) (driverhost.Stats, error) {
+	d.statsGuard.Lock()
+	defer d.statsGuard.Unlock()
+	stats := driverhost.Stats{At: time.Now(), Targets: []driverhost.TargetStats{{BackendID: "site-b", Lag: -1}}}
+	err := d.measure(&stats)
+	return stats, err
+}
+
+func (d *lagging) measures(measure func(*driverhost.Stats) error) {
+	d.statsGuard.Lock()
+	defer d.statsGuard.Unlock()
+	d.measure = measure
+}
+
+func syncedAt(point time.Time) func(*driverhost.Stats) error {
+	return func(s *driverhost.Stats) error {
+		s.Targets[0].Healthy = true
+		s.Targets[0].LastSync = point
+		return nil
+	}
+}
+
+func caughtUp(s *driverhost.Stats) error { return syncedAt(s.At)(s) }
+
+type confirming struct {
+	*node
+
+	storage *lagging
+}
+
+// offering returns a member with the volume v, whose replica is from before its owner has offered it.
+func offering(t *testing.T, compares bool) confirming {
+	t.Helper()
+	d := &lagging{comparer: &comparer{driver: newDriver()}, measure: caughtUp}
+	d.can.Verify = compares
+	d.can.Copy = true
+	n := start(newWorld(t), d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
+		cfg.StatsEvery = 2 * time.Second
+		svc.Open = opener(d.driver, d)
+		svc.Targets = []string{"site-b"}
+	})
+	n.lease.grant()
+	synctest.Wait()
+	n.must(fsm.FinalizeFormat{Format: fsm.Format})
+	n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", ProjectID: "p", Size: 1, Host: hostName, Replicated: true}})
+	time.Sleep(time.Minute)
+	d.measures(syncedAt(time.Now()))
+	time.Sleep(time.Second)
+	n.must(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "v", ProjectID: "p"}})
+	return confirming{n, d}
+}
+
+func (n confirming) isConfirmedAfter(wait time.Duration, want bool, when string) {
+	n.tb.Helper()
+	time.Sleep(wait)
+	synctest.Wait()
+	if _, unconfirmed := n.Applied().Divergence("v", "site-b"); unconfirmed == want {
+		n.tb.Fatalf("%s: the replica is confirmed: %t, want %t", when, !unconfirmed, want)
+	}
+}
+
+func TestG26_OnlyALaterRecoveryPointConfirmsAReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := offering(t, false)
+		n.isConfirmedAfter(time.Hour, false, "with an earlier recovery point")
+		n.storage.measures(func(s *driverhost.Stats) error {
+			s.Replicas = []driverhost.ReplicaStats{
+				{StorageID: "other", BackendID: "site-b", State: driverhost.ReplicaReplicating, RecoveryPoint: s.At},
+				{StorageID: "v", BackendID: "site-b", State: driverhost.ReplicaBroken, RecoveryPoint: s.At},
+			}
+			return caughtUp(s)
+		})
+		n.isConfirmedAfter(time.Hour, false, "while only other replicas are current")
+		n.storage.measures(caughtUp)
+		n.isConfirmedAfter(4*time.Second, true, "with a later recovery point")
+	})
+}
+
+func TestG26_ADriverWithoutALagConfirmsAfterATimeWithoutFaults(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tellsNothing := func(s *driverhost.Stats) error {
+			s.Targets[0].Unknown = true
+			return nil
+		}
+		n := offering(t, false)
+		n.storage.measures(tellsNothing)
+		n.isConfirmedAfter(14*time.Minute, false, "early")
+		n.storage.measures(func(s *driverhost.Stats) error { return errors.Join(tellsNothing(s), errors.New("no answer")) })
+		n.isConfirmedAfter(time.Hour, false, "while the active site is lost")
+		n.storage.measures(func(s *driverhost.Stats) error {
+			s.Targets[0].Error = "the link is down"
+			return nil
+		})
+		n.isConfirmedAfter(time.Hour, false, "while the link is down")
+		n.storage.measures(tellsNothing)
+		n.isConfirmedAfter(14*time.Minute, false, "soon after the fault")
+		n.isConfirmedAfter(2*time.Minute, true, "later")
+	})
+}
+
+func TestG26_AReplicaAtRiskIsConfirmedOnlyByAWholeComparison(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		inTwoCalls := func(second driverhost.VerifyResult) func(driverhost.VerifyRequest, *driverhost.VerifyResult) {
+			return func(req driverhost.VerifyRequest, result *driverhost.VerifyResult) {
+				*result = driverhost.VerifyResult{Next: 1, Work: 1}
+				if req.Offset > 0 {
+					*result = second
+					result.Done = true
+				}
+				result.AtRisk = true
+			}
+		}
+		n := offering(t, true)
+		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{}))
+		n.isConfirmedAfter(10*time.Minute, false, "while the equal replica is behind")
+		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Incomplete: true}))
+		n.storage.measures(caughtUp)
+		n.isConfirmedAfter(10*time.Minute, false, "after an incomplete comparison")
+		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Problem: "it has erased data"}))
+		n.isConfirmedAfter(10*time.Minute, false, "while the replica differs")
+		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Repaired: 512}))
+		n.isConfirmedAfter(3*time.Minute, true, "after its repair")
+	})
+}
+
+func TestG26_AMemberRepeatsNoCopyOfABlockedVolume(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := offering(t, false)
+		n.must(fsm.AcceptTransfer{ID: "t", ProjectID: "new"})
+		n.holds("copy", fsm.CreateVolume{Volume: fsm.Volume{ID: "clone", ProjectID: "new", Size: 1, Host: hostName, SourceVolumeID: "v"}})
+		n.promote(fsm.Forced)
+		time.Sleep(time.Minute)
+
+		n.shows("clone", fsm.StatusError)
+		if why := n.Applied().VolumeProblem("clone"); why == nil || !strings.Contains(why.Error(), "is blocked") {
+			t.Errorf("the clone has failed with %v", why)
+		}
+	})
+}
