@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/servers/room"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // serverBlockers returns the blockers that are properties of the server itself.
@@ -174,6 +175,9 @@ func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
 	if slices.ContainsFunc(p.attachments(s.ID, v.ID), s.bootsFrom) { // Nova refuses to detach a root volume
 		detach = ""
 	}
+	if v.Blocked != 0 {
+		return blockedVolumeNote(v, detach)
+	}
 	if v.PendingAt != "" {
 		return Note{"volume_lost", fmt.Sprintf("volume %s could not be read at %s, so its failover is pending: ", v.ID, v.PendingAt) +
 			"complete it by the steps of `lockstep status`"}
@@ -184,6 +188,12 @@ func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
 	}
 	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: ", v.ID, v.Site) +
 		detach + "retype it while that site is active"}
+}
+
+// blockedVolumeNote says why a server must not start with a volume or a disk. The alternative may be empty.
+func blockedVolumeNote(v *fsm.Volume, alternative string) Note {
+	return Note{"volume_lost", fmt.Sprintf("volume %s is blocked, because %s: %srun `lockstep volume accept %[1]s`",
+		v.ID, explain.BlockCauses(v.Blocked.Names()), alternative)}
 }
 
 func (p *planner) otherClusterBlocker(s *Server, v *fsm.Volume) Note {

@@ -45,6 +45,8 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return zoneChangeWords(f)
 	case preflight.Copies:
 		return copies(f, mode)
+	case preflight.BlockedVolumes:
+		return blockedVolumes(f)
 	case preflight.Problems:
 		return readinessWords(f)
 	case preflight.Members:

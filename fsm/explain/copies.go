@@ -58,7 +58,7 @@ func suspects(c preflight.Copies, mode fsm.Mode) string {
 	found := fmt.Sprintf("%s has found the replica of %s faulty, first %s", finder, Count(len(c.Suspects), "volume"), c.Suspects[0].VolumeID)
 	switch {
 	case mode == fsm.Forced:
-		return found + ": a forced failover may promote it as it is"
+		return found + ": a forced failover promotes it as it is, and blocks it if it was found damaged"
 	case c.Ancestry:
 		return found + ": the driver reads all of it, and repairs it or refuses"
 	}

@@ -82,6 +82,8 @@ func fact(r *fsm.Refusal, name string) string {
 	switch {
 	case err != nil || n < 1 || n > len(r.Args):
 		return ""
+	case noun == "causes":
+		return BlockCauses(strings.Split(r.Args[n-1], ","))
 	case list:
 		return "['" + strings.Join(r.Args[n-1:], "', '") + "']"
 	case noun != "" && r.Args[n-1] != "1":

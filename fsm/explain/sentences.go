@@ -9,6 +9,7 @@ import "github.com/lockstep-storage/lockstep/fsm"
 //	{allowed} {any}          the allowed values, as "a", "b" and as a or b
 //	{1}                      the first of its arguments
 //	{1 volume}               a number of volumes
+//	{2 causes}               why a volume is blocked
 //	{3...}                   the third argument and all after it, as a list of Python
 //
 // Double quotes around a name escape the fact like %q. Sentences that begin with a capital
@@ -276,8 +277,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.DataNotRestored:      "the storage does not have its data: it was deleted after the backup that was restored, or its creation had failed",
 	fsm.VolumeElsewhere:      `its newest data are at site "{value}", which is out of reach until a failover to it`,
 	fsm.VolumeNotOpened:      `the driver could not open it at site "{value}"; to try again, type: lockstep failover {1} {value} --mode forced`,
-	fsm.VolumePending:        `its failover is pending until site "{value}" can read its replica, and "lockstep failover {1} {value}" completes it`,
-	fsm.GroupedVolumePending: `its failover is pending until site "{value}" can read its replica, and "lockstep failover {1} {value} --group {2}" completes it`,
+	fsm.VolumePending:        `its failover is pending until site "{value}" can promote its replica, and "lockstep failover {1} {value}" completes it`,
+	fsm.GroupedVolumePending: `its failover is pending until site "{value}" can promote its replica, and "lockstep failover {1} {value} --group {2}" completes it`,
 	fsm.SnapshotAbsent:       `site "{value}" does not have it: it had not been replicated before a failover, or was deleted after the backup that was restored`,
 	fsm.FailureUnknown:       "an operation failed before log format 2 was finalized, which keeps the reason: search the logs of all nodes for its id",
 	fsm.ReimageFailed:        "replacing its data by an image failed",
@@ -387,8 +388,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
-	fsm.VolumeBlocked: "volume {value} is blocked, because a failover to {1} has promoted a replica that was damaged or not confirmed ({2}); " +
-		"to see what an operator can do, type: lockstep volume accept {value}",
+	fsm.VolumeBlocked: "volume {value} is blocked since a failover to {1}, because {2 causes}; " +
+		"an operator can type: lockstep volume accept {value}",
 	fsm.VolumeNotBlocked: "volume {value} is not blocked; to see its status, type: lockstep volume show {value}",
 	fsm.VolumeOfTwoProjects: "volume {value} may have data of both its former and its present owner, so neither can get it: " +
 		"recover its data with \"lockstep lost-writes list {1}\" or from a backup, then delete it",

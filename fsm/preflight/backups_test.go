@@ -39,6 +39,7 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	s.backUp("older", "p", "site-b")
 	s.backUp("right", "operator", "site-b")
 	s.done(fsm.RestoreVolume{ID: "early", BackupID: "older"})
+	s.do(fsm.ConfirmReplicas{Host: hosts[0], Epoch: 1, Site: "site-b", BeganIn: s.state.Index(), Volumes: []string{"early"}})
 	s.backUp("damaged", "p", "site-b")
 	s.do(fsm.ReportBackup{Host: hosts[0], ID: "damaged", Error: "a chunk is missing"})
 	s.backUp("burnt", "p", "default")

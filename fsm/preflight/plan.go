@@ -64,6 +64,7 @@ func (s subject) planChecks() []planCheck {
 		{name: "reach", find: subject.checkReach, needsTarget: true},
 		{name: "replication", find: subject.checkReplication, needsTarget: true},
 		{name: "copies", find: subject.checkCopies, needsTarget: true},
+		{name: "blocked", find: subject.checkBlocked, needsTarget: true},
 		{name: "members", find: subject.checkMembers},
 		{name: planCheckReadiness, find: subject.checkReadiness, needsTarget: true},
 		{name: "volumes", find: subject.checkVolumes, needsTarget: true},
@@ -83,7 +84,7 @@ func (s subject) planChecks() []planCheck {
 	}
 	if s.Completes { // the other checks are about a site that the cluster would leave
 		return slices.DeleteFunc(all, func(c planCheck) bool {
-			return !slices.Contains([]string{"request", "quorum", "reach", "members", planCheckReadiness, "volumes"}, c.name)
+			return !slices.Contains([]string{"request", "quorum", "reach", "blocked", "members", planCheckReadiness, "volumes"}, c.name)
 		})
 	}
 	return slices.DeleteFunc(all, func(c planCheck) bool { return c.needsTarget && !s.knownTarget })

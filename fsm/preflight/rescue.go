@@ -182,6 +182,10 @@ func (r backupFinder) fallback(v *fsm.Volume, scope RescueScope) (_ Fallback, ne
 		return r.afterLoss(v, cmp.Or(site, v.Site)), true
 	}
 
+	if v.Blocked != 0 && !v.Blocked.Has(fsm.CauseRestore) {
+		return r.afterLoss(v, lastSwitch(r.state, v).From), true
+	}
+
 	// The loss of a site tears a restore in two ways: the restore fails, or its last writes are not replicated.
 	restore, failed := r.state.FailedRestore(v)
 	if !failed && v.Follows() {
@@ -191,7 +195,7 @@ func (r backupFinder) fallback(v *fsm.Volume, scope RescueScope) (_ Fallback, ne
 		return Fallback{}, false
 	}
 	last := lastSwitch(r.state, v)
-	if !losesPartOf(&last, restore) {
+	if v.Blocked == 0 && !losesPartOf(&last, restore) {
 		return Fallback{}, false
 	}
 	return r.choose(Fallback{Volume: *v, Torn: true, LostSite: last.From}, r.sourceOf(restore)), true

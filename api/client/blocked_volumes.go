@@ -1,0 +1,47 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+// BlockedVolume is a volume that a failover has promoted from a damaged replica, or from one that may lack a
+// transfer, a restore or a similar change. It is in error until an operator accepts it.
+type BlockedVolume struct {
+	ID     string   `json:"id"`
+	Name   string   `json:"name,omitempty"`
+	Causes []string `json:"causes"` // transfer, offer, damage, restore, reimage, revert, new_key or first_copy
+}
+
+// BlockedVolumes are those of a cluster, or of a failover.
+type BlockedVolumes struct {
+	Count   uint64          `json:"count"`
+	Volumes []BlockedVolume `json:"volumes"` // the first 50
+}
+
+// VolumeBlock says why a volume is blocked, and what accepting it would do.
+type VolumeBlock struct {
+	BlockedVolume
+
+	Cluster   string `json:"cluster"`
+	Site      string `json:"site"`
+	ProjectID string `json:"project_id"` // its present owner
+
+	// Acceptable is false if the volume may have the data of two projects. Otherwise Recipient is the project that
+	// has the volume once it is accepted: the former owner of a transferred volume, and else the present one.
+	Acceptable bool   `json:"acceptable"`
+	Recipient  string `json:"recipient"`
+
+	IntactAt string `json:"intact_at,omitempty"` // a former primary that still has the volume as it was before the failover
+}
+
+// VolumeBlock returns why a volume or a disk of Nova is blocked. It is a conflict if it is not.
+func (c *Client) VolumeBlock(ctx context.Context, id string) (VolumeBlock, error) {
+	return ask[VolumeBlock](ctx, c, request{method: http.MethodGet, path: "/v1/volumes/" + segment(id) + "/block"})
+}
+
+// AcceptVolume makes a blocked volume usable as it is. It is refused if the causes or the recipient have changed.
+func (c *Client) AcceptVolume(ctx context.Context, shown VolumeBlock) error {
+	body := map[string]any{"causes": shown.Causes, "project_id": shown.Recipient}
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/volumes/" + segment(shown.ID) + "/accept", body: body}, nil)
+}
