@@ -36,6 +36,11 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
+	case "watched":
+		program := process.Program{Open: openTested, Sites: sitesOfTested, Stall: stall}
+		if err := program.Serve(context.Background()); err != nil {
+			os.Exit(1)
+		}
 	case "agent":
 		runAgent(os.Args[2], os.Args[3], strings.Join(os.Args[4:], ""))
 	case "garbage":
@@ -163,6 +168,17 @@ func (d *tested) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 			d.note("request")
 			time.Sleep(time.Millisecond)
 		}
+	case "bulk", "checking", "progressing": // outlasts the stall time
+		sign := map[string]func(context.Context){
+			"bulk":        process.ReportAlive,
+			"checking":    func(ctx context.Context) { _ = driverhost.Allowed(ctx) },
+			"progressing": driverhost.ReportProgress,
+		}[id]
+		for end := time.Now().Add(2 * stall); time.Now().Before(end); time.Sleep(stall / 50) {
+			sign(ctx)
+		}
+	case "hang": // like a call to a library that waits for ever
+		select {}
 	case "background":
 		return driverhost.VolumeUpdate{}, d.begin()
 	case "daemon": // starts a process that is not its child

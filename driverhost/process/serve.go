@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/go-plugin"
@@ -51,6 +52,10 @@ type Program struct {
 	Open    Open
 	Sites   Sites
 	Preview Preview // may be nil
+
+	// Stall, unless zero, is the deadline for a library that cannot cancel its calls. The process ends if a call other
+	// than Stats has for so long called none of [driverhost.Allowed], [driverhost.ReportProgress] and [ReportAlive].
+	Stall time.Duration
 }
 
 // Serve is like the function [Serve].

@@ -98,6 +98,8 @@ func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerI
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, status.Error(codes.DeadlineExceeded, err.Error())
 	}
+	ctx, stopWatching := s.watchStall(ctx, lease, info.FullMethod)
+	defer stopWatching()
 	ctx = s.progress.track(ctx, call.GetProgressId())
 	return handle(driverhost.WithFirstTry(ctx, call.GetFirst()), req)
 }
