@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +127,10 @@ func (s *snapshots) attempt(ctx context.Context, work func() error) error {
 
 // keep saves a snapshot if one is due and something has changed, and removes old ones.
 func (s *snapshots) keep(now time.Time) error {
-	if err := cmp.Or(writable.Check(s.Directory), os.MkdirAll(s.Directory, 0o700)); err != nil {
+	if err := writable.Check(s.Directory); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(s.Directory, 0o700); err != nil {
 		return err
 	}
 	state := s.state()

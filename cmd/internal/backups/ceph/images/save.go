@@ -51,7 +51,10 @@ func (j *job) save(ctx context.Context) error {
 		return err
 	}
 	defer opened.release()
-	if err := cmp.Or(opened.checkSize(j.Size), opened.lock()); err != nil {
+	if err := opened.checkSize(j.Size); err != nil {
+		return err
+	}
+	if err := opened.lock(); err != nil {
 		return err
 	}
 	name := fmt.Sprintf("backup.%s.snap.%010d.%06d", j.Place.Owner, j.Time.Unix(), j.Time.Nanosecond()/1000)
@@ -123,7 +126,10 @@ func (s *saving) saveSpan(ctx context.Context, span driverhost.Extent) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(s.image.Flush(), s.writeChecksums(s.sums)); err != nil {
+	if err := s.image.Flush(); err != nil {
+		return err
+	}
+	if err := s.writeChecksums(s.sums); err != nil {
 		return err
 	}
 	return s.mark(span.End())
