@@ -20,7 +20,7 @@ const (
 // The stages into which a failover can put an instance's disks.
 const (
 	DisksLeftBehind     = "left_behind"      // only another site has the current disks
-	DisksPending        = "failover_pending" // a forced failover could not read a replica
+	DisksPending        = "failover_pending" // a forced failover could not promote a replica
 	DisksNotReprotected = "not_reprotected"  // the disks have failed over, and the former primary does not follow yet
 )
 

@@ -368,7 +368,7 @@ func pages[T any](read func(marker string) (page []T, next string, err error)) i
 	}
 }
 
-// PendingVolumes have missed a forced failover because the target could not read their replicas. Another forced
+// PendingVolumes have missed a forced failover because the target could not promote their replicas. Another forced
 // failover to that site completes them, and leaves the other volumes alone.
 type PendingVolumes struct {
 	Site    string         `json:"site"`

@@ -373,7 +373,7 @@ components:
     setup_fault:
       description: A problem of the storage's configuration or capacity that prevents replication to a site, or soon will.
       record:
-        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full`, `unreadable` or `journal_growth`."}
+        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full`, `unreadable`, `rights` or `journal_growth`."}
         backend_id: text
         message: text
         remedy: text
@@ -441,7 +441,7 @@ components:
         missing_steps?: {is: [text], description: A clause for each program that some node cannot start.}
         pending?:
           is: [{record: {site: text, group?: text, count: number, volumes: [failed_volume]}}]
-          description: Volumes that have missed a forced failover because `site` could not read them. Another forced failover to that site completes them, and must name the `group` if there is one. Each entry names the first 50.
+          description: Volumes that have missed a forced failover because `site` could not promote them. Another forced failover to that site completes them, and must name the `group` if there is one. Each entry names the first 50.
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
         setup_faults?: [setup_fault]
         journals?: [journals]

@@ -42,7 +42,7 @@ components:
         selection: disk_selection
         instances: {is: [instance_disks], description: "The first 1000: those with a problem, and then by stage."}
         left_behind: {is: number, description: Only another site has their current disks.}
-        failover_pending: {is: number, description: A forced failover could not read one of their replicas.}
+        failover_pending: {is: number, description: A forced failover could not promote one of their replicas.}
         not_reprotected: {is: number, description: "Their disks have failed over, and the former primary does not follow yet."}
         waiting: number
         flattening: number

@@ -13,7 +13,7 @@ import (
 // namedPending is how many pending volumes a step names.
 const namedPending = 3
 
-// Pending returns the steps that complete the failover of volumes whose replicas were unreadable.
+// Pending returns the steps that complete the failover of volumes whose replicas could not be promoted.
 func Pending(cl client.Cluster) []Step {
 	return pendingSteps(cl, func(p client.PendingVolumes) string { return ": " + namePending(p) })
 }
@@ -36,7 +36,7 @@ func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string)
 		}
 		steps = append(steps, Step{
 			Level: Bad,
-			Problem: fmt.Sprintf("%s could not read %s of %s, whose failover is pending%s",
+			Problem: fmt.Sprintf("%s could not promote %s of %s, whose failover is pending%s",
 				p.Site, explain.Count(p.Count, "volume"), cl.Name, details(p)),
 			Action:  "repair the storage at " + p.Site + ", and complete the failover",
 			Command: command + " --wait",

@@ -100,7 +100,7 @@ func addFailoverEffect(in *client.InstanceDisks, state *fsm.State, cl *fsm.Clust
 	case in.Stage == client.DisksLeftBehind:
 	case v.PendingAt != "":
 		in.Stage = client.DisksPending
-		in.Problem = "the failover could not read a replica at " + v.PendingAt + ": take the next step of `lockstep status`"
+		in.Problem = "the failover could not promote a replica at " + v.PendingAt + ": take the next step of `lockstep status`"
 	case v.Missed(), !v.Replicated && v.Site != cl.ActiveBackendID:
 		in.Stage = client.DisksLeftBehind
 		in.Problem = cmp.Or(v.Disk.Owner.Problem, "a failover has left the disks at another site: see `lockstep protection "+cl.Name+"`")

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -15,6 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // diskBatch is how many instances one [DiskQuestion] names.
@@ -49,6 +51,7 @@ type diskPlanner struct {
 
 	unmeasured int // see [client.DiskPlan]
 
+	state     *fsm.State
 	instances []servers.Server
 	siteOf    map[string]string // by compute host
 	recorded  map[string]client.InstanceDisks
@@ -122,6 +125,7 @@ func (p *diskPlanner) readNova(ctx context.Context, nova servers.Compute, state 
 	if err != nil {
 		return err
 	}
+	p.state = state
 	p.siteOf = hosts.SitesOfHosts(state, p.cluster.Name)
 	listed, _, err := nova.Servers(ctx, time.Time{})
 	p.instances = slices.DeleteFunc(listed, func(s servers.Server) bool {
@@ -266,8 +270,14 @@ func (p *diskPlanner) emptyProjects() []string {
 	return slices.DeleteFunc(slices.Clone(p.selection.Projects), func(project string) bool { return hasInstances[project] })
 }
 
-// warnings names the conditions that select no instance.
+// warnings names the conditions that select no instance, and the selected instances whose disks are not in the pool.
 func (p *diskPlanner) warnings() (all []string) {
+	if outside := p.outsideOfPool(); len(outside) > 0 {
+		const named = 5
+		all = append(all, fmt.Sprintf("nova_pool has no disk of %s with local disks, such as %s, so these stay unprotected: "+
+			"check images_type and images_rbd_pool on their compute hosts, or move their disks to volumes",
+			explain.Count(len(outside), "selected instance"), strings.Join(outside[:min(len(outside), named)], ", ")))
+	}
 	for _, project := range p.emptyProjects() {
 		all = append(all, fmt.Sprintf("project %q has no instance: check its ID with `openstack project list`", web.Cut(project)))
 	}
@@ -277,4 +287,16 @@ func (p *diskPlanner) warnings() (all []string) {
 		all = append(all, fmt.Sprintf("no instance has the property %q: check it, or set it with `openstack server set --property`", web.Cut(byProperty.Property)))
 	}
 	return all
+}
+
+// outsideOfPool names the selected instances that should have a disk in Nova's pool at the active site, but have none.
+func (p *diskPlanner) outsideOfPool() (names []string) {
+	for i := range p.instances {
+		s := &p.instances[i]
+		isOmitted := p.selection.Selects(s.Project, s.Metadata) && p.changeOf(s) == ""
+		if isOmitted && s.Host != "" && s.IsIdle() && s.HasLocalDisk(p.state) {
+			names = append(names, fmt.Sprintf("%s on %s", s.ID, s.Host))
+		}
+	}
+	return names
 }

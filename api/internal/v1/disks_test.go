@@ -156,6 +156,10 @@ func TestTheDryRunOfASelectionNamesItsChangesAndCost(t *testing.T) {
 		t.Errorf("got %+v", plan)
 	}
 
+	if !strings.Contains(fmt.Sprint(plan.Warnings), "no disk of 1 selected instance with local disks, such as diskless on c1") {
+		t.Errorf("got the warnings %q, want the instance whose disks are elsewhere", plan.Warnings)
+	}
+
 	d.storage.Problem = "the pool has no trash"
 	if plan = must(d.api.PlanDisks(t.Context(), apitest.ClusterAA, selection)); plan.Problem != d.storage.Problem || plan.Problems != 2 || plan.Cost != nil {
 		t.Errorf("with a problem of the driver: got %+v", plan)
