@@ -29,7 +29,8 @@ type DiskReplicator interface {
 	ReleaseDisks(ctx context.Context, req DisksRequest) error
 
 	// QuarantineDisks sets the replicated disks of an instance aside, so that Nova does not use them.
-	// They are outdated, but are kept for [Rescuer] and [Discarder].
+	// They are outdated, but are kept for [Rescuer] and [Discarder]. So it does with the named disks
+	// that are not replicated. It returns [ErrBusy] if one of those is in use.
 	QuarantineDisks(ctx context.Context, req DisksRequest) error
 
 	// RemoveResizeSnapshot removes the snapshot that Nova takes of a root disk in a migration. Nova's
@@ -42,7 +43,7 @@ type DiskReplicator interface {
 type DisksRequest struct {
 	Token    Token
 	Instance string   // UUID; empty for ListDisks
-	Names    []string // one disk for FlattenDisk, and all of the instance for ReplicateDisks
+	Names    []string // one disk for FlattenDisk, all of the instance for ReplicateDisks, and any for QuarantineDisks
 
 	// Label is text for ReplicateDisks to store with each disk. A replica that has it also has all earlier writes.
 	Label string

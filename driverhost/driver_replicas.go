@@ -68,6 +68,7 @@ const (
 	SetupPoolFull       SetupFaultCode = "pool_full"        // the site accepts no writes, so no failover can lead there
 	SetupPoolNearlyFull SetupFaultCode = "pool_nearly_full" // only a warning
 	SetupUnreadable     SetupFaultCode = "unreadable"       // the site cannot read some replicas, and [Stats].Replicas cannot say so
+	SetupRights         SetupFaultCode = "rights"           // the driver lacks a permission that a promotion at the site needs
 
 	SetupNovaPool SetupFaultCode = "nova_pool" // the disks of instances cannot be replicated, or not safely
 )

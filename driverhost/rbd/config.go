@@ -64,6 +64,8 @@ type SiteConfig struct {
 	SecretUUID   string `json:"secret_uuid"`   // libvirt's secret with the key of that user; the cluster's fsid if empty
 	ClusterName  string `json:"cluster_name"`  // their name for the cluster; the default is "ceph"
 
+	volumesPool string // only set if Pool is Nova's
+
 	cinder *cinderoptions.Backend // as in [Config]
 }
 

@@ -41,7 +41,7 @@ func (p *pool) openForDeletions(name string) (*pool, error) {
 		io.Destroy()
 		return nil, err
 	}
-	return &pool{naming: p.naming, conn: p.conn, io: io, identity: p.identity, unreadable: p.unreadable, ordinary: p}, nil
+	return &pool{naming: p.naming, conn: p.conn, io: io, identity: p.identity, user: p.user, backend: p.backend, unreadable: p.unreadable, ordinary: p}, nil
 }
 
 // writeRecord changes one of the driver's small objects, even in a full pool.

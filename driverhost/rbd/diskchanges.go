@@ -104,20 +104,11 @@ func (p *pool) cleanUpTrash(ledger drillLedger) error {
 		case ledger[entry.Name] != "":
 			err = rbd.TrashRemove(p.io, entry.Id, true)
 		case wasDrilled(entry.Name) && record.Open: // rbd-mirror purges the replicas itself
-			err = p.dropDrillSnapshotsByID(entry.Id)
+			err = p.dropSnapshotsByID(entry.Id, isDrillSnapshot)
 		}
 		if err != nil && cephCode(err) != codeNotFound {
 			return fmt.Errorf("clean up %s in the trash: %w", entry.Name, err)
 		}
 	}
 	return nil
-}
-
-func (p *pool) dropDrillSnapshotsByID(id string) error {
-	image, err := rbd.OpenImageById(p.io, id, rbd.NoSnapshot)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = image.Close() }()
-	return dropSnapshots(image, isDrillSnapshot)
 }

@@ -3,7 +3,6 @@
 package rbd
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,6 +23,7 @@ const (
 	rollbackKey = "lockstep.disk.rollback" // likewise
 	mirroredKey = "lockstep.disk.mirrored" // when its mirroring was enabled, in RFC 3339
 	resizeKey   = "lockstep.disk.resize"   // removingSnapshot, or a random value from after that removal
+	undoneKey   = "lockstep.disk.undone"   // a planned failover that was undone while the other site did not follow
 )
 
 const (
@@ -52,7 +52,7 @@ func (t *twoPools) FlattenDisk(ctx context.Context, req driverhost.DisksRequest)
 			if err := p.refuseIfFull(siteSpace.blocksData); err != nil {
 				return err
 			}
-			return p.withImage(req.Names[0], func(i *rbd.Image) error { return flatten(ctx, i) })
+			return p.withImage(req.Names[0], func(i *rbd.Image) error { return t.disks.activeSite().explainFlatten(p, i, flatten(ctx, i)) })
 		})
 	})
 	return err
@@ -61,6 +61,9 @@ func (t *twoPools) FlattenDisk(ctx context.Context, req driverhost.DisksRequest)
 // ReplicateDisks implements [driverhost.DiskReplicator].
 func (t *twoPools) ReplicateDisks(ctx context.Context, req driverhost.DisksRequest) (result driverhost.DisksResult, err error) {
 	err = t.changeNovaPool(ctx, req, func(p *pool) error {
+		if err := p.claim(req.Names); err != nil {
+			return err
+		}
 		replicate := withProgress(ctx, func(name string) error { return t.disks.replicateDisk(ctx, p, name, req) })
 		return errors.Join(inParallel(req.Names, replicate)...)
 	})
@@ -68,6 +71,9 @@ func (t *twoPools) ReplicateDisks(ctx context.Context, req driverhost.DisksReque
 		return result, err
 	}
 	err = t.withFollowingTarget(ctx, req, func(target *site, home, replicas *pool) error {
+		if err := replicas.claim(req.Names); err != nil {
+			return err
+		}
 		hasTrash, err := replicas.movesToTrash()
 		if err != nil {
 			return err
@@ -98,12 +104,12 @@ func (t *twoPools) withFollowingTarget(ctx context.Context, req driverhost.Disks
 
 // replicateDisk mirrors and labels a disk, unless an earlier call has done so. Each step may be repeated.
 func (d *Driver) replicateDisk(ctx context.Context, p *pool, name string, req driverhost.DisksRequest) error {
-	disk, err := p.inspectDisk(name)
+	disk, err := p.inspectDisk(ctx, name)
 	switch {
 	case err != nil:
 		return err
-	case !disk.Writable:
-		return fmt.Errorf("%s is a replica that no failover has promoted: %w", name, errStray)
+	case !disk.Writable: // in the roster, it becomes a stray, which an operator can settle
+		return errors.Join(fmt.Errorf("%s is a replica that no failover has promoted: %w", name, errStray), p.addToRoster(roster{name: ""}))
 	case disk.SharedBytes > 0:
 		return fmt.Errorf("%w: %s must be flattened first", driverhost.ErrBusy, name)
 	case disk.Replicated && disk.Label == req.Label:
@@ -150,7 +156,10 @@ func (d *Driver) labelAndMirror(ctx context.Context, p *pool, image *rbd.Image, 
 		return err
 	}
 	if mode == "" {
-		if err := cmp.Or(p.requireImageMode(), image.SetMetadata(mirroredKey, time.Now().UTC().Format(time.RFC3339))); err != nil {
+		if err := p.requireImageMode(); err != nil {
+			return err
+		}
+		if err := image.SetMetadata(mirroredKey, time.Now().UTC().Format(time.RFC3339)); err != nil {
 			return err
 		}
 	}
@@ -166,6 +175,13 @@ func (p *pool) hasLabelledReplica(name, label string, home *pool) bool {
 	if err != nil {
 		return false
 	}
+	undone, err := home.readUndone(name)
+	if err != nil {
+		return false
+	}
+	if own, err := p.readUndone(name); err != nil || own != undone {
+		return false
+	}
 	var arrived bool
 	_ = p.viewImage(name, func(i *rbd.Image) error { // a replica that cannot be read has not arrived
 		info, err := i.GetMirrorImageInfo()
@@ -178,6 +194,15 @@ func (p *pool) hasLabelledReplica(name, label string, home *pool) bool {
 		return err
 	})
 	return arrived
+}
+
+// readUndone returns the value of [undoneKey]. If the sites differ in it, the disk has diverged.
+func (p *pool) readUndone(name string) (failover string, err error) {
+	err = p.viewImage(name, func(i *rbd.Image) error {
+		failover, err = metadataOrEmpty(i, undoneKey)
+		return err
+	})
+	return failover, err
 }
 
 // quarantineLeftovers sets aside the images of an instance at the target that are no replicas. An earlier
@@ -250,8 +275,8 @@ func (t *twoPools) ReleaseDisks(ctx context.Context, req driverhost.DisksRequest
 	})
 }
 
-// QuarantineDisks implements [driverhost.DiskReplicator]. Nova never mirrors an image, so this cannot take one
-// that Nova has just created.
+// QuarantineDisks implements [driverhost.DiskReplicator]. Nova never mirrors an image, so this takes one that
+// Nova has just created only if the request names it.
 func (t *twoPools) QuarantineDisks(ctx context.Context, req driverhost.DisksRequest) error {
 	return t.changeNovaPool(ctx, req, func(p *pool) error {
 		names, err := p.disksOf(req.Instance)
@@ -259,16 +284,42 @@ func (t *twoPools) QuarantineDisks(ctx context.Context, req driverhost.DisksRequ
 			return err
 		}
 		for _, name := range names {
-			info, err := p.readMirrorInfo(name)
-			if err == nil && info.State == rbd.MirrorImageEnabled {
-				_, err = t.disks.quarantine(ctx, p, name)
-			}
-			if err != nil && cephCode(err) != codeNotFound {
+			if err := t.disks.quarantineDisk(ctx, p, name, req.Names); err != nil && cephCode(err) != codeNotFound {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// quarantineDisk sets a disk aside if it is mirrored, or is one of the leftovers.
+func (d *Driver) quarantineDisk(ctx context.Context, p *pool, name string, leftovers []string) error {
+	info, err := p.readMirrorInfo(name)
+	if err != nil {
+		return err
+	}
+	if info.State != rbd.MirrorImageEnabled {
+		if !slices.Contains(leftovers, name) {
+			return nil
+		}
+		if err := p.viewImage(name, refuseWatched); err != nil {
+			return err
+		}
+	}
+	if err := p.claim([]string{name}); err != nil {
+		return err
+	}
+	_, err = d.quarantine(ctx, p, name)
+	return err
+}
+
+// refuseWatched returns [driverhost.ErrBusy] if a client has an image open.
+func refuseWatched(image *rbd.Image) error {
+	watchers, err := image.ListWatchers()
+	if err == nil && len(watchers) > 0 {
+		return fmt.Errorf("%w: the client %s uses %s, which is no replica of the instance's disk: stop that client", driverhost.ErrBusy, watchers[0].Addr, image.GetName())
+	}
+	return err
 }
 
 // RemoveResizeSnapshot implements [driverhost.DiskReplicator]. That the replica lacks the snapshot proves

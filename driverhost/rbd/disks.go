@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ceph/go-ceph/rbd"
 	"github.com/google/uuid"
@@ -44,18 +45,18 @@ func (t *twoPools) ListDisks(ctx context.Context, _ driverhost.DisksRequest) (dr
 
 // InspectDisks implements [driverhost.DiskReplicator].
 func (t *twoPools) InspectDisks(ctx context.Context, req driverhost.DisksRequest) (driverhost.DisksResult, error) {
-	return t.readNovaPool(ctx, func(_ *site, p *pool) (result driverhost.DisksResult, err error) {
+	return t.readNovaPool(ctx, func(s *site, p *pool) (result driverhost.DisksResult, err error) {
 		names, err := p.disksOf(req.Instance)
 		if err != nil {
 			return result, err
 		}
 		for _, name := range names {
-			disk, err := p.inspectDisk(name)
+			disk, err := p.inspectDisk(ctx, name)
 			if cephCode(err) == codeNotFound {
 				continue
 			}
 			if err != nil {
-				return result, explainGlancePool(name, err)
+				return result, s.explainGlancePool(name, err)
 			}
 			result.Disks = append(result.Disks, disk)
 			driverhost.ReportProgress(ctx)
@@ -110,7 +111,7 @@ func (p *pool) disksOf(instance string) ([]string, error) {
 	return filterImages(names, p.isVolume), err
 }
 
-func (p *pool) inspectDisk(name string) (driverhost.InstanceDisk, error) {
+func (p *pool) inspectDisk(ctx context.Context, name string) (driverhost.InstanceDisk, error) {
 	disk := newDisk(name)
 	err := p.viewImage(name, func(i *rbd.Image) error {
 		info, infoErr := i.GetMirrorImageInfo()
@@ -127,7 +128,7 @@ func (p *pool) inspectDisk(name string) (driverhost.InstanceDisk, error) {
 		if disk.Replicated {
 			return nil
 		}
-		return measureDisk(i, &disk)
+		return inBulk(ctx, func() error { return measureDisk(i, &disk) })
 	})
 	return disk, err
 }
@@ -189,6 +190,29 @@ func (p *pool) movesToTrash() (bool, error) {
 	return isSet, nil
 }
 
+// shortestTrashExpiry is the time that an operator needs at least to notice a deleted disk, and to restore it.
+const shortestTrashExpiry = time.Hour
+
+// readTrashExpiry returns for how long no purge removes a deleted image. Ceph's default is zero.
+func (p *pool) readTrashExpiry() (time.Duration, error) {
+	value, err := rbd.GetPoolMetadata(p.io, "conf_"+trashOption+"_expire_seconds")
+	if err != nil && cephCode(err) != codeNotFound {
+		return 0, fmt.Errorf("read %s_expire_seconds: %w", trashOption, err)
+	}
+	seconds, _ := strconv.ParseUint(value, 10, 32) // any other text is zero, and a greater number the greatest
+	return time.Duration(seconds) * time.Second, nil
+}
+
+// trashExpiryFault describes a pool of Nova's whose trash expires too soon.
+func (s *site) trashExpiryFault(expiry time.Duration) driverhost.SetupFault {
+	return driverhost.SetupFault{
+		Code:      driverhost.SetupNovaPool,
+		BackendID: s.id,
+		Message:   fmt.Sprintf("the trash of pool %s at site %s expires after %v, so a purge would remove a disk that Nova has deleted by mistake", s.cfg.Pool, s.id, expiry),
+		Remedy:    fmt.Sprintf("run rbd config pool set %s %s_expire_seconds 86400", s.cfg.Pool, trashOption),
+	}
+}
+
 // trashFault describes a pool of Nova's that lacks [trashOption].
 func (s *site) trashFault() driverhost.SetupFault {
 	return driverhost.SetupFault{
@@ -235,7 +259,10 @@ func (s *site) quarantinedDisks(ctx context.Context) driverhost.Aside {
 		return struct{}{}, s.withPool(ctx, func(p *pool) error {
 			names, err := p.imagesWithPrefix(quarantinePrefix)
 			if err == nil {
-				s.quarantined.Store(new(groupLocations{}.describeQuarantined(filterImages(names, p.isQuarantined))))
+				names, err = p.withoutForeign(filterImages(names, p.isQuarantined))
+			}
+			if err == nil {
+				s.quarantined.Store(new(groupLocations{}.describeQuarantined(names)))
 			}
 			return err
 		})

@@ -31,13 +31,25 @@ func (l drillLedger) has(name string) bool {
 	return listed
 }
 
-func (p *pool) readLedger() (drillLedger, error) { return p.readOmap(ledgerObject) }
+// readLedger omits the copies that other backends have made in Nova's pool.
+func (p *pool) readLedger() (drillLedger, error) {
+	ledger, err := p.readOmap(ledgerObject)
+	if err != nil {
+		return nil, err
+	}
+	claimed, err := p.readClaims()
+	maps.DeleteFunc(ledger, func(_, image string) bool { return !claimed.mayBeOwn(image) })
+	return ledger, err
+}
 
 // addToLedger adds entries and this connection to the ledger, and returns all of it.
 func (p *pool) addToLedger(more drillLedger) (drillLedger, error) {
 	raw := map[string][]byte{fmt.Sprint("client.", p.conn.GetInstanceID()): nil}
 	for name, image := range more {
 		raw[name] = []byte(image)
+	}
+	if err := p.claim(slices.Collect(maps.Values(more))); err != nil {
+		return nil, err
 	}
 	if err := p.io.SetOmap(ledgerObject, raw); err != nil {
 		return nil, fmt.Errorf("note the drill: %w", err)
@@ -125,15 +137,22 @@ func endDrill(ctx context.Context, ledger drillLedger, active, other *pool, req 
 	return nil
 }
 
-// removeFromLedger removes the given entries, and those of all connections.
+// removeFromLedger removes the given entries, and those of all connections unless another backend's drill needs them.
 func (p *pool) removeFromLedger(done drillLedger) error {
-	stored, err := p.readLedger()
+	stored, err := p.readOmap(ledgerObject)
 	if err != nil {
 		return err
 	}
+	_, drilled := drillLedger(stored).copies()
+	own, err := p.withoutForeign(drilled)
+	if err != nil {
+		return err
+	}
+	isShared := len(own) < len(drilled)
+
 	var names []string
 	for name, image := range stored {
-		if image == done[name] { // both are "" for a connection
+		if image == done[name] && (image != "" || !isShared) { // both are "" for a connection
 			names = append(names, name)
 		}
 	}
@@ -244,7 +263,10 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger dri
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if err := cmp.Or(dropSnapshots(i, isDrillSnapshot), ledger.breakDriverLock(i)); err != nil {
+		if err := dropSnapshots(i, isDrillSnapshot); err != nil {
+			return err
+		}
+		if err := ledger.breakDriverLock(i); err != nil {
 			return err
 		}
 		mode, err := modeOf(i)

@@ -13,6 +13,7 @@ import (
 const (
 	codeDenied      = -1   // EPERM
 	codeNotFound    = -2   // ENOENT
+	codeNoAccess    = -13  // EACCES
 	codeBusy        = -16  // EBUSY
 	codeExists      = -17  // EEXIST
 	codeInvalid     = -22  // EINVAL

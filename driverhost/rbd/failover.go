@@ -55,8 +55,11 @@ type poolPromotion struct {
 // A forced failover first tries to fence the old site. If that succeeds, it waits while the last
 // writes arrive. It promotes the remaining images by force. A repeated call finds images that are
 // promoted already, and only verifies that they accept writes. A completion is a forced failover of
-// the volumes that did not answer in an earlier one.
+// the volumes that an earlier one has left pending.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+	if target, isKnown := d.sites[req.Target]; isKnown && req.Completes {
+		target.refreshRights(ctx)
+	}
 	var res driverhost.FailoverResult
 	err := d.withPromotion(ctx, req, func(o *poolPromotion) (err error) {
 		res, err = o.run(ctx)
@@ -132,7 +135,10 @@ func (o *poolPromotion) raiseToken(ctx context.Context) error {
 		}
 		takesOver = begun && r.Token != token
 	})
-	if err != nil || !takesOver {
+	if err != nil {
+		return err
+	}
+	if err := o.p.claim(o.knownImages()); err != nil || !takesOver {
 		return err
 	}
 	return o.blocklistEarlierExecutor(ctx)
@@ -194,7 +200,7 @@ func (o *poolPromotion) blocklistEarlierExecutor(ctx context.Context) error {
 		return err
 	}
 	promoted := primaryNames(images)
-	if o.req.Group != "" {
+	if o.req.Group != "" || o.d.isNovaPool {
 		promoted = only(o.d.imagesOf(o.req.Volumes)).filter(promoted)
 	}
 	promoted = allBut(o.alreadyAtTarget).filter(promoted)
@@ -280,7 +286,7 @@ func (o *poolPromotion) volumeResults(failed map[string]error) []driverhost.Volu
 		_, all[i].RolledBack = o.rolledBack.Load(name)
 		if err := failed[name]; err != nil {
 			all[i].Failed = true
-			all[i].Pending = mayAnswerLater(err)
+			all[i].Pending = !isBeyondRepair(err)
 			all[i].Error = err.Error()
 		}
 	}

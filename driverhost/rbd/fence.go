@@ -27,7 +27,9 @@ func (d *Driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) erro
 		return err
 	}
 	activeThere := d.imagesOfGroupsAt(s.id, req.Volumes)
-	return d.fence(ctx, s, fenceRequest{token: req.Token, wholeBackend: true, images: allBut(activeThere)})
+	return d.fence(ctx, s, fenceRequest{
+		token: req.Token, wholeBackend: true, images: allBut(activeThere), known: d.imagesOf(slices.Concat(req.Volumes, req.Others)),
+	})
 }
 
 // inactiveSite returns the site of a request, which must not be the active one.
@@ -48,6 +50,7 @@ type fenceRequest struct {
 	failover     string // empty if no promotion follows
 	wholeBackend bool   // the backend leaves the site, and not only groups
 	images       imageSet
+	known        []string // the images that the Raft log has for the backend; in Nova's pool, they are claimed
 }
 
 // fence stops the writes to images at a site. An [unreadableError] means that only unreadable images
@@ -67,8 +70,18 @@ func (d *Driver) fence(ctx context.Context, s *site, req fenceRequest) error {
 			return err
 		}
 
+		// Leave the disks of other backends alone, and those that may be theirs.
+		if err := p.claim(req.known); err != nil {
+			return err
+		}
+		claimed, err := p.readClaims()
+		if err != nil {
+			return err
+		}
+		chosen := imageSet(func(name string) bool { return req.images(name) && claimed.isOwn(name) })
+
 		// Find the primary images that answer.
-		images, err := p.readMirroredOrUnreadable(ctx, req.images)
+		images, err := p.readMirroredOrUnreadable(ctx, chosen)
 		if err != nil {
 			return err
 		}
@@ -89,7 +102,7 @@ func (d *Driver) fence(ctx context.Context, s *site, req fenceRequest) error {
 		if err != nil {
 			return err
 		}
-		return p.removeFromRoster(req.images.filter(slices.Collect(maps.Keys(listed)))...)
+		return p.removeFromRoster(chosen.filter(slices.Collect(maps.Keys(listed)))...)
 	})
 }
 

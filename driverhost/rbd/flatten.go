@@ -40,7 +40,7 @@ func flatten(ctx context.Context, image *rbd.Image) error {
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
-	if err := image.Flatten(); err != nil {
+	if err := inBulk(ctx, image.Flatten); err != nil {
 		return fmt.Errorf("copy the data of the parent of %s: %w", image.GetName(), err)
 	}
 	return nil

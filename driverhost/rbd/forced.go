@@ -13,14 +13,15 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 // forcedPasses is how often a forced failover tries an image that does not answer. The second pass
 // catches a placement group that was only peering.
 const forcedPasses = 2
 
-// runForced promotes as many images as it can. An image that does not answer is pending: it stays
-// non-primary at both sites until a later call completes its failover.
+// runForced promotes as many images as it can. Any other is pending until a later call completes its
+// failover, unless it [isBeyondRepair].
 func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverResult, err error) {
 	// Fence the old site if it answers.
 	oldSite, demoted, err := o.fenceOldSite(ctx)
@@ -32,13 +33,10 @@ func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverR
 	}
 
 	// A volume without a replica fails.
-	images, err := o.existingImages()
+	failed := map[string]error{}
+	images, err := o.failAbsent(failed)
 	if err != nil {
 		return res, err
-	}
-	failed := map[string]error{}
-	for _, name := range allBut(images).filter(o.d.imagesOf(o.req.Volumes)) {
-		failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 	}
 
 	// Promote the others. Each further pass tries only those that have not answered.
@@ -60,16 +58,61 @@ func (o *poolPromotion) runForced(ctx context.Context) (res driverhost.FailoverR
 		}
 	}
 
-	for _, name := range images {
-		o.d.log.Warn("image not promoted, because it does not answer", "image", name, "error", failed[name])
+	if err := o.explainFailures(ctx, failed); err != nil {
+		return res, err
 	}
 	res.Volumes = o.volumeResults(failed)
 	return res, driverhost.Allowed(ctx)
 }
 
+// errAbsentReplica means that the target has no image of a volume, or one that is not mirrored.
+var errAbsentReplica = errors.New("it has no replica")
+
+// isBeyondRepair reports whether an error proves that a replica is absent or incomplete. Any other cause may be
+// repaired, so the replica is not given up.
+func isBeyondRepair(err error) bool {
+	return errors.Is(err, errAbsentReplica) || errors.Is(err, replica.ErrIncomplete)
+}
+
+// failAbsent sets the error of each image that the target lacks, and returns the others.
+func (o *poolPromotion) failAbsent(failed map[string]error) (existing []string, err error) {
+	if existing, err = o.existingImages(); err != nil {
+		return nil, err
+	}
+	for _, name := range allBut(existing).filter(o.d.imagesOf(o.req.Volumes)) {
+		failed[name] = fmt.Errorf("%w: site %s has no image %s", errAbsentReplica, o.req.Target, name)
+	}
+	return existing, nil
+}
+
+// explainFailures completes the errors of the images that are not promoted, and prepares their completion.
+func (o *poolPromotion) explainFailures(ctx context.Context, failed map[string]error) error {
+	// ENOENT may also mean a missing pool or parent, so only the pool's directory proves that an image is gone.
+	errs := slices.Collect(maps.Values(failed))
+	if slices.ContainsFunc(errs, func(err error) bool { return cephCode(err) == codeNotFound }) {
+		if _, err := o.failAbsent(failed); err != nil {
+			return err
+		}
+	}
+
+	target := o.d.sites[o.req.Target]
+	target.explainDenials(ctx, failed)
+
+	// A completion through another connection blocklists this one, which ends a request that still runs.
+	if slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, errHung) || errors.Is(err, errStillRunning) }) {
+		target.retire(o.p, nil)
+	}
+	for name, err := range failed {
+		if err != nil && !isBeyondRepair(err) {
+			o.d.log.Warn("image not promoted, so its failover is pending", "image", name, "error", err)
+		}
+	}
+	return nil
+}
+
 // mayAnswerLater reports whether an error only says that Ceph has not answered. The replica may be intact.
 func mayAnswerLater(err error) bool {
-	return isUnanswered(err) || isUnreadable(err) || errors.Is(err, errStillRunning)
+	return isUnanswered(err) || isUnreadable(err) || errors.Is(err, errStillRunning) || errors.Is(err, errHung)
 }
 
 // unforcedStep makes the images writable that need no force, and returns an error for each.
@@ -101,15 +144,29 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutF
 	images = recordAndKeep(images, errs, needsForce)
 
 	// Take the remaining images from rbd-mirror, and promote them by force.
-	if err := o.d.blocklistClients(ctx, o.p, images, atTarget); err != nil && !isUnreadable(err) {
+	if errs, err = o.blocklistAtTarget(ctx, images); err != nil {
 		return err
 	}
+	images = recordAndKeep(images, errs, succeeded)
 	errs = o.forcePromoteAll(ctx, images)
 	interrupted := recordAndKeep(images, errs, isBlocklisted)
 	if len(interrupted) > 0 {
 		return failed[interrupted[0]] // another executor has taken over
 	}
 	return nil
+}
+
+// blocklistAtTarget blocklists the clients of the images. It returns an error for each image for which Ceph has
+// refused that, or one error if the failover cannot continue.
+func (o *poolPromotion) blocklistAtTarget(ctx context.Context, images []string) ([]error, error) {
+	err := o.d.blocklistClients(ctx, o.p, images, atTarget)
+	if err == nil || isUnreadable(err) {
+		return make([]error, len(images)), nil
+	}
+	if isUnanswered(err) || isBlocklisted(err) || driverhost.Allowed(ctx) != nil {
+		return nil, err
+	}
+	return inParallelN(parallelCommits, images, func(name string) error { return o.d.blocklistClients(ctx, o.p, []string{name}, atTarget) }), nil
 }
 
 var errNeedsForce = errors.New("it needs a forced promotion")
@@ -195,11 +252,11 @@ func (o *poolPromotion) closeLatePromotions(ctx context.Context) (driverhost.Old
 		}
 		p.markUnreadable(ctx, replicas, slices.Collect(maps.Keys(replicas)))
 		var late []string
-		for name, replica := range replicas {
-			if replica.primary {
+		for name, image := range replicas {
+			if image.primary {
 				late = append(late, name)
 			}
-			if replica.primary || replica.unreadable != nil || p.wasDemotedIn(name, o.req.ID) {
+			if image.primary || image.unreadable != nil || p.wasDemotedIn(name, o.req.ID) {
 				state = driverhost.OldSiteUnreachable
 			}
 		}

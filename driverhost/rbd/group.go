@@ -115,9 +115,14 @@ func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
 	return o
 }
 
+// knownImages returns the images of all volumes that the request names.
+func (o *poolPromotion) knownImages() []string {
+	return o.d.imagesOf(slices.Concat(o.allVolumes, o.req.Others))
+}
+
 // siteToFence returns what a forced failover fences before it promotes. The site is nil if there is nothing.
 func (o *poolPromotion) siteToFence() (*site, fenceRequest) {
-	req := fenceRequest{token: o.req.Token, failover: o.req.ID}
+	req := fenceRequest{token: o.req.Token, failover: o.req.ID, known: o.knownImages()}
 
 	// A completion fences only its own images.
 	if o.req.Completes {

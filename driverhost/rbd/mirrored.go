@@ -43,6 +43,7 @@ func (p *pool) classes() cls.Reader { return native.Reader(p.io) }
 
 // listMirrored returns the mirrored images of all volumes by name, without saying which are
 // primary. That takes a few requests in all, where librbd's lists take three for each image.
+// In Nova's pool, it omits the disks of other backends.
 func (p *pool) listMirrored() (map[string]mirroredImage, error) {
 	const idPrefix = "id_"
 	directory, err := p.io.GetAllOmapValues(directoryObject, "", idPrefix, listPage)
@@ -64,7 +65,7 @@ func (p *pool) listMirrored() (map[string]mirroredImage, error) {
 			}
 		}
 		if len(page) < listPage {
-			return all, nil
+			return all, omitForeign(p, all)
 		}
 	}
 }

@@ -39,8 +39,12 @@ func isUnreadable(err error) bool {
 }
 
 // poolObjects returns the objects without which no volume of a pool can fail over.
-func poolObjects() []string {
-	return []string{recordObject, directoryObject, cls.MirroringObject, rosterObject, groupsObject, "rbd_info", "rbd_trash"}
+func (p *pool) poolObjects() []string {
+	objects := []string{p.ownName(recordObject), directoryObject, cls.MirroringObject, rosterObject, groupsObject, "rbd_info", "rbd_trash"}
+	if p.isNovaPool {
+		return append(objects, claimsObject)
+	}
+	return objects
 }
 
 // prober looks for unreadable objects in one pool. It connects when it is first used.
@@ -58,10 +62,10 @@ func (r prober) probeImage(ctx context.Context, name string) error {
 	})
 }
 
-// probePool returns an error if one of the [poolObjects] is unreadable.
+// probePool returns an error if one of the [pool.poolObjects] is unreadable.
 func (r prober) probePool(ctx context.Context) error {
 	return r.run(ctx, func(p *pool) error {
-		return cmp.Or(inParallel(poolObjects(), func(object string) error {
+		return cmp.Or(inParallel(p.poolObjects(), func(object string) error {
 			if p.probeObject(object) == nil {
 				return nil
 			}
@@ -85,7 +89,7 @@ func (r prober) run(ctx context.Context, probe func(*pool) error) (finding error
 // confirmUnreadable asks for an object that has timed out again, after another object has answered. So a pause
 // of the whole cluster makes no object unreadable.
 func (r prober) confirmUnreadable(p *pool, object string) error {
-	others := allBut([]string{object}).filter(poolObjects())
+	others := allBut([]string{object}).filter(p.poolObjects())
 	poolAnswers := p.probeObject(others[0]) == nil || p.probeObject(others[1]) == nil
 	if !poolAnswers || p.probeObject(object) == nil {
 		return nil

@@ -4,7 +4,6 @@ package rbd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -56,7 +55,7 @@ func (o *poolPromotion) forcePromoteAll(ctx context.Context, images []string) []
 
 // isTransient reports whether another try may promote an image.
 func isTransient(err error) bool {
-	return cephCode(err) != codeNotFound && !isBlocklisted(err) && !errors.Is(err, replica.ErrIncomplete)
+	return cephCode(err) != codeNotFound && !isBlocklisted(err) && !isDenied(err) && !isBeyondRepair(err)
 }
 
 // prepareForce does what Ceph's forced promotion omits. It frees the exclusive lock, refuses an
@@ -79,6 +78,9 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 
 	if info.Primary {
 		return nil
+	}
+	if info.State != rbd.MirrorImageEnabled && !o.returnsToItsSite(name) {
+		return fmt.Errorf("%w: %s is not mirrored", errAbsentReplica, name)
 	}
 
 	// If an incomplete replica were promoted, a resync would overwrite the only complete image.

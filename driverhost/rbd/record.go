@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// recordObject is the object in a pool that holds its record.
+// recordObject is the object in a pool that holds its record. In Nova's pool, each backend has its own.
 const recordObject = "lockstep"
 
 // maxRecord is more than a record can have, in bytes.
@@ -25,7 +25,7 @@ var errRecordChanged = errors.New("the record of the site has changed")
 // readRecord returns the pool's record, decoded and as stored. Both are empty without a record.
 func (p *pool) readRecord() (r siteRecord, raw []byte, err error) {
 	raw = make([]byte, maxRecord)
-	n, err := p.io.Read(recordObject, raw, 0)
+	n, err := p.io.Read(p.ownName(recordObject), raw, 0)
 	if cephCode(err) == codeNotFound {
 		return siteRecord{}, nil, nil
 	}
@@ -55,7 +55,7 @@ func (p *pool) compareAndSwapRecord(old []byte, r siteRecord) error {
 		op.CmpExt(old, 0)
 	}
 	op.WriteFull(raw)
-	err = op.Operate(p.io, recordObject, evenIfFull)
+	err = op.Operate(p.io, p.ownName(recordObject), evenIfFull)
 	if c := cephCode(err); c == codeExists || c == codeNotFound || c <= codeDiffers {
 		return errRecordChanged
 	}

@@ -45,6 +45,10 @@ func (d *Driver) describeReplication(r replication, faults []driverhost.SetupFau
 	for _, name := range r.images() {
 		image := r.source.images[name]
 		state, problem := r.stateOf(name)
+		if denial := d.sites[r.target].missingRight(name); denial != nil && problem == nil {
+			state = driverhost.ReplicaBroken
+			problem = denial
+		}
 		one := driverhost.ReplicaStats{StorageID: d.storageID(name), BackendID: r.target, State: state, RecoveryPoint: image.recoveryPoint}
 		if state == driverhost.ReplicaReplicating {
 			oldest = earlierTime(oldest, image.recoveryPoint)

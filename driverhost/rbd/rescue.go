@@ -58,9 +58,17 @@ func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []str
 
 	// Refuse while CloseSite or Tend still has to demote an image.
 	siteAwaitsFencing := s != active && view.record.Open
+	var claimed claims
+	err = s.withPool(ctx, func(p *pool) (err error) {
+		claimed, err = p.readClaims()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
 	for name := range view.images {
 		state := view.stateOf(name, completed)
-		if state.primary && !state.expected && (state.listed || siteAwaitsFencing) {
+		if claimed.isOwn(name) && state.primary && !state.expected && (state.listed || siteAwaitsFencing) {
 			return nil, fmt.Errorf("site %s is not closed yet: %s accepts writes: try again in a minute", s.id, name)
 		}
 	}
@@ -75,6 +83,7 @@ func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []str
 		if s == active || err != nil {
 			return err
 		}
+		volumes = filterImages(volumes, claimed.mayBeOwn)
 		hasOwnWrites := inParallel(volumes, func(name string) bool {
 			defer driverhost.ReportProgress(ctx)
 			return view.mayHaveOwnWrites(name, p, home)

@@ -80,6 +80,10 @@ func (d *Driver) resyncRound(ctx context.Context, p *pool, active *site, req dri
 // compareAndResync compares the images of both sites, removes the obsolete ones, and resyncs the others.
 func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
 	began := time.Now()
+	isOwn, err := claimAtBoth(ctx, p, active, d.imagesOf(slices.Concat(req.Volumes, req.Others)))
+	if err != nil {
+		return left, err
+	}
 	oldImages, err := p.readMirrored(ctx) // before those of the active site, which may get new ones
 	if err != nil {
 		return left, err
@@ -96,7 +100,7 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 		return left, err
 	}
 	keep := slices.Concat(primary, volumes, onlyCopies, unknown)
-	if err := d.removeObsolete(ctx, p, active, oldImages, keep); err != nil {
+	if err := d.removeObsolete(ctx, p, active, oldImages, keep, isOwn); err != nil {
 		return left, err
 	}
 
@@ -127,6 +131,20 @@ func (d *Driver) compareAndResync(ctx context.Context, p *pool, active *site, re
 	validFor := min(resyncPlanReuse*time.Since(began), longestResyncPlan)
 	d.resyncPlan.Store(&resyncPlan{token: req.Token, initial: initial, images: volumes, expires: time.Now().Add(validFor)})
 	return left, nil
+}
+
+// claimAtBoth claims the disks of a resync at both sites, and returns which images are the backend's.
+func claimAtBoth(ctx context.Context, old *pool, active *site, known []string) (isOwn imageSet, err error) {
+	err = active.withPool(ctx, func(home *pool) error {
+		for _, p := range []*pool{old, home} {
+			if err := p.claim(known); err != nil {
+				return err
+			}
+		}
+		isOwn, err = claimedAtEither(old, home)
+		return err
+	})
+	return isOwn, err
 }
 
 // initialImages returns the images that existed when the resync began. It waits for no newer ones, which
@@ -192,7 +210,7 @@ func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others
 		if err != nil {
 			return err
 		}
-		record, err := p.io.Stat(recordObject)
+		record, err := p.io.Stat(p.ownName(recordObject))
 		if err != nil {
 			return fmt.Errorf("read the age of the site's record: %w", err)
 		}
@@ -269,19 +287,25 @@ func (d *Driver) resyncDiverged(ctx context.Context, p *pool, all map[string]mir
 	return left, d.requestResync(ctx, p, diverged)
 }
 
-// removeObsolete removes the images that are not in keep from the old site, and then from the active one.
-func (d *Driver) removeObsolete(ctx context.Context, old *pool, active *site, all map[string]mirroredImage, keep []string) error {
-	if err := d.removeDeleted(ctx, old, all, keep); err != nil {
+// removeObsolete removes the backend's images that are not in keep from the old site, and then from the active one.
+func (d *Driver) removeObsolete(ctx context.Context, old *pool, active *site, all map[string]mirroredImage, keep []string, isOwn imageSet) error {
+	own := maps.Clone(all)
+	maps.DeleteFunc(own, func(name string, _ mirroredImage) bool { return !isOwn(name) })
+	if unclaimed := len(all) - len(own); unclaimed > 0 {
+		d.log.Warn("keeping disks that no backend has claimed", "disks", unclaimed)
+	}
+	if err := d.removeDeleted(ctx, old, own, keep); err != nil {
 		return err
 	}
-	return d.removeDeletedAtActive(ctx, active, keep)
+	return d.removeDeletedAtActive(ctx, active, keep, isOwn)
 }
 
 // removeDeletedAtActive removes the images of deleted volumes from the active site. rbd-mirror may have
 // copied them back there, because they were still primary at the old site.
-func (d *Driver) removeDeletedAtActive(ctx context.Context, active *site, keep []string) error {
+func (d *Driver) removeDeletedAtActive(ctx context.Context, active *site, keep []string, isOwn imageSet) error {
+	isKept := only(keep)
 	return active.withPool(ctx, func(p *pool) error {
-		all, err := p.readMirroredIn(ctx, allBut(keep))
+		all, err := p.readMirroredIn(ctx, func(name string) bool { return isOwn(name) && !isKept(name) })
 		if err != nil {
 			return err
 		}

@@ -50,7 +50,14 @@ func (p *pool) omapValues(object string, keys []string) (map[string][]byte, erro
 	}
 }
 
-func (p *pool) readRoster() (roster, error) { return p.readOmap(rosterObject) }
+// readRoster omits the disks of other backends.
+func (p *pool) readRoster() (roster, error) {
+	listed, err := p.readOmap(rosterObject)
+	if err != nil {
+		return nil, err
+	}
+	return listed, omitForeign(p, listed)
+}
 
 func (p *pool) addToRoster(more roster) error {
 	if len(more) == 0 {

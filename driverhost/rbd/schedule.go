@@ -27,6 +27,8 @@ const (
 	scheduleKey = "lockstep.schedule"
 )
 
+var errNoManager = errors.New("ceph-mgr does not answer")
+
 // siteSchedule is the result of the last check of a site's schedules.
 type siteSchedule struct {
 	checked time.Time
@@ -39,7 +41,7 @@ type siteSchedule struct {
 // problem returns why the schedule may be missing, or may not run.
 func (s siteSchedule) problem() error {
 	if !s.runningSince.IsZero() && time.Since(s.runningSince) > operationTimeout {
-		return errors.New("ceph-mgr does not answer")
+		return errNoManager
 	}
 	return s.err
 }
@@ -71,7 +73,9 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 		return last.problem()
 	}
 
-	// A failover does not wait for a manager that is down. A schedule that arrives late does no harm.
+	// Neither a failover nor this call waits long for a manager that is down. A schedule that arrives late does no harm.
+	ctx, cancel := context.WithTimeoutCause(ctx, 2*operationTimeout, errNoManager)
+	defer cancel()
 	_, err := runCancellable(ctx, func() (struct{}, error) {
 		err := s.checkSchedule(target)
 		s.mu.Lock()
@@ -119,9 +123,9 @@ func (p *pool) ensureSchedule(name string, interval time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("list the schedules: %w", err)
 	}
-	own, err := rbd.GetPoolMetadata(p.io, scheduleKey)
-	if err != nil && cephCode(err) != codeNotFound {
-		return fmt.Errorf("read %s: %w", scheduleKey, err)
+	key, own, err := p.readOwnInterval()
+	if err != nil {
+		return err
 	}
 	outdated, _ := replica.ParseInterval(own)
 	if outdated == interval {
@@ -160,7 +164,27 @@ func (p *pool) ensureSchedule(name string, interval time.Duration) error {
 			return fmt.Errorf("remove the schedule of the former RPO target: %w", err)
 		}
 	}
-	return rbd.SetPoolMetadata(p.io, scheduleKey, added)
+	if key != p.ownName(scheduleKey) {
+		if err := rbd.SetPoolMetadata(p.io, key, ""); err != nil {
+			return err
+		}
+	}
+	return rbd.SetPoolMetadata(p.io, p.ownName(scheduleKey), added)
+}
+
+// readOwnInterval returns the interval that this backend may remove, and its key. In Nova's pool each backend has
+// its own key, or it would remove the interval of another. The first to need it takes over that of an earlier release.
+func (p *pool) readOwnInterval() (key, interval string, err error) {
+	for _, key = range []string{p.ownName(scheduleKey), scheduleKey} {
+		interval, err = rbd.GetPoolMetadata(p.io, key)
+		if err == nil {
+			return key, interval, nil
+		}
+		if cephCode(err) != codeNotFound {
+			return "", "", fmt.Errorf("read %s: %w", key, err)
+		}
+	}
+	return p.ownName(scheduleKey), "", nil
 }
 
 // isOftenEnough reports whether a schedule has an interval up to longest, other than the ignored one.

@@ -39,7 +39,7 @@ func Serve(ctx context.Context, parse func(options []byte) (Config, error)) erro
 		}
 		return readBothReports(ctx, sites.volumes, sites.disks), nil
 	}
-	return process.Program{Open: open, Sites: read, Preview: preview}.Serve(ctx)
+	return process.Program{Open: open, Sites: read, Preview: preview, Stall: callStall}.Serve(ctx)
 }
 
 // sharedSites has the sites of this process. The agent reads them every two seconds, so reads use

@@ -26,7 +26,10 @@ type siteSetup struct {
 	mirrorUUID string
 	peers      []*rbd.MirrorPeerSite
 	hasDaemon  bool
-	lacksTrash bool // only of Nova's pool, see [trashOption]
+
+	// Only of Nova's pool, see [trashOption].
+	lacksTrash  bool
+	trashExpiry time.Duration
 }
 
 // monitorViewWithSetup is [site.monitorView], with the set-up of the pool and how full it is.
@@ -74,6 +77,9 @@ func (p *pool) readSetup() (setup siteSetup, err error) {
 			return setup, err
 		}
 		setup.lacksTrash = !hasTrash
+		if setup.trashExpiry, err = p.readTrashExpiry(); err != nil {
+			return setup, err
+		}
 	}
 	setup.mode, err = rbd.GetMirrorMode(p.io)
 	if err != nil || setup.mode == rbd.MirrorModeDisabled {
@@ -100,17 +106,20 @@ func (s siteSetup) hasPeer(other siteSetup, excluded rbd.MirrorPeerDirection) bo
 	})
 }
 
-// setupFaults returns what keeps the site from replicating. It says nothing about an unreachable site.
+// setupFaults returns what keeps the site from replicating. Of a site that cannot be read, it
+// knows only the missing rights.
 func (s *site) setupFaults(own, other siteView) (faults []driverhost.SetupFault) {
 	if own.err != nil {
-		return nil
+		return s.rightsFaults()
 	}
 	add := func(code driverhost.SetupFaultCode, message, remedy string) {
 		faults = append(faults, driverhost.SetupFault{Code: code, BackendID: s.id, Message: message, Remedy: remedy})
 	}
-	faults = own.space.faults(s.id)
+	faults = append(own.space.faults(s.id), s.rightsFaults()...)
 	if own.setup.lacksTrash {
 		faults = append(faults, s.trashFault())
+	} else if s.names.isNovaPool && own.setup.trashExpiry < shortestTrashExpiry {
+		faults = append(faults, s.trashExpiryFault(own.setup.trashExpiry))
 	}
 	if own.setup.mode != rbd.MirrorModeImage {
 		message, remedy := wrongMode(s.cfg.Pool, own.setup.mode)

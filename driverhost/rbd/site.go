@@ -29,6 +29,7 @@ type site struct {
 	names   naming
 	monitor *monitor
 	stalls  stallDetector // of the other site's mirror daemon
+	rights  rightsChecker
 
 	// Only for Nova's pool, see [site.quarantinedDisks].
 	listingQuarantined atomic.Bool
@@ -44,6 +45,7 @@ type site struct {
 	answeredLate time.Time      // when a read of the report last ended too late
 	retired      []*pool        // blocklisted or denied connections; calls may still use them
 	users        sync.WaitGroup // calls that use a connection
+	calls        int            // how many of those are in withPool
 	sampleAfter  string         // the image id after which sampleImages reads
 	contents     siteContents
 	setup        siteSetup
@@ -58,6 +60,9 @@ type pool struct {
 	conn     *rados.Conn
 	io       *rados.IOContext
 	identity string
+	user     string     // of the connection
+	backend  string     // see [backendIn]
+	granted  sync.Map   // its keys are the rights that the connection is known to have
 	breaking sync.Mutex // held while conn breaks locks without a blocklist
 
 	space atomic.Pointer[siteSpace] // as last read; nil before that
@@ -167,7 +172,7 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 		conn.Shutdown()
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	p := &pool{naming: names, conn: conn, unreadable: newUnreadableImages(cfg, names)}
+	p := &pool{naming: names, conn: conn, user: cfg.User, unreadable: newUnreadableImages(cfg, names)}
 	if p.io, err = conn.OpenIOContext(cfg.Pool); err != nil {
 		conn.Shutdown()
 		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)
@@ -178,6 +183,10 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 		return nil, fmt.Errorf("read the identity of the cluster: %w", err)
 	}
 	p.identity = fmt.Sprintf("%s/%d", fsid, p.io.GetPoolID())
+	if p.backend, err = backendIn(conn, cfg); err != nil {
+		p.close()
+		return nil, err
+	}
 	if p.deletions, err = p.openForDeletions(cfg.Pool); err != nil {
 		p.close()
 		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)
@@ -207,14 +216,10 @@ func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	if s.closed {
-		defer s.mu.Unlock()
-		return s.errClosed()
+	if err := s.beginCall(); err != nil {
+		return err
 	}
-	s.users.Add(1)
-	s.mu.Unlock()
-	defer s.users.Done()
+	defer s.endCall()
 	err = do(p)
 	switch cephCode(err) {
 	case codeBlocklisted:
@@ -226,6 +231,28 @@ func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 		}
 	}
 	return withErrno(err)
+}
+
+// beginCall counts a call as a user of the site's connections, until endCall.
+func (s *site) beginCall() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return s.errClosed()
+	}
+	if s.calls >= maxSiteCalls {
+		return fmt.Errorf("site %s: %w", s.id, errTooManyCalls)
+	}
+	s.calls++
+	s.users.Add(1)
+	return nil
+}
+
+func (s *site) endCall() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls--
+	s.users.Done()
 }
 
 // retire makes the next call connect again.

@@ -261,5 +261,5 @@ func (p *pool) askMonitor(command map[string]string, answer any) error {
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(out, answer)
+	return decodeCephJSON(out, answer)
 }

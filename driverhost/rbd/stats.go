@@ -56,6 +56,8 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	stats.SetupFaults = slices.Concat(active.setupFaults(here, there), other.setupFaults(there, here), outgoing.faults(other.id), incoming.faults(active.id))
 	stats.Journals = slices.Concat(here.journals, there.journals)
 
+	active.watchRights(ctx, here)
+	other.watchRights(ctx, there)
 	active.probeReplicas(ctx, here)
 	other.probeReplicas(ctx, there)
 	unreadableThere := other.unreadableReasons(ctx)

@@ -17,10 +17,13 @@ import (
 
 // twoPools is the driver of a backend that also replicates Nova's disks. It has one [Driver] for the pool of
 // the volumes, and one for Nova's pool. Both get the same tokens. This file divides the calls between them.
+//
+// A method of Driver that twoPools lacks skips Nova's pool. TestEachCallSaysWhetherItConcernsNovasPool lists those.
 type twoPools struct {
 	*Driver // of the volumes
 
-	disks *Driver
+	disks   *Driver
+	cleanup diskCleanup
 
 	mu            sync.Mutex
 	disksPromoted plannedPromotion
@@ -73,6 +76,7 @@ func (c Config) forDisks() Config {
 	disks := Config{Sites: map[string]SiteConfig{}, Mirroring: c.Mirroring, isNovaPool: true}
 	for id, s := range c.Sites {
 		if s.NovaPool != "" {
+			s.volumesPool = s.Pool
 			s.Pool = s.NovaPool
 			disks.Sites[id] = s
 		}
@@ -161,7 +165,7 @@ func (t *twoPools) FailoverCompleted(ctx context.Context, req driverhost.Failove
 
 // Tend implements [driverhost.Tender].
 func (t *twoPools) Tend(ctx context.Context, req driverhost.TendRequest) error {
-	disksErr := errors.Join(t.disks.backfillRoster(ctx), t.disks.tendSchedules(ctx, req.RPOTarget))
+	disksErr := errors.Join(t.disks.backfillRoster(ctx), t.disks.tendSchedules(ctx, req.RPOTarget), t.cleanUpDeletedDisks(ctx, req.Token))
 	return errors.Join(t.Driver.Tend(ctx, req), inNovaPool(disksErr))
 }
 

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ceph/go-ceph/rbd"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -150,10 +152,17 @@ func (t *twoPools) plannedFailover(ctx context.Context, forVolumes, forDisks dri
 	}
 
 	undoErr := t.disks.withPromotion(ctx, forDisks, func(o *poolPromotion) error {
-		if err := o.awaitReversal(ctx); err != nil {
-			t.log.Warn("old site does not follow the promoted disks, so rbd-mirror may report a split brain", "error", err)
+		images := o.d.imagesOf(o.req.Volumes)
+		if diverging, cause := o.awaitReversal(ctx); cause != nil {
+			// The old site has all data. With this key, ReplicateDisks does not accept the images here as its replicas.
+			markUndone := func(i *rbd.Image) error { return i.SetMetadata(undoneKey, o.req.ID) }
+			if err := o.p.forEachPrimary(ctx, diverging, markUndone); err != nil {
+				return err
+			}
+			err = fmt.Errorf("%w; site %s has not followed the promotion of %d of Nova's disks, which are unprotected until they are copied again: "+
+				"check rbd-mirror there, and see lockstep protection", err, o.req.From, len(diverging))
 		}
-		return o.undoPlanned(ctx, o.d.imagesOf(o.req.Volumes))
+		return o.undoPlanned(ctx, images)
 	})
 	if undoErr != nil {
 		return volumes, errors.New("outcome unknown: " + errors.Join(err, inNovaPool(undoErr)).Error())
@@ -163,19 +172,19 @@ func (t *twoPools) plannedFailover(ctx context.Context, forVolumes, forDisks dri
 
 // awaitReversal waits until the old site follows the promoted images. If it were reopened without having seen
 // their promotion, the two sites would diverge. It sends a mark of its own, because the old site has the failover's.
-func (o *poolPromotion) awaitReversal(ctx context.Context) error {
+// It returns the images that the old site may not follow, and why.
+func (o *poolPromotion) awaitReversal(ctx context.Context) (diverging []string, err error) {
+	images := o.d.imagesOf(slices.DeleteFunc(slices.Clone(o.req.Volumes), func(v driverhost.Volume) bool { return v.Missed }))
 	from, err := o.d.site(o.req.From)
 	if err != nil {
-		return err
+		return images, err
 	}
-	images := o.d.imagesOf(slices.DeleteFunc(slices.Clone(o.req.Volumes), func(v driverhost.Volume) bool { return v.Missed }))
 	req := driverhost.DemoteRequest{Token: o.req.Token, ID: o.req.ID + "-undone"}
 	back := switchover{d: o.d, req: req, from: o.d.sites[o.req.Target], target: from}
 	if err := back.sendMarks(ctx, images); err != nil {
-		return err
+		return images, err
 	}
-	_, err = back.awaitMarks(ctx, images, dataStall)
-	return err
+	return back.awaitMarks(ctx, images, dataStall)
 }
 
 // promoteDisksOnce spares the repeated calls of one attempt the work on disks that are promoted already.

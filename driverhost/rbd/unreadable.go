@@ -27,10 +27,10 @@ const (
 	imagesPerSweep = 50
 )
 
-// wholePool takes the place of an image's name in the finding about the [poolObjects].
+// wholePool takes the place of an image's name in the finding about the [pool.poolObjects].
 const wholePool = ""
 
-var errStillRunning = errors.New("an earlier request for the image has not ended")
+var errStillRunning = errors.New("an earlier request for the image has not ended: see ceph health detail")
 
 // unreadableImages keeps the images of a pool that do not answer from holding up the others. librbd
 // cannot cancel a request, and each one would take [operationTimeout].
@@ -189,8 +189,8 @@ func (u *unreadableImages) close() (idle bool) {
 	return len(u.running) == 0
 }
 
-// unlessUnreadable returns the result of work on an image, or an [unreadableError]. In that case the work
-// is abandoned: its context ends, but a request that it has sent may still take effect.
+// unlessUnreadable returns the result of work on an image, an [unreadableError], or [errHung]. In the latter
+// cases the work is abandoned: its context ends, but a request that it has sent may still take effect.
 func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work func(context.Context) (T, error)) (T, error) {
 	var none T
 	if err := p.unreadable.lastFinding(ctx, name); err != nil {
@@ -201,7 +201,7 @@ func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work fun
 		err   error
 	}
 	done := make(chan result, 1)
-	workCtx, abandon := context.WithCancel(ctx)
+	workCtx, abandon := driverhost.WithProgressTimeout(ctx, imageStall)
 	defer abandon()
 	p.unreadable.addRunning(name, 1)
 	go func() {
@@ -218,6 +218,9 @@ func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work fun
 		// The probe outlasts a caller that gives up, so that the next one need not wait.
 		if err := p.unreadable.probe(context.WithoutCancel(ctx), name); err != nil {
 			return none, err
+		}
+		if ctx.Err() == nil && workCtx.Err() != nil {
+			return none, errHung
 		}
 	}
 }

@@ -28,13 +28,15 @@ func (p *pool) listVolumes() ([]string, error) {
 }
 
 // listImages returns the names of the volumes' images, and those of the quarantined images, both in order.
+// The latter omit those of other backends.
 func (p *pool) listImages() (volumes, quarantined []string, err error) {
 	names, err := rbd.GetImageNames(p.io)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the images: %w", err)
 	}
 	slices.Sort(names)
-	return filterImages(names, p.isVolume), filterImages(names, p.isQuarantined), nil
+	quarantined, err = p.withoutForeign(filterImages(names, p.isQuarantined))
+	return filterImages(names, p.isVolume), quarantined, err
 }
 
 // withImage opens an image for writing, and closes it after do. It refuses a full pool, where librbd would
@@ -204,7 +206,7 @@ func (p *pool) isUnpromotedReplica(name string) bool {
 // removeImage removes an image. It tries again while a client uses the image, until the time is up.
 func (p *pool) removeImage(ctx context.Context, name string, within time.Duration) error {
 	return retry(ctx, within, func() (bool, error) {
-		err := rbd.RemoveImage(cmp.Or(p.deletions, p).io, name)
+		err := inBulk(ctx, func() error { return rbd.RemoveImage(cmp.Or(p.deletions, p).io, name) })
 		return cephCode(err) == codeBusy, err
 	})
 }

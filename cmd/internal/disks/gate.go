@@ -33,24 +33,27 @@ func (g *Gate) PrepareDisks(ctx context.Context, move servers.DiskMove) error {
 		return err
 	}
 
+	found, err := storage.InspectDisks(ctx, req)
+	if err != nil {
+		return fmt.Errorf("check the disks of the instance: %w", err)
+	}
+	everyImage := req
+	everyImage.Names = namesOf(found.Disks) //mutant:leftover-used-as-a-blank-disk
+
 	// A shelved instance has no disks, so Nova must find none.
 	if move.Action == servers.Unshelve {
-		return storage.QuarantineDisks(ctx, req)
+		return storage.QuarantineDisks(ctx, everyImage)
 	}
 
 	generation, err := servers.ReadDiskGeneration(ctx, g.Nova, move.Server)
 	if err != nil {
 		return err
 	}
-	found, err := storage.InspectDisks(ctx, req)
-	if err != nil {
-		return fmt.Errorf("check the disks of the instance: %w", err)
-	}
 	problem := checkSet(cl.ActiveBackendID, found.Disks, generation.ID)
 	switch {
 	case problem == nil, problem.Outdated && move.Consent == servers.AcceptsOutdatedDisks:
 	case move.Consent == servers.AcceptsBlankDisks:
-		return storage.QuarantineDisks(ctx, req) // or Nova would mix them with the disks that it creates
+		return storage.QuarantineDisks(ctx, everyImage) // or Nova would mix them with the disks that it creates
 	default:
 		return problem
 	}

@@ -227,7 +227,7 @@ func (s storage) ReleaseDisks(ctx context.Context, req request) error {
 
 func (s storage) QuarantineDisks(ctx context.Context, req request) error {
 	_, err := s.call(ctx, "quarantine "+req.Instance, func(d driver) (result, error) {
-		if d.quarantine(req.Instance) > 0 {
+		if d.quarantine(req.Instance, req.Names) > 0 {
 			s.cloud.notef("%s: disks are set aside", req.Instance)
 			s.cloud.count("quarantine")
 		}

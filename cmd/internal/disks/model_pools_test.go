@@ -170,9 +170,9 @@ func (d driver) release(instance string) {
 }
 
 // quarantine deletes, because Nova no longer finds an image that is set aside.
-func (d driver) quarantine(instance string) (count int) {
+func (d driver) quarantine(instance string, leftovers []string) (count int) {
 	for _, name := range d.home.namesOf(instance) {
-		if d.home[name].mirror != 0 {
+		if d.home[name].mirror != 0 || slices.Contains(leftovers, name) {
 			delete(d.home, name)
 			count++
 		}

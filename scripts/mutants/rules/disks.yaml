@@ -105,3 +105,9 @@
   rule: a report about disks counts only in the epoch in which the driver was asked
   new: 'if !ok {'
   tests: [./fsm NoReportAboutDisks]
+
+- name: leftover-used-as-a-blank-disk
+  guarantee: G25
+  rule: an instance that accepts blank disks does not start on an unmirrored image of its name
+  new: 'everyImage.Names = nil'
+  tests: [./cmd/internal/disks ALeftoverImage]
