@@ -52,6 +52,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	next.DamageRisk = s.DamageRiskOf(f)
 	next.AttachedClients = s.countWriters(f)
 	next.noteChangedSnapshots(s.promoteChangedSnapshots(f.Cluster, f.Group, f.Target, m))
+	uncompared := s.uncomparedAtTarget(f)
 	next.endAttempt(AttemptSwitched, nil, m)
 
 	// The results of all volumes become visible together with the new epoch (G6).
@@ -71,6 +72,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	s.switchTo(next, cl, m)
 	s.putCluster(cl, m)
 	next.noteBlocked(s.blockMovedVolumes(doubtful, f.Mode, m))
+	s.closeUncomparedSnapshots(f, uncompared, m)
 	s.putFailover(next, m)
 	return nil
 }

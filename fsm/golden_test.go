@@ -78,6 +78,9 @@ func (l *log) everything(format uint8) {
 	}
 	if format > 5 {
 		l.verifies()
+		if format > 6 {
+			l.comparesChanges()
+		}
 		l.repeatsDeletions()
 		l.amendsARun()
 		l.locksRetention()

@@ -69,6 +69,7 @@ func bounds() map[string]int {
 		"ProviderAuth": 4096, "ProviderData": 4096, "InitiatorData": 4096, "Info": fsm.MaxSealed,
 		"RequestVerification.Volumes": fsm.MaxVerified, "ReportVerification.Reports": fsm.MaxVerified,
 		"ReportChangedSnapshots.Snapshots": fsm.MaxVerified, "VerificationReport.Error": 255,
+		"ReportEqualSnapshots.Snapshots": fsm.MaxVerified, "ReportComparedChanges.Exceptions": fsm.MaxVerified,
 		"Reference": fsm.MaxReference, "API": 510, "Connector": fsm.MaxConnector,
 		"Results": fsm.MaxStagedResults, "Groups": fsm.MaxStagedResults, "Volumes": fsm.MaxStagedResults, "ReportFound.Snapshots": fsm.MaxStagedResults,
 		"EndOperation.Snapshots": fsm.MaxGroupVolumes, "Copies": fsm.MaxGroupVolumes, "Capabilities": fsm.MaxCapabilities, "Property.Value": 64 << 10, "Why": 4096,

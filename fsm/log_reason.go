@@ -497,6 +497,7 @@ const (
 	BlockNotAsShown      Reason = "block_not_as_shown"
 	SiteHasIntactCopy    Reason = "site_has_intact_copy"
 	SnapshotBlocked      Reason = "snapshot_blocked"
+	SnapshotUncompared   Reason = "snapshot_uncompared"
 
 	// The disks that Nova keeps itself.
 	CannotReplicateDisks Reason = "cannot_replicate_disks"

@@ -41,6 +41,8 @@ type Abilities struct {
 
 	Verify bool `cbor:"18,keyasint,omitempty" json:",omitempty" since:"6"` // its driver compares replicas in the background
 	Disks  bool `cbor:"19,keyasint,omitempty" json:",omitempty" since:"6"` // its driver replicates the disks that Nova keeps itself
+
+	AtRisk bool `cbor:"30,keyasint,omitempty" json:",omitempty" since:"7"` // replication can damage the changed data of some volumes
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -81,7 +83,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
 		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify &&
-		a.Disks == b.Disks
+		a.Disks == b.Disks && a.AtRisk == b.AtRisk
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -103,6 +105,9 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 	}
 	if c.Abilities.Verify {
 		s.beginVerification(svc.ClusterName(), m)
+	}
+	if c.Abilities.AtRisk {
+		s.editClusterVerification(svc.ClusterName(), func(v *ClusterVerification) { v.AtRisk = true })
 	}
 	return nil
 }

@@ -14,6 +14,10 @@ const (
 	defaultVerificationRate = 32 << 20
 	minVerificationRate     = 1 << 20
 	maxVerificationRate     = 1 << 40
+
+	// The default rate grows with the cluster. A full pass then takes four days, if nothing else needs the rate.
+	ratePerTiB           = 3 << 20
+	ratePerReplicaAtRisk = 32 << 10 // pays for the requests of each pass over its changes
 )
 
 // VerificationPolicy says how a cluster compares its replicas with their volumes in the background.
@@ -30,6 +34,32 @@ func (p VerificationPolicy) TimeFor(bytes int64) time.Duration {
 	return time.Duration(min(seconds, longest.Seconds()) * float64(time.Second))
 }
 
+// VerificationLoad is how much a cluster has to verify.
+type VerificationLoad struct {
+	Allocated int64 // bytes of all replicas, as far as they are measured
+	AtRisk    int   // replicas that replication can damage
+}
+
+// VerificationPolicyFor returns the policy of a cluster. Unless an operator has set the rate, it follows the load.
+func (s *State) VerificationPolicyFor(cluster string, load VerificationLoad) VerificationPolicy {
+	policy := s.ClusterVerification(cluster).Policy
+	if stored, _ := deref(s.clusterVerifications.Get(cluster)); stored.Policy.Rate == 0 {
+		needed := (load.Allocated>>30)*ratePerTiB>>10 + int64(load.AtRisk)*ratePerReplicaAtRisk
+		policy.Rate = min(max(policy.Rate, needed), maxVerificationRate)
+	}
+	return policy
+}
+
+// AtRiskInterval returns how often changes are compared if replication can damage them.
+func (p VerificationPolicy) AtRiskInterval() time.Duration { return min(3*time.Minute, p.Period/10) }
+
+// ChangeInterval returns how often other changes are compared: every hour, and in a large cluster one hour less
+// often for each 2 TiB, but at least every 6 hours. A driver may have to ask about all data to find those changes.
+func (p VerificationPolicy) ChangeInterval(load VerificationLoad) time.Duration {
+	hours := min(1+load.Allocated/(2<<40), 6)
+	return min(time.Duration(hours)*time.Hour, p.Period/4)
+}
+
 // ClusterVerification has the settings and the totals of a cluster's background verification.
 type ClusterVerification struct {
 	Cluster string             `cbor:"1,keyasint"`
@@ -43,7 +73,13 @@ type ClusterVerification struct {
 	Repairs       uint64 `cbor:"6,keyasint,omitempty"`
 	RepairedBytes int64  `cbor:"7,keyasint,omitempty"`
 
-	AtRisk bool `cbor:"8,keyasint,omitempty"` // the driver has reported [VerificationReport].AtRisk for some volume
+	AtRisk bool `cbor:"8,keyasint,omitempty"` // a member has reported that replication can damage some volume
+
+	Changes *ComparedChanges `cbor:"9,keyasint,omitempty" json:",omitempty" since:"7"`
+
+	// The log index and the target of the last forced switch, if the cluster is AtRisk.
+	ForcedIn uint64 `cbor:"10,keyasint,omitempty" json:",omitempty" since:"7"`
+	ForcedTo string `cbor:"11,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 type clusterVerificationTable struct {
@@ -63,6 +99,7 @@ func (s *State) putClusterVerification(v *ClusterVerification) {
 }
 
 // ClusterVerification returns that of a cluster. Its policy has the defaults until an operator sets it.
+// For the rate, see [State.VerificationPolicyFor].
 func (s *State) ClusterVerification(cluster string) ClusterVerification {
 	v, _ := deref(s.clusterVerifications.Get(cluster))
 	v.Cluster = cluster

@@ -216,6 +216,8 @@ var commands = [...]declaration{
 	193: bounded(theService[ConfirmReplicas]).since(7),
 	194: bounded(aUser[AcceptVolume]).since(7),
 	195: bounded(aUser[RecordWriteAccess]).since(7),
+	196: bounded(theService[ReportComparedChanges]).since(7),
+	197: bounded(theService[ReportEqualSnapshots]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -6,7 +6,7 @@ import (
 )
 
 // ChangedSnapshot is the finding that the replica of a snapshot has other bytes than the snapshot, and
-// cannot be repaired. A failover that promotes the replica adds a [Failure] of the snapshot, which its
+// cannot be repaired. A failover that promotes the replica puts the snapshot into error, with a [Failure] that its
 // owner sees as a message. The finding stays, and is then about the volume's own site. While it does, a
 // replica that differs is the intact snapshot, and a failback to that replica ends the failure.
 type ChangedSnapshot struct {
@@ -20,12 +20,17 @@ func (c *ChangedSnapshot) key() string { return childKey(c.VolumeID, childKey(c.
 
 type changedSnapshotTable struct {
 	changedSnapshots tree[string, *ChangedSnapshot] // volume id/snapshot id/backend id
+
+	comparedSnapshots tree[string, *comparedSnapshot] // snapshot id
 }
 
-func (t *changedSnapshotTable) copyFrom(s *State) { t.changedSnapshots = copyOf(s.changedSnapshots) }
+func (t *changedSnapshotTable) copyFrom(s *State) {
+	t.changedSnapshots = copyOf(s.changedSnapshots)
+	t.comparedSnapshots = copyOf(s.comparedSnapshots)
+}
 
 func (t *changedSnapshotTable) sections(s *State) []section {
-	return []section{sectionOf(72, t.changedSnapshots, s.putChangedSnapshot)}
+	return []section{sectionOf(72, t.changedSnapshots, s.putChangedSnapshot), sectionOf(85, t.comparedSnapshots, s.putComparedSnapshot)}
 }
 
 func (s *State) putChangedSnapshot(c *ChangedSnapshot) { s.changedSnapshots.Set(c.key(), c) }
@@ -108,11 +113,11 @@ func (s *State) promoteChangedSnapshots(cluster, group, site string, m Meta) (id
 			s.changedSnapshots.Delete(c.key())
 			if f, failed := s.failureOf(c.VolumeID, c.SnapshotID); failed && f.IsChangedSnapshot() {
 				s.forgetFailure(c.VolumeID, c.SnapshotID)
+				s.replaceSnapshotStatus(c.SnapshotID, StatusError, StatusAvailable, m)
 			}
 			continue
 		}
-		why := refuseField(ErrConflict, SnapshotChanged, "site", site)
-		s.addFailure(&Failure{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Why: why}, m)
+		s.closeSnapshot(c.SnapshotID, refuseField(ErrConflict, SnapshotChanged, "site", site), m)
 		ids = append(ids, c.SnapshotID)
 	}
 	return ids

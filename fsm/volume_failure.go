@@ -114,7 +114,7 @@ func (c DismissFailure) apply(s *State, _ Meta) error { //nolint:unparam // as e
 
 // Refusal returns the failure as a refusal that names the operation. Its cause is the reason.
 func (f *Failure) Refusal() *Refusal {
-	if f.Kind == OpReceiveVolume || f.IsChangedSnapshot() { // these reasons say all
+	if f.Kind == OpReceiveVolume || f.IsChangedSnapshot() || f.IsUncomparedSnapshot() { // these reasons say all
 		return f.Why
 	}
 	return refuse(ErrConflict, cmp.Or(f.Kind.rules().failure, OperationFailed)).because(f.Why)

@@ -237,6 +237,7 @@ func (s *State) dropSnapshot(sn *Snapshot) {
 	s.tellGone(ofSnapshot, sn.ID)
 	s.leaveGroupSnapshot(sn)
 	s.dropChangedSnapshots(sn.VolumeID, func(c *ChangedSnapshot) bool { return c.SnapshotID == sn.ID })
+	s.comparedSnapshots.Delete(sn.ID)
 	s.removeSnapshot(sn)
 }
 

@@ -66,13 +66,15 @@ func (l *log) verifies() {
 func (g *generator) verification(s *fsm.State) fsm.Command {
 	cl, _ := s.Cluster(dev)
 	report := fsm.VerificationReport{
-		VolumeID: g.volumeOf(s), Site: g.target(), Ended: g.odds(2), Problem: pick(g, "", "", "differs"),
+		VolumeID: g.volumeOf(s), Site: g.target(), Ended: g.odds(2), Problem: pick(g, "", "", "differs"), AtRisk: g.odds(2),
 		Pass: fsm.VerificationPass{BeganIn: s.Index()},
 	}
 	return pick(g, canVerify(g.host()),
 		fsm.Command(fsm.SetVerification{Cluster: g.clusterName(), Enabled: new(!g.odds(4))}),
 		fsm.Command(fsm.RequestVerification{Cluster: dev, Volumes: pick(g, nil, []string{report.VolumeID}), TrustVolumes: g.odds(2)}),
 		fsm.Command(fsm.ReportVerification{Host: g.host(), Epoch: g.off(cl.Epoch), Reports: []fsm.VerificationReport{report}}),
+		fsm.Command(fsm.ReportComparedChanges{Host: g.host(), Epoch: g.off(cl.Epoch), AllAge: time.Minute}),
+		fsm.Command(fsm.ReportEqualSnapshots{Host: g.host(), Epoch: cl.Epoch, Site: g.target(), Snapshots: []string{g.snap()}}),
 		fsm.Command(fsm.ReportChangedSnapshots{Host: g.host(), Epoch: cl.Epoch, Site: g.target(), Snapshots: []string{g.snap()}}))
 }
 
@@ -230,6 +232,7 @@ func TestAFailbackToTheIntactSnapshotEndsItsMessage(t *testing.T) {
 	l.failsOver("back", "default")
 	equal(t, "snapshots that the failback has changed", l.failover("back").ChangedSnapshotCount, 0)
 	equal(t, "messages", len(slices.Collect(l.s.PromotedChangedSnapshots(dev))), 0)
+	equal(t, "the status", l.statusOfSnapshot("s"), fsm.StatusAvailable)
 	equal(t, "damaged snapshots at site-b", damagedAt("site-b"), 1)
 }
 

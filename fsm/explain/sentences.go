@@ -384,7 +384,10 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.NoReplicaToVerify: "volume {value} has no replica in cluster {1} that could be verified; to see why, type: lockstep protection --search {value}",
 	fsm.ReplicaDiffers: "the replica of volume {2} at {value} differs from the volume, and the driver cannot repair it in a failover: " +
 		"copy it again at the storage, then type: lockstep cluster verification start {1} {2} --wait",
-	fsm.SnapshotChanged:   "its data changed in the failover to {value}, because replication had damaged its replica: check what is restored from it",
+	fsm.SnapshotChanged: "its data changed in the failover to {value}, because replication had damaged its replica: check what is restored from it",
+
+	fsm.SnapshotUncompared: "the forced failover to {value} has promoted it before its replica was compared, and replication may have damaged it: " +
+		"delete it, or accept it by resetting its status to available",
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",

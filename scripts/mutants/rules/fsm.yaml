@@ -1381,6 +1381,18 @@
   new: 'status.MayRepair = sourceFaulty || !sourceFaulty'
   tests: ['./fsm G17_APromotedFaultyReplica']
 
+- name: new-replica-counts-as-compared
+  guarantee: trust
+  rule: the record of compared changes does not cover a replica that is newer than it
+  new: 'if record == nil {'
+  tests: ['./fsm OneEntrySaysUntilWhen']
+
+- name: uncompared-snapshot-stays-available
+  guarantee: G17
+  rule: a forced failover hands out no snapshot that replication may have damaged unnoticed
+  new: '_ = id'
+  tests: ['./fsm HandsOutOnlySnapshots']
+
 - name: drill-outlives-two-failovers
   guarantee: trust
   rule: a drill counts only until the next switch

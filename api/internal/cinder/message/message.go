@@ -63,6 +63,9 @@ func (m message) event() (id, text string) {
 	if m.IsChangedSnapshot() {
 		return changedSnapshotEvent, changedSnapshotText
 	}
+	if m.IsUncomparedSnapshot() {
+		return uncomparedSnapshotEvent, uncomparedSnapshotText
+	}
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
 		if m.Why.Reason == fsm.NoValidBackend || m.Why.Reason == fsm.PoolsFilled {
