@@ -49,7 +49,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	next.SwitchedAt = m.At
 	next.Error = nil
 	next.Recovery = c.Recovery
-	next.DamageRisk = s.DamageRiskOf(f)
+	s.recordDamageRisk(next)
 	next.AttachedClients = s.countWriters(f)
 	next.noteChangedSnapshots(s.promoteChangedSnapshots(f.Cluster, f.Group, f.Target, m))
 	uncompared := s.uncomparedAtTarget(f)

@@ -78,6 +78,7 @@ const (
 	keepsDiskFindings rule = 7 // a finding about a disk's replica outlasts a resize
 	blocksVolumes     rule = 7 // G26; see volume_divergence.go
 	asksAboutWriters  rule = 7 // see failover_writers.go; before, only [State.Screen] asks for consent
+	namesUnverified   rule = 7 // see [UnverifiedChanges]
 )
 
 // has reports whether a rule applies.

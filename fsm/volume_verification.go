@@ -46,6 +46,8 @@ type volumeVerification struct {
 
 	// NotAtRisk says that the driver has compared the volume, and has not reported [VerificationReport].AtRisk.
 	NotAtRisk bool `cbor:"6,keyasint,omitempty"`
+
+	Unverified UnverifiedChanges `cbor:"20,keyasint,omitzero" json:",omitzero" since:"7"`
 }
 
 type verificationTable struct {

@@ -57,6 +57,9 @@ type Failover struct {
 
 	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
 
+	// Unverified has the first of [Client.UnverifiedVolumes]. Lists leave it out.
+	Unverified []UnverifiedVolume `json:"unverified_volumes,omitempty"`
+
 	// AttachedClients counts the clients that a planned failover has not stopped. What they wrote during
 	// the switch, or afterwards, is not in the volumes.
 	AttachedClients uint64 `json:"attached_clients,omitempty"`

@@ -1,6 +1,11 @@
 package client
 
-import "time"
+import (
+	"context"
+	"iter"
+	"net/http"
+	"time"
+)
 
 // ReplicaCounts counts the replicas at one site by their state.
 type ReplicaCounts struct {
@@ -60,6 +65,30 @@ type RecoveryException struct {
 type DamageRisk struct {
 	Volumes    uint64    `json:"volumes"`              // an upper bound
 	VerifiedAt time.Time `json:"verified_at,omitzero"` // the oldest complete verification; zero if a replica has had none
+}
+
+// UnverifiedVolume is a volume, or a disk of an instance, that [DamageRisk] counts. Ranges that were zeroed
+// or discarded after ComparedAt may have their earlier data again.
+type UnverifiedVolume struct {
+	ID         string    `json:"id"`
+	Name       string    `json:"name"`
+	ProjectID  string    `json:"project_id"`
+	Instance   string    `json:"instance,omitempty"`   // of a disk
+	ComparedAt time.Time `json:"compared_at,omitzero"` // zero if the replica was never verified
+}
+
+// UnverifiedVolumes yields the volumes that a failover has promoted with unverified changes, by ID. An error
+// is the last value that it yields.
+func (c *Client) UnverifiedVolumes(ctx context.Context, failover string) iter.Seq2[UnverifiedVolume, error] {
+	return pages(func(marker string) ([]UnverifiedVolume, string, error) {
+		var page struct {
+			Volumes []UnverifiedVolume `json:"volumes"`
+			Next    string             `json:"next"`
+		}
+		path := "/v1/failovers/" + segment(failover) + "/unverified-volumes"
+		err := c.do(ctx, request{method: http.MethodGet, path: path, query: given("marker", marker)}, &page)
+		return page.Volumes, page.Next, err
+	})
 }
 
 // LostWrites returns how far the target of a forced failover was behind, and when that was measured.

@@ -28,6 +28,12 @@ paths:
           description: The failover.
           headers: {X-Lockstep-Index: {$ref: "#/components/headers/index"}}
           content: {application/json: {schema: failover}}
+  /v1/failovers/{id}/unverified-volumes:
+    get:
+      summary: List the volumes that a forced failover has promoted with unverified changes
+      description: A volume is listed only for the last such failover.
+      query: [limit, marker, consistency]
+      answers: {200: {record: {volumes: [unverified_volume], next: {is: text, description: "Marker of the next page; empty on the last one."}}}}
   /v1/failovers/{id}/abort:
     post:
       summary: Abort a failover
@@ -108,6 +114,7 @@ components:
         changed_snapshot_count?: {is: number, description: Snapshots that the switch has promoted with other bytes.}
         changed_snapshots?: {is: [text], description: The IDs of the first 20.}
         damage_risk?: damage_risk
+        unverified_volumes?: {is: [unverified_volume], description: The first of the volumes that the damage risk counts. Lists leave them out.}
         attached_clients?: {is: number, description: Clients that a planned failover has not stopped. Their last writes may be lost.}
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
         run?: {is: uuid, description: The run around this failover.}

@@ -41,6 +41,14 @@ components:
       record:
         volumes: {is: number, description: An upper bound.}
         verified_at?: {type: string, format: date-time, description: The oldest complete verification. It is absent if a replica has had none.}
+    unverified_volume:
+      description: Ranges that were zeroed or discarded after the last comparison may have their earlier data again.
+      record:
+        id: text
+        name: text
+        project_id: text
+        instance?: {is: text, description: Of a disk.}
+        compared_at?: {type: string, format: date-time, description: Absent if the replica was never verified.}
     changed_snapshot:
       record:
         id: text

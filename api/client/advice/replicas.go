@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -116,6 +117,9 @@ func RecoveryNotes(f client.Failover) []string {
 	if warning := damageWarning(f.DamageRisk); warning != "" {
 		notes = append(notes, warning)
 	}
+	if len(f.Unverified) > 0 {
+		notes = append(notes, unverifiedNote(f))
+	}
 	if f.AttachedClients > 0 {
 		notes = append(notes, fmt.Sprintf("%s kept running, and may have lost the last writes; to list stale attachments, "+
 			"type: lockstep volume attachment list --stale", explain.Count(f.AttachedClients, "attached client")))
@@ -149,6 +153,16 @@ func RecoveryNotes(f client.Failover) []string {
 			owners, describeSkew(r)))
 	}
 	return notes
+}
+
+// unverifiedNote names the first volumes with unverified changes.
+func unverifiedNote(f client.Failover) string {
+	var names []string
+	for _, v := range f.Unverified {
+		names = append(names, strings.TrimSpace(v.Name+" "+v.ID))
+	}
+	return fmt.Sprintf("unverified changes are in %s; to list all such volumes, type: lockstep history failovers unverified %s",
+		strings.Join(names, ", "), f.ID)
 }
 
 func describeSkew(r *client.FailoverRecovery) string {

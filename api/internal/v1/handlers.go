@@ -178,6 +178,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:get"), Handle: h.listFailovers},
 		{Method: post, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:create"), Handle: h.requestFailover},
 		{Method: get, Path: "/v1/failovers/:id", Access: web.Needs("lockstep:failovers:get"), Waits: true, Handle: h.showFailover},
+		{Method: get, Path: "/v1/failovers/:id/unverified-volumes", Access: web.Needs("lockstep:failovers:get"), Handle: h.listUnverified},
 		{Method: post, Path: "/v1/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: h.abortFailover},
 		{Method: get, Path: "/v1/clusters", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.allClusters)},
 		{Method: get, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.namedCluster)},

@@ -81,6 +81,8 @@ type failoverView struct {
 
 	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
 
+	Unverified []client.UnverifiedVolume `json:"unverified_volumes,omitempty"` // lists and events leave them out
+
 	AttachedClients uint64 `json:"attached_clients,omitempty"`
 
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
@@ -158,6 +160,7 @@ func (t viewContext) moment(f *fsm.Failover) *client.Moment {
 func (t viewContext) withRecord(f *fsm.Failover) (v failoverView, err error) {
 	v = t.failover(f)
 	v.Now = t.moment(f)
+	v.Unverified, _ = unverifiedVolumes(t.State, f, "", maxNamedUnverified)
 	if v.Runs, err = runsOf(t.State, f.ID); err != nil {
 		return v, err
 	}

@@ -122,4 +122,11 @@ func TestTheDamageRiskOfAForcedFailoverStaysWithTheFormerPrimary(t *testing.T) {
 		l.shows(path, `"damage_risk":{"volumes":1,"verified_at":"2`)
 	}
 	l.shows("/ui", "may have damaged up to 1 volume")
+
+	// The operator and the owner learn which volume that is.
+	l.shows("/v1/failovers/"+id, `"unverified_volumes":[{"id":"`+ledger)
+	l.shows("/v1/failovers/"+id+"/unverified-volumes", `"volumes":[{"id":"`+ledger)
+	l.shows("/v1/failovers/"+id+"/unverified-volumes?marker="+ledger, `"volumes":[]`)
+	l.client = l.client.With("X-Auth-Token", "alice:owner").With("Openstack-Api-Version", "volume 3.70")
+	l.shows("/v3/messages", "data that you zeroed or discarded may be back")
 }

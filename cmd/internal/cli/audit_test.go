@@ -94,7 +94,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 		"guard admit", "guard list", "guard override", "guard rehearse",
 		"guard run",
 		"history drills export", "history drills list", "history drills show", "history drills watch",
-		"history events", "history failovers export", "history failovers list", "history failovers show",
+		"history events", "history failovers export", "history failovers list", "history failovers show", "history failovers unverified",
 		"history failovers watch", "history runs list", "history runs show", "history runs watch",
 		"import reader", "init", "instances list", "lost-writes list",
 		"node autopilot get", "node list", "node log-level list", "node member list",

@@ -1848,3 +1848,9 @@
   rule: an instance that a run leaves behind may still write
   new: 'return listed && server.ID != ""'
   tests: [./fsm RunSwitchesOnlyWithClients]
+
+- name: used-volume-counts-as-verified
+  guarantee: G17
+  rule: a volume that was in use since its last comparison is named after a forced failover
+  new: 'if s.has(namesUnverified) && stored.Unverified.ComparedAt != 0 {'
+  tests: [./fsm NamesEveryVolumeWithUnverified]

@@ -35,6 +35,8 @@ type failoverOutcome struct {
 	replicated  bool
 	leftBehind  bool
 	pending     bool
+
+	unverified *fsm.UnverifiedChanges // nil if replication cannot have damaged the volume
 }
 
 func (o *failoverOutcome) event(volume string) (id, text string) {
@@ -56,8 +58,20 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 	if point, known := recoveryPoint(o.failover, volume); known {
 		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
 	}
+	if o.unverified != nil {
+		loss += " " + unverifiedText(o.unverified.ComparedAt)
+	}
 	return recoveredEvent, fmt.Sprintf("%sThe volume was recovered from its replica in a forced failover at %s. %s Check your data.",
 		action, o.failover.SwitchedAt.Time().Format(time.RFC3339), loss)
+}
+
+// unverifiedText tells an owner which damage the replica can have had.
+func unverifiedText(comparedAt fsm.Time) string {
+	const damage = "replication can damage a volume: data that you zeroed or discarded may be back."
+	if comparedAt == 0 {
+		return "Its replica had never been verified, and " + damage
+	}
+	return fmt.Sprintf("Changes from about %s on were not verified, and %s", comparedAt.Time().Format(time.RFC3339), damage)
 }
 
 // recoveryPoint returns the same time that operators are shown.
@@ -162,10 +176,14 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	if !leftBehind && !recovered {
 		return message{}, false
 	}
+	outcome := &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind, pending: v.PendingAt != ""}
+	if changes, ok := h.state.UnverifiedChangesOf(v.ID, f.ID); ok {
+		outcome.unverified = &changes
+	}
 	return message{
 		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},
 		project: v.ProjectID,
-		outcome: &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind, pending: v.PendingAt != ""},
+		outcome: outcome,
 	}, true
 }
 

@@ -13,6 +13,7 @@
 - {request: "POST /v1/failovers?dry_run=true", body: '{"cluster": "mycluster@aa", "backend_id": "default"}'}
 - {request: "GET /v1/failovers"}
 - {request: "GET /v1/failovers/{f}?index=1&wait=1ms"}
+- {request: "GET /v1/failovers/{f}/unverified-volumes"}
 - {request: "POST /v1/failovers/{f}/abort"}
 - {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: leave}
 - {request: "POST /v1/clusters/mycluster@aa/reprotect", body: '{"backend_id": "default"}'}

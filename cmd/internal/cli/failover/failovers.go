@@ -36,6 +36,7 @@ func failoversCommand(a *term.App) *cobra.Command {
 			}),
 		}),
 		failoverExportCommand(a),
+		unverifiedCommand(a),
 		a.TakesReason(&cobra.Command{
 			Use: "abort ID", Short: "Abort a failover that has not promoted anything yet", Args: term.Arguments("ID"),
 			RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {

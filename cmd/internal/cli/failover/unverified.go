@@ -1,0 +1,65 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func unverifiedCommand(a *term.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "unverified ID",
+		Short: "List the volumes that a forced failover has promoted with unverified changes",
+		Long: `List the volumes that a forced failover has promoted with unverified changes. With Ceph's
+snapshot mirroring, ranges that were zeroed or discarded after the last comparison can have
+their earlier data again. The owner of each volume gets a message.`,
+		Example: "  lockstep history failovers unverified latest",
+		Args:    term.Arguments("ID"),
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+			return listUnverified(ctx, a, c, args[0])
+		}),
+	}
+}
+
+func listUnverified(ctx context.Context, a *term.App, c *client.Client, id string) error {
+	f, err := named(ctx, c, id)
+	if err != nil {
+		return err
+	}
+	volumes := []client.UnverifiedVolume{}
+	for v, err := range c.UnverifiedVolumes(ctx, f.ID) {
+		if err != nil {
+			return err
+		}
+		volumes = append(volumes, v)
+	}
+	return a.Show(volumes, func(w *term.Screen) { printUnverified(w, f, volumes) })
+}
+
+func printUnverified(w *term.Screen, f client.Failover, volumes []client.UnverifiedVolume) {
+	switch {
+	case f.DamageRisk.Volumes == 0:
+		w.Say("This failover has promoted no volume that replication can have damaged.")
+		return
+	case len(volumes) == 0:
+		w.Say("This failover's record counts volumes with unverified changes, but names none: they have been deleted, " +
+			"have failed over again, or the upgrade was not finalized at that time.")
+		return
+	}
+
+	t := term.Table{Header: []string{"ID", "NAME", "INSTANCE", "PROJECT", "LAST COMPARED"}}
+	for _, v := range volumes {
+		compared := "never"
+		if !v.ComparedAt.IsZero() {
+			compared = term.Clock(v.ComparedAt)
+		}
+		t.Add(v.ID, v.Name, v.Instance, v.ProjectID, compared)
+	}
+	w.Table(t)
+	w.Blank()
+	w.Printf("%s has their intact copies until you reprotect it; once it is back, type: lockstep lost-writes list %s\n", f.From, cmp.Or(f.Cluster, f.Host))
+}
