@@ -85,6 +85,7 @@ func withReplicatedKey(t *testing.T) *log {
 func (l *log) restoresWithKey(key string) {
 	l.tb.Helper()
 	l.done(fsm.RestoreVolume{ID: "db", BackupID: "b", KeyID: key})
+	l.confirmsReplicas()
 }
 
 // keyOfCopy returns the retired key for a copy of db at the first site, as a replica that has read a snapshot has it.
