@@ -723,9 +723,10 @@ previous-ceph-programs:
 		CGO_ENABLED=1 go build -tags=ceph -o $(CURDIR)/bin/lockstep-driver-rbd-previous ./cmd/lockstep-driver-rbd
 
 .PHONY: bench-ceph-verify
-bench-ceph-verify: ceph-programs ## Fail if a planned failover of IMAGES verified images takes over 1.5 times as long as with 0.5.0, or if verification slows a writer by a tenth
-	$(MAKE) previous-ceph-programs PREVIOUS=28694eb5
-	$(TESTCEPH) -test.run='^$$' -test.bench=VerifiedSwitchover -test.benchtime=1x -volumes=$(IMAGES)
+bench-ceph-verify: ceph-programs ## Fail if a planned failover of IMAGES verified images takes over 1.5 times as long as with 0.6.0, in either mode, or if verification slows a writer by a tenth
+	$(MAKE) previous-ceph-programs PREVIOUS=2084af5c
+	$(TESTCEPH) -test.run='^$$' -test.bench=VerifiedSwitchover/journal -test.benchtime=1x -volumes=$(IMAGES)
+	$(TESTCEPH) -test.run='^$$' -test.bench=VerifiedSwitchover/snapshot -test.benchtime=1x -volumes=$(IMAGES)
 	$(TESTBUSY) -test.run='^$$' -test.bench=WriterDuringVerification -test.benchtime=1x $(BUSY)
 
 .PHONY: bench-ceph-idle
