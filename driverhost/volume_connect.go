@@ -162,6 +162,8 @@ func (d describer) connection(token Token, c Connection) (req ConnectionRequest,
 	case lost:
 		return req, false, fmt.Errorf("volume %s is at site %q, which is out of reach: %w",
 			c.VolumeID, site, fsm.ErrConflict)
+	case !c.Ends && v.Blocked != 0:
+		return req, false, d.RefuseBlocked(v.ID)
 	}
 	req = ConnectionRequest{
 		Token:        token,

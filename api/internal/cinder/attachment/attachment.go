@@ -170,7 +170,7 @@ func unreserve(x *kit.Exchange, a fsm.Attachment, refused error) error {
 }
 
 // reserve commits an attachment unless the volume's status is an error. The state judges a
-// volume that has stayed behind in a failover: Nova needs a reservation to shelve its server.
+// volume that a failover has left behind or blocked: Nova needs a reservation to shelve its server.
 func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	v, err := x.Volume(a.VolumeID)
 	if err != nil {
@@ -181,7 +181,8 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	}
 	_, lost := x.State.LostAt(v.ID)
 	held := slices.ContainsFunc(x.State.Attachments(v.ID), func(other fsm.Attachment) bool { return other.Instance == a.Instance })
-	if strings.Contains(string(v.Status), "error") && (!lost || !held) {
+	isClosedByFailover := lost || v.Blocked != 0
+	if strings.Contains(string(v.Status), "error") && (!isClosedByFailover || !held) {
 		return web.BadRequest("Invalid volume: Volume attachments can not be created if the volume is in an error state. The Volume %s currently has a status of: %s ", v.ID, v.Status)
 	}
 	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})

@@ -37,6 +37,9 @@ func connectedByDriver(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) bool {
 // refuseUncertain returns an error for a volume whose connection might lead to the wrong side, or to
 // the data of a later owner.
 func refuseUncertain(x *kit.Exchange, v *fsm.Volume) error {
+	if err := x.State.RefuseBlocked(v.ID); err != nil {
+		return err
+	}
 	if _, switched := x.Stray(v); switched { //mutant:stray-is-attached
 		return fsm.RefuseSwitched(v.ID)
 	}

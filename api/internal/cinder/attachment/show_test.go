@@ -125,6 +125,27 @@ func TestG3_NoReadShowsAConnectionToAFormerPrimary(t *testing.T) {
 	k.wantSite("without one again", "site-b")
 }
 
+func TestG26_ABlockedVolumeGivesNoConnection(t *testing.T) {
+	t.Parallel()
+	k := attachWithDriver(t, 0)
+	k.node.Report(t, apitest.ClusterAA, fsm.Abilities{Verify: true})
+	differs := fsm.VerificationReport{VolumeID: k.volume, Site: "site-b", Problem: "differs at 7"}
+	k.node.Do(t, fsm.ReportVerification{Host: "vol1@aa", Epoch: 1, Reports: []fsm.VerificationReport{differs}})
+	k.requestFailover()
+	k.node.Finish(t, "")
+	k.reportDriver()
+	if k.node.Clone().RefuseBlocked(k.volume) == nil {
+		t.Fatal("the damaged volume is not blocked")
+	}
+
+	k.wantSite("while it is blocked", nil)
+	connector := obj{"connector": obj{"host": "h"}}
+	apitest.WantStatus(t, k.client.Do(http.MethodPut, k.path, obj{"attachment": connector}), http.StatusBadRequest)
+	initialized := k.client.Do(http.MethodPost, "/v3/volumes/"+k.volume+"/action", obj{"os-initialize_connection": connector})
+	apitest.WantStatus(t, initialized, http.StatusBadRequest)
+	apitest.WantStatus(t, k.client.Do(http.MethodDelete, k.path, nil), http.StatusOK)
+}
+
 func TestAHangingDriverFailsNoRead(t *testing.T) {
 	t.Parallel()
 	k := attachWithDriver(t, 2*time.Second)
