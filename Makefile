@@ -286,7 +286,7 @@ sim: ## SEEDS random fault histories of whole deployments, or as many as fit int
 	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
 
 .PHONY: compat
-compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
+compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: what they stored, and what their docs show
 	$(INSTALL) $(NEEDS_compat)
 	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
 
