@@ -64,6 +64,9 @@ type Failover struct {
 	// the switch, or afterwards, is not in the volumes.
 	AttachedClients uint64 `json:"attached_clients,omitempty"`
 
+	// Blocked are the volumes that the switch has promoted, and that wait for an operator's consent.
+	Blocked BlockedVolumes `json:"blocked,omitzero"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -159,10 +162,11 @@ func (f Failover) Finished() bool {
 	return f.Phase == PhaseDone || f.Phase == PhaseFailed || f.Phase == PhaseAborted
 }
 
-// Partial reports whether the failover is done but left behind a volume or a member that
-// is up. A member that is down follows when it returns.
+// Partial reports whether the failover is done but left behind or blocked a volume, or left behind
+// a member that is up. A member that is down follows when it returns.
 func (f Failover) Partial() bool {
-	return f.Phase == PhaseDone && (f.Results.Failed > 0 || slices.ContainsFunc(f.Members, FailoverMember.Stayed))
+	volumesUnusable := f.Results.Failed > 0 || f.Blocked.Count > 0
+	return f.Phase == PhaseDone && (volumesUnusable || slices.ContainsFunc(f.Members, FailoverMember.Stayed))
 }
 
 // FailoverResults counts the volumes that reported a result of their own.

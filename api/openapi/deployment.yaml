@@ -442,6 +442,7 @@ components:
         pending?:
           is: [{record: {site: text, group?: text, count: number, volumes: [failed_volume]}}]
           description: Volumes that have missed a forced failover because `site` could not promote them. Another forced failover to that site completes them, and must name the `group` if there is one. Each entry names the first 50.
+        blocked?: {is: {record: {count: number, volumes: [{record: {id: text, name?: text, causes: [text]}}]}}, description: Volumes that a failover has blocked until an operator accepts them. It names the first 50.}
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
         setup_faults?: [setup_fault]
         journals?: [journals]
