@@ -29,8 +29,9 @@ def places() -> list[pathlib.Path]:
 
 def check(program: pathlib.Path) -> None:
     """Exit unless the driver starts and knows Cinder's options. An earlier release would call them unknown fields."""
+    environment: dict[str, str] = {}  # without the agent's variables, an earlier release ends at once
     try:
-        ran = subprocess.run([program, SUBCOMMAND, "--check"], env={}, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        ran = subprocess.run([program, SUBCOMMAND, "--check"], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
                              timeout=CHECK_TIMEOUT, check=False)
     except (OSError, subprocess.TimeoutExpired) as error:
         sys.exit(f"{program} does not start: {error}: reinstall the package {PROGRAM}")
@@ -51,7 +52,7 @@ def main() -> None:
     # not keep the signals that Python ignores.
     for ignored in signal.SIGPIPE, signal.SIGXFSZ:
         signal.signal(ignored, signal.SIG_DFL)
-    os.execv(program, [program, SUBCOMMAND])
+    os.execv(program, [str(program), SUBCOMMAND])
 
 
 if __name__ == "__main__":

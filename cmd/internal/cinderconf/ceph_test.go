@@ -26,7 +26,8 @@ func TestCephBackendGetsTheDriverThatCanServeIt(t *testing.T) {
 			t.Errorf("%s: got %s with the identities %s, want %s with %s", c.more, b.Driver, identities, c.driver, c.identities)
 		}
 		warnings := strings.Join(got.Warnings, "\n")
-		if !strings.Contains(warnings, c.warning) || c.warning == "" && strings.Contains(warnings, "backend a") {
+		needless := c.warning == "" && strings.Contains(warnings, "backend a")
+		if needless || !strings.Contains(warnings, c.warning) {
 			t.Errorf("%s: got the warnings %q, want %q", c.more, warnings, c.warning)
 		}
 	}

@@ -79,7 +79,7 @@ func Parse(options []byte) (Backend, error) {
 }
 
 func (v *values) refuseUnserved() {
-	reason := ""
+	var reason string
 	switch class := v.backend("volume_driver"); {
 	case class != "" && class != Class:
 		reason = fmt.Sprintf("volume_driver is %.128q, but %s loads no code of Cinder", class, Wrapper)
