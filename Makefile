@@ -432,7 +432,7 @@ ceph-programs: build
 TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=3h
 
 .PHONY: ceph
-ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'
+ceph: ceph-programs ## The Ceph driver and rbddriver.py against two real clusters, and three nodes with each; also in SUITES='trixie forky'
 	$(TESTCEPH) $(CEPH)
 	$(foreach suite,$(SUITES),scripts/hosted/root $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
 
@@ -747,8 +747,8 @@ bench-ceph-rollback: ceph-programs ## Fail if the rollback of a thin 1 TiB volum
 	$(TESTCEPH) -test.run='^$$' -test.bench=ThinRollback -test.benchtime=1x
 
 .PHONY: ceph-bench
-ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
-	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/librbd Failover/floor SnapshotMode; do \
+ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, our driver, and Ceph's own part
+	set -e; for bench in Failover/alone Failover/ours Failover/librbd Failover/floor SnapshotMode; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
 	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
 	$(MAKE) ceph CEPH='-test.run=none -test.bench=VolumeFromImage -test.benchtime=15x'
