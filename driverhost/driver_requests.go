@@ -464,6 +464,10 @@ type Stats struct {
 	// Unreadable has the storage IDs of volumes that cannot be read at the active site, as far as the
 	// driver has noticed. A policy does not try to complete their failover.
 	Unreadable []string
+
+	// AtRisk says that some volumes have, or will have, [VerifyResult].AtRisk. A forced failover then warns
+	// of the risk even if no replica has been compared yet.
+	AtRisk bool
 }
 
 // TargetStats describes how closely a replication target follows the active site.

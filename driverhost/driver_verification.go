@@ -1,6 +1,9 @@
 package driverhost
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Verifier is a driver with the capability Verify. The agent uses it to compare every replica with
 // its volume in the background, because a forced failover has no time for that.
@@ -10,7 +13,8 @@ type Verifier interface {
 	// differ. It never changes the volume, and must end soon after its context.
 	//
 	// A pass over a volume is a series of calls. Any member may continue a pass, also days later, and
-	// a pass over the changes may run between two calls of a full pass.
+	// a pass over the changes may run between two calls of a full pass. Calls about different volumes
+	// run at the same time.
 	//
 	// An error means that the driver cannot compare now, for example because the replica is syncing
 	// or a site is unreachable. The agent repeats the call later. It counts an error neither as a
@@ -28,6 +32,13 @@ type VerifyRequest struct {
 	// Full asks for a comparison of every allocated byte. Otherwise the driver compares only what has
 	// changed since it last found the replica equal. The driver remembers that point itself.
 	Full bool
+	// Quick marks the frequent passes over the changes, whose cost should follow the changes. The driver may rely
+	// on the storage's own record of writes, and may leave the snapshots out. Any other pass must also find a
+	// write that has bypassed that record.
+	Quick bool
+	// SkipBefore is set in a quick pass while the first full pass is outstanding. The driver may leave data
+	// to that pass if they were written before this time, and were never compared.
+	SkipBefore time.Time
 
 	Offset   int64 // where this call continues the pass: the last [VerifyResult].Next, or 0 to begin
 	MaxBytes int64 // the call returns after about this much [VerifyResult].Work
@@ -60,6 +71,9 @@ type VerifyResult struct {
 	// ChangedSnapshots are the ids of snapshots whose replicas have other bytes, and cannot be repaired.
 	// Each full pass must name them again: one that does not ends the finding, as after a resync.
 	ChangedSnapshots []string
+	// UncomparedSnapshots are the ids of the requested snapshots that a pass ends without, for example because they
+	// have not reached the replica. A pass that is not Quick has found all others equal, or changed.
+	UncomparedSnapshots []string
 
 	// AtRisk says that replication can damage this volume's changed data, as Ceph's snapshot mirroring
 	// can. The agent then compares its changes first, and more often. A forced failover warns of the risk.

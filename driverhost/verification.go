@@ -3,6 +3,7 @@ package driverhost
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
@@ -13,23 +14,13 @@ import (
 // the whole cluster, so the other members wait in the lock's queue.
 const verificationLock = "lockstep:verification"
 
-const (
-	// verifyCallTimeout is how long a comparison may make no progress.
-	verifyCallTimeout = 5 * time.Minute
-
-	// A call does a second's worth of work, within these bounds.
-	minVerifyBytes = 4 << 20
-	maxVerifyBytes = 256 << 20
-
-	// These least charges bound the number of calls that read nothing, or that fail.
-	minVerifyWork    = 256 << 10
-	failedVerifyWork = 4 << 20
-)
+// verifyCallTimeout is how long a comparison may make no progress.
+const verifyCallTimeout = 5 * time.Minute
 
 // errNotAdmitted means that the gate has refused or cancelled a call, which says nothing about the storage.
 var errNotAdmitted = errors.New("the call was not admitted")
 
-// replicaVerifier compares the replicas of a cluster with their volumes, one driver call at a time.
+// replicaVerifier compares the replicas of a cluster with their volumes.
 // [verificationSchedule] chooses the calls, and [verificationReports] commits their results.
 type replicaVerifier struct {
 	*member
@@ -49,6 +40,32 @@ type replicaVerifier struct {
 	reports  *verificationReports
 	settings verificationSettings // at the last scan
 	nextScan time.Time
+
+	// Each driver call has a goroutine, which touches nothing that changes.
+	calls    sync.WaitGroup
+	outcomes chan verifyOutcome // has room for all calls
+}
+
+// verifyCall is a driver call, with a copy of what it needs from its job.
+type verifyCall struct {
+	scheduledCall
+
+	id      replicaID
+	epoch   uint64
+	request VerifyRequest // without what the state has
+}
+
+// verifyOutcome is a driver call that has ended.
+type verifyOutcome struct {
+	scheduledCall
+
+	result VerifyResult
+	err    error
+
+	// These describe the state in which the call began.
+	index     uint64
+	snapshots []string // ids of the available ones
+	newest    uint64   // their greatest Index
 }
 
 // verificationSettings is what operators have asked for. A change ends each pause.
@@ -66,6 +83,7 @@ func (v *replicaVerifier) run(ctx context.Context) {
 	s := v.cfg.State.Applied()
 	v.driver = driver
 	v.cluster = v.clusterName(s)
+	v.outcomes = make(chan verifyOutcome, shortCallsAtOnce+longCallsAtOnce)
 
 	// A driver that has just started has more urgent work, and may be in a crash loop.
 	v.settings = v.settingsIn(s)
@@ -114,6 +132,7 @@ func (v *replicaVerifier) runWithLock(ctx context.Context) {
 	}
 	defer unlock()
 	held, stopHolding := v.state.contextWhile(wanted, v.holdsLock)
+	defer v.discardCalls()
 	defer stopHolding()
 
 	v.epoch = 0 // another member may have verified meanwhile, so begin with what the log has
@@ -125,38 +144,87 @@ func (v *replicaVerifier) runWithLock(ctx context.Context) {
 	}
 }
 
-// step makes the next driver call and waits for as long as the rate demands, or waits for the next scan.
+// step begins the driver calls that the schedule allows. Then it waits for the end of one, for the rate, or for
+// the next scan.
 func (v *replicaVerifier) step(ctx context.Context) error {
 	if err := v.scanIfDue(ctx); err != nil {
 		return err
 	}
-	job := v.schedule.next()
-	if job == nil {
-		err := v.reports.commitIfDue(ctx)
-		v.pause(ctx, time.Until(v.nextScan))
-		return err
+	isPaid := !time.Now().Before(v.schedule.nextCall)
+	if isPaid && v.beginCall(ctx) {
+		return nil
+	}
+	wakeAt := v.nextScan
+	if !isPaid && v.schedule.nextCall.Before(wakeAt) {
+		wakeAt = v.schedule.nextCall
 	}
 
-	began := time.Now()
-	result, err := v.compare(ctx, job)
-	if errors.Is(err, errNotAdmitted) {
+	// A change of the state matters only if it changes the settings.
+	var settings verificationSettings
+	changed := v.state.View(func(s *fsm.State) { settings = v.settingsIn(s) })
+	if settings != v.settings {
+		return nil
+	}
+	timer := time.NewTimer(time.Until(wakeAt))
+	defer timer.Stop()
+	select {
+	case outcome := <-v.outcomes:
+		return v.endCall(outcome)
+	case <-timer.C:
+	case <-changed:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// beginCall reports false if no job can run now.
+func (v *replicaVerifier) beginCall(ctx context.Context) bool {
+	scheduled, ok := v.schedule.begin()
+	if !ok {
+		return false
+	}
+	job := scheduled.job
+	r := job.replica
+	call := verifyCall{scheduledCall: scheduled, id: r.id, epoch: v.epoch, request: VerifyRequest{
+		Target: r.id.site, Offset: job.pass.Offset, MaxBytes: scheduled.maxBytes,
+		Full: job.kind == fullPass, Quick: job.kind == changesPass && v.schedule.quick,
+	}}
+	if call.request.Quick && r.verifiedAt == 0 {
+		call.request.SkipBefore = r.status.Since.Time()
+	}
+	v.calls.Go(func() { v.outcomes <- v.compare(ctx, call) })
+	return true
+}
+
+func (v *replicaVerifier) endCall(o verifyOutcome) error {
+	r := o.job.replica
+	work := max(o.result.Work, minVerifyWork)
+	switch {
+	case errors.Is(o.err, errNotAdmitted):
+		o.job.lane = noLane
+		v.schedule.end(o.scheduledCall, work)
 		v.nextScan = time.Time{} // the volume may be gone
-		return err
-	}
-	work := max(result.Work, minVerifyWork)
-	if err != nil {
+		return o.err
+	case v.schedule.replicas[r.id] != r: // the volume has another replica by now, or none
+	case o.err != nil:
 		work = failedVerifyWork
-		v.noteFailure(job, err)
-	} else {
-		v.noteResult(job, result)
+		v.noteFailure(o.job, o.err)
+	default:
+		v.noteResult(o)
 	}
-	v.schedule.charge(job, work)
-
+	v.schedule.end(o.scheduledCall, work)
 	if v.reports.hasNewFinding {
 		v.nextScan = time.Time{} // commits the finding, and puts its replica first
 	}
-	v.pause(ctx, v.settings.policy.TimeFor(work)-time.Since(began))
 	return nil
+}
+
+// discardCalls waits for calls that have been cancelled, and drops their outcomes.
+func (v *replicaVerifier) discardCalls() {
+	v.calls.Wait()
+	for len(v.outcomes) > 0 {
+		<-v.outcomes
+	}
 }
 
 // scanIfDue looks for replicas that are due. It commits the results first, because the scan reads them.
@@ -176,10 +244,13 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 	case failingOver:
 		return fsm.ErrFailingOver
 	case epoch != v.epoch:
+		v.discardCalls() // the gate has cancelled them
 		v.epoch = epoch
 		v.schedule = newVerificationSchedule()
-		v.reports = newVerificationReports(v.member, epoch)
-	case settings == v.settings && time.Now().Before(v.nextScan):
+		v.reports = newVerificationReports(v.member, epoch, v.schedule)
+	case settings != v.settings:
+		v.schedule.nextCall = time.Time{}
+	case time.Now().Before(v.nextScan):
 		return nil
 	}
 	if err := v.reports.commitIfDue(ctx); err != nil {
@@ -193,10 +264,10 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 }
 
 // comparableIn returns the status of a replica, unless the verifier must leave the replica alone now.
-func (v *replicaVerifier) comparableIn(s *fsm.State, id replicaID) (fsm.VerificationStatus, bool) {
+func (v *replicaVerifier) comparableIn(s *fsm.State, id replicaID, epoch uint64) (fsm.VerificationStatus, bool) {
 	_, failingOver := s.Unfinished(v.cluster)
 	volume, _ := s.Volume(id.volume)
-	if failingOver || !hasStableReplicas(&volume) || tokenOf(s, v.svc.Host).Epoch != v.epoch {
+	if failingOver || !hasStableReplicas(&volume) || tokenOf(s, v.svc.Host).Epoch != epoch {
 		return fsm.VerificationStatus{}, false
 	}
 	for status := range s.Verifications(&volume) {
@@ -208,41 +279,51 @@ func (v *replicaVerifier) comparableIn(s *fsm.State, id replicaID) (fsm.Verifica
 }
 
 // compare makes one driver call. The gate cancels it when a failover or a rewrite of the volume begins.
-func (v *replicaVerifier) compare(ctx context.Context, job *verificationJob) (VerifyResult, error) {
-	id := job.replica.id
+func (v *replicaVerifier) compare(ctx context.Context, call verifyCall) verifyOutcome {
+	o := verifyOutcome{scheduledCall: call.scheduledCall}
 	isComparable := func(s *fsm.State) bool {
-		_, ok := v.comparableIn(s, id)
+		_, ok := v.comparableIn(s, call.id, call.epoch)
 		return ok
 	}
 	admitted, token, leave, err := v.gate.enter(ctx, purpose{fsm.CallVolume, isComparable})
 	if err != nil {
-		return VerifyResult{}, errors.Join(errNotAdmitted, err)
+		o.err = errors.Join(errNotAdmitted, err)
+		return o
 	}
 	stopWatching := v.watchCopy(admitted, v.process)
 	defer stopWatching()
 	defer leave()
 
+	// Complete the request from the state.
 	d := v.records.describer(admitted, v.process)
-	if job.pass.Offset == 0 {
-		job.pass.BeganIn = d.Index()
-	}
-	req := v.request(d, job)
+	volume, _ := d.Volume(call.id.volume)
+	status, _ := v.comparableIn(d.State, call.id, call.epoch)
+	req := call.request
 	req.Token = token
+	req.Volume = d.volume(volume)
+	req.Repair = status.MayRepair
+	req.TrustVolume = status.Trusted
+	o.index = d.Index()
+	for _, id := range d.VolumeSnapshots(volume.ID) {
+		if sn, _ := d.Snapshot(id); sn.Status == fsm.StatusAvailable {
+			req.Snapshots = append(req.Snapshots, d.snapshot(id))
+			o.snapshots = append(o.snapshots, id)
+			o.newest = max(o.newest, sn.Index)
+		}
+	}
+
 	bounded, cancel := WithProgressTimeout(admitted, verifyCallTimeout)
 	defer cancel()
-	result, err := v.driver.VerifyReplica(bounded, req)
+	o.result, o.err = v.driver.VerifyReplica(bounded, req)
 	switch {
-	case err != nil && (admitted.Err() != nil || leaseEnded(admitted)):
-		return VerifyResult{}, errors.Join(errNotAdmitted, err)
-	case err != nil:
-		return VerifyResult{}, err
-	case !result.Done && result.Next == req.Offset && result.Work == 0:
-		return VerifyResult{}, errors.New("the driver has made no progress")
+	case o.err != nil && (admitted.Err() != nil || leaseEnded(admitted)):
+		o.err = errors.Join(errNotAdmitted, o.err)
+	case o.err == nil && !o.result.Done && o.result.Next == req.Offset && o.result.Work == 0:
+		o.err = errors.New("the driver has made no progress")
+	case o.result.Problem != "" && !req.Repair:
+		o.result.Problem = notRepaired
 	}
-	if result.Problem != "" && !req.Repair {
-		result.Problem = notRepaired
-	}
-	return result, nil
+	return o
 }
 
 // notRepaired replaces the driver's advice, which would be to overwrite the replica.
@@ -250,30 +331,13 @@ const notRepaired = "the replica differs, and is not repaired: " +
 	"the volume was promoted from a faulty replica, so this one may be better. " +
 	"Check the volume's data. To keep them, run: lockstep cluster verification start CLUSTER VOLUME --trust-volume"
 
-func (v *replicaVerifier) request(d describer, job *verificationJob) VerifyRequest {
-	id := job.replica.id
-	volume, _ := d.Volume(id.volume)
-	status, _ := v.comparableIn(d.State, id)
-	req := VerifyRequest{
-		Volume: d.volume(volume), Target: id.site, Full: job.full, Offset: job.pass.Offset, Repair: status.MayRepair,
-		TrustVolume: status.Trusted,
-		MaxBytes:    min(max(v.settings.policy.Rate, minVerifyBytes), maxVerifyBytes),
-	}
-	for _, snapshot := range d.VolumeSnapshots(id.volume) {
-		if sn, _ := d.Snapshot(snapshot); sn.Status == fsm.StatusAvailable {
-			req.Snapshots = append(req.Snapshots, d.snapshot(snapshot))
-		}
-	}
-	return req
-}
-
 func (v *replicaVerifier) noteFailure(job *verificationJob, err error) {
 	r := job.replica
 	v.logger.Debug("replica not compared", "volume", r.id.volume, "site", r.id.site, "error", err)
-	v.schedule.postpone(job)
+	job.postpone(v.schedule.policy)
 
 	// An outage of a site fails every call, so the log gets only the errors that an operator looks for.
-	if !job.full || !v.schedule.isAwaited(r) {
+	if job.kind != fullPass || !v.schedule.isAwaited(r) {
 		return
 	}
 	text := sanitizeLabel(sanitizeText(err.Error()))
@@ -299,8 +363,17 @@ func (v *replicaVerifier) isBeingCopied(id replicaID) bool {
 	return time.Since(volume.CreatedAt.Time()) < measuredWithin
 }
 
-func (v *replicaVerifier) noteResult(job *verificationJob, result VerifyResult) {
+func (v *replicaVerifier) noteResult(o verifyOutcome) {
+	job := o.job
 	r := job.replica
+	result := o.result
+	if !job.inProgress() {
+		job.pass.BeganIn = o.index
+		job.beganAt = o.beganAt
+		job.snapshots = o.snapshots
+		job.newest = o.newest
+	}
+
 	logger := v.logger.With("volume", r.id.volume, "site", r.id.site)
 	if result.Repaired > 0 {
 		logger.Warn("replica differed from its volume, and was repaired", "bytes", result.Repaired)
@@ -311,7 +384,10 @@ func (v *replicaVerifier) noteResult(job *verificationJob, result VerifyResult) 
 	if len(result.ChangedSnapshots) > 0 {
 		logger.Warn("replicas of snapshots differ, and cannot be repaired", "snapshots", result.ChangedSnapshots)
 	}
-	pass := v.schedule.advance(job, result)
+	pass := job.advance(result, v.schedule.policy)
 	v.reports.addResult(job, pass, result)
+	if job.kind != changesPass && result.Done && !pass.Flawed && result.AtRisk {
+		v.reports.addEqualSnapshots(job, o.snapshots, result)
+	}
 	r.status.Faulty = r.status.Faulty || result.Problem != ""
 }

@@ -179,7 +179,7 @@ func TestOnlyTheHolderOfTheLockVerifies(t *testing.T) {
 	})
 }
 
-func TestChangesAtRiskAreComparedOftenAndLogNothing(t *testing.T) {
+func TestChangesAtRiskAreComparedOftenAndShareLogEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := verifyingIn(t, fsm.Format)
@@ -193,7 +193,10 @@ func TestChangesAtRiskAreComparedOftenAndLogNothing(t *testing.T) {
 
 		entries := n.proposed("ReportVerification")
 		calls, _ := n.comparer.during(time.Hour)
-		if countOf(calls, "risky") < 15 || countOf(calls, "safe") != 1 || n.proposed("ReportVerification") != entries {
+		if shared := n.proposed("ReportComparedChanges"); shared == 0 || shared > 70 {
+			t.Errorf("got %d entries about all changes in 70 minutes", shared)
+		}
+		if countOf(calls, "risky") < 20 || countOf(calls, "safe") != 1 || n.proposed("ReportVerification") != entries {
 			t.Errorf("got %d and %d calls in an hour, and %d entries",
 				countOf(calls, "risky"), countOf(calls, "safe"), n.proposed("ReportVerification")-entries)
 		}
@@ -208,7 +211,7 @@ func TestChangesAtRiskAreComparedOftenAndLogNothing(t *testing.T) {
 			n.must(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: id, VolumeID: "risky"}})
 			calls, _ = n.comparer.during(10 * time.Second)
 			if !slices.ContainsFunc(calls, func(req driverhost.VerifyRequest) bool {
-				return slices.ContainsFunc(req.Snapshots, func(sn driverhost.Snapshot) bool { return sn.ID == id })
+				return !req.Quick && slices.ContainsFunc(req.Snapshots, func(sn driverhost.Snapshot) bool { return sn.ID == id })
 			}) {
 				t.Errorf("the new snapshot %s is not compared at once", id)
 			}
@@ -284,7 +287,7 @@ func TestAnErrorIsNeitherADifferenceNorAVerification(t *testing.T) {
 			n.must(fsm.RequestVerification{Cluster: clusterName})
 			time.Sleep(time.Hour)
 			status := n.status("v")
-			if status.Faulty || status.VerifiedAt != 0 || !strings.Contains(status.Error, name) || n.count("verify") > 30 {
+			if status.Faulty || status.VerifiedAt != 0 || !strings.Contains(status.Error, name) || n.count("verify") > 45 {
 				t.Errorf("got %+v after %d calls", status, n.count("verify"))
 			}
 		})
@@ -345,6 +348,9 @@ func TestReplicasAreRepairedBeforeTheLogFormatIsFinalized(t *testing.T) {
 		n := verifyingIn(t, 5)
 		n.add("v", 1)
 		calls, work := n.comparer.during(3 * time.Hour)
+		if slices.ContainsFunc(calls, func(req driverhost.VerifyRequest) bool { return req.Quick }) {
+			t.Error("a quick pass may leave something in the storage that the earlier release would not remove")
+		}
 		if work != gibibyte || !calls[0].Repair || n.proposed("ReportVerification") > 0 {
 			t.Errorf("compared %d bytes, with %d entries", work, n.proposed("ReportVerification"))
 		}

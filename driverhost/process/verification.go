@@ -23,6 +23,7 @@ func verifyRequestToWire(req driverhost.VerifyRequest) *driverpb.VerifyRequest {
 	return &driverpb.VerifyRequest{
 		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), Target: req.Target, Snapshots: each(req.Snapshots, snapshotToWire),
 		Full: req.Full, Offset: req.Offset, MaxBytes: req.MaxBytes, Repair: req.Repair, TrustVolume: req.TrustVolume,
+		Quick: req.Quick, SkipBefore: nanos(req.SkipBefore),
 	}
 }
 
@@ -30,6 +31,7 @@ func verifyRequestOf(req *driverpb.VerifyRequest) driverhost.VerifyRequest {
 	return driverhost.VerifyRequest{
 		Token: tokenIn(req), Volume: volumeOf(req.GetVolume()), Target: req.GetTarget(), Snapshots: each(req.GetSnapshots(), snapshotOf),
 		Full: req.GetFull(), Offset: req.GetOffset(), MaxBytes: req.GetMaxBytes(), Repair: req.GetRepair(), TrustVolume: req.GetTrustVolume(),
+		Quick: req.GetQuick(), SkipBefore: timeOf(req.GetSkipBefore()),
 	}
 }
 
@@ -37,6 +39,7 @@ func verifyResultToWire(r driverhost.VerifyResult, err error) *driverpb.VerifyRe
 	return &driverpb.VerifyResponse{
 		Failure: failureOf(err), Next: r.Next, Done: r.Done, Work: r.Work, Allocated: r.Allocated, Repaired: r.Repaired,
 		Problem: utf8Of(r.Problem), Incomplete: r.Incomplete, ChangedSnapshots: each(r.ChangedSnapshots, utf8Of), AtRisk: r.AtRisk,
+		UncomparedSnapshots: each(r.UncomparedSnapshots, utf8Of),
 	}
 }
 
@@ -44,5 +47,6 @@ func verifyResultOf(r *driverpb.VerifyResponse) driverhost.VerifyResult {
 	return driverhost.VerifyResult{
 		Next: r.GetNext(), Done: r.GetDone(), Work: r.GetWork(), Allocated: r.GetAllocated(), Repaired: r.GetRepaired(),
 		Problem: r.GetProblem(), Incomplete: r.GetIncomplete(), ChangedSnapshots: r.GetChangedSnapshots(), AtRisk: r.GetAtRisk(),
+		UncomparedSnapshots: r.GetUncomparedSnapshots(),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -11,6 +12,7 @@ import (
 func verifyResult() driverhost.VerifyResult {
 	return driverhost.VerifyResult{
 		Next: 1, Done: true, Work: 2, Allocated: 3, Repaired: 4, Problem: "differs", Incomplete: true, ChangedSnapshots: []string{"s"}, AtRisk: true,
+		UncomparedSnapshots: []string{"u"},
 	}
 }
 
@@ -30,7 +32,7 @@ func TestAVerificationReachesTheDriver(t *testing.T) {
 	volume := driverhost.Volume{ID: "v", Site: "default"}
 	req := driverhost.VerifyRequest{
 		Token: driverhost.Token{Epoch: 3, Claim: 9}, Volume: volume, Target: "site-b", Snapshots: []driverhost.Snapshot{{ID: "s", Volume: volume}},
-		Full: true, Offset: 5, MaxBytes: 6, Repair: true,
+		Full: true, Offset: 5, MaxBytes: 6, Repair: true, Quick: true, SkipBefore: time.Unix(7, 0).UTC(),
 	}
 	if got, err := verifier.VerifyReplica(t.Context(), req); err != nil || !reflect.DeepEqual(got, verifyResult()) {
 		t.Errorf("got %+v, %v", got, err)

@@ -28,7 +28,7 @@ func (d *broken) RescueVolume(ctx context.Context, req driverhost.RescueRequest)
 }
 
 func (d *broken) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest) (driverhost.VerifyResult, error) {
-	if d.has("overlooks damage") {
+	if d.has("overlooks damage") || (d.has("overlooks changes") && !req.Full) {
 		return driverhost.VerifyResult{Done: true}, nil
 	}
 	return d.Driver.VerifyReplica(ctx, req)

@@ -282,6 +282,7 @@ func faults() map[string][]string {
 		},
 		"records an owner only once":            {"an owner is recorded twice, and then an earlier one"},
 		"believes the last call about an owner": {"the last owner of a volume is found at the active site"},
+		"overlooks changes":                     {"verification finds a damaged replica, and repairs it"},
 		"overlooks damage":                      {"verification finds a damaged replica, and repairs it"},
 		"sees strays everywhere":                {"sound storage has no strays, and settling a volume harms nothing"},
 		"settles with older data":               {"sound storage has no strays, and settling a volume harms nothing"},

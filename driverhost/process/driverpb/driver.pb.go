@@ -2083,7 +2083,13 @@ type VerifyRequest struct {
 	Repair bool `protobuf:"varint,8,opt,name=repair,proto3" json:"repair,omitempty"`
 	// An operator says that the volume has the right data. The driver then also repairs a former primary
 	// that it would otherwise keep, because that may be the intact copy.
-	TrustVolume   bool `protobuf:"varint,9,opt,name=trust_volume,json=trustVolume,proto3" json:"trust_volume,omitempty"`
+	TrustVolume bool `protobuf:"varint,9,opt,name=trust_volume,json=trustVolume,proto3" json:"trust_volume,omitempty"`
+	// One of the frequent passes over the changes, whose cost should follow the changes. The driver may rely on
+	// the storage's own record of writes, and may leave the snapshots out.
+	Quick bool `protobuf:"varint,10,opt,name=quick,proto3" json:"quick,omitempty"`
+	// Unix nanoseconds, or 0. Set in a quick pass while the first full pass is outstanding: the driver may leave
+	// data to that pass if they were written before this time, and were never compared.
+	SkipBefore    int64 `protobuf:"varint,11,opt,name=skip_before,json=skipBefore,proto3" json:"skip_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2181,20 +2187,35 @@ func (x *VerifyRequest) GetTrustVolume() bool {
 	return false
 }
 
+func (x *VerifyRequest) GetQuick() bool {
+	if x != nil {
+		return x.Quick
+	}
+	return false
+}
+
+func (x *VerifyRequest) GetSkipBefore() int64 {
+	if x != nil {
+		return x.SkipBefore
+	}
+	return 0
+}
+
 type VerifyResponse struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Failure          *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`                                           // absent: compared
-	Next             int64                  `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`                                                // the offset of the next call; only the driver interprets it
-	Done             bool                   `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`                                                // the pass has ended
-	Work             int64                  `protobuf:"varint,4,opt,name=work,proto3" json:"work,omitempty"`                                                // bytes read at each site, plus a charge for metadata requests; counts against the rate
-	Allocated        int64                  `protobuf:"varint,5,opt,name=allocated,proto3" json:"allocated,omitempty"`                                      // allocated bytes of the volume
-	Repaired         int64                  `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`                                        // bytes of the replica that differed, and that this call has repaired
-	Problem          string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`                                           // set if the replica still differs: what is wrong and how to fix it; the agent keeps 255 bytes
-	Incomplete       bool                   `protobuf:"varint,8,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                    // some of the range could not be compared now, so the pass does not count as a verification
-	ChangedSnapshots []string               `protobuf:"bytes,9,rep,name=changed_snapshots,json=changedSnapshots,proto3" json:"changed_snapshots,omitempty"` // ids of snapshots whose replicas have other bytes, and cannot be repaired; each full pass names them again
-	AtRisk           bool                   `protobuf:"varint,10,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`                             // replication can damage changed data: the agent compares changes first, and more often
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Failure             *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`                                                     // absent: compared
+	Next                int64                  `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`                                                          // the offset of the next call; only the driver interprets it
+	Done                bool                   `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`                                                          // the pass has ended
+	Work                int64                  `protobuf:"varint,4,opt,name=work,proto3" json:"work,omitempty"`                                                          // bytes read at each site, plus a charge for metadata requests; counts against the rate
+	Allocated           int64                  `protobuf:"varint,5,opt,name=allocated,proto3" json:"allocated,omitempty"`                                                // allocated bytes of the volume
+	Repaired            int64                  `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`                                                  // bytes of the replica that differed, and that this call has repaired
+	Problem             string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`                                                     // set if the replica still differs: what is wrong and how to fix it; the agent keeps 255 bytes
+	Incomplete          bool                   `protobuf:"varint,8,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                              // some of the range could not be compared now, so the pass does not count as a verification
+	ChangedSnapshots    []string               `protobuf:"bytes,9,rep,name=changed_snapshots,json=changedSnapshots,proto3" json:"changed_snapshots,omitempty"`           // ids of snapshots whose replicas have other bytes, and cannot be repaired; each full pass names them again
+	AtRisk              bool                   `protobuf:"varint,10,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`                                       // replication can damage changed data: the agent compares changes first, and more often
+	UncomparedSnapshots []string               `protobuf:"bytes,11,rep,name=uncompared_snapshots,json=uncomparedSnapshots,proto3" json:"uncompared_snapshots,omitempty"` // ids of requested snapshots that the pass ends without; unless it is quick, all others are equal or changed
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *VerifyResponse) Reset() {
@@ -2295,6 +2316,13 @@ func (x *VerifyResponse) GetAtRisk() bool {
 		return x.AtRisk
 	}
 	return false
+}
+
+func (x *VerifyResponse) GetUncomparedSnapshots() []string {
+	if x != nil {
+		return x.UncomparedSnapshots
+	}
+	return nil
 }
 
 type Owner struct {
@@ -6852,7 +6880,10 @@ type StatsResponse struct {
 	Journals    []*JournalStats `protobuf:"bytes,14,rep,name=journals,proto3" json:"journals,omitempty"`                          // for each site whose volumes keep unreplicated writes in journals
 	// The storage ids of volumes that cannot be read at the active site, as far as the driver has
 	// noticed. A policy does not try to complete their failover.
-	Unreadable    []string `protobuf:"bytes,20,rep,name=unreadable,proto3" json:"unreadable,omitempty"`
+	Unreadable []string `protobuf:"bytes,20,rep,name=unreadable,proto3" json:"unreadable,omitempty"`
+	// Some volumes have, or will have, VerifyResponse.at_risk. A forced failover then warns of the risk
+	// even if no replica has been compared yet.
+	AtRisk        bool `protobuf:"varint,30,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6990,6 +7021,13 @@ func (x *StatsResponse) GetUnreadable() []string {
 		return x.Unreadable
 	}
 	return nil
+}
+
+func (x *StatsResponse) GetAtRisk() bool {
+	if x != nil {
+		return x.AtRisk
+	}
+	return false
 }
 
 // JournalStats is the space that replication journals take at one site. A journal keeps each write
@@ -8623,7 +8661,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04size\x18\a \x01(\x03R\x04size\x12\x1d\n" +
 	"\n" +
 	"used_bytes\x18\b \x01(\x03R\tusedBytes\x12!\n" +
-	"\fshared_bytes\x18\t \x01(\x03R\vsharedBytes\"\xc9\x02\n" +
+	"\fshared_bytes\x18\t \x01(\x03R\vsharedBytes\"\x80\x03\n" +
 	"\rVerifyRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
 	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12\x16\n" +
@@ -8633,7 +8671,11 @@ const file_driver_proto_rawDesc = "" +
 	"\x06offset\x18\x06 \x01(\x03R\x06offset\x12\x1b\n" +
 	"\tmax_bytes\x18\a \x01(\x03R\bmaxBytes\x12\x16\n" +
 	"\x06repair\x18\b \x01(\bR\x06repair\x12!\n" +
-	"\ftrust_volume\x18\t \x01(\bR\vtrustVolume\"\xbd\x02\n" +
+	"\ftrust_volume\x18\t \x01(\bR\vtrustVolume\x12\x14\n" +
+	"\x05quick\x18\n" +
+	" \x01(\bR\x05quick\x12\x1f\n" +
+	"\vskip_before\x18\v \x01(\x03R\n" +
+	"skipBefore\"\xf0\x02\n" +
 	"\x0eVerifyResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x03R\x04next\x12\x12\n" +
@@ -8647,7 +8689,8 @@ const file_driver_proto_rawDesc = "" +
 	"incomplete\x12+\n" +
 	"\x11changed_snapshots\x18\t \x03(\tR\x10changedSnapshots\x12\x17\n" +
 	"\aat_risk\x18\n" +
-	" \x01(\bR\x06atRisk\"U\n" +
+	" \x01(\bR\x06atRisk\x121\n" +
+	"\x14uncompared_snapshots\x18\v \x03(\tR\x13uncomparedSnapshots\"U\n" +
 	"\x05Owner\x12\x1d\n" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
@@ -9095,7 +9138,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xd1\x06\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xea\x06\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -9114,7 +9157,8 @@ const file_driver_proto_rawDesc = "" +
 	"\bjournals\x18\x0e \x03(\v2 .lockstep.driver.v1.JournalStatsR\bjournals\x12\x1e\n" +
 	"\n" +
 	"unreadable\x18\x14 \x03(\tR\n" +
-	"unreadable\x1aT\n" +
+	"unreadable\x12\x17\n" +
+	"\aat_risk\x18\x1e \x01(\bR\x06atRisk\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"b\n" +
