@@ -14,6 +14,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/cephcost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
@@ -26,8 +27,6 @@ const (
 	checksumsAtOnce = 4
 	// checksumsPerBatch bounds the work that is repeated when rbd-mirror begins a copy.
 	checksumsPerBatch = 32
-	// statWork is the work that one object's metadata count as, in bytes.
-	statWork = 32 << 10
 	// confirmations is how often a difference must outlast the replica's catching up. The first time
 	// excludes writes on their way. The others exclude a journal that is ahead of the volume's objects,
 	// and a chunk that was written and zeroed again.
@@ -50,6 +49,7 @@ type comparison struct {
 	repair      bool  // overwrite the chunks of the replica that differ
 	trustSource bool  // even of a former primary that may be the intact copy
 	maxWork     int64 // stop after about so many bytes
+	skipBefore  int64 // leave objects alone that were last written before this Unix time, and never compared
 
 	// These are the results so far.
 
@@ -63,8 +63,10 @@ type comparison struct {
 
 	snapshotDiffers bool // about the snapshot that is being compared
 
+	comparedSnapshots []string // names of those that were found equal or changed
+
 	// writing is held while a repair writes to the replica.
-	writing *sync.Mutex
+	writing sync.Locker
 }
 
 // errNoReplica means that the two images are not a source and its replica.
@@ -135,7 +137,7 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.record, err = loadComparisonRecord(c.source, c.replica, c.mode)
+	c.record, err = loadComparisonRecord(c.source, c.replica)
 	return c, err
 }
 
@@ -287,7 +289,7 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 			break
 		}
 		count++
-		c.work += statWork
+		c.work += cephcost.Stat
 		if c.needsChecksums(pt, pair, known) {
 			chosen = append(chosen, pair)
 			c.work += pair.size()
@@ -327,6 +329,9 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 func (c *comparison) needsChecksums(pt point, pair objectPair, known *fingerprints) bool {
 	replicaIsEmpty := !pair.Replica.Exists || (pt.ofSnapshot && pt.replica.hides(pair.number))
 	if !pair.Source.Exists && replicaIsEmpty {
+		return false
+	}
+	if pair.Source.Exists && pair.Source.Written < c.skipBefore && known.isNew(pair.number) {
 		return false
 	}
 	unmapped := pair.Source.Exists && !pt.replica.objectMap.MayExist(pair.number)

@@ -22,6 +22,7 @@ const (
 	objectsKey     = comparedPrefix + "objects.%x" // one page of fingerprints
 	snapshotsKey   = comparedPrefix + "snapshots"
 	demotionKey    = comparedPrefix + "demotion"
+	quickKey       = comparedPrefix + "quick"
 )
 
 const (
@@ -54,7 +55,7 @@ type unverifiedDemotion struct {
 	VerifiedObjects uint64 `json:"verified_objects"` // the objects below this number were found equal since
 }
 
-func loadComparisonRecord(source, replica imageCopy, mode Mirroring) (*comparisonRecord, error) {
+func loadComparisonRecord(source, replica imageCopy) (*comparisonRecord, error) {
 	r := &comparisonRecord{source: source, replica: replica, snapshots: map[string]snapshotProgress{}}
 	for _, image := range []imageCopy{source, replica} {
 		var found map[string]snapshotProgress
@@ -63,18 +64,18 @@ func loadComparisonRecord(source, replica imageCopy, mode Mirroring) (*compariso
 		}
 		r.mergeSnapshots(found)
 	}
-	err := r.loadDemotion(mode)
+	err := r.loadDemotion()
 	return r, err
 }
 
-// loadDemotion also notices a failover by a release that compared nothing, and recorded nothing. It may
+// loadDemotion also notices a failover by hand, or by a release that compared nothing, and recorded nothing. It may
 // have promoted a damaged replica. The original image is then the replica, and is the older of the two.
-func (r *comparisonRecord) loadDemotion(mode Mirroring) error {
+func (r *comparisonRecord) loadDemotion() error {
 	stored, err := r.replica.readKey(demotionKey)
 	if err != nil {
 		return err
 	}
-	if stored == nil && mode == Snapshot && r.replica.created.Before(r.source.created) {
+	if stored == nil && r.replica.created.Before(r.source.created) {
 		if err := r.replica.noteUnverifiedDemotion(); err != nil {
 			return err
 		}
@@ -177,6 +178,11 @@ func (f *fingerprints) has(pair objectPair) bool {
 	earlier := binary.LittleEndian.Uint64(slotOf(f.atSource, pair.number))
 	want := f.of(pair)
 	return latest == want || (earlier == want && latest != fingerprintDiffers)
+}
+
+// isNew reports whether an object of the replica has never been compared in this direction.
+func (f *fingerprints) isNew(object uint64) bool {
+	return binary.LittleEndian.Uint64(slotOf(f.atReplica, object)) == 0
 }
 
 func (f *fingerprints) add(pair objectPair)  { f.set(pair.number, f.of(pair)) }

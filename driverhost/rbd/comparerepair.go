@@ -127,18 +127,36 @@ func (c *comparison) repairOrReport(ctx context.Context, pt point, pair objectPa
 	if err != nil {
 		return err
 	}
-	c.repaired += pair.Bytes()
+	return c.checkRepair(ctx, pt, pair, known)
+}
 
-	// Check the result itself.
+// checkRepair compares a repaired object again. Only a repair that has removed the difference counts as one.
+func (c *comparison) checkRepair(ctx context.Context, pt point, pair objectPair, known *fingerprints) error {
 	after, err := c.compareAgain(pt, []objectPair{pair})
 	if err != nil || len(after) == 0 {
 		return err
 	}
+	if err := c.checkPoint(pt); err != nil {
+		return err
+	}
 	if after[0].Empty() {
 		known.add(after[0])
-	} else if !pair.Confirm(after[0].Difference).Empty() {
-		c.incomplete = true
+		c.repaired += pair.Bytes()
+		return nil
 	}
+
+	// With journal mirroring, the object may differ only in writes that are on their way.
+	remaining := after
+	if pt.live() {
+		if remaining, err = c.confirmDifferences(ctx, pt, after); err != nil {
+			return err
+		}
+	}
+	if len(remaining) == 0 {
+		c.repaired += pair.Bytes()
+		return nil
+	}
+	c.damage = c.damageError(fmt.Sprintf("it still differs from the volume near byte %d after a repair", offsetOf(pt, remaining[0])))
 	return nil
 }
 

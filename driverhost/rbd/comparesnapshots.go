@@ -45,6 +45,8 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 			return nil, false, fmt.Errorf("compare snapshot %s: %w", copied.Name, err)
 		case state.Next != volumeDone:
 			done = false
+		default:
+			c.comparedSnapshots = append(c.comparedSnapshots, copied.Name)
 		}
 		progress[key] = state
 		if state.Changed {

@@ -32,6 +32,7 @@ type Driver struct {
 	notes            comparisonNotes // what its comparisons have found
 
 	rosterBackfilled atomic.Bool // backfillRoster is done
+	baselineExpiry   baselineExpiry
 	resyncPlan       atomic.Pointer[resyncPlan]
 	jobs             blockjobs.Table[*blockJob]
 

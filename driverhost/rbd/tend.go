@@ -29,8 +29,10 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 			errs = append(errs, fmt.Errorf("site %s: %w", s.id, err))
 		}
 	}
+	errs = append(errs, d.renewBlocklists(ctx))
 	errs = append(errs, d.backfillRoster(ctx))
 	errs = append(errs, d.tendSchedules(ctx, req.RPOTarget))
+	errs = append(errs, d.expireBaselines(ctx))
 	return errors.Join(errs...)
 }
 

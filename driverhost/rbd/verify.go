@@ -5,8 +5,10 @@ package rbd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/cephcost"
 )
 
 var _ driverhost.Verifier = (*Driver)(nil)
@@ -46,25 +48,29 @@ func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (
 	c.repair = req.Repair
 	c.trustSource = req.TrustVolume
 	c.maxWork = max(req.MaxBytes, 1)
+	if !req.SkipBefore.IsZero() {
+		c.skipBefore = req.SkipBefore.Unix()
+	}
 
 	first := uint64(max(req.Offset, 0))
-	next, err := c.compareVolume(ctx, first, allObjects)
+	var next uint64
+	if req.Quick {
+		next, err = c.compareQuickly(ctx, first)
+		result.Done = next == volumeDone
+	} else {
+		next, err = c.compareWithSnapshots(ctx, first, &result)
+	}
 	if err != nil {
 		return result, err
 	}
-	if c.damage == nil && !c.incomplete {
-		if err := c.record.noteVerified(first, next); err != nil {
-			return result, err
-		}
-	}
-	if next == volumeDone {
-		if result.ChangedSnapshots, result.Done, err = c.compareSnapshots(ctx); err != nil {
-			return result, err
+	for _, snapshot := range req.Snapshots {
+		if result.Done && !slices.Contains(c.comparedSnapshots, c.source.p.snapshotOf(snapshot)) {
+			result.UncomparedSnapshots = append(result.UncomparedSnapshots, snapshot.ID)
 		}
 	}
 
 	result.Next = int64(next)
-	result.Work = c.work
+	result.Work = c.work + cephcost.Call
 	result.Allocated = c.allocated
 	result.Repaired = c.repaired
 	result.Incomplete = c.incomplete
@@ -73,4 +79,20 @@ func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (
 		result.Problem = c.damage.Error()
 	}
 	return result, nil
+}
+
+// compareWithSnapshots asks about every object of the volume from first on, and then compares the snapshots.
+func (c *comparison) compareWithSnapshots(ctx context.Context, first uint64, result *driverhost.VerifyResult) (next uint64, err error) {
+	if next, err = c.compareVolume(ctx, first, allObjects); err != nil {
+		return next, err
+	}
+	if c.damage == nil && !c.incomplete {
+		if err := c.record.noteVerified(first, next); err != nil {
+			return next, err
+		}
+	}
+	if next == volumeDone {
+		result.ChangedSnapshots, result.Done, err = c.compareSnapshots(ctx)
+	}
+	return next, err
 }

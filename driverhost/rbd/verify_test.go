@@ -4,6 +4,7 @@ package rbd_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -137,7 +138,7 @@ func (g *guest) pass(req driverhost.VerifyRequest) (total driverhost.VerifyResul
 	req.Volume = g.volume
 	req.Volume.Site = g.site
 	req.Target = g.other
-	req.MaxBytes = 2 * objectBytes
+	req.MaxBytes = cmp.Or(req.MaxBytes, 2*objectBytes)
 	for !total.Done {
 		var result driverhost.VerifyResult
 		g.eventually(time.Minute, "compared", func() (err error) {

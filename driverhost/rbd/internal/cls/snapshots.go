@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Head is the snapshot id that stands for the image itself.
@@ -30,6 +31,7 @@ type Snapshot struct {
 	ID        uint64
 	Name      string
 	Namespace Namespace
+	Created   time.Time
 
 	// Only mirror snapshots have the following fields.
 
@@ -38,6 +40,8 @@ type Snapshot struct {
 	Complete      bool   // all of its data have arrived
 	SourceID      uint64 // the snapshot of the primary image that it copies
 	CopiedObjects uint64 // progress of the copy, which the daemon saves now and then
+	// Peers are the ids of those that still need the snapshot.
+	Peers []string
 	// Destinations maps snapshots of the primary image to the local snapshots that receive their data.
 	Destinations map[uint64]uint64
 }
@@ -85,6 +89,8 @@ func (s *Snapshot) decode(d *decoder) {
 	s.ID = d.uint64()
 	d.structure(1, s.decodeNamespace)
 	s.Name = d.string()
+	d.uint64() // size
+	s.Created = d.time()
 }
 
 func (s *Snapshot) decodeNamespace(d *decoder) {
@@ -97,7 +103,7 @@ func (s *Snapshot) decodeNamespace(d *decoder) {
 	s.Demoted = state&stateDemoted != 0
 	s.Complete = d.bool()
 	for range d.length() {
-		d.string() // peers that still need the snapshot
+		s.Peers = append(s.Peers, d.string())
 	}
 	d.string() // mirror UUID of the source
 	s.SourceID = d.uint64()
