@@ -19,6 +19,8 @@ type Coverage struct {
 	StaleAttachments int `json:"stale_attachments"` // they lead to a former primary
 
 	Drills []DrillCoverage `json:"drills,omitempty"` // for each [Standing].Passed
+
+	Changes *ComparedChanges `json:"changes,omitempty"` // as in [Verification]
 }
 
 // DrillCoverage compares a drill with the present volumes of its cluster.

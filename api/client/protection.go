@@ -116,6 +116,9 @@ type VolumeProtection struct {
 	Verification string    `json:"verification,omitempty"`
 	VerifiedAt   time.Time `json:"verified_at,omitzero"`
 
+	// ChangesComparedAt is a time until which all changes that had reached its replicas were compared.
+	ChangesComparedAt time.Time `json:"changes_compared_at,omitzero"`
+
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	DrilledAt time.Time `json:"drilled_at,omitzero"` // of the last drill that it has passed since the last switch
 }

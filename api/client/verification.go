@@ -30,6 +30,8 @@ type Verification struct {
 	PassTime       string `json:"pass_time"`       // for those bytes at the rate
 	TooLarge       bool   `json:"too_large"`       // that time exceeds the period
 
+	Changes *ComparedChanges `json:"changes,omitempty"` // nil without replicas, or if the driver cannot verify
+
 	Repairs       uint64 `json:"repairs"`
 	RepairedBytes int64  `json:"repaired_bytes"`
 
@@ -38,6 +40,40 @@ type Verification struct {
 
 	ChangedSnapshotCount int               `json:"changed_snapshot_count"`
 	ChangedSnapshots     []ChangedSnapshot `json:"changed_snapshots,omitempty"` // the first 100
+}
+
+// ComparedChanges says how old the last passes over the changed data of a cluster's volumes are.
+type ComparedChanges struct {
+	State string `json:"state"` // on, off, or unrecorded (until the upgrade is finalized)
+
+	// These count the volumes by their oldest pass.
+	Compared int `json:"compared"` // in time
+	Pending  int `json:"pending"`  // none is known yet, or the state is not on
+	Late     int `json:"late"`
+
+	// The oldest known pass began at ComparedAt, which is at most Age ago.
+	ComparedAt time.Time `json:"compared_at,omitzero"`
+	Age        string    `json:"age,omitempty"`
+	Interval   string    `json:"interval"` // between the passes over a volume that is not at risk
+
+	// The same for the volumes whose changes replication can damage.
+	AtRisk         int    `json:"at_risk,omitempty"`
+	AtRiskAge      string `json:"at_risk_age,omitempty"`
+	AtRiskInterval string `json:"at_risk_interval,omitempty"`
+
+	// A forced failover would put these snapshots into error. The late ones are a part of them.
+	UncomparedSnapshots int `json:"uncompared_snapshots,omitempty"`
+	LateSnapshots       int `json:"late_snapshots,omitempty"`
+
+	LateReplicas []LateReplica `json:"late_replicas,omitempty"` // the first 100; not in a [Coverage]
+}
+
+// LateReplica is a replica whose changes should have been compared by now.
+type LateReplica struct {
+	VolumeID   string    `json:"volume_id"`
+	Site       string    `json:"site"`
+	ComparedAt time.Time `json:"compared_at,omitzero"`
+	Disk       string    `json:"disk,omitempty"` // as in [VerifiedReplica]
 }
 
 // VerifiedReplica is a replica that differs, is overdue, or could not be compared.

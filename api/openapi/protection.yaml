@@ -36,6 +36,7 @@ components:
         unselected_servers?: {type: integer, description: "Instances that have only unreplicated disks of Nova, by the node's periodic check. All clusters show the same number."}
         stale_attachments: {type: integer, description: They lead to a former primary.}
         drills?: {is: [drill_coverage], description: For the drill that has passed at each site.}
+        changes?: compared_changes
     drill_coverage:
       record:
         drill: text
@@ -92,6 +93,7 @@ components:
         backup_unscheduled?: {type: boolean, description: "The volume has left its backup schedule, and no other selects it."}
         verification?: {is: verification_result, description: For its worst replica. Absent without a replica.}
         verified_at?: {type: string, format: date-time, description: When that replica was last found equal in every allocated byte.}
+        changes_compared_at?: {type: string, format: date-time, description: All changes that had reached its replicas by then were compared.}
         created_at?: {type: string, format: date-time}
         drilled_at?: {type: string, format: date-time, description: Of the last drill that it has passed since the last switch.}
     server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}

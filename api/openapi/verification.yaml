@@ -34,6 +34,28 @@ components:
         site: text
         bytes: {is: number, description: 0 if the storage has repaired it by other means.}
         disk?: text
+    late_replica:
+      record:
+        volume_id: text
+        site: text
+        compared_at?: {type: string, format: date-time}
+        disk?: text
+    compared_changes:
+      description: How old the last passes over changed data are. Absent without replicas, or if the driver cannot verify.
+      record:
+        state: {type: string, enum: ["on", "off", unrecorded], description: "`unrecorded` lasts until the upgrade is finalized."}
+        compared: {is: number, description: Volumes whose changes were compared in time.}
+        pending: {is: number, description: "Volumes that await their first pass, or all while the state is not `on`."}
+        late: number
+        compared_at?: {type: string, format: date-time, description: When the oldest known pass began.}
+        age?: {is: duration, description: "The time since then, rounded up."}
+        interval: {is: duration, description: Between the passes over a volume that is not at risk.}
+        at_risk?: {is: number, description: Volumes whose changes replication can damage.}
+        at_risk_age?: duration
+        at_risk_interval?: duration
+        uncompared_snapshots?: {is: number, description: A forced failover would put these snapshots into error.}
+        late_snapshots?: {is: number, description: Those of them that should have been compared by now.}
+        late_replicas?: {is: [late_replica], description: The first 100. A cluster's coverage leaves them out.}
     damage_risk:
       description: >-
         A forced failover has promoted replicas that replication can have damaged since their last verification.
@@ -60,7 +82,7 @@ components:
         cluster: text
         state: {type: string, enum: ["on", "off", unsupported, unrecorded], description: "`unrecorded` lasts until the upgrade is finalized."}
         period: duration
-        rate: {is: number, description: Bytes per second.}
+        rate: {is: number, description: "Bytes per second. Unless an operator has set it, it grows with the cluster."}
         verified: {is: number, description: Volumes whose replicas were all equal within the period.}
         pending: {is: number, description: Volumes whose first period has not ended.}
         unverified: {is: number, description: Volumes without a verification while the state is not `on`.}
@@ -73,6 +95,7 @@ components:
         allocated_bytes: {is: number, description: "Of all replicas, as far as they are measured."}
         pass_time: {is: duration, description: How long those bytes take at the rate.}
         too_large: {is: boolean, description: That time exceeds the period.}
+        changes?: compared_changes
         repairs: number
         repaired_bytes: number
         problems?: {is: [verified_replica], description: "The first 100 replicas that differ, are overdue, or could not be compared."}

@@ -78,6 +78,12 @@ func (v *Verification) Of(volume *fsm.Volume) VerifiedReplica {
 	return v.worst(volume.ID, slices.Collect(v.state.Verifications(volume)))
 }
 
+// ChangesComparedAt returns [fsm.State.ChangesComparedAt] for the replica of a volume where that is the earliest.
+func (v *Verification) ChangesComparedAt(volume *fsm.Volume) fsm.Time {
+	_, at := v.oldestChanges(volume, slices.Collect(v.state.Verifications(volume)))
+	return at
+}
+
 func (v *Verification) worst(volume string, replicas []fsm.VerificationStatus) (worst VerifiedReplica) {
 	for i := range replicas {
 		r := v.judge(volume, &replicas[i])
@@ -118,7 +124,6 @@ type VerificationSummary struct {
 	Volumes   map[VerificationResult]int
 	Requested int      // volumes for which an operator's request is open
 	OldestAt  fsm.Time // the oldest verification; 0 if no volume is verified
-	Allocated int64    // bytes of all replicas, as far as they are measured
 
 	// Problems are the first replicas that differ, are overdue, or could not be compared. The worst come first.
 	Problems []VerifiedReplica
@@ -152,7 +157,6 @@ func (v *Verification) Summary(include func(*fsm.Volume) bool) VerificationSumma
 	for volume, replicas := range v.state.ClusterVerifications(v.Cluster) {
 		requested := false
 		for i := range replicas {
-			sum.Allocated += replicas[i].Allocated // all volumes share the rate
 			requested = requested || replicas[i].Requested()
 		}
 		if volume.Retained() || !include(volume) {

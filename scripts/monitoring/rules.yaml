@@ -335,6 +335,13 @@ groups:
         annotations:
           summary: "Replicas in cluster {{ $labels.cluster }} were not verified within the period. Run lockstep cluster verification show."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
+      - alert: LockstepChangesNotCompared
+        expr: 'max by (job, cluster) (lockstep_verification_changes_volumes{result="late"} or lockstep_verification_late_snapshots > 0) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The comparison of changed data in cluster {{ $labels.cluster }} is late. Run lockstep cluster verification show."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
       - alert: LockstepVerificationTooSlow
         expr: 'max by (job, cluster) (lockstep_verification_enabled * lockstep_verification_pass_seconds / lockstep_verification_period_seconds) > 1'
         for: 30m

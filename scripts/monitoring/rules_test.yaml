@@ -687,6 +687,29 @@ tests:
             exp_annotations:
               summary: "Replicas in cluster prod@files were not verified within the period. Run lockstep cluster verification show."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
+  - name: LockstepChangesNotCompared
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_verification_changes_volumes{cluster="prod@ceph", result="late", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x10 0+0x40'}
+      - {series: 'lockstep_verification_changes_volumes{cluster="prod@ceph", result="pending", instance="node1:9776", job="lockstep"}', values: '5+0x60'}
+      - {series: 'lockstep_verification_late_snapshots{cluster="prod@ceph", instance="node1:9776", job="lockstep"}', values: '0+0x40 1+0x20'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepChangesNotCompared}
+      - eval_time: 17m
+        alertname: LockstepChangesNotCompared
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@ceph}
+            exp_annotations:
+              summary: "The comparison of changed data in cluster prod@ceph is late. Run lockstep cluster verification show."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
+      - {eval_time: 40m, alertname: LockstepChangesNotCompared}
+      - eval_time: 50m
+        alertname: LockstepChangesNotCompared
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@ceph}
+            exp_annotations:
+              summary: "The comparison of changed data in cluster prod@ceph is late. Run lockstep cluster verification show."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#verification-is-overdue
   - name: LockstepVerificationTooSlow
     interval: 1m
     input_series:

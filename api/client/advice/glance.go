@@ -36,6 +36,8 @@ const (
 	FactDrill     = "last drill"
 	FactPolicy    = "auto-failover"
 	FactFailover  = "last failover"
+
+	FactVerification = "verification" // only for a cluster with replicas that its driver can verify
 )
 
 // GlanceAt judges a cluster. state is the result of [Cluster], or else says why that does not apply, as during
@@ -45,6 +47,7 @@ func GlanceAt(cl client.Cluster, state Sentence, policies []client.AutoPolicy) G
 	g := Glance{Verdict: state, Facts: []Fact{
 		volumesFact(cl), instancesFact(cl), lagFact(cl, targets), drillFact(cl, targets), policyFact(cl, policies), failoverFact(cl),
 	}}
+	g.Facts = append(g.Facts, changesFacts(cl)...)
 	if isLeaderless(cl) {
 		return g.Outdated()
 	}

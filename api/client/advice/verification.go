@@ -41,7 +41,13 @@ func Verification(v client.Verification) Sentence {
 		level = Bad
 		parts = append(parts, fmt.Sprint(v.Differing, " with a replica that differs"))
 	}
-	return Sentence{Level: level, Text: strings.Join(parts, ", ")}
+	s := Sentence{Level: level, Text: strings.Join(parts, ", ")}
+	if v.Changes != nil {
+		changes := changesClause(*v.Changes)
+		s.Text += "; " + changes.Text
+		s.Level = slices.MinFunc([]Level{s.Level, changes.Level}, CompareUrgency)
+	}
+	return s
 }
 
 // LongSpan shortens a duration of the API, such as 168h0m0s, to 7 days.
@@ -63,6 +69,9 @@ func VerificationWarnings(v client.Verification) (warnings []string) {
 	if v.Overdue > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s: verification is overdue for %s; to see why, type: %s",
 			v.Cluster, VolumesAndDisks(v.Overdue, v.OverdueDisks, ""), show))
+	}
+	if late := lateChanges(v.Changes); late != "" {
+		warnings = append(warnings, fmt.Sprintf("%s: %s; for the details, type: %s", v.Cluster, late, show))
 	}
 	if v.TooLarge {
 		warnings = append(warnings, TooLargeToVerify(v))
@@ -93,7 +102,7 @@ func SnapshotRemedies(v client.Verification) (remedies []string) {
 	}
 	if slices.ContainsFunc(v.ChangedSnapshots, isPromoted) {
 		remedies = append(remedies, "A failback brings back a snapshot that a failover has changed, unless the former primary was resynced. "+
-			"Otherwise delete the snapshot, or have its owner delete the message about it.")
+			"Otherwise delete the snapshot, or accept its data: openstack volume snapshot set --state available SNAPSHOT")
 	}
 	return remedies
 }

@@ -19,9 +19,11 @@ const maxChangedSnapshots = 100
 func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bool) client.Verification {
 	v := preflight.NewVerification(state, cluster, time.Now())
 	sum := v.Summary(include)
-	passTime := v.Policy.TimeFor(sum.Allocated)
+	load := v.Load()
+	policy := state.VerificationPolicyFor(cluster, load)
+	passTime := policy.TimeFor(load.Allocated)
 	view := client.Verification{
-		Cluster: cluster, State: string(v.State), Period: v.Policy.Period.String(), Rate: v.Policy.Rate,
+		Cluster: cluster, State: string(v.State), Period: v.Policy.Period.String(), Rate: policy.Rate,
 
 		Verified:   sum.Volumes[preflight.Verified],
 		Pending:    sum.Volumes[preflight.Pending],
@@ -30,9 +32,11 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 		Differing:  sum.Volumes[preflight.Differs],
 
 		Requested: sum.Requested, OldestVerifiedAt: sum.OldestAt.Time(),
-		AllocatedBytes: sum.Allocated, PassTime: passTime.Round(time.Second).String(),
+		AllocatedBytes: load.Allocated, PassTime: passTime.Round(time.Second).String(),
 		TooLarge: v.State == preflight.VerificationOn && passTime > v.Policy.Period,
 		Repairs:  v.Repairs, RepairedBytes: v.RepairedBytes,
+
+		Changes: comparedChanges(state, v, load, include),
 	}
 	for disk := range state.Disks() {
 		if clusterOf(&disk) != cluster || !include(&disk) {
@@ -68,6 +72,55 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 	}
 	view.ChangedSnapshotCount = len(changed)
 	view.ChangedSnapshots = changed[:min(len(changed), maxChangedSnapshots)]
+	return view
+}
+
+// comparedChanges returns nil if there is nothing to compare.
+func comparedChanges(state *fsm.State, v *preflight.Verification, load fsm.VerificationLoad, include func(*fsm.Volume) bool) *client.ComparedChanges {
+	if can, _ := state.Abilities(v.Cluster); !can.Verify {
+		return nil
+	}
+	sum := v.Changes(load, include)
+	if sum.Compared+sum.Pending+sum.Late == 0 {
+		return nil
+	}
+	view := &client.ComparedChanges{
+		State: string(v.ChangesState()), Compared: sum.Compared, Pending: sum.Pending, Late: sum.Late,
+		ComparedAt: sum.OldestAt.Time(), Age: ageOf(sum.OldestAt), Interval: v.Policy.ChangeInterval(load).String(),
+		AtRisk: sum.AtRisk, AtRiskAge: ageOf(sum.OldestAtRiskAt),
+		UncomparedSnapshots: sum.UncomparedSnapshots, LateSnapshots: sum.LateSnapshots,
+	}
+	if sum.AtRisk > 0 {
+		view.AtRiskInterval = v.Policy.AtRiskInterval().String()
+	}
+	for _, r := range sum.LateReplicas {
+		view.LateReplicas = append(view.LateReplicas, client.LateReplica{
+			VolumeID: r.VolumeID, Site: r.Site, ComparedAt: r.ComparedAt.Time(), Disk: explain.DiskName(state, r.VolumeID),
+		})
+	}
+	return view
+}
+
+// ageOf rounds up, to seconds within the first minute and then to minutes. It returns "" for 0.
+func ageOf(at fsm.Time) string {
+	if at == 0 {
+		return ""
+	}
+	age := max(time.Since(at.Time()), time.Second)
+	unit := time.Minute
+	if age < time.Minute {
+		unit = time.Second
+	}
+	return explain.Span((age + unit - 1).Truncate(unit))
+}
+
+// changesCoverage names no volumes, because everybody who may see the cluster gets it.
+func (c *Census) changesCoverage(cluster string) *client.ComparedChanges {
+	v := preflight.NewVerification(c.State, cluster, time.Now())
+	view := comparedChanges(c.State, v, v.Load(), func(*fsm.Volume) bool { return true })
+	if view != nil {
+		view.LateReplicas = nil
+	}
 	return view
 }
 

@@ -66,7 +66,9 @@ func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtectio
 	row.BackupFailed = backups.LastFailed
 	row.OffSiteBackupAt = backups.OffSiteDataAt.Time()
 	row.BackupUnscheduled = backups.Unscheduled
-	replica := preflight.NewVerification(c.State, row.Cluster, time.Now()).Of(v)
+	verification := preflight.NewVerification(c.State, row.Cluster, time.Now())
+	replica := verification.Of(v)
+	row.ChangesComparedAt = verification.ChangesComparedAt(v).Time()
 	row.Verification = string(replica.Result)
 	row.VerifiedAt = replica.VerifiedAt.Time()
 	if !e.RecoveryPoint.IsZero() {

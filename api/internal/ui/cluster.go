@@ -56,7 +56,7 @@ func detailsOf(cluster string, fact advice.Fact) string {
 		return linkTo("volumes", client.ProtectionQuery{Cluster: cluster, All: true})
 	case fact.Command == advice.WholeProtection:
 		return linkTo("protection", client.ProtectionQuery{})
-	case fact.Name == advice.FactInstances:
+	case fact.Name == advice.FactInstances, fact.Name == advice.FactVerification:
 		return linkTo("protection", client.ProtectionQuery{Cluster: cluster})
 	case fact.Name == advice.FactPolicy:
 		return root + "/auto"

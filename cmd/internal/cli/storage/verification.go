@@ -194,6 +194,9 @@ func printVerification(w *term.Screen, v client.Verification) {
 	w.Blank()
 	var t term.Table
 	t.Add("period", advice.LongSpan(v.Period))
+	if v.Changes != nil {
+		t.Add("changes", changeIntervals(*v.Changes))
+	}
 	t.Add("rate", fmt.Sprintf("%d MiB/s", v.Rate/mebibyte))
 	t.Add("allocated", fmt.Sprintf("%.1f GiB, which take %s", float64(v.AllocatedBytes)/(1<<30), advice.LongSpan(v.PassTime)))
 	t.Add("requested", explain.Count(v.Requested, "volume"))
@@ -206,7 +209,31 @@ func printVerification(w *term.Screen, v client.Verification) {
 	printVerificationProblems(w, v)
 }
 
+func changeIntervals(c client.ComparedChanges) string {
+	switch c.AtRisk {
+	case 0:
+		return "every " + advice.LongSpan(c.Interval)
+	case c.Compared + c.Pending + c.Late:
+		return "every " + advice.LongSpan(c.AtRiskInterval)
+	}
+	return fmt.Sprintf("every %s, and with snapshot mirroring every %s", advice.LongSpan(c.Interval), advice.LongSpan(c.AtRiskInterval))
+}
+
+func printLateChanges(w *term.Screen, c *client.ComparedChanges) {
+	if c == nil || len(c.LateReplicas) == 0 {
+		return
+	}
+	t := term.Table{Header: []string{"LATE VOLUME", "SITE", "CHANGES COMPARED"}}
+	for _, r := range c.LateReplicas {
+		t.Add(term.WithReason(r.VolumeID, r.Disk), r.Site, term.Clock(r.ComparedAt))
+	}
+	w.Blank()
+	w.Table(t)
+	w.Say("Check that both sites are reachable, and that replication works. Otherwise raise the rate: lockstep cluster verification set --rate MIB")
+}
+
 func printVerificationProblems(w *term.Screen, v client.Verification) {
+	printLateChanges(w, v.Changes)
 	if len(v.Problems) > 0 {
 		t := term.Table{Header: []string{"VOLUME", "SITE", "RESULT", "VERIFIED", "DETAIL"}}
 		for _, r := range v.Problems {
