@@ -279,6 +279,16 @@ func TestG17_BusyVolumeKeepsItsReplicaAndItsRecoveryPoint(t *testing.T) {
 		if stats = round(5); stats.Replicas != nil || committedIn(t, b.replica(secondary, "v1")) != db.commits {
 			t.Errorf("after a pause, got %+v", stats)
 		}
+
+		// Not even the link's last sync may cover a volume without its first copy.
+		time.Sleep(time.Second)
+		createdAt := time.Now()
+		create(t, d, epoch(1), replicated("v3"))
+		db = newDatabase(t, b.volume(primary, "v3"))
+		stats = round(endlessly)
+		if first := stats.Replicas[2]; first.State != driverhost.ReplicaSyncing || stats.Targets[0].LastSync.After(createdAt) {
+			t.Errorf("without a first copy, got %+v on %+v", first, stats.Targets[0])
+		}
 	})
 }
 

@@ -75,7 +75,7 @@ func (p *pair) recordPartial(started time.Time, last syncRecord) error {
 	}
 	for name, err := range p.failed {
 		p.recorded.Failed[name] = outcome(err)
-		if point := previous.recoveryPoint(name); p.follows(name) && !point.IsZero() {
+		if point := previous.recoveryPoint(name); !point.IsZero() {
 			p.recorded.RecoveryPoints[name] = point
 		}
 		if errors.Is(err, errNoPause) {
@@ -106,9 +106,7 @@ func (p *pair) blameVolumesOfSnapshots() {
 			continue // the snapshot is deleted, or the volume has a failure of its own
 		}
 		p.recorded.Failed[volume] = name + ": " + outcome(failure)
-		if p.follows(volume) {
-			p.recorded.RecoveryPoints[volume] = p.recorded.Started
-		}
+		p.recorded.RecoveryPoints[volume] = p.recorded.Started
 	}
 }
 
@@ -168,7 +166,7 @@ func (r *partialRound) summarize(grace time.Duration) (oldest time.Time, broken 
 		case isSnapshot(name):
 		case r.isBroken(name, grace):
 			broken++
-		case !point.IsZero() && point.Before(oldest):
+		case point.Before(oldest):
 			oldest = point
 		}
 	}
@@ -217,10 +215,11 @@ func (d *Driver) replicaStats(parts []part) []driverhost.ReplicaStats {
 }
 
 func (t *targetRound) replicas(grace time.Duration) ([]driverhost.ReplicaStats, error) {
-	names, err := listSet(t.target.file("replicas"))
+	present, err := listSet(t.target.file("replicas"))
 	if err != nil {
 		return nil, err
 	}
+	names := maps.Clone(present)
 	for name := range t.Failed {
 		names[name] = struct{}{} // its first copy may have failed
 	}
@@ -230,8 +229,9 @@ func (t *targetRound) replicas(grace time.Duration) ([]driverhost.ReplicaStats, 
 		if !isVolume {
 			continue
 		}
-		replica := driverhost.ReplicaStats{
-			StorageID: id, BackendID: t.target.id, State: driverhost.ReplicaReplicating, RecoveryPoint: t.recoveryPoint(name),
+		replica := driverhost.ReplicaStats{StorageID: id, BackendID: t.target.id, State: driverhost.ReplicaReplicating}
+		if _, exists := present[name]; exists {
+			replica.RecoveryPoint = t.recoveryPoint(name)
 		}
 		if t.isBroken(name, grace) {
 			replica.State = driverhost.ReplicaBroken
