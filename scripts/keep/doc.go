@@ -7,5 +7,7 @@
 // simulated time. TestReal runs the same histories on an agent, with the file driver and with
 // example.py, but without images. It needs the build tag keep. TestSimulatedBackups adds store outages,
 // lost objects, keys and expiry. TestSimulatedTenants adds clock jumps, transfers, two stores, the real
-// schedules, and a member who makes arbitrary requests to the real API.
+// schedules, and a member who makes arbitrary requests to the real API. TestSimulatedLag lets a
+// replica lag by some operations before each failover, and checks G26: an available volume holds only bytes
+// that its present owner could have seen after a power cut.
 package keep

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // interval is the simulated time between two rounds of replication, and between two measurements.
@@ -142,7 +143,7 @@ func (d *simulation) start() {
 		h = d.runHost(ctx, &running, host, cluster, d.cfg, nil)
 		member := agenttest.StepMember{
 			Host: host, Log: d, Lease: endless{ctx}, Offer: func() fsm.Offer { return fsm.Offer{} },
-			Drill: (&agenttest.DrillRunner{Log: d, Storage: h}).Do, Logger: hclog.NewNullLogger(),
+			Drill: (&agenttest.DrillRunner{Log: d, Storage: h, Keys: noMissingKeys}).Do, Logger: hclog.NewNullLogger(),
 		}
 		running.Go(func() { member.Run(ctx) })
 		synctest.Wait()
@@ -172,6 +173,11 @@ func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host,
 	}
 	running.Go(func() { h.Run(ctx) })
 	return h
+}
+
+// noMissingKeys answers a drill's question about encrypted volumes.
+func noMissingKeys(context.Context, string, string, string, time.Duration) preflight.KeyReport {
+	return preflight.KeyReport{}
 }
 
 // now returns the leader's date.
