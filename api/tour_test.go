@@ -129,6 +129,10 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.Do(t, fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "luks", Name: "luks", Encryption: fsm.Encryption{ID: "e"}}})
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "encrypted", Size: 1, Host: "solo@bb", VolumeType: "luks", KeyID: "k"}})
 		n.Locate(t)
+	case "transfer": // of a replicated volume, whose replicas stay unconfirmed
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "given", ProjectID: "old", Size: 1, Host: "vol1@aa", Replicated: true}})
+		n.Locate(t)
+		n.Do(t, fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "given", ProjectID: "old"}}, fsm.AcceptTransfer{ID: "t", ProjectID: "new"})
 	case "work":
 		n.Locate(t)
 	case "fail":

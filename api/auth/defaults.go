@@ -49,7 +49,7 @@ func operation() []string {
 	return []string{
 		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update", "lockstep:drills:create", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
 		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue", "lockstep:jobs:get", "lockstep:jobs:update", "lockstep:auto:arm",
-		"lockstep:guards:set", "lockstep:verification:set", "lockstep:verification:start",
+		"lockstep:guards:set", "lockstep:verification:set", "lockstep:verification:start", "lockstep:volumes:accept",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
 		"lockstep:deleted_volumes:get", "lockstep:deleted_volumes:restore", "lockstep:deleted_volumes:purge", "lockstep:retention:set",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
@@ -151,6 +151,8 @@ func counterparts(policy string) []string {
 		return []string{admin, PolicyAllProjects, "volume:get_all"}
 	case "lockstep:lost_writes:rescue", "lockstep:deleted_volumes:restore", "lockstep:volumes:set_key":
 		return []string{admin, "volume_extension:volume_manage"}
+	case "lockstep:volumes:accept":
+		return []string{admin, "volume_extension:volume_admin_actions:reset_status"}
 	case "lockstep:backups:forget", "lockstep:backup_stores:manage", "lockstep:backups:schedule":
 		return []string{admin, "volume_extension:backup_admin_actions:force_delete"}
 	case "lockstep:volumes:forget", "lockstep:sites:forget", "lockstep:deleted_volumes:purge":

@@ -180,6 +180,9 @@ type Cluster struct {
 	OutOfReach uint64 `json:"out_of_reach"`
 	// Pending has those of them that a repeated failover can still promote.
 	Pending []PendingVolumes `json:"pending,omitempty"`
+
+	// Blocked are the volumes that wait for an operator's consent since a failover.
+	Blocked BlockedVolumes `json:"blocked,omitzero"`
 	// Rescuable is how many of those are unreplicated, have a restorable backup, and are not rescued yet.
 	Rescuable int `json:"rescuable,omitempty"`
 

@@ -40,6 +40,17 @@ paths:
       description: The volume has the project and the type of the original. Neither a quota nor a disabled cluster prevents it.
       body: fallback_rescue
       answers: {202: {record: {volume_id: uuid}}}
+  /v1/volumes/{id}/block:
+    get:
+      summary: Show why a failover has blocked a volume
+      description: The id may also be that of a disk of Nova. The answer is 409 if the volume is not blocked.
+      answers: {200: volume_block}
+  /v1/volumes/{id}/accept:
+    post:
+      summary: Use a blocked volume as it is
+      description: The body must repeat the `causes` of the block, and its `recipient` as `project_id`. A transferred volume returns to its former owner, with its snapshots.
+      body: volume_accept
+      answers: {204: }
   /v1/volumes/{id}/key:
     put:
       summary: Correct which key an encrypted volume names
@@ -48,6 +59,17 @@ paths:
       answers: {204: }
 components:
   schemas:
+    volume_block:
+      record:
+        id: text
+        name?: text
+        causes: [{type: string, enum: [transfer, offer, damage, restore, reimage, revert, new_key, first_copy]}]
+        cluster: text
+        site: text
+        project_id: {is: text, description: Its present owner.}
+        acceptable: {is: boolean, description: False if the volume may have the data of two projects.}
+        recipient: {is: text, description: The project that has the volume once it is accepted.}
+        intact_at?: {is: text, description: A former primary that still has the volume as it was before the failover.}
     job:
       record:
         id: text

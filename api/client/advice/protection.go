@@ -144,6 +144,7 @@ func volumeRemedy(c client.Cause) Step {
 				c.Cluster + "`; if the site will not return",
 			Command: "lockstep volume forget VOLUME " + c.Site,
 		},
+		preflight.BlockedByFailover: {Action: "delete each volume, or see what accepting it does", Command: "lockstep volume accept VOLUME"},
 		preflight.FailoverPending: {
 			Action:  "repair the storage at " + c.Site + ", and complete the failover; add --instances to recover the instances",
 			Command: completionCommand(c.Cluster, c.Site, c.Group) + " --wait",

@@ -34,6 +34,9 @@ func recoveryNeeds(cl client.Cluster) (needs []need) {
 	if steps := Pending(cl); len(steps) > 0 {
 		needs = append(needs, rankPending.together(steps...)...)
 	}
+	if steps := Blocked(cl); len(steps) > 0 {
+		needs = append(needs, rankPending.together(steps...)...)
+	}
 	if leftBehind(cl) > 0 {
 		needs = append(needs, rankUpkeep.effectOf(leftBehindCause, leftBehindStep(cl)))
 	}

@@ -108,12 +108,12 @@ func (s Site) Replicas() string {
 		explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
 }
 
-// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: changed snapshots, possible damage,
+// RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: blocked volumes, changed snapshots, possible damage,
 // the clients that a planned failover has not stopped, the volumes that may have lost more, and how far
 // apart related volumes can be. The notes have no final period.
 func RecoveryNotes(f client.Failover) []string {
 	r := f.Recovery
-	notes := changedSnapshotNotes(f)
+	notes := append(blockedNotes(f), changedSnapshotNotes(f)...)
 	if warning := damageWarning(f.DamageRisk); warning != "" {
 		notes = append(notes, warning)
 	}

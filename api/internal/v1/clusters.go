@@ -82,6 +82,8 @@ type clusterView struct {
 	Outlook           []client.Outlook          `json:"outlook,omitempty"`
 	Index             uint64                    `json:"index"`
 
+	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
+
 	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"`
 
 	Coverage     *client.Coverage        `json:"coverage,omitempty"`
@@ -144,6 +146,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	}
 	v.Rescuable = countRescuable(t.State, cl)
 	v.Pending = pendingOf(t.State, cl)
+	v.Blocked = blockedIn(t.State, cl.Name)
 	v.ChangedSnapshotCount = preflight.NewVerification(t.State, cl.Name, t.now).ChangedSnapshotCount()
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {

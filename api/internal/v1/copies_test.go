@@ -97,6 +97,7 @@ func TestLostWritesGoToANewOwnerOnlyIfTheTransferPrecedesTheFailover(t *testing.
 		offer := fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: ledger, ProjectID: "owner"}}
 		accept := fsm.AcceptTransfer{ID: "t", ProjectID: "taker"}
 		n.Do(t, offer)
+		n.Do(t, fsm.ConfirmReplicas{Host: "vol1@aa", Epoch: 1, Site: "site-b", BeganIn: n.Known().Index(), Volumes: []string{ledger}})
 		if transfersFirst {
 			n.Do(t, accept)
 			n.Work(t)

@@ -85,6 +85,8 @@ type failoverView struct {
 
 	AttachedClients uint64 `json:"attached_clients,omitempty"`
 
+	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
+
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -107,6 +109,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes, AttachedClients: f.AttachedClients,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 	}
+	v.Blocked = blockedBy(f)
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID
 	}

@@ -10,12 +10,14 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // The events of the messages about a failover.
 const (
 	recoveredEvent  = "VOLUME_VOLUME_FAILOVER_FORCED"
 	leftBehindEvent = "VOLUME_VOLUME_FAILOVER_LEFT_BEHIND"
+	blockedEvent    = "VOLUME_VOLUME_FAILOVER_BLOCKED"
 )
 
 // The message about a snapshot that a failover has promoted with other bytes.
@@ -35,6 +37,7 @@ type failoverOutcome struct {
 	replicated  bool
 	leftBehind  bool
 	pending     bool
+	blocked     fsm.DivergenceCauses // with leftBehind, because the volume is just as unusable
 
 	unverified *fsm.UnverifiedChanges // nil if replication cannot have damaged the volume
 }
@@ -46,6 +49,8 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 			" Restore a backup, or ask an operator."
 	)
 	switch {
+	case o.blocked != 0:
+		return blockedEvent, action + blockedText(o.blocked)
 	case o.leftBehind && o.pending:
 		return leftBehindEvent, action + "The volume has not failed over yet, because its replica could not be read." +
 			" It is unusable until an operator has repaired the storage."
@@ -72,6 +77,17 @@ func unverifiedText(comparedAt fsm.Time) string {
 		return "Its replica had never been verified, and " + damage
 	}
 	return fmt.Sprintf("Changes from about %s on were not verified, and %s", comparedAt.Time().Format(time.RFC3339), damage)
+}
+
+func blockedText(causes fsm.DivergenceCauses) string {
+	text := "The volume is blocked since a failover, because " + explain.BlockCauses(causes.Names()) + "."
+	switch {
+	case causes.Has(fsm.CauseTransfer):
+		return text + " An operator can recover it from the former site, or return it to its former owner if you have not used it."
+	case causes == fsm.CauseOffer:
+		return text + " Delete the transfer, check your data, and offer the volume again."
+	}
+	return text + " Restore a backup into a new volume, or ask an operator to accept the volume as it is."
 }
 
 // recoveryPoint returns the same time that operators are shown.
@@ -131,7 +147,7 @@ func (h switchHistory) mayHaveMessages(i int) bool {
 			return false
 		}
 	}
-	return f.FailedCount+f.Unreplicated > 0
+	return f.FailedCount+f.Unreplicated+f.BlockedCount > 0
 }
 
 // promotedReplica reports whether the ith switch may have replaced a volume by its replica.
@@ -171,7 +187,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 		return message{}, false
 	}
 	_, lost := h.state.LostAt(v.ID)
-	leftBehind := lost && h.lastSwitchOf(v, 0) == f
+	leftBehind := (lost || v.Blocked != 0) && h.lastSwitchOf(v, 0) == f
 	recovered := h.lostWritesRecently(f) && h.promotedReplica(i, v)
 	if !leftBehind && !recovered {
 		return message{}, false
@@ -179,6 +195,9 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	outcome := &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind, pending: v.PendingAt != ""}
 	if changes, ok := h.state.UnverifiedChangesOf(v.ID, f.ID); ok {
 		outcome.unverified = &changes
+	}
+	if leftBehind {
+		outcome.blocked = v.Blocked
 	}
 	return message{
 		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},

@@ -131,6 +131,9 @@ func laggards(f client.Failover, volumesNote string) string {
 	if f.Results.Failed > 0 {
 		parts = append(parts, explain.Count(f.Results.Failed, "volume")+volumesNote)
 	}
+	if f.Blocked.Count > 0 {
+		parts = append(parts, explain.Count(f.Blocked.Count, "blocked volume"))
+	}
 	for _, m := range f.Members {
 		if m.Stayed() {
 			parts = append(parts, m.Host+" ("+cmp.Or(m.Error, m.State)+")")

@@ -30,6 +30,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		}),
 		volumeDeleteCommand(a),
 		volumeForgetCommand(a),
+		volumeAcceptCommand(a),
 		manageableCommand(a), manageCommand(a),
 		deletedCommand(a), retentionCommand(a),
 		volumeExtendCommand(a),

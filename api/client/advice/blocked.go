@@ -1,0 +1,68 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// namedBlocked is how many blocked volumes a screen names.
+const namedBlocked = 3
+
+// Blocked returns the steps for the volumes of a cluster that wait for an operator's consent.
+func Blocked(cl client.Cluster) (steps []Step) {
+	named := cl.Blocked.Volumes[:min(len(cl.Blocked.Volumes), namedBlocked)]
+	for _, v := range named {
+		steps = append(steps, Step{
+			Level:   Bad,
+			Problem: cl.Name + ": " + describeBlocked(v),
+			Action:  "delete it, or see what accepting it does",
+			Command: "lockstep volume accept " + v.ID,
+		})
+	}
+	if more := cl.Blocked.Count - uint64(len(named)); more > 0 {
+		steps = append(steps, Step{
+			Level:   Bad,
+			Problem: fmt.Sprintf("%s: a failover has blocked %s", cl.Name, explain.Count(more, "further volume")),
+			Action:  "list them",
+			Command: "lockstep protection " + cl.Name + " --cause blocked",
+		})
+	}
+	return steps
+}
+
+func describeBlocked(v client.BlockedVolume) string {
+	return fmt.Sprintf("volume %s is blocked, because %s", cmp.Or(v.Name, v.ID), explain.BlockCauses(v.Causes))
+}
+
+// blockedNotes names the volumes that a failover has blocked. They may have been accepted since.
+func blockedNotes(f client.Failover) (notes []string) {
+	named := f.Blocked.Volumes[:min(len(f.Blocked.Volumes), namedBlocked)]
+	for _, v := range named {
+		notes = append(notes, fmt.Sprintf("volume %[1]s was blocked, because %[2]s; to use it, type: lockstep volume accept %[1]s",
+			v.ID, explain.BlockCauses(v.Causes)))
+	}
+	if more := f.Blocked.Count - uint64(len(named)); more > 0 {
+		notes = append(notes, fmt.Sprintf("the failover has also blocked %s; to list them, type: lockstep protection %s --cause blocked",
+			explain.Count(more, "further volume"), cmp.Or(f.Cluster, f.Host)))
+	}
+	return notes
+}
+
+// Acceptance says what accepting a blocked volume does.
+func Acceptance(b client.VolumeBlock) []string {
+	lines := []string{fmt.Sprintf("Volume %s is blocked, because %s.", b.ID, explain.BlockCauses(b.Causes))}
+	if b.Recipient == b.ProjectID {
+		lines = append(lines, fmt.Sprintf("This lets project %s use it as it is.", b.ProjectID))
+	} else {
+		lines = append(lines, fmt.Sprintf("This takes it and its snapshots from project %s, and returns them to project %s as they are.",
+			b.ProjectID, b.Recipient))
+	}
+	if b.IntactAt != "" {
+		lines = append(lines, fmt.Sprintf("Site %s has the volume as it was before the failover, until you reprotect that site. "+
+			"To keep that copy, rescue it first: lockstep lost-writes list %s", b.IntactAt, b.Cluster))
+	}
+	return lines
+}

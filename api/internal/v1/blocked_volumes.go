@@ -1,0 +1,78 @@
+package v1
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// maxNamedBlocked bounds [client.BlockedVolumes].Volumes.
+const maxNamedBlocked = 50
+
+// blockedIn returns the volumes of a cluster that are blocked now. Like other lists about a cluster, it has
+// no names that tenants have given to volumes.
+func blockedIn(state *fsm.State, cluster string) (all client.BlockedVolumes) {
+	for d := range state.BlockedVolumes(cluster) {
+		all.Count++
+		if all.Count <= maxNamedBlocked {
+			all.Volumes = append(all.Volumes, client.BlockedVolume{ID: d.VolumeID, Name: explain.DiskName(state, d.VolumeID), Causes: d.Causes.Names()})
+		}
+	}
+	return all
+}
+
+// blockedBy returns the volumes that a failover has blocked.
+func blockedBy(f *fsm.Failover) client.BlockedVolumes {
+	all := client.BlockedVolumes{Count: f.BlockedCount}
+	for _, v := range f.Blocked {
+		all.Volumes = append(all.Volumes, client.BlockedVolume{ID: v.ID, Causes: v.Causes})
+	}
+	return all
+}
+
+// showBlock answers GET /v1/volumes/{id}/block.
+func showBlock(x *web.Exchange) (any, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return nil, err
+	}
+	id := x.Param("id")
+	v, ok := x.State.Volume(id)
+	if !ok || !v.HasTenantData() {
+		return nil, noVolume(id)
+	}
+	if v.Blocked == 0 {
+		return nil, &fsm.Refusal{Code: fsm.ErrConflict, Reason: fsm.VolumeNotBlocked, Field: "volume_id", Value: id}
+	}
+	d, _ := x.State.Divergence(id, v.Site)
+	return client.VolumeBlock{
+		BlockedVolume: client.BlockedVolume{ID: id, Name: explain.VolumeName(&v), Causes: d.Causes.Names()},
+		Cluster:       cmp.Or(v.Cluster, v.Host),
+		Site:          v.Site,
+		ProjectID:     v.OwningProject(),
+		Acceptable:    !d.Mixed,
+		Recipient:     d.Recipient(v.OwningProject()),
+		IntactAt:      d.IntactAt,
+	}, nil
+}
+
+// acceptVolume answers POST /v1/volumes/{id}/accept.
+func (h *Handlers) acceptVolume(x *web.Exchange) error {
+	var asked struct {
+		Causes    []string `json:"causes"`
+		ProjectID string   `json:"project_id"`
+	}
+	if err := x.Decode(h.schemas, "volume_accept", &asked); err != nil {
+		return err
+	}
+	id := x.Param("id")
+	if err := x.Commit(id, fsm.AcceptVolume{ID: id, Causes: asked.Causes, ProjectID: asked.ProjectID}); err != nil {
+		return err
+	}
+	h.Log.Warn("blocked volume accepted", "volume", id, "causes", asked.Causes, "project", asked.ProjectID, "user", x.User)
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,9 @@
+- {request: "GET /v1/jobs", then: upgrade}
+- {request: "GET /v1/jobs", then: transfer}
+- {request: "POST /v1/failovers?dry_run=true", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}'}
+- {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}
+- {request: "GET /v1/failovers"}
+- {request: "GET /v1/clusters/mycluster@aa"}
+- {request: "GET /v1/protection"}
+- {request: "GET /v1/volumes/given/block"}
+- {request: "POST /v1/volumes/given/accept", body: '{"causes": ["transfer"], "project_id": "old"}'}
