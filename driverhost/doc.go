@@ -31,5 +31,6 @@
 //	store_        backup stores: their availability, identity and catalog
 //	health_       measurements, replication lag, and the driver's condition
 //	verification  the background comparison of replicas with their volumes
+//	replica_      the confirmation that replicas have a transfer, a restore or a similar change
 //	import_       the move from Cinder
 package driverhost

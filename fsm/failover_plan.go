@@ -8,7 +8,7 @@ import (
 )
 
 // This is the second of the five files of a failover: the leader's decisions. failover_promotion.go continues.
-// The guarantees G1 to G25 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G26 are defined in docs/design.md, under "Guarantees".
 
 // planFailover returns the command that advances an unfinished failover, or nil if the leader must wait.
 func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {

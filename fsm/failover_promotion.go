@@ -6,7 +6,7 @@ import (
 )
 
 // This is the third of the five files of a failover: drain, assignment and claim. failover_switch.go continues.
-// The guarantees G1 to G25 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G26 are defined in docs/design.md, under "Guarantees".
 
 // MemberDrained reports that a member's gate is closed and that no driver call is
 // running.

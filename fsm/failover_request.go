@@ -7,7 +7,7 @@ import (
 )
 
 // This is the first of the five files of a failover: the request. failover_plan.go continues.
-// The guarantees G1 to G25 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G26 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
 
 // RequestFailover requests the switch of a cluster, or of a service outside clusters, to
 // another site. Repeating it with the same id is harmless. The state rejects any other

@@ -6,7 +6,7 @@ import (
 )
 
 // This is the fourth of the five files of a failover: the switch and the end. failover_todo.go continues.
-// The guarantees G1 to G25 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G26 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
 
 // FailoverCompleted commits the switch in one change: status, active backend of the
 // cluster or group, epoch and every staged result (G2, G6). Results is the number of
