@@ -35,7 +35,7 @@ type VolumeBlock struct {
 	IntactAt string `json:"intact_at,omitempty"` // a former primary that still has the volume as it was before the failover
 }
 
-// VolumeBlock returns why a volume or a disk of Nova is blocked. It is a conflict if it is not.
+// VolumeBlock returns why a volume or a disk of Nova is blocked. The error has [CodeNotFound] if it is not.
 func (c *Client) VolumeBlock(ctx context.Context, id string) (VolumeBlock, error) {
 	return ask[VolumeBlock](ctx, c, request{method: http.MethodGet, path: "/v1/volumes/" + segment(id) + "/block"})
 }

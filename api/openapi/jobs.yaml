@@ -43,7 +43,7 @@ paths:
   /v1/volumes/{id}/block:
     get:
       summary: Show why a failover has blocked a volume
-      description: The id may also be that of a disk of Nova. The answer is 409 if the volume is not blocked.
+      description: The id may also be that of a disk of Nova. The answer is 404 if the volume is not blocked.
       answers: {200: volume_block}
   /v1/volumes/{id}/accept:
     post:

@@ -60,9 +60,10 @@ func Acceptance(b client.VolumeBlock) []string {
 		lines = append(lines, fmt.Sprintf("This takes it and its snapshots from project %s, and returns them to project %s as they are.",
 			b.ProjectID, b.Recipient))
 	}
+	intact := "The former primary may have"
 	if b.IntactAt != "" {
-		lines = append(lines, fmt.Sprintf("Site %s has the volume as it was before the failover, until you reprotect that site. "+
-			"To keep that copy, rescue it first: lockstep lost-writes list %s", b.IntactAt, b.Cluster))
+		intact = "Site " + b.IntactAt + " has"
 	}
-	return lines
+	return append(lines, fmt.Sprintf("%s the volume as it was before the failover, until you reprotect that site. "+
+		"To rescue that copy, begin with: lockstep lost-writes list %s", intact, b.Cluster))
 }

@@ -45,7 +45,7 @@ func showBlock(x *web.Exchange) (any, error) {
 		return nil, noVolume(id)
 	}
 	if v.Blocked == 0 {
-		return nil, &fsm.Refusal{Code: fsm.ErrConflict, Reason: fsm.VolumeNotBlocked, Field: "volume_id", Value: id}
+		return nil, &fsm.Refusal{Code: fsm.ErrNotFound, Reason: fsm.VolumeNotBlocked, Field: "volume_id", Value: id}
 	}
 	d, _ := x.State.Divergence(id, v.Site)
 	return client.VolumeBlock{

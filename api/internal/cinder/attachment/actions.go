@@ -23,7 +23,7 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 		return err
 	}
 	if x.State.AwaitsFirstWrite(v.ID) { // no attachment records this connection
-		if err := x.ActOnVolume(v, fsm.RecordWriteAccess{VolumeID: v.ID}); err != nil {
+		if err := x.Commit(v.ID, fsm.RecordWriteAccess{VolumeID: v.ID}); err != nil {
 			return err
 		}
 	}

@@ -43,7 +43,7 @@ func TestG26_ATransferredVolumeIsBlockedUntilItReturns(t *testing.T) {
 	answers(admin, http.MethodGet, "/v1/clusters/"+apitest.ClusterAA, nil, http.StatusOK, `"blocked":{"count":2`)
 	answers(admin, http.MethodGet, "/v1/volumes/"+unused+"/block", nil, http.StatusOK, `"acceptable":true,"recipient":"ours"`)
 	answers(admin, http.MethodGet, "/v1/volumes/"+used+"/block", nil, http.StatusOK, `"acceptable":false`)
-	answers(admin, http.MethodGet, "/v1/volumes/"+intact+"/block", nil, http.StatusConflict, "is not blocked")
+	answers(admin, http.MethodGet, "/v1/volumes/"+intact+"/block", nil, http.StatusNotFound, "is not blocked")
 
 	consent := func(project string) any { return map[string]any{"causes": []string{"transfer"}, "project_id": project} }
 	answers(alice, http.MethodPost, "/v1/volumes/"+unused+"/accept", consent("ours"), http.StatusForbidden, "")
