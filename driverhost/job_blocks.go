@@ -54,6 +54,10 @@ func (j *job) describeForDriver(ctx context.Context) (BlocksJob, error) {
 		req.Volume = addressByNameID(req.Volume, req.Job)
 	case j.op.SnapshotID != "":
 		req.Snapshot = new(records.snapshot(j.op.SnapshotID))
+	case j.op.Kind == fsm.OpUploadVolume && len(records.Attachments(volume.ID)) > 0:
+		// Each attempt starts at the first byte, so it may read a new frozen copy.
+		req.Freeze = true
+		req.Resume = false
 	case j.op.BacksUp():
 		req.Track = true
 		req.Since = backup.ParentID

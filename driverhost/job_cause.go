@@ -2,6 +2,7 @@ package driverhost
 
 import (
 	"errors"
+	"slices"
 	"syscall"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -24,6 +25,15 @@ type causedError struct {
 
 // Unwrap returns the error without its cause.
 func (e *causedError) Unwrap() error { return e.error }
+
+// causeIn is like causeOf, and also knows what an error means in an operation.
+func causeIn(op *fsm.Operation, failure error) fsm.Reason {
+	copying := []fsm.OperationKind{fsm.OpCreateVolume, fsm.OpCreateSnapshot, fsm.OpCreateGroupSnapshot, fsm.OpUploadVolume}
+	if errors.Is(failure, ErrBusy) && (op.BacksUp() || slices.Contains(copying, op.Kind)) {
+		return fsm.SourceBusy
+	}
+	return causeOf(failure)
+}
 
 // causeOf returns the cause of a failure, or "" if users get no cause.
 func causeOf(failure error) fsm.Reason {

@@ -28,6 +28,9 @@ func (d vault) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driver
 	if req.Note == "" {
 		return driverhost.OpenedBlocks{Note: "attaching", Again: true}, nil
 	}
+	if req.Freeze {
+		_ = d.call(ctx, "frozen copy", "") // it is only heard
+	}
 	return driverhost.OpenedBlocks{Size: 1 << 30, Note: req.Note}, d.call(ctx, "attach", fmt.Sprint("resume=", req.Resume))
 }
 

@@ -139,7 +139,7 @@ func (r *operationRunner) endOperation(ctx context.Context, op fsm.Operation, di
 	}
 	if did.failure != nil {
 		end.Error = sanitizeText(did.failure.Error())
-		if cause := causeOf(did.failure); r.supports(fsm.EndOperation{Cause: cause}) {
+		if cause := causeIn(&op, did.failure); r.supports(fsm.EndOperation{Cause: cause}) {
 			end.Cause = cause
 		}
 		r.logger.Warn("volume operation failed",

@@ -18,6 +18,9 @@ func needs(cmd Command) (format uint8, field string) {
 	if c, ok := cmd.(FinalizeFormat); ok {
 		format = max(format, c.Format)
 	}
+	if c, ok := cmd.(EndOperation); ok && c.Cause == SourceBusy { // an older release would drop this cause
+		format = max(format, 7)
+	}
 	if d.format < newestFormat {
 		d.additions.eachNewer(reflect.ValueOf(cmd), d.format, func(f addition, _ reflect.Value) {
 			if f.since > format {

@@ -440,6 +440,7 @@ const (
 	CopyDiffers        Reason = "copy_differs"
 	ReplicaUnconfirmed Reason = "replica_unconfirmed"
 	DriverCannot       Reason = "driver_cannot"
+	SourceBusy         Reason = "source_busy" // since log format 7
 
 	// Drills and promises.
 	DrillNotFound       Reason = "drill_not_found"

@@ -147,7 +147,7 @@ func (c EndOperation) why() *Refusal {
 
 // Causes returns the reasons for a failed operation that users may learn, unlike the words of a driver.
 func Causes() []Reason {
-	return []Reason{KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot}
+	return []Reason{KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot, SourceBusy}
 }
 
 // dropWith drops a deleted volume, its attachments, and the snapshots that were deleted

@@ -101,4 +101,5 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.CopyDiffers:        "the copy differs from the source",
 	fsm.ReplicaUnconfirmed: "the storage has not confirmed that the replica is complete",
 	fsm.DriverCannot:       "the driver cannot do that",
+	fsm.SourceBusy:         "the volume was too busy for a consistent copy, so pause its writes and try again",
 }
