@@ -6,10 +6,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// BlockedByFailover is the cause of a volume that a failover has promoted from a damaged or unconfirmed replica, until an
-// operator accepts it.
-const BlockedByFailover Cause = "blocked"
-
 // BlockedVolumes are the volumes that the failover would promote, and block.
 type BlockedVolumes []fsm.BlockedVolume
 

@@ -3,6 +3,7 @@ package preflight
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -14,24 +15,25 @@ type Cause string
 
 // With these causes, a volume is not protected.
 const (
-	NoTarget         Cause = "no_target"          // the backend has only one site
-	Unreplicated     Cause = "unreplicated"       // the volume's type is not replicated, or its driver has created no replica
-	FailoverPending  Cause = "failover_pending"   // a forced failover could not promote the replica
-	LeftBehind       Cause = "left_behind"        // a failover left the volume at another site
-	Switched         Cause = "switched"           // the volume was promoted or demoted manually
-	NotReprotected   Cause = "not_reprotected"    // replication to the former primary has not resumed
-	TargetLost       Cause = "target_lost"        // the target is unreachable
-	NoFailover       Cause = "no_failover"        // a failover is impossible, for example because no member is running
-	Misconfigured    Cause = "setup_fault"        // replication is misconfigured, for example because a mirroring peer is missing
-	ReplicaFaulty    Cause = "replica_faulty"     // a drill found the replica missing or damaged
-	ReplicaDiffers   Cause = "replica_differs"    // verification found that the replica differs, and has not repaired it
-	ReplicaError     Cause = "replica_error"      // the driver reports a replication error for this volume
-	NotFollowing     Cause = "not_following"      // the driver reports that replication to the target is not working
-	GroupElsewhere   Cause = "group_elsewhere"    // the volume's group is active at another site, and is not replicating to the target
-	Lagging          Cause = "lag"                // the replication lag exceeds the RPO target
-	SourceLost       Cause = "source_lost"        // the active site is lost, and the volume has a replica
-	SourceLostUnsure Cause = "source_lost_unsure" // the active site is lost, and the volume may or may not have a replica
-	NeverCopied      Cause = "never_copied"       // the active site has failed, and the volume was created after the last sync
+	NoTarget          Cause = "no_target"          // the backend has only one site
+	Unreplicated      Cause = "unreplicated"       // the volume's type is not replicated, or its driver has created no replica
+	FailoverPending   Cause = "failover_pending"   // a forced failover could not promote the replica
+	BlockedByFailover Cause = "blocked"            // a failover promoted a damaged or unconfirmed replica, and no operator has accepted the volume
+	LeftBehind        Cause = "left_behind"        // a failover left the volume at another site
+	Switched          Cause = "switched"           // the volume was promoted or demoted manually
+	NotReprotected    Cause = "not_reprotected"    // replication to the former primary has not resumed
+	TargetLost        Cause = "target_lost"        // the target is unreachable
+	NoFailover        Cause = "no_failover"        // a failover is impossible, for example because no member is running
+	Misconfigured     Cause = "setup_fault"        // replication is misconfigured, for example because a mirroring peer is missing
+	ReplicaFaulty     Cause = "replica_faulty"     // a drill found the replica missing or damaged
+	ReplicaDiffers    Cause = "replica_differs"    // verification found that the replica differs, and has not repaired it
+	ReplicaError      Cause = "replica_error"      // the driver reports a replication error for this volume
+	NotFollowing      Cause = "not_following"      // the driver reports that replication to the target is not working
+	GroupElsewhere    Cause = "group_elsewhere"    // the volume's group is active at another site, and is not replicating to the target
+	Lagging           Cause = "lag"                // the replication lag exceeds the RPO target
+	SourceLost        Cause = "source_lost"        // the active site is lost, and the volume has a replica
+	SourceLostUnsure  Cause = "source_lost_unsure" // the active site is lost, and the volume may or may not have a replica
+	NeverCopied       Cause = "never_copied"       // the active site has failed, and the volume was created after the last sync
 )
 
 // With these causes, it is unknown whether a volume is protected.
@@ -212,6 +214,9 @@ func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 	switch {
 	case v.ReplicationStatus == "":
 		e.Cause = NoData
+	case v.Blocked != 0:
+		e.Cause = BlockedByFailover
+		e.Report = strings.Join(v.Blocked.Names(), ",")
 	case v.PendingAt != "":
 		e.Cause = FailoverPending
 		e.Site = v.PendingAt
