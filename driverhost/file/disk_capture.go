@@ -117,7 +117,8 @@ func (c *capture) attempt(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if timesSuffice || !differed && c.passes > 1 {
+		readTwice := !differed && c.passes > 1
+		if timesSuffice || readTwice {
 			return nil
 		}
 	}
@@ -125,7 +126,7 @@ func (c *capture) attempt(ctx context.Context) error {
 }
 
 // pass stores the blocks that differ from those stored before, and reports whether there were any.
-// It ends early with the error of check. Only the first pass goes on, because later ones are quicker
+// It ends early with the error of check. Only the first pass continues, because later ones are quicker
 // for all that it has stored.
 func (c *capture) pass(ctx context.Context, check func() error) (differed bool, _ error) {
 	c.passes++

@@ -205,7 +205,8 @@ func TestReplicaGetsTheLastOfSeveralChangesToABlock(t *testing.T) {
 			db.put(block, tt.first)
 			blocksRead := 0
 			ctx := driverhost.WithProgress(t.Context(), func() {
-				if blocksRead++; blocksRead == 2 {
+				blocksRead++
+				if blocksRead == 2 {
 					db.put(block, tt.then)
 				}
 			})
@@ -253,7 +254,8 @@ func TestG17_BusyVolumeKeepsItsReplicaAndItsRecoveryPoint(t *testing.T) {
 
 		// At first the replica only lags.
 		stats := round(endlessly)
-		busy, link := stats.Replicas[0], stats.Targets[0]
+		busy := stats.Replicas[0]
+		link := stats.Targets[0]
 		if busy.State != driverhost.ReplicaReplicating || !busy.RecoveryPoint.Equal(copiedAt) || !link.Healthy || !link.LastSync.Equal(copiedAt) {
 			t.Errorf("after one round, got %+v on %+v", busy, link)
 		}
@@ -261,7 +263,8 @@ func TestG17_BusyVolumeKeepsItsReplicaAndItsRecoveryPoint(t *testing.T) {
 		for range 10 {
 			stats = round(endlessly)
 		}
-		busy, link = stats.Replicas[0], stats.Targets[0]
+		busy = stats.Replicas[0]
+		link = stats.Targets[0]
 		if busy.State != driverhost.ReplicaBroken || !busy.RecoveryPoint.Equal(copiedAt) || !strings.Contains(busy.Error, "crash-consistent") {
 			t.Errorf("got %+v, want a broken replica of %s", busy, copiedAt)
 		}

@@ -85,7 +85,7 @@ func (d *Driver) includeGroup(out *driverhost.Stats, p part) {
 		if !r.Tried.IsZero() && g.LastSync.Before(t.LastSync) {
 			t.LastSync, t.Lag = g.LastSync, g.Lag
 		}
-		if t.Healthy && !g.Healthy || t.Error == "" && g.Error != "" {
+		if (t.Healthy && !g.Healthy) || (t.Error == "" && g.Error != "") {
 			t.Healthy = g.Healthy
 			t.Error = fmt.Sprintf("group %s: %s", p.group, g.Error)
 		}

@@ -164,7 +164,7 @@ func replicate(ctx context.Context, d *file.Driver, _ state) error {
 	begin := time.Now()
 	for range time.Tick(2 * time.Millisecond) {
 		stats, err := d.Stats(ctx)
-		if err != nil || stats.Targets[0].LastSync.After(begin) && stats.Targets[0].Unhealthy == 0 {
+		if err != nil || (stats.Targets[0].LastSync.After(begin) && stats.Targets[0].Unhealthy == 0) {
 			return err
 		}
 		if time.Since(begin) > 20*time.Second {

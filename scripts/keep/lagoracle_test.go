@@ -84,7 +84,7 @@ func (h *lagHistory) show(project string, c content) {
 	h.sights[sight{project, c.tail}] = true
 }
 
-// checkNotDisclosed checks that a project was shown some numbers before. Zeros and garbage are nobody's.
+// checkNotDisclosed checks that a project was shown some numbers before. Zeros and garbage belong to no project.
 func (h *lagHistory) checkNotDisclosed(what, project string, numbers ...int) {
 	for _, n := range numbers {
 		if n != 0 && n < garbage && !h.sights[sight{project, n}] {

@@ -232,7 +232,7 @@ func (h *lagHistory) pauseWrite([]byte) error {
 }
 
 // interruptRestore begins a restore, lets the lagging site catch up with its first half, and calls
-// meanwhile before the restore goes on.
+// meanwhile before the restore continues.
 func (h *lagHistory) interruptRestore(v *fsm.Volume, meanwhile func()) {
 	p := &writePause{resumed: make(chan struct{})}
 	h.pause.Store(p)
