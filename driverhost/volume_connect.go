@@ -105,7 +105,7 @@ func (vc *volumeConnector) connect(
 // keepForReads commits the answer of a driver that is no [Exporter], so that any node can show the attachment
 // while no member runs. The log takes no such change during a move from or to Cinder.
 func (vc *volumeConnector) keepForReads(ctx context.Context, token Token, c Connection, info json.RawMessage) error {
-	if !vc.records.keepsSecrets() || vc.cfg.State.Applied().Moving() != nil {
+	if !vc.records.keepsSecrets() || vc.cfg.State.Applied().Move().Phase != "" {
 		return nil
 	}
 	return vc.keepExport(ctx, token, c, Export{Info: info})

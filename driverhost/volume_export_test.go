@@ -84,7 +84,10 @@ func hosting(t *testing.T) (*node, *vendor) {
 func hostingWith(t *testing.T, exports bool) (*node, *vendor) {
 	t.Helper()
 	d, w := &vendor{driver: newDriver()}, newWorld(t)
-	d.can.Whole, d.can.Export, d.can.Tend, d.can.Prepare = true, exports, true, true
+	d.can.Whole = true
+	d.can.Export = exports
+	d.can.Tend = true
+	d.can.Prepare = true
 	w.must(fsm.FinalizeFormat{Format: fsm.Format})
 	n := start(w, d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
 		cfg.Sealer, svc.Open = &d.sealer, opener(d.driver, d)

@@ -21,5 +21,6 @@ func (s *State) mayBePromotedElsewhere(v *Volume) bool {
 	f, isOpen := s.unfinished(cl.Name)
 	isPromoting := isOpen && f.Phase == Promoting && !f.Completes && includesVolume(f.Group)
 	_, isAhead := s.Ahead(cl.Name)
-	return isPromoting || isAhead || cl.Held && includesVolume(cl.HeldGroup)
+	isHeld := cl.Held && includesVolume(cl.HeldGroup)
+	return isPromoting || isAhead || isHeld
 }

@@ -178,7 +178,11 @@ func stillAttached(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) error {
 // another request has made since the first call, and whose attachment that request still
 // found. While the driver's answer is kept, only a renewal connects again.
 func disconnected(x *kit.Exchange, v *fsm.Volume, ended ...fsm.Attachment) {
-	if err := endConnections(x, v, ended, true); err != nil {
+	isKept := func(a *fsm.Attachment) bool {
+		_, kept := x.State.Exported(a)
+		return kept
+	}
+	if err := endConnections(x, v, ended, isKept); err != nil {
 		x.Log.Warn("connection may be left", "volume", v.ID, "error", err)
 	}
 }
@@ -194,10 +198,11 @@ func readOnly(v *fsm.Volume, a *fsm.Attachment) bool {
 
 // disconnect makes the driver end the connections of attachments that are about to go.
 func disconnect(x *kit.Exchange, v *fsm.Volume, ending ...fsm.Attachment) error {
-	return endConnections(x, v, ending, false)
+	return endConnections(x, v, ending, func(*fsm.Attachment) bool { return false })
 }
 
-func endConnections(x *kit.Exchange, v *fsm.Volume, ending []fsm.Attachment, isRepeat bool) error {
+// endConnections ends the connection of each attachment. For renews, see [kit.Connection].
+func endConnections(x *kit.Exchange, v *fsm.Volume, ending []fsm.Attachment, renews func(*fsm.Attachment) bool) error {
 	if !connects(x, v) {
 		return nil
 	}
@@ -210,9 +215,7 @@ func endConnections(x *kit.Exchange, v *fsm.Volume, ending []fsm.Attachment, isR
 		}
 		c := connectionOf(v, &a)
 		c.Ends = true
-		if isRepeat {
-			_, c.Renews = x.State.Exported(&a)
-		}
+		c.Renews = renews(&a)
 		if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
 			return fmt.Errorf("end the connection of attachment %s: %w", a.ID, err)
 		}

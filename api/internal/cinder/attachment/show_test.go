@@ -84,7 +84,7 @@ func (k *keptAttachment) read() map[string]any {
 
 func (k *keptAttachment) wantSite(when string, want any) {
 	k.t.Helper()
-	if info := k.read(); info["site"] != want || want == nil && len(info) > 0 {
+	if info := k.read(); info["site"] != want || (want == nil && len(info) > 0) {
 		k.t.Errorf("%s: connection info %v, want site %v", when, info, want)
 	}
 }
@@ -195,7 +195,7 @@ func TestNoRecordIsMissingBecauseItsMembersAre(t *testing.T) {
 		} {
 			got := k.client.Do(request.method, request.path, request.body)
 			keepsAttachment := request.path == k.path && !areRemoved
-			if got.Status == http.StatusNotFound || keepsAttachment && got.Status != http.StatusServiceUnavailable {
+			if got.Status == http.StatusNotFound || (keepsAttachment && got.Status != http.StatusServiceUnavailable) {
 				t.Errorf("members removed: %t, %v: %d %s", areRemoved, request, got.Status, got.Body)
 			}
 		}
