@@ -15,7 +15,8 @@ import (
 // The tests of fsm read these files. They prove nothing if the files change with the code.
 func TestReleasedGoldenFilesStay(t *testing.T) {
 	eachRelease(t, anyRelease, func(t *testing.T, r version) {
-		released, now := os.DirFS(r.source(t)), os.DirFS(tree.source(t))
+		released := os.DirFS(r.source(t))
+		now := os.DirFS(tree.source(t))
 		for _, pattern := range []string{"fsm/testdata/log-*.txt", "fsm/testdata/snapshot-*.cbor"} {
 			names, err := fs.Glob(released, pattern)
 			if err != nil || len(names) == 0 {

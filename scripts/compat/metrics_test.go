@@ -14,7 +14,7 @@ import (
 var (
 	metricType  = regexp.MustCompile(`^# TYPE (lockstep_\w+) (\w+)`)
 	metricLabel = regexp.MustCompile(`[{,](\w+)="`)
-	metricRow   = regexp.MustCompile("(?m)^\\| `(lockstep_\\w+)` \\| (\\w+) \\|([^|]*)\\| (.*)")
+	metricRow   = regexp.MustCompile("(?m)^\\| `(lockstep_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
 )
 
 // metrics returns the metrics of all nodes, with their types and labels.
@@ -44,26 +44,33 @@ func (d *deployment) metrics() (offer, error) {
 // the code. There, they may have become the earlier name of another.
 func TestDocumentedMetricsStay(t *testing.T) {
 	eachRelease(t, isDocumented, func(t *testing.T, r version) {
-		must(t, r.checkKept(checkMetrics, listedMetrics(t, r, false), listedMetrics(t, tree, true)))
+		must(t, r.checkKept(checkMetrics, currentMetrics(t, r), metricsIn(metricsPage(t, tree))))
 	})
 }
 
 // shownMetrics returns the metrics of a release that running nodes of this tree must keep.
 func shownMetrics(t *testing.T, r version) offer {
 	t.Helper()
-	return accepted.of(r.name, checkMetrics).removeFrom(listedMetrics(t, r, false))
+	return accepted.of(r.name, checkMetrics).removeFrom(currentMetrics(t, r))
 }
 
-// listedMetrics returns the metrics in the reference of a version.
-func listedMetrics(t *testing.T, v version, withEarlierNames bool) offer {
+// currentMetrics returns the metrics in the reference of a release, without their earlier names.
+func currentMetrics(t *testing.T, r version) offer {
+	t.Helper()
+	earlierName := regexp.MustCompile(`(?m)^.*\| Earlier name of .*$`)
+	return metricsIn(earlierName.ReplaceAllString(metricsPage(t, r), ""))
+}
+
+func metricsPage(t *testing.T, v version) string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(v.source(t), "docs/reference/metrics.md"))
 	must(t, err)
+	return string(page)
+}
+
+func metricsIn(page string) offer {
 	o := offer{}
-	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
-		if !withEarlierNames && strings.HasPrefix(row[4], "Earlier name of ") {
-			continue
-		}
+	for _, row := range metricRow.FindAllStringSubmatch(page, -1) {
 		o.add("%s, %s", row[1], row[2])
 		for _, label := range regexp.MustCompile(`\w+`).FindAllString(row[3], -1) {
 			o.add("%s, label %s", row[1], label)
