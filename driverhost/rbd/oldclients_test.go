@@ -42,16 +42,16 @@ func (g *guest) addressOf(conn *rados.Conn, image *ceph.Image) string {
 	return ""
 }
 
-func writeThrough(image *ceph.Image, text string, offset int64) error {
-	_, err := image.WriteAt([]byte(text), offset)
+func writeThrough(image *ceph.Image, text string) error {
+	_, err := image.WriteAt([]byte(text), 0)
 	return errors.Join(err, image.Flush())
 }
 
-// lockedOut checks that a site refuses a client for longer than any server is paused.
-func (l *lab) lockedOut(site, address string) {
+// lockedOut checks that the primary site refuses a client for longer than any server is paused.
+func (l *lab) lockedOut(address string) {
 	l.Helper()
-	if until := l.blocklist(site)[address]; until < time.Now().AddDate(0, 6, 0).Format(time.DateOnly) {
-		l.Errorf("site %s refuses client %s until %q", site, address, until)
+	if until := l.blocklist("a")[address]; until < time.Now().AddDate(0, 6, 0).Format(time.DateOnly) {
+		l.Errorf("client %s is refused until %q", address, until)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestG17_SwitchoverAndFailbackRepairWhatRbdMirrorMisses(t *testing.T) {
 func TestG17_SwitchoverWithAJournalComparesAfterTheDemotion(t *testing.T) {
 	g := newGuest(newDrilled(t, ours))
 	image, _ := g.attach()
-	g.must(writeThrough(image, "a server's write", 0))
+	g.must(writeThrough(image, "a server's write"))
 	for _, newExecutor := range []bool{false, true} {
 		want := g.read(g.here, "")
 		g.move(client.Planned, func() {
@@ -110,15 +110,15 @@ func TestG17_SwitchoverLocksOldClientsOutForGood(t *testing.T) {
 		g.must(paused.cmd.Process.Signal(syscall.SIGSTOP))
 
 		g.move(client.Planned, func() {})
-		g.lockedOut("a", idle)
-		g.lockedOut("a", owner)
+		g.lockedOut(idle)
+		g.lockedOut(owner)
 
 		// The entries that last an hour end.
 		g.tool("ceph", "osd", "blocklist", "rm", broken)
 		g.tool("ceph", "osd", "blocklist", "rm", host)
 		tender, _ := g.driver.(driverhost.Tender)
 		g.must(tender.Tend(g.leased(), driverhost.TendRequest{Token: g.token(), RPOTarget: time.Hour}))
-		g.lockedOut("a", broken)
+		g.lockedOut(broken)
 		if until, renewed := g.blocklist("a")[host]; renewed {
 			g.Errorf("an operator's entry for a host was renewed until %s", until)
 		}
@@ -136,21 +136,21 @@ func TestG17_SharedConnectionIsCutOffOnlyByTheFailback(t *testing.T) {
 		image, err := ceph.OpenImage(pool, imageName(v), ceph.NoSnapshot)
 		g.must(err)
 		defer image.Close()
-		g.must(writeThrough(image, "before", 0))
+		g.must(writeThrough(image, "before"))
 		images = append(images, image)
 	}
 	address := g.addressOf(conn, images[0])
 
 	g.move(client.Planned, func() {})
-	if writeThrough(images[0], "after", 0) == nil {
+	if writeThrough(images[0], "after") == nil {
 		t.Error("the demoted image has accepted a write")
 	}
-	if err := writeThrough(images[1], "after", 0); err != nil {
+	if err := writeThrough(images[1], "after"); err != nil {
 		t.Errorf("the volume that stays refuses a write: %v", err)
 	}
 
 	g.move(client.Planned, func() {})
-	g.lockedOut("a", address)
+	g.lockedOut(address)
 }
 
 func TestG17_SettleSparesAFormerPrimaryThatMayBeIntact(t *testing.T) {
@@ -202,7 +202,7 @@ func TestG17_ReplicationThatBeginsUnderAServerMissesNoWrite(t *testing.T) {
 		t.Run(p.name, func(t *testing.T) {
 			g := unlockedGuest(t, p)
 			image, _ := g.attach()
-			g.must(writeThrough(image, "old", 0))
+			g.must(writeThrough(image, "old"))
 			g.must(g.retypeToReplicated())
 			g.replicated(g.there, g.all(), g.sums(g.here, g.all()))
 
