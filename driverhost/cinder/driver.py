@@ -48,6 +48,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
     concurrency = 1  # Cinder runs its drivers in one thread; many cannot be used by several
     unqueued = ("write_image", "read_image", "failover", "failover_completed")  # _scheduled makes them take turns with the others
     unqueued += blocks.RANGE_CALLS  # they run no code of the driver
+    failover_restores_sizes = False  # a subclass whose failover grows the promoted volumes needs no check of sizes.py
+    reports_replicas = True  # a subclass that sets up replication itself must not pass on what the driver reports
 
     @classmethod
     def sites(cls, options):
@@ -203,13 +205,15 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
 
     def capabilities(self):
         """Leave out what the driver inherits from Cinder's base class, which only raises errors."""
-        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect", "inherit", "name_id", "saves", "reports_replicas"}
+        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect", "inherit", "name_id", "saves"}
         optional = {"clone_image": "clone_image", "revert": "revert_to_snapshot", "group_snapshots": "create_group_snapshot"}
         has |= {name for name, method in optional.items() if self.overrides(method)}
         if self.overrides("manage_existing_snapshot") and self.overrides("get_manageable_snapshots"):
             has |= {"manage_snapshots", "known"}
         if self.overrides("manage_existing") and self.overrides("get_manageable_volumes"):
             has |= {"manage", "known"}
+        if self.reports_replicas:
+            has.add("reports_replicas")
         if blockdevices.possible(self):
             has.add("blocks")
         if self.overrides("create_group"):
@@ -281,7 +285,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         status = (reported or {}).get("replication_status")
         if not status and volume.replication_status != volume.lockstep_values["replication_status"]:
             status = volume.replication_status
-        return {"has_replica": status not in ("disabled", "not-capable")} if status else {}
+        return {"has_replica": status not in ("disabled", "not-capable")} if status and self.reports_replicas else {}
 
     def create_volume(self, request):
         message = request.volume
@@ -346,7 +350,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
 
     def retype_volume(self, request):
         old = self.volume(request.volume)
-        typed = bool(request.volume.type.id)
+        typed = self.reports_replicas and bool(request.volume.type.id)
         if typed:  # the driver compares the real specs, even if it replicates the volume without one
             old.volume_type = records.volume_type(request.volume.type, False)
             old.obj_reset_changes(["volume_type"])

@@ -31,7 +31,7 @@ VOLUMES_OF: dict[str, Callable[[Any], list[Any]]] = {
 def checking(host: Any, name: str) -> Callable[..., Any]:
     """Return the host's method with this name, preceded by the size check if it needs one."""
     method: Callable[..., Any] = getattr(host, name)
-    if name not in VOLUMES_OF:
+    if name not in VOLUMES_OF or host.failover_restores_sizes:
         return method
 
     def call(request: Any) -> Any:
