@@ -49,11 +49,7 @@ func (s siteSchedule) problem() error {
 // tendSchedules makes Ceph's managers take mirror snapshots often enough for the RPO target. Both
 // sites get the schedule, so it also runs after a failover, and while Lockstep is down.
 func (d *Driver) tendSchedules(ctx context.Context, target time.Duration) error {
-	needed := d.cfg.Mirroring == Snapshot
-	for _, s := range d.sites {
-		needed = needed || s.monitor.hasSnapshots.Load()
-	}
-	if !needed || target == 0 || len(d.sites) < 2 {
+	if !d.usesSnapshotMirroring() || target == 0 {
 		return nil
 	}
 	return errors.Join(inParallel(slices.Sorted(maps.Keys(d.sites)), func(id string) error { return d.sites[id].tendSchedule(ctx, target) })...)

@@ -36,6 +36,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		return m.stats, err
 	}
 	stats := m.stats
+	stats.AtRisk = d.usesSnapshotMirroring()
 	here := m.here
 
 	// A role that a monitor remembers may be outdated, so a stray is confirmed by reading it again.
