@@ -34,7 +34,9 @@ type awaitedReplica struct {
 	seenAt  time.Time // after the change
 	faultAt time.Time // of the last measurement that showed a fault, or else seenAt
 
-	comparison changeComparison
+	// givenSnapshots are those that a transfer gives away. They must be compared, too.
+	givenSnapshots []string
+	comparison     changeComparison
 }
 
 // run confirms replicas until ctx ends.
@@ -82,6 +84,9 @@ func (c *replicaConfirmer) track(s *fsm.State) {
 		r := c.awaited[id]
 		if r == nil || r.index != d.Index {
 			r = &awaitedReplica{id: id, index: d.Index, seenAt: now, faultAt: now}
+			if d.Causes.Has(fsm.CauseTransfer | fsm.CauseOffer) {
+				r.givenSnapshots = s.VolumeSnapshots(d.VolumeID)
+			}
 		}
 		current[id] = r
 	}

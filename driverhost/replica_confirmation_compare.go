@@ -106,7 +106,9 @@ func (c *changeComparer) advance(ctx context.Context, epoch uint64, r *awaitedRe
 	}
 
 	// Where replication damages no changes, the recovery point is evidence enough.
-	isUnclear := result.Problem != "" || (result.AtRisk && result.Incomplete)
+	isGiven := func(snapshot string) bool { return slices.Contains(r.givenSnapshots, snapshot) }
+	hasGaps := result.Incomplete || slices.ContainsFunc(result.UncomparedSnapshots, isGiven)
+	isUnclear := result.Problem != "" || (result.AtRisk && hasGaps)
 	hasStalled := !result.Done && result.Next == r.comparison.offset && result.Work == 0
 	if isUnclear || hasStalled {
 		return errComparisonUnclear

@@ -51,7 +51,7 @@ type confirming struct {
 	storage *lagging
 }
 
-// offering returns a member with the volume v, whose replica is from before its owner has offered it.
+// offering returns a member with the volume v and its snapshot s, whose replica is from before its owner has offered it.
 func offering(t *testing.T, compares bool) confirming {
 	t.Helper()
 	d := &lagging{comparer: &comparer{driver: newDriver()}, measure: caughtUp}
@@ -66,6 +66,8 @@ func offering(t *testing.T, compares bool) confirming {
 	synctest.Wait()
 	n.must(fsm.FinalizeFormat{Format: fsm.Format})
 	n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", ProjectID: "p", Size: 1, Host: hostName, Replicated: true}})
+	synctest.Wait()
+	n.must(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s", VolumeID: "v", ProjectID: "p"}})
 	time.Sleep(time.Minute)
 	d.measures(syncedAt(time.Now()))
 	time.Sleep(time.Second)
@@ -142,6 +144,8 @@ func TestG26_AReplicaAtRiskIsConfirmedOnlyByAWholeComparison(t *testing.T) {
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Incomplete: true}))
 		n.storage.measures(caughtUp)
 		n.isConfirmedAfter(10*time.Minute, false, "after an incomplete comparison")
+		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{UncomparedSnapshots: []string{"s"}}))
+		n.isConfirmedAfter(10*time.Minute, false, "while its snapshot is not compared")
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Problem: "it has erased data"}))
 		n.isConfirmedAfter(10*time.Minute, false, "while the replica differs")
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Repaired: 512}))
