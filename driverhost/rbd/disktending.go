@@ -37,7 +37,7 @@ func (t *twoPools) cleanUpDeletedDisks(ctx context.Context, token driverhost.Tok
 
 	active := t.disks.activeSite()
 	if checkReachable(ctx, active) != nil {
-		return nil //nolint:nilerr // Stats reports the pool
+		return nil // Stats reports the pool
 	}
 	err := t.disks.withToken(ctx, token, driverhost.Volume{}, func(p *pool) error { return c.dropResizeSnapshots(ctx, p) })
 	other := t.disks.otherSite(active.id)

@@ -16,11 +16,11 @@ import (
 )
 
 // grant gives the driver's user at a site the capabilities of the manual for the OSDs, and more.
-func (l *lab) grant(site, mon string, more ...string) {
+func (l *lab) grant(site string, more ...string) {
 	l.Helper()
 	conn, _ := l.connection(site)
 	osd := append([]string{"profile rbd pool=volumes", "profile rbd pool=vms", "profile rbd-read-only pool=images"}, more...)
-	l.askMonitor(conn, object{"prefix": "auth caps", "entity": "client.lockstep", "caps": []string{"mon", mon, "mgr", "profile rbd", "osd", strings.Join(osd, ", ")}})
+	l.askMonitor(conn, object{"prefix": "auth caps", "entity": "client.lockstep", "caps": []string{"mon", "profile rbd", "mgr", "profile rbd", "osd", strings.Join(osd, ", ")}})
 }
 
 func (l *lab) createWithDataPool(pool *rados.IOContext, name, dataPool string) {
@@ -42,7 +42,7 @@ func TestRightsThatAreMissingAreReportedAndLeaveAReplicaPending(t *testing.T) {
 		conn, _ := n.connection(site)
 		n.ensurePool(conn, dataPool)
 	}
-	n.grant("a", "profile rbd", capability)
+	n.grant("a", capability)
 	n.driver = n.open(n.program, "default")
 
 	denied := diskNamed(uuid.NewString(), "")
@@ -78,7 +78,7 @@ func TestRightsThatAreMissingAreReportedAndLeaveAReplicaPending(t *testing.T) {
 	n.follow()
 
 	// The same driver completes the failover as soon as it has the right.
-	n.grant("b", "profile rbd", capability)
+	n.grant("b", capability)
 	completion := driverhost.FailoverRequest{
 		Token: n.token(), ID: uuid.NewString(), From: target, Target: target, Completes: true, Volumes: []driverhost.Volume{missedAtA(denied)},
 	}
@@ -103,7 +103,7 @@ func TestRightsToBlocklistAndToNovasPoolAreChecked(t *testing.T) {
 	if r := replicaOf(stats, disk); r.State != driverhost.ReplicaBroken {
 		t.Errorf("got %+v, want a broken replica", r)
 	}
-	n.grant("b", "profile rbd")
+	n.grant("b")
 	n.awaitStats("both rights are granted", func(stats driverhost.Stats) bool {
 		return !reports(stats, "may not blocklist") && !reports(stats, "may not write to pool vms,")
 	})

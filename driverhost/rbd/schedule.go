@@ -63,7 +63,7 @@ func (s *site) tendSchedule(ctx context.Context, target time.Duration) error {
 		return last.problem()
 	}
 	if checkReachable(ctx, s) != nil {
-		return nil //nolint:nilerr // Sites reports a lost site
+		return nil // Sites reports a lost site
 	}
 	if !s.beginScheduleCheck() {
 		return last.problem()

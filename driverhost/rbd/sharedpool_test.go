@@ -24,7 +24,7 @@ func (n *novaLab) secondBackend() *novaLab {
 	for _, site := range poolsOf {
 		conn, _ := n.connection(site)
 		n.ensurePool(conn, "hdd")
-		n.grant(site, "profile rbd", "profile rbd pool=hdd")
+		n.grant(site, "profile rbd pool=hdd")
 	}
 	p := n.program
 	p.options = func(dir string) []byte {
@@ -91,6 +91,27 @@ func TestDisksOfTwoBackendsShareNovasPool(t *testing.T) {
 	ssd.writeEach(slices.Concat(ofSSD, unclaimed), "after the other backend's failback")
 	ssd.expectOnly(ofSSD[0], ofHDD[0])
 	hdd.expectOnly(ofHDD[0], ofSSD[0])
+}
+
+// In release 0.6.0, another backend has demoted the disks when it closed the site.
+func TestDisksThatAnotherBackendHasDemotedCanBeSettled(t *testing.T) {
+	n := newNovaLab(newLab(t), ours)
+	disks := n.boot("")
+	want := n.awaitReplication(disks, "before the demotion")
+	n.onDisk("default", disks[0], (*ceph.Image).MirrorDemote)
+	n.must(n.vms["default"].RmOmapKeys("lockstep.open", []string{disks[0].Name}))
+
+	req := n.requestFor(disks...)
+	req.Token = n.tell("default", nil)
+	if _, err := n.replicator().ReplicateDisks(n.leased(), req); err == nil || !strings.Contains(err.Error(), "cluster settle") {
+		t.Fatalf("got %v, want the advice to settle", err)
+	}
+	n.awaitStats("the disk is a stray", func(stats driverhost.Stats) bool {
+		return slices.ContainsFunc(stats.Strays, func(s driverhost.Stray) bool { return s.StorageID == disks[0].ID })
+	})
+	n.must(n.keeper().SettleVolume(n.leased(), driverhost.VolumeRequest{Token: req.Token, Volume: disks[0]}))
+	n.expectAt("default", disks, want)
+	n.awaitReplication(disks, "settled")
 }
 
 func TestDisksDeletedDuringAResizeCanBePurged(t *testing.T) {
