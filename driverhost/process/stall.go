@@ -43,7 +43,7 @@ func (s *server) watchStall(ctx context.Context, lease *grant, method string) (w
 	}
 
 	// A cancelled call is still watched, because the agent waits for its end.
-	timer, stop := driverhost.WithProgressTimeout(context.WithoutCancel(s.base), s.program.Stall) //nolint:contextcheck // signs of life are no progress of the call
+	timer, stop := driverhost.WithProgressTimeout(context.WithoutCancel(s.base), s.program.Stall)
 	context.AfterFunc(timer, func() {
 		if errors.Is(context.Cause(timer), context.DeadlineExceeded) {
 			s.logger.Error("ending the driver, because a call hangs in the storage's library", "method", path.Base(method), "after", s.program.Stall.String())

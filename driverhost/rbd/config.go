@@ -129,6 +129,20 @@ func (c Config) validate() error {
 
 func (c Config) hasNovaPool() bool { return c.Sites[Primary].NovaPool != "" }
 
+// forDisks returns the configuration in which Nova's pools take the place of the volumes' pools. It has no
+// sites if the backend has no such pools.
+func (c Config) forDisks() Config {
+	disks := Config{Sites: map[string]SiteConfig{}, Mirroring: c.Mirroring, isNovaPool: true}
+	for id, s := range c.Sites {
+		if s.NovaPool != "" {
+			s.volumesPool = s.Pool
+			s.Pool = s.NovaPool
+			disks.Sites[id] = s
+		}
+	}
+	return disks
+}
+
 // naming has the templates for the names of images and snapshots.
 type naming struct {
 	volume, snapshot string

@@ -70,20 +70,6 @@ func (t *twoPools) driverOf(v driverhost.Volume) *Driver {
 	return t.Driver
 }
 
-// forDisks returns the configuration in which Nova's pools take the place of the volumes' pools. It has no
-// sites if the backend has no such pools.
-func (c Config) forDisks() Config {
-	disks := Config{Sites: map[string]SiteConfig{}, Mirroring: c.Mirroring, isNovaPool: true}
-	for id, s := range c.Sites {
-		if s.NovaPool != "" {
-			s.volumesPool = s.Pool
-			s.Pool = s.NovaPool
-			disks.Sites[id] = s
-		}
-	}
-	return disks
-}
-
 // inNovaPool adds the pool to an error, because both pools have the same messages.
 func inNovaPool(err error) error {
 	if err == nil {

@@ -34,6 +34,13 @@ func TestEachCallSaysWhetherItConcernsNovasPool(t *testing.T) {
 	}
 }
 
+func TestTheConfigurationOfNovasPoolKnowsThePoolOfTheVolumes(t *testing.T) {
+	cfg := Config{Sites: map[string]SiteConfig{Primary: {Pool: "ssd", NovaPool: "vms"}}}
+	if got := cfg.forDisks().Sites[Primary]; got.Pool != "vms" || got.volumesPool != "ssd" {
+		t.Errorf("got %+v", got)
+	}
+}
+
 // exportedMethods returns the names of the package's exported methods, by the type of their receiver.
 func exportedMethods(t *testing.T) map[string][]string {
 	t.Helper()

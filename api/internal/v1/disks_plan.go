@@ -289,7 +289,7 @@ func (p *diskPlanner) warnings() (all []string) {
 	return all
 }
 
-// outsideOfPool names the selected instances that should have a disk in Nova's pool at the active site, but have none.
+// outsideOfPool names the selected instances with a local disk that Nova's pool at the active site lacks.
 func (p *diskPlanner) outsideOfPool() (names []string) {
 	for i := range p.instances {
 		s := &p.instances[i]
