@@ -18,7 +18,7 @@ const (
 	firstComparisonBytes = 1 << 20
 	comparisonBytes      = 256 << 20
 
-	// comparisonTurn is how long comparisons go on before the member looks for further replicas.
+	// comparisonTurn is how long comparisons continue before the member looks for further replicas.
 	comparisonTurn = 10 * time.Second
 
 	// The pause after a failed comparison doubles between these bounds.
@@ -149,7 +149,7 @@ func (c *changeComparer) request(d describer, r *awaitedReplica) VerifyRequest {
 		req.MaxBytes = comparisonBytes
 	}
 
-	// An operator who has turned the verification off wants no writes to replicas.
+	// With the verification turned off, nothing writes to replicas.
 	isOn := !d.ClusterVerification(c.clusterName(d.State)).Policy.Off
 	for status := range d.Verifications(&volume) {
 		if status.Site == r.id.site {

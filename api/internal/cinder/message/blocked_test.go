@@ -14,7 +14,9 @@ func TestG26_ATransferredVolumeIsBlockedUntilItReturns(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
 	n.Upgraded(t)
-	unused, used, intact := uuidOf(1), uuidOf(2), uuidOf(3)
+	unused := uuidOf(1)
+	used := uuidOf(2)
+	intact := uuidOf(3)
 	n.Do(t, volumeOf(unused, "ours"), volumeOf(used, "ours"), volumeOf(intact, "theirs"))
 	n.Locate(t)
 	for _, id := range []string{unused, used} {
