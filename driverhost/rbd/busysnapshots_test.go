@@ -111,8 +111,8 @@ func (r *snapshotRotation) read(s *tenantSnapshot) (checksums map[int64]uint32, 
 	return checksums, modelErr
 }
 
-// verify checks after a failover that each snapshot has kept its bytes, or is reported as changed.
-// A forced failover may lose a snapshot. With snapshot mirroring, it has no time to notice a change.
+// verify checks after a failover that each snapshot has kept its bytes, or is in error.
+// A planned failover puts only those into error that it reports as changed.
 func (r *snapshotRotation) verify(f client.Failover) {
 	p := r.pool
 	p.await("snapshot operations finished", func() (left int, example string) {
@@ -128,17 +128,21 @@ func (r *snapshotRotation) verify(f client.Failover) {
 
 	var equal, changed, lost int
 	r.kept = slices.DeleteFunc(r.kept, func(s *tenantSnapshot) bool {
+		reported := slices.Contains(f.ChangedSnapshots, s.id)
 		if status := r.status(s); status != "available" {
-			if f.Mode == client.Planned {
+			switch {
+			case reported && p.mode == rbd.Snapshot:
+				changed++
+			case f.Mode == client.Planned:
 				p.Errorf("snapshot %s of volume %s is %s after a planned failover", s.id, s.volume.id, status)
+			default:
+				lost++
 			}
-			lost++
 			p.check(p.api.DeleteSnapshot(p.Context(), s.id))
 			return true
 		}
 		before := s.checksums
 		s.checksums, _ = r.read(s) // the volume may have been rolled back, so the model says nothing
-		reported := slices.Contains(f.ChangedSnapshots, s.id)
 		switch {
 		case before == nil: // the failover has come before the test had read it
 		case maps.Equal(s.checksums, before):
@@ -146,8 +150,6 @@ func (r *snapshotRotation) verify(f client.Failover) {
 			if reported {
 				p.Errorf("snapshot %s of volume %s has kept its bytes, but is reported as changed", s.id, s.volume.id)
 			}
-		case p.mode == rbd.Snapshot && (f.Mode == client.Forced || reported):
-			changed++
 		default:
 			p.Errorf("snapshot %s of volume %s has other bytes after the %s failover", s.id, s.volume.id, f.Mode)
 		}
