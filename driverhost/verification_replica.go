@@ -20,7 +20,7 @@ type trackedReplica struct {
 	allocated  int64
 	measured   bool
 
-	changesAt      time.Time // start of the last pass that left no difference; zero if there was none
+	changesAt      time.Time // start of the last pass that left no difference; zero before the first
 	atRisk         bool      // as the driver has said, or else the log
 	mayBeAtRisk    bool      // see [fsm.State.MayBeAtRisk]
 	newestSnapshot uint64    // Index of the newest snapshot that needs no further pass

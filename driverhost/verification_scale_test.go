@@ -162,6 +162,8 @@ func simulateCloud(t *testing.T, model costModel, volumes int, warmUp, span time
 }
 
 // With -short, the cloud has fewer and larger volumes. With -v, the test prints its figures.
+//
+//race:skip It makes very many calls, and other tests have overlapping ones.
 func TestTheChangesOf100TiBAreComparedAsOftenAsTheManualSays(t *testing.T) {
 	t.Parallel()
 	volumes := 2048

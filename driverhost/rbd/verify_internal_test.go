@@ -32,7 +32,8 @@ func (d *Driver) RepairAndThen(ctx context.Context, target string, v driverhost.
 	return compareImage(ctx, d.activeSite(), d.sites[target], d.imageOf(v), func(c *comparison) (driverhost.VerifyResult, error) {
 		writes := 0
 		c.writing = afterWrite(func() {
-			if writes++; writes > 1 { // the first write only marks the object in its map
+			writes++
+			if writes > 1 { // the first write only marks the object in its map
 				then()
 			}
 		})

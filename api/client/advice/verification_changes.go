@@ -12,10 +12,13 @@ import (
 // Changes says how old the last passes over the changes are. Neither text has a final period. The level is Good
 // only if every volume has had a pass in time, and every snapshot at risk has been compared.
 func Changes(c client.ComparedChanges) Sentence {
-	if c.State == string(preflight.VerificationOff) {
+	isOff := c.State == string(preflight.VerificationOff)
+	switch {
+	case isOff && c.UncomparedSnapshots > 0:
+		return Sentence{Level: Warn, Text: "off", More: "a forced failover would put " + explain.Count(c.UncomparedSnapshots, "snapshot") + " into error"}
+	case isOff:
 		return Sentence{Level: Unknown, Text: "off", More: "changes are not compared"}
-	}
-	if c.State != string(preflight.VerificationOn) {
+	case c.State != string(preflight.VerificationOn):
 		return Sentence{Level: Unknown, Text: "age unknown", More: "passes over the changes are not recorded until the upgrade is finalized"}
 	}
 

@@ -114,7 +114,7 @@ func ageOf(at fsm.Time) string {
 	return explain.Span((age + unit - 1).Truncate(unit))
 }
 
-// changesCoverage names no volumes, because everybody who may see the cluster gets it.
+// changesCoverage names no volumes, because it is not limited to the caller's projects.
 func (c *Census) changesCoverage(cluster string) *client.ComparedChanges {
 	v := preflight.NewVerification(c.State, cluster, time.Now())
 	view := comparedChanges(c.State, v, v.Load(), func(*fsm.Volume) bool { return true })
