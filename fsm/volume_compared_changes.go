@@ -42,7 +42,7 @@ func (s *State) MayBeAtRisk(volume string) bool {
 }
 
 // ChangesComparedAt returns a time until which all changes that had reached a replica were found equal, or were
-// repaired. It is 0 if there is none. Until the first full pass, it covers only the changes since status.Since.
+// repaired. It returns 0 if no such time is known. Until the first full pass, it covers only the changes since status.Since.
 func (s *State) ChangesComparedAt(v *Volume, status VerificationStatus) Time {
 	record := s.ClusterVerification(v.clusterName()).Changes
 	if record == nil || status.Since > record.Covers { //mutant:new-replica-counts-as-compared
