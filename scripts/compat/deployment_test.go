@@ -42,6 +42,9 @@ type deployment struct {
 	active string       // the site in use
 	asked  atomic.Int64 // counts requests, so that the nodes take turns
 
+	// allowsAttached gives the consent that a switchover with an attached volume needs since 0.7.0.
+	allowsAttached bool
+
 	// snapshotEvery is the number of log entries after which a node takes a snapshot. It
 	// applies from the node's next start.
 	snapshotEvery int

@@ -145,7 +145,11 @@ func (d *deployment) create(kind string, values object) string {
 // attempt requests a failover, and returns it once it has ended.
 func (d *deployment) attempt(site, mode string) (failover any) {
 	d.Helper()
-	id := text(d.do(http.MethodPost, "/v1/failovers", object{"cluster": cluster, "backend_id": site, "mode": mode, "reason": "Übung"}), "id")
+	asked := object{"cluster": cluster, "backend_id": site, "mode": mode, "reason": "Übung"}
+	if d.allowsAttached {
+		asked["allow_attached_volume"] = true
+	}
+	id := text(d.do(http.MethodPost, "/v1/failovers", asked), "id")
 	d.await("the failover to "+site+" ends", func() (err error) {
 		failover, err = d.read("/v1/failovers/" + id)
 		if err == nil && at(failover, "finished_at") == nil {

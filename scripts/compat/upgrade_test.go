@@ -162,6 +162,7 @@ func (d *filled) showsTheSame(before sight) {
 // keepsWorking checks that the nodes of this tree fail over and back, and have every byte.
 func (d *filled) keepsWorking(before sight) {
 	d.Helper()
+	d.allowsAttached = true
 	d.thereAndBack()
 	copied := d.create("volume", object{"size": 2, "snapshot_id": d.snapshot})
 	d.holds(d.active, copied, d.frozenBytes)
