@@ -75,12 +75,16 @@ func offering(t *testing.T, compares bool) confirming {
 	return confirming{n, d}
 }
 
-func (n confirming) isConfirmedAfter(wait time.Duration, want bool, when string) {
+func (n confirming) replicaAfter(wait time.Duration, want, when string) {
 	n.tb.Helper()
 	time.Sleep(wait)
 	synctest.Wait()
-	if _, unconfirmed := n.Applied().Divergence("v", "site-b"); unconfirmed == want {
-		n.tb.Fatalf("%s: the replica is confirmed: %t, want %t", when, !unconfirmed, want)
+	got := "confirmed"
+	if _, diverges := n.Applied().Divergence("v", "site-b"); diverges {
+		got = "unconfirmed"
+	}
+	if got != want {
+		n.tb.Fatalf("%s: the replica is %s, want %s", when, got, want)
 	}
 }
 
@@ -88,7 +92,7 @@ func TestG26_OnlyALaterRecoveryPointConfirmsAReplica(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := offering(t, false)
-		n.isConfirmedAfter(time.Hour, false, "with an earlier recovery point")
+		n.replicaAfter(time.Hour, "unconfirmed", "with an earlier recovery point")
 		n.storage.measures(func(s *driverhost.Stats) error {
 			s.Replicas = []driverhost.ReplicaStats{
 				{StorageID: "other", BackendID: "site-b", State: driverhost.ReplicaReplicating, RecoveryPoint: s.At},
@@ -96,32 +100,34 @@ func TestG26_OnlyALaterRecoveryPointConfirmsAReplica(t *testing.T) {
 			}
 			return caughtUp(s)
 		})
-		n.isConfirmedAfter(time.Hour, false, "while only other replicas are current")
+		n.replicaAfter(time.Hour, "unconfirmed", "while only other replicas are current")
 		n.storage.measures(caughtUp)
-		n.isConfirmedAfter(4*time.Second, true, "with a later recovery point")
+		n.replicaAfter(4*time.Second, "confirmed", "with a later recovery point")
 	})
 }
 
 func TestG26_ADriverWithoutALagConfirmsAfterATimeWithoutFaults(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		tellsNothing := func(s *driverhost.Stats) error {
-			s.Targets[0].Unknown = true
-			return nil
+		tellsNothing := func(failure error) func(*driverhost.Stats) error {
+			return func(s *driverhost.Stats) error {
+				s.Targets[0].Unknown = true
+				return failure
+			}
 		}
 		n := offering(t, false)
-		n.storage.measures(tellsNothing)
-		n.isConfirmedAfter(14*time.Minute, false, "early")
-		n.storage.measures(func(s *driverhost.Stats) error { return errors.Join(tellsNothing(s), errors.New("no answer")) })
-		n.isConfirmedAfter(time.Hour, false, "while the active site is lost")
+		n.storage.measures(tellsNothing(nil))
+		n.replicaAfter(14*time.Minute, "unconfirmed", "early")
+		n.storage.measures(tellsNothing(errors.New("no answer")))
+		n.replicaAfter(time.Hour, "unconfirmed", "while the active site is lost")
 		n.storage.measures(func(s *driverhost.Stats) error {
 			s.Targets[0].Error = "the link is down"
 			return nil
 		})
-		n.isConfirmedAfter(time.Hour, false, "while the link is down")
-		n.storage.measures(tellsNothing)
-		n.isConfirmedAfter(14*time.Minute, false, "soon after the fault")
-		n.isConfirmedAfter(2*time.Minute, true, "later")
+		n.replicaAfter(time.Hour, "unconfirmed", "while the link is down")
+		n.storage.measures(tellsNothing(nil))
+		n.replicaAfter(14*time.Minute, "unconfirmed", "soon after the fault")
+		n.replicaAfter(2*time.Minute, "confirmed", "later")
 	})
 }
 
@@ -140,16 +146,16 @@ func TestG26_AReplicaAtRiskIsConfirmedOnlyByAWholeComparison(t *testing.T) {
 		}
 		n := offering(t, true)
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{}))
-		n.isConfirmedAfter(10*time.Minute, false, "while the equal replica is behind")
+		n.replicaAfter(10*time.Minute, "unconfirmed", "while the equal replica is behind")
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Incomplete: true}))
 		n.storage.measures(caughtUp)
-		n.isConfirmedAfter(10*time.Minute, false, "after an incomplete comparison")
+		n.replicaAfter(10*time.Minute, "unconfirmed", "after an incomplete comparison")
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{UncomparedSnapshots: []string{"s"}}))
-		n.isConfirmedAfter(10*time.Minute, false, "while its snapshot is not compared")
+		n.replicaAfter(10*time.Minute, "unconfirmed", "while its snapshot is not compared")
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Problem: "it has erased data"}))
-		n.isConfirmedAfter(10*time.Minute, false, "while the replica differs")
+		n.replicaAfter(10*time.Minute, "unconfirmed", "while the replica differs")
 		n.storage.answerWith(inTwoCalls(driverhost.VerifyResult{Repaired: 512}))
-		n.isConfirmedAfter(3*time.Minute, true, "after its repair")
+		n.replicaAfter(3*time.Minute, "confirmed", "after its repair")
 	})
 }
 

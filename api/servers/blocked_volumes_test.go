@@ -10,7 +10,7 @@ import (
 
 func TestG26_NoInstanceIsRecoveredWithABlockedVolume(t *testing.T) {
 	t.Parallel()
-	inCloud(t, func(t *testing.T, c *cloud) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
 		c.add(servers.Server{ID: "intact", Host: "a"}, servers.Server{ID: "damaged", Host: "a"})
 		finding := fsm.VerificationReport{VolumeID: "damaged", Site: "site-b", Problem: "it differs"}
 		c.do(fsm.ReportVerification{Host: member, Epoch: 1, Reports: []fsm.VerificationReport{finding}})
