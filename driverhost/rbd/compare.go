@@ -50,6 +50,7 @@ type comparison struct {
 	trustSource bool  // even of a former primary that may be the intact copy
 	maxWork     int64 // stop after about so many bytes
 	skipBefore  int64 // leave objects alone that were last written before this Unix time, and never compared
+	comesAgain  bool  // another comparison follows the demotion, and decides about objects that differ now
 
 	// These are the results so far.
 
@@ -312,6 +313,10 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 		} else if err := c.acceptEqual(ctx, pt, pair, known); err != nil {
 			return 0, err
 		}
+	}
+	if c.comesAgain && pt.live() && len(differing) > 0 {
+		c.incomplete = true
+		differing = nil
 	}
 	if pt.live() {
 		if differing, err = c.confirmDifferences(ctx, pt, differing); err != nil {

@@ -158,6 +158,12 @@ func (h switchover) repairReplica(ctx context.Context, name string, suspect bool
 			}
 		}
 		c.full = suspect
+
+		// The replica of an image in use always lags, and each batch would wait for it. Only a difference that
+		// the second comparison might miss, or could not repair, must be found while the old site still serves.
+		isLocked := c.mode == Journal && tags == 0
+		c.comesAgain = isLocked && !suspect && c.record.unverifiedDemotion == nil
+
 		if note.changedSnapshots, err = h.d.repairAll(ctx, c, allObjects); err != nil {
 			return note, err
 		}
