@@ -94,7 +94,9 @@ func TestG17_SwitchoverLocksOldClientsOutForGood(t *testing.T) {
 	bothModes(t, func(g *guest) {
 		// One client has lost its lock earlier, one is idle, and one is paused while it has the lock.
 		_, broken := g.attach()
-		g.tool("ceph", "osd", "blocklist", "add", broken)
+		g.tool("ceph", "osd", "blocklist", "add", broken, "240")
+		_, readmitted := g.attach()
+		g.tool("ceph", "osd", "blocklist", "add", readmitted)
 		_, idle := g.attach()
 		const host = "192.0.2.1:0/0"
 		g.tool("ceph", "osd", "blocklist", "add", host)
@@ -113,14 +115,17 @@ func TestG17_SwitchoverLocksOldClientsOutForGood(t *testing.T) {
 		g.lockedOut(idle)
 		g.lockedOut(owner)
 
-		// The entries that last an hour end.
+		// One entry is about to end. An operator removes two others long before their ends.
 		g.tool("ceph", "osd", "blocklist", "rm", broken)
+		g.tool("ceph", "osd", "blocklist", "rm", readmitted)
 		g.tool("ceph", "osd", "blocklist", "rm", host)
 		tender, _ := g.driver.(driverhost.Tender)
 		g.must(tender.Tend(g.leased(), driverhost.TendRequest{Token: g.token(), RPOTarget: time.Hour}))
 		g.lockedOut(broken)
-		if until, renewed := g.blocklist("a")[host]; renewed {
-			g.Errorf("an operator's entry for a host was renewed until %s", until)
+		for _, removed := range []string{readmitted, host} {
+			if until, renewed := g.blocklist("a")[removed]; renewed {
+				g.Errorf("the entry for %s, which an operator has removed, was renewed until %s", removed, until)
+			}
 		}
 	})
 }

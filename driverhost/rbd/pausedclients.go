@@ -117,11 +117,18 @@ func clientID(name string) (id uint64) {
 	return id
 }
 
-// expiringObject has the addresses of the blocklist entries that must be renewed, as the keys of its map.
+// expiringObject maps the address of each blocklist entry that must be renewed to the end of that entry.
 const expiringObject = "lockstep.blocklist"
 
 // endsSoon reports whether a blocklist entry may end before a paused server resumes.
 func endsSoon(end time.Time) bool { return time.Until(end) < 30*24*time.Hour }
+
+// isBeforeEnd reports whether an entry cannot have expired yet, even if the monitors' clock is ahead.
+func isBeforeEnd(recorded string) bool {
+	const clockSkew = 5 * time.Minute
+	end, _ := time.Parse(time.RFC3339, recorded) // in doubt, the client stays locked out
+	return time.Until(end) > clockSkew
+}
 
 // recordExpiringEntries lists the site's short blocklist entries for [Driver.renewBlocklists]. Nothing says which
 // image a client had, so it lists those of all single clients. One that is alive has replaced its connection.
@@ -163,8 +170,8 @@ func (d *Driver) renewBlocklists(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// expiringEntries returns the addresses in [expiringObject], or none if the site does not answer.
-func (s *site) expiringEntries(ctx context.Context) []string {
+// expiringEntries returns the map of [expiringObject], or nil if the site does not answer.
+func (s *site) expiringEntries(ctx context.Context) map[string]string {
 	if s.isOverdue() {
 		return nil
 	}
@@ -177,22 +184,23 @@ func (s *site) expiringEntries(ctx context.Context) []string {
 		})
 		return recorded, err
 	})
-	return slices.Collect(maps.Keys(recorded))
+	return recorded
 }
 
-// renewBlocklist adds the entries that have ended. An address stays on record until the site shows a long entry for it.
-func (d *Driver) renewBlocklist(ctx context.Context, p *pool, recorded []string) error {
+// renewBlocklist adds the entries that have ended. An address stays on record until the site shows a long entry for
+// it, or an operator removes its entry. That client is alive and needed, and may never have used an image of the pool.
+func (d *Driver) renewBlocklist(ctx context.Context, p *pool, recorded map[string]string) error {
 	ends, err := p.readBlocklist()
 	if err != nil {
 		return err
 	}
-	var ended, renewed []string
-	for _, address := range recorded {
+	var ended, finished []string
+	for address, recordedEnd := range recorded {
 		switch end, isListed := ends[address]; {
-		case !isListed:
+		case !isListed && !isBeforeEnd(recordedEnd):
 			ended = append(ended, address)
-		case !endsSoon(end):
-			renewed = append(renewed, address)
+		case !isListed, !endsSoon(end):
+			finished = append(finished, address)
 		}
 	}
 	if len(ended) > 0 {
@@ -200,8 +208,8 @@ func (d *Driver) renewBlocklist(ctx context.Context, p *pool, recorded []string)
 			return err
 		}
 	}
-	if len(renewed) == 0 {
+	if len(finished) == 0 {
 		return nil
 	}
-	return p.writeRecord(expiringObject, func(op *rados.WriteOp) { op.RmOmapKeys(renewed) })
+	return p.writeRecord(expiringObject, func(op *rados.WriteOp) { op.RmOmapKeys(finished) })
 }
