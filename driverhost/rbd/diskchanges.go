@@ -85,7 +85,7 @@ func (p *pool) withoutTakenNames(ctx context.Context, active *site, disks []stri
 
 // cleanUpTrash removes what a drill has left in the trash of Nova's pool: its copies, which [trashOption]
 // has only moved there, and its snapshots of the disks that Nova has deleted, which would prevent their purge.
-func (p *pool) cleanUpTrash(ledger drillLedger) error {
+func (p *pool) cleanUpTrash(ctx context.Context, ledger drillLedger) error {
 	if !p.isNovaPool {
 		return nil
 	}
@@ -100,15 +100,19 @@ func (p *pool) cleanUpTrash(ledger drillLedger) error {
 	_, images := ledger.copies()
 	wasDrilled := only(images)
 	for _, entry := range trash {
+		if err := driverhost.Allowed(ctx); err != nil {
+			return err
+		}
 		switch {
 		case ledger[entry.Name] != "":
-			err = rbd.TrashRemove(p.io, entry.Id, true)
+			err = inBulk(ctx, func() error { return rbd.TrashRemove(p.io, entry.Id, true) })
 		case wasDrilled(entry.Name) && record.Open: // rbd-mirror purges the replicas itself
 			err = p.dropSnapshotsByID(entry.Id, isDrillSnapshot)
 		}
 		if err != nil && cephCode(err) != codeNotFound {
 			return fmt.Errorf("clean up %s in the trash: %w", entry.Name, err)
 		}
+		driverhost.ReportProgress(ctx)
 	}
 	return nil
 }

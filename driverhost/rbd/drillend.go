@@ -191,7 +191,7 @@ func cleanUpDrill(ctx context.Context, ledger drillLedger, pools ...*pool) error
 		if err := p.removeCopies(ctx, only(copies).filter(existing)); err != nil {
 			return err
 		}
-		if err := p.cleanUpTrash(ledger); err != nil {
+		if err := p.cleanUpTrash(ctx, ledger); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
+	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
@@ -93,6 +94,7 @@ func (p *pool) clientsOfAll(ctx context.Context, chosen imageSet) map[uint64]boo
 			})
 			return watchers, err
 		})
+		driverhost.ReportProgress(ctx)
 		return found
 	})
 	clients := map[uint64]bool{}

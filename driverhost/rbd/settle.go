@@ -112,8 +112,11 @@ func (s settlement) promoteAtHome(ctx context.Context) error {
 		}
 	}
 
-	afterDemotion := func(image *rbd.Image) error { return s.afterDemotion(ctx, image) }
-	errs := s.promotion().promoteAll(ctx, images, settleWithin, afterDemotion)
+	// The comparison reports its progress to the context of the try, which otherwise ends after [imageStall].
+	o := s.promotion()
+	errs := o.tryEach(ctx, images, settleWithin, func(ctx context.Context, name string) error {
+		return o.makeWritable(ctx, name, func(image *rbd.Image) error { return s.afterDemotion(ctx, image) })
+	})
 	return withStatusHint(errs[0])
 }
 
