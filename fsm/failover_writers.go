@@ -44,9 +44,8 @@ func (s *State) Writers(c RequestFailover, isStopped func(instance string) bool)
 		found.VolumeID = cmp.Or(found.VolumeID, volume)
 	}
 
-	// A stale attachment leads to a site that an earlier failover has left.
 	for a := range values(s.attachments) {
-		if _, stale := s.Stale(&a); a.Site != "" && a.Mode != ModeReadOnly && !stale {
+		if a.Mode != ModeReadOnly && s.mayReachVolume(&a) {
 			count(a.VolumeID, a.Instance, cmp.Or(a.HostName, a.ID))
 		}
 	}
@@ -56,6 +55,15 @@ func (s *State) Writers(c RequestFailover, isStopped func(instance string) bool)
 		}
 	}
 	return found
+}
+
+// mayReachVolume reports whether the client of an attachment may be connected to the site where the volume is.
+// A stale attachment leads to a site that a failover has left. But a client reconnects before it updates its
+// attachment, so it counts as soon as it can have read the new connection.
+func (s *State) mayReachVolume(a *Attachment) bool {
+	_, isStale := s.Stale(a)
+	_, hasNewConnection := s.Exported(a)
+	return a.Site != "" && (!isStale || hasNewConnection)
 }
 
 // checkWriters rejects a planned failover with running clients, unless the request allows them.

@@ -69,6 +69,18 @@ func TestG17_SwitchoverWithAttachedClientsNeedsConsent(t *testing.T) {
 	l.do(fsm.RequestFailover{ID: "back", Cluster: dev, Target: fsm.DefaultBackendID, Mode: fsm.Planned})
 }
 
+func TestG17_ClientThatHasReadItsNewConnectionNeedsConsent(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.connects("v1", "", "rw")
+	l.failsOver("f0", "site-b")
+	back := switchover(fsm.DefaultBackendID)
+	equal(t, "writers before the read", l.s.Writers(back, back.MeansToStop).Count, 0)
+
+	l.do(fsm.KeepExport{Host: n1, Epoch: l.cluster(dev).Epoch, VolumeID: "v1", AttachmentID: "at-v1", Info: "sealed"})
+	equal(t, "reason", l.refusal(back, fsm.ErrConflict).Reason, fsm.ClientsAttached)
+}
+
 func TestG17_LeaderAsksForConsentBeforeTheUpgradeIsFinalized(t *testing.T) {
 	t.Parallel()
 	l := deploymentIn(t, 6)
