@@ -133,7 +133,7 @@ func (s *State) dropDivergences(volume string) {
 // noteChange records that no other site is known to have a change of a volume. That includes former primaries.
 func (s *State) noteChange(v *Volume, causes DivergenceCauses, m Meta) {
 	isInternal := v.Role != "" && !v.Retained()
-	if !s.has(blocksVolumes) || !v.Replicated || isInternal {
+	if !s.has(blocksVolumes) || !s.mayHaveReplica(v) || isInternal {
 		return
 	}
 	seen, _ := s.derive(v)
@@ -155,6 +155,21 @@ func (s *State) noteChange(v *Volume, causes DivergenceCauses, m Meta) {
 		}
 		d.Causes |= causes
 		s.putDivergence(&d)
+	}
+}
+
+// mayHaveReplica reports whether another site may have a copy of a volume. The replica of a volume that has stopped
+// replicating stays while the link is down, and a failover promotes it if the volume has a replicated type again.
+// Such a volume has a verification record, also if an older format has verified it.
+func (s *State) mayHaveReplica(v *Volume) bool {
+	_, mayHaveReplicated := s.verifications.Get(v.ID)
+	return v.Replicated || mayHaveReplicated
+}
+
+// noteFormerReplica records that a volume has stopped replicating, for [State.mayHaveReplica].
+func (s *State) noteFormerReplica(v *Volume, m Meta) {
+	if s.has(blocksVolumes) {
+		s.restartVerification(v.ID, m)
 	}
 }
 

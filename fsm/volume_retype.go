@@ -88,6 +88,8 @@ func endRetype(e *ending) {
 		e.storedHere()
 		if !wasReplicated {
 			e.noteFirstCopy(e.v, e.m)
+		} else if !e.v.Replicated {
+			e.noteFormerReplica(e.v, e.m)
 		}
 	}
 	e.followAttachments(e.v)
