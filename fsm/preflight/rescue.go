@@ -25,7 +25,7 @@ type Fallback struct {
 	Volume fsm.Volume
 	Backup fsm.VolumeBackup // zero if none is within reach
 
-	// Torn says that the volume has followed a failover, but perhaps with half of a restore of Backup.
+	// Torn says that the volume has followed a failover, but perhaps with half of a restore.
 	Torn bool
 
 	LostSite   string             // where the volume is
@@ -198,7 +198,15 @@ func (r backupFinder) fallback(v *fsm.Volume, scope RescueScope) (_ Fallback, ne
 	if v.Blocked == 0 && !losesPartOf(&last, restore) {
 		return Fallback{}, false
 	}
-	return r.choose(Fallback{Volume: *v, Torn: true, LostSite: last.From}, r.sourceOf(restore)), true
+	return r.afterTornRestore(v, restore, last.From), true
+}
+
+// afterTornRestore prefers the backups that a volume has got since a restore to the one that was restored.
+func (r backupFinder) afterTornRestore(v *fsm.Volume, restore fsm.VolumeRestore, site string) Fallback {
+	later := slices.DeleteFunc(r.state.BackupsOf(v.ID), func(b fsm.VolumeBackup) bool {
+		return b.DataAt <= restore.At || b.ID == restore.BackupID
+	})
+	return r.choose(Fallback{Volume: *v, Torn: true, LostSite: site}, append(later, r.sourceOf(restore)...))
 }
 
 // assumedLag takes the place of a lag that no member had measured.
