@@ -142,7 +142,7 @@ func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	case mode == fsm.Forced:
 		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", lag)
 	default:
-		w.Message = fmt.Sprintf("the target is replicating, %s behind; nothing is lost", lag)
+		w.Message = fmt.Sprintf("the target is replicating, %s behind; a switchover copies that first", lag)
 	}
 	return w
 }

@@ -28,7 +28,7 @@ func TestPlanOfAFailover(t *testing.T) {
 	}{
 		"a planned one": {
 			ask: obj{"backend_id": "site-b", "mode": "planned"}, target: follows, possible: true,
-			says: map[string]string{"request": "ok", "reach": "ok", "replication": "ok: nothing is lost", "volumes": "ok: 0 fail over", "attachments": "ok"},
+			says: map[string]string{"request": "ok", "reach": "ok", "replication": "ok: a switchover copies that first", "volumes": "ok: 0 fail over", "attachments": "ok"},
 		},
 		"a forced one": {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, target: follows, possible: true,
