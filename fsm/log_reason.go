@@ -495,6 +495,7 @@ const (
 	VolumeNotBlocked     Reason = "volume_not_blocked"
 	VolumeOfTwoProjects  Reason = "volume_of_two_projects"
 	BlockedVolumeOffered Reason = "blocked_volume_offered"
+	BlockedVolumeInGroup Reason = "blocked_volume_in_group"
 	BlockNotAsShown      Reason = "block_not_as_shown"
 	SiteHasIntactCopy    Reason = "site_has_intact_copy"
 	SnapshotBlocked      Reason = "snapshot_blocked"

@@ -155,7 +155,7 @@ func (c AcceptVolume) check(s *State, v *Volume, d *Divergence) error {
 
 	// The volume changes hands, so nothing of the present owner may keep a way to it.
 	case v.GroupID != "":
-		return inGroup(v)
+		return refuseField(ErrConflict, BlockedVolumeInGroup, "volume_id", v.ID, v.GroupID)
 	case s.workedOn(v.ID):
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
 	}

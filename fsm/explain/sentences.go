@@ -398,6 +398,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 		"recover its data with \"lockstep lost-writes list {1}\" or from a backup, then delete it",
 	fsm.BlockedVolumeOffered: "volume {value} may have data that its owner had erased before offering it; " +
 		"to withdraw the offer, type: openstack volume transfer request delete {1}",
+	fsm.BlockedVolumeInGroup: "volume {value} cannot return to its former owner while it is in group {1}; " +
+		"to remove it, type: cinder --os-volume-api-version 3.13 group-update --remove-volumes {value} {1}",
 	fsm.BlockNotAsShown: `the request must name what it accepts for volume {value}: the causes "{1}", and the project "{2}"`,
 	fsm.SiteHasIntactCopy: "site {value} has the only intact copy of the blocked volume {2}, which a resync would overwrite: " +
 		"rescue that copy with \"lockstep lost-writes list {1}\" if you need it, then delete the volume, or type: lockstep volume accept {2}",
