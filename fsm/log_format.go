@@ -71,12 +71,16 @@ func (c FinalizeFormat) apply(s *State, m Meta) error {
 	if c.Founding {
 		s.setFoundingDefaults()
 	}
+	hadRecordedOffers := s.has(blocksVolumes)
 	if c.Format < 3 || s.has(recordsSites) {
 		s.format = c.Format
-		return nil
+	} else {
+		s.recordSites(m)
+		s.format = c.Format
+		s.placeStaged()
 	}
-	s.recordSites(m)
-	s.format = c.Format
-	s.placeStaged()
+	if !hadRecordedOffers {
+		s.noteOpenOffers(m)
+	}
 	return nil
 }
