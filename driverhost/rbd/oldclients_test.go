@@ -38,7 +38,7 @@ func (g *guest) addressOf(conn *rados.Conn, image *ceph.Image) string {
 			return w.Addr
 		}
 	}
-	g.Fatalf("the connection is none of the watchers %v", watchers)
+	g.Fatalf("the connection is not among the watchers %v", watchers)
 	return ""
 }
 

@@ -6,7 +6,7 @@ func (read Reader) TagCount(imageID string) (count uint64, err error) {
 	return count, err
 }
 
-// Tag says who has written the entries of a journal from some position on.
+// Tag names the site that has written the entries of a journal from some position on.
 type Tag struct {
 	Demoted   bool // no site writes: the tag is that of a demotion
 	AfterPeer bool // the entries before the tag came from the other site
