@@ -58,12 +58,12 @@ func (s *State) Writers(c RequestFailover, isStopped func(instance string) bool)
 }
 
 // mayReachVolume reports whether the client of an attachment may be connected to the site where the volume is.
-// A stale attachment leads to a site that a failover has left. But a client reconnects before it updates its
-// attachment, so it counts as soon as it can have read the new connection.
+// Even a stale connection to that site may work, as after a retype or a failback. A client of another site
+// reconnects before it updates its attachment, so it counts as soon as it can have read the new connection.
 func (s *State) mayReachVolume(a *Attachment) bool {
-	_, isStale := s.Stale(a)
+	site, _ := s.Stale(a)
 	_, hasNewConnection := s.Exported(a)
-	return a.Site != "" && (!isStale || hasNewConnection)
+	return a.Site != "" && (a.Site == site || hasNewConnection)
 }
 
 // checkWriters rejects a planned failover with running clients, unless the request allows them.

@@ -81,6 +81,16 @@ func TestG17_ClientThatHasReadItsNewConnectionNeedsConsent(t *testing.T) {
 	equal(t, "reason", l.refusal(back, fsm.ErrConflict).Reason, fsm.ClientsAttached)
 }
 
+func TestG17_ClientOfAVolumeThatWasRetypedUnderItNeedsConsent(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	replicated := []fsm.KeyValue{{Key: "replication_enabled", Value: "<is> True"}}
+	l.volume("v1", false)
+	l.attach("a", fsm.AttachAttached)
+	l.done(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "on", Name: "on", ExtraSpecs: replicated}}, fsm.RetypeVolume{ID: "v1", Type: "on", Host: n1})
+	equal(t, "reason", l.refusal(switchover("site-b"), fsm.ErrConflict).Reason, fsm.ClientsAttached)
+}
+
 func TestG17_LeaderAsksForConsentBeforeTheUpgradeIsFinalized(t *testing.T) {
 	t.Parallel()
 	l := deploymentIn(t, 6)
