@@ -35,10 +35,9 @@ def check(program: pathlib.Path) -> None:
                              timeout=CHECK_TIMEOUT, check=False)
     except (OSError, subprocess.TimeoutExpired) as error:
         sys.exit(f"{program} does not start: {error}: reinstall the package {PROGRAM}")
-    if "by hand" in ran.stderr:
-        sys.exit(f"{program} is older than rbddriver.py: upgrade the package {PROGRAM}")
     if ran.returncode:
-        sys.exit(f"{program} does not start: {ran.stderr.strip()}: reinstall the package {PROGRAM} and Ceph's libraries")
+        sys.exit(f"{program} is older than rbddriver.py, or does not start ({ran.stderr.strip()}): "
+                 f"upgrade the package {PROGRAM} to Lockstep's version, with Ceph's libraries")
 
 
 def main() -> None:

@@ -62,7 +62,7 @@ func TestWrapperNamesThePackageThatItNeeds(t *testing.T) {
 	for want, script := range map[string]string{
 		"install the package lockstep-driver-rbd":         "",
 		"upgrade the package lockstep-driver-rbd":         "echo 'lockstep-driver-rbd: do not run a driver by hand' >&2; exit 1",
-		"librbd.so.1 is missing: reinstall the package l": "echo 'librbd.so.1 is missing' >&2; exit 127",
+		"librbd.so.1 is missing): upgrade the package lo": "echo 'librbd.so.1 is missing' >&2; exit 127",
 	} {
 		cfg, cephDriver := installWrapper(t, "{}")
 		if script != "" {
