@@ -308,7 +308,7 @@ func (s *Server) addSurfaces() error {
 		Log: s.log, Local: s.cfg.Local, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
 		Glance: s.cfg.Glance, NovaAttachment: s.cfg.NovaAttachment, DefaultZone: s.cfg.DefaultZone, ManageableSnapshots: s.cfg.ManageableSnapshots,
 		ZoneFallback: s.cfg.ZoneFallback, Placement: cmp.Or(s.cfg.Placement, new(scheduler.DefaultRules())), ServerHost: s.cfg.serverHost,
-		Barbican: s.cfg.Barbican, SkipSignatures: s.cfg.SkipSignatures, Unseal: unseal,
+		Barbican: s.cfg.Barbican, SkipSignatures: s.cfg.SkipSignatures, Unseal: unseal, Compute: s.cfg.Compute,
 		Manageable: func(ctx context.Context, cluster, after string, limit int) ([]kit.Existing, error) {
 			found, err := s.cfg.Manageable(ctx, cluster, after, limit)
 			return cinder.Convert[kit.Existing](found), err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -177,6 +178,9 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 		return err
 	}
 	if err := refuseTwin(x, a); err != nil {
+		return err
+	}
+	if err := refuseStray(x, servers.CheckReplacement, a); err != nil {
 		return err
 	}
 	_, lost := x.State.LostAt(v.ID)

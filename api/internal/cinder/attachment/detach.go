@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -23,6 +24,9 @@ func deleteAttachment(x *kit.Exchange) error {
 		return x.JSON(http.StatusOK, map[string]any{"attachments": []any{}})
 	}
 	if err != nil {
+		return err
+	}
+	if err := refuseStray(x, servers.CheckRelease, a); err != nil {
 		return err
 	}
 	v, _ := x.State.Volume(a.VolumeID)

@@ -46,10 +46,7 @@ func unused(x *kit.Exchange, a *fsm.Attachment) error {
 	}
 	used, err := x.NovaAttachment(x.Context(), x.Credential(), a.Instance, a.VolumeID)
 	if err != nil {
-		return fmt.Errorf("%w (%w)", &web.Fault{
-			Status: http.StatusServiceUnavailable, Code: codeNova,
-			Message: fmt.Sprintf("Nova did not say whether instance %s still uses the volume, so it stays attached. Try again later.", a.Instance),
-		}, err)
+		return fmt.Errorf("%w (%w)", novaIsSilent(a.Instance), err)
 	}
 	if used == a.ID {
 		return web.NewFault(http.StatusConflict, msgUseNova, a.Instance)

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api/scheduler"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -45,6 +46,9 @@ type Config struct {
 	// NovaAttachment asks Nova, with a user's token, for the ID of the attachment by which a
 	// server uses a volume. It returns "" without one. Nil means that there is no Nova.
 	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
+
+	// Compute is Nova, with the node's own account. It may be nil.
+	Compute servers.Compute
 
 	// DefaultZone is the availability zone of a new volume or group for which nothing else
 	// names one. Empty means any.
