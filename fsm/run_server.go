@@ -69,6 +69,9 @@ type RunServer struct {
 	// VolumeRoot says that it boots from a volume, although Nova shows an image.
 	// A failed move loses the attachment that shows this.
 	VolumeRoot bool `cbor:"16,keyasint,omitempty" json:"volume_root,omitempty" since:"4"`
+	// Detach has the ids of the volumes that it must not keep after its evacuation, separated by spaces.
+	// Nova detaches nothing on a lost host, and the evacuation attaches them like any other.
+	Detach string `cbor:"24,keyasint,omitempty" json:"detach,omitempty" since:"7"`
 }
 
 // Server returns the record of a server in the run.

@@ -81,6 +81,9 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 	if r.Check == "servers" && !p.Terms.Servers {
 		return "the policy recovers no instances"
 	}
+	if r.Check == "servers" && r.Unchecked {
+		return "Nova is unreachable too, so instance recovery will wait until it answers"
+	}
 	if r.Fault == "" && r.Who == fsm.GuardFence {
 		return "every host with a replicated volume has an enforcing guard"
 	}

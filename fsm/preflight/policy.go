@@ -88,7 +88,7 @@ type PolicyInputs struct {
 type CheckResult struct {
 	Check, Cluster string
 	Fault          Fault // empty if the check passes, or is waived
-	Unchecked      bool  // the check cannot be made, and an operator has waived it
+	Unchecked      bool  // the check cannot be made, and an operator has waived it, or Nova is lost with the site
 
 	Who         string        // the member, run, hook, site or cluster that the result names
 	Span, Limit time.Duration // what was measured, and what it was compared with

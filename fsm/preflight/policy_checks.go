@@ -179,9 +179,20 @@ func (c *policyCluster) checkComputeHosts() CheckResult {
 		return report.HasComputeHost && c.survivesFence(report.Host)
 	})
 	if c.policy.Terms.Servers && !hasHost { //mutant:servers-without-a-host
+		if c.isNovaLostWithSite() {
+			return CheckResult{Unchecked: true}
+		}
 		return CheckResult{Fault: cmp.Or(c.checkNovaConfigured().Fault, NoHosts)}
 	}
 	return CheckResult{}
+}
+
+// isNovaLostWithSite reports whether the active site is unreachable, and so is Nova from a surviving member.
+// The control plane may then start at the target only after the failover, so the policy must not wait for it.
+func (c *policyCluster) isNovaLostWithSite() bool {
+	survivors := slices.DeleteFunc(slices.Clone(c.reports.fresh()), func(report ProbeReport) bool { return !c.survivesFence(report.Host) })
+	isSilent := slices.ContainsFunc(survivors, func(report ProbeReport) bool { return report.NovaSilent })
+	return isSilent && c.reports.unreachableFor() > 0
 }
 
 // checkFenceHooks passes if guards cover all clusters, or else if the cluster has fence hooks, and a

@@ -58,6 +58,9 @@ type ProbeReport struct {
 
 	HasComputeHost bool `json:"hosts_left"` // Nova responds, and has a compute host at the target
 
+	// NovaSilent says that Nova does not respond. It is false if Nova's last response had no compute host at the target.
+	NovaSilent bool `json:"nova_silent,omitempty"`
+
 	// Unreadable names the first [MaxUnreadable] pending volumes that the member's driver cannot read at the active site.
 	Unreadable []string `json:"unreadable,omitempty"`
 

@@ -37,6 +37,7 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 			w.loseSite()
 		}},
 		{fsm.AutoRefused, "Nova", func(w *world) { w.noNova = true; w.loseSite() }},
+		{fsm.AutoUnready, "Nova is unreachable from", func(w *world) { w.novaSilent = true }},
 		{fsm.AutoUnready, "no drill", func(w *world) { w.do(fsm.SetPromise{Cluster: first, Promise: fsm.Promise{MaxLoss: time.Hour}}) }},
 		{fsm.AutoReady, "", func(w *world) { w.refuses, w.unlinked = true, true }},
 		{fsm.AutoRefused, "has answered a@first", func(w *world) { w.refuses, w.unlinked, w.b.noHome = true, true, true }},
@@ -63,6 +64,21 @@ func TestG22_APolicyRefusesWithTheCause(t *testing.T) {
 				t.Error("it has fenced")
 			}
 		})
+	}
+}
+
+func TestAPolicyActsIfNovaIsLostWithTheSite(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, first, second)
+	w.novaSilent = true
+	w.loseSite()
+	w.pass(3 * timeout)
+	run, _ := w.state.Run(w.policy().Run)
+	if run.Failover == "" {
+		t.Fatalf("it has not failed over: %+v", w.policy().Verdict)
+	}
+	if evidence := fmt.Sprint(*run.Auto); !strings.Contains(evidence, "Nova is unreachable too") {
+		t.Errorf("the evidence does not say that Nova was unchecked: %s", evidence)
 	}
 }
 

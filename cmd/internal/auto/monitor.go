@@ -41,9 +41,9 @@ type Monitor struct {
 	// FetchReports returns [Monitor.Reports] of a node, which may be this one.
 	FetchReports func(context.Context, raftnode.PeerStatus) ([]preflight.ProbeReport, error)
 
-	reports      ReportCache
-	computeHosts atomic.Pointer[servers.Survey] // nil unless Nova has answered the last poll
-	evaluators   map[string]*Evaluator          // by policy; only the goroutine of Run uses them
+	reports    ReportCache
+	lastPoll   atomic.Pointer[novaPoll] // nil before the first
+	evaluators map[string]*Evaluator    // by policy; only the goroutine of Run uses them
 }
 
 // Reports returns the newest probe report of each member that this node knows of.

@@ -59,16 +59,25 @@ func (m *Monitor) probeOnce(ctx context.Context, state *fsm.State, cluster, targ
 			}
 		}
 	}
-	if hosts := m.computeHosts.Load(); hosts != nil {
-		probe.HasComputeHost = hosts.HasHostAt(state, cluster, target)
+	if poll := m.lastPoll.Load(); poll != nil {
+		hadHost := poll.hosts == nil || poll.hosts.HasHostAt(state, cluster, target)
+		probe.HasComputeHost = hadHost && !poll.failed
+		probe.NovaSilent = hadHost && poll.failed
 	}
 	return probe, nil
+}
+
+// novaPoll is the result of asking Nova for its compute hosts.
+type novaPoll struct {
+	failed bool
+	hosts  *servers.Survey // of the last poll that has succeeded; nil if none has
 }
 
 // pollNova keeps the list of compute hosts current while a policy recovers instances, until ctx ends.
 func (m *Monitor) pollNova(ctx context.Context) {
 	recoversInstances := func(p fsm.AutoPolicy) bool { return p.Terms.Servers }
 	var polledAt time.Time
+	var lastHosts *servers.Survey
 	for range ticks.Every(ctx, probeInterval) {
 		needed := slices.ContainsFunc(enabledPolicies(m.Raft.Applied()), recoversInstances)
 		if !needed || time.Since(polledAt) < novaInterval {
@@ -78,10 +87,13 @@ func (m *Monitor) pollNova(ctx context.Context) {
 		pollCtx, cancel := context.WithTimeout(ctx, novaInterval)
 		hosts, err := servers.AskHosts(pollCtx, m.Compute)
 		cancel()
+		if err == nil {
+			lastHosts = hosts
+		}
 
 		// Log only the first failure of a series.
-		previous := m.computeHosts.Swap(hosts)
-		if err != nil && previous != nil {
+		previous := m.lastPoll.Swap(&novaPoll{failed: err != nil, hosts: lastHosts})
+		if err != nil && (previous == nil || !previous.failed) {
 			m.Logger.Warn("compute hosts not listed", "error", err)
 		}
 	}

@@ -16,6 +16,7 @@ type Probe struct {
 	Replicas       *preflight.ReplicaReport // of that contact; nil unless the driver measures single volumes
 	Unreadable     []string                 // see [preflight.ProbeReport]
 	HasComputeHost bool                     // Nova has one at the target
+	NovaSilent     bool                     // see [preflight.ProbeReport]
 	TargetFull     bool                     // the member has recently found a full pool there
 }
 
@@ -71,6 +72,7 @@ func (t *Tracker) Record(now time.Time, state *fsm.State, host, target string, p
 	t.report.RecoveryPointAge = ageOf(t.recoveryPoint, now)
 	t.report.Unreadable = probe.Unreadable
 	t.report.HasComputeHost = probe.HasComputeHost
+	t.report.NovaSilent = probe.NovaSilent
 	t.report.TargetFull = probe.TargetFull
 	t.recordLateVolumes(now, probe, cl.Promise.MaxLoss)
 	return t.report

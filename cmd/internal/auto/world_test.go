@@ -85,7 +85,7 @@ type world struct {
 
 	lost                               [2]bool // the storage of each cluster at the first site
 	unlinked, refuses, noFence, noNova bool
-	targetFull                         bool
+	targetFull, novaSilent             bool
 	synced                             time.Time
 	serverOff                          bool
 	finding                            string   // of a drill about the volume v
@@ -279,7 +279,10 @@ func (w *world) read(n *node, i int) {
 		there = driverhost.SiteReport{BackendID: target, Silent: true}
 	}
 	report := n.trackers[i].Record(w.now, w.state, n.host(cluster), cmp.Or(w.policy().Terms.Target, target),
-		auto.Probe{Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, Replicas: n.replicas, HasComputeHost: !w.noNova, TargetFull: w.targetFull})
+		auto.Probe{
+			Sites: []driverhost.SiteReport{old, there}, Contact: n.contact, Replicas: n.replicas,
+			HasComputeHost: !w.noNova && !w.novaSilent, NovaSilent: w.novaSilent, TargetFull: w.targetFull,
+		})
 	n.reports.Add(w.state, n.name, w.now, []preflight.ProbeReport{report})
 }
 
