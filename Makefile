@@ -61,11 +61,7 @@ NEEDS_decide     := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmit
 	/usr/share/doc/busybox-static=busybox-static cpio=cpio /usr/share/doc/linux-image-amd64=linux-image-amd64 \
 	systemd-nspawn=systemd-container /lib/systemd/systemd=systemd
 NEEDS_follow     := $(CLOUD)
-NEEDS_stack      := $(NEEDS_nova) $(PYTHON_LIBRARIES)/neutron=python3-neutron /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients \
-	/usr/share/OVMF=ovmf genisoimage=genisoimage swtpm=swtpm swtpm_setup=swtpm-tools /usr/sbin/sshd=openssh-server ssh=openssh-client jq=jq \
-	/usr/sbin/dnsmasq=dnsmasq-base dhcp_release=dnsmasq-utils ipset=ipset conntrack=conntrack ip=iproute2 arping=iputils-arping \
-	/usr/share/doc/linux-image-cloud-amd64=linux-image-cloud-amd64 /usr/share/doc/busybox-static=busybox-static cpio=cpio \
-	mkfs.vfat=dosfstools mcopy=mtools syslinux=syslinux /usr/lib/systemd/boot/efi=systemd-boot-efi
+NEEDS_stack      := $(NEEDS_tags) mmdebstrap=mmdebstrap ip=iproute2
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
 NEEDS_systemd    := $(NEEDS_cinder) sudo=sudo systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
@@ -111,6 +107,10 @@ TWIN ?=
 FOLLOW ?=
 #: Values of Nova's images_type with which stack runs
 IMAGES_TYPES ?= rbd qcow2
+#: The Debian in whose root stack, stack-disks and stack-guards run: trixie or sid
+DEBIAN ?= trixie
+#: Flags for those three, such as STACK=-hold or STACK='-until lose_site'
+STACK ?=
 #: A command that moves servers, with which bench-follow compares
 BASELINE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
@@ -580,21 +580,26 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 	bin/ceph-lab -default-timings scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
 	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done
 
-.PHONY: stack
-stack: ceph-programs ## Linux guests on Nova's libvirt driver, with Neutron and Ceph, go through failovers and failbacks; needs root
+.PHONY: stack-programs
+stack-programs: build
 	$(INSTALL) $(NEEDS_stack)
-	for images in $(IMAGES_TYPES); do scripts/cloud/stack stack -images=$$images; done
+	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
+	go build -o bin/ceph-lab ./scripts/ceph
+
+REALCLOUD = DEBIAN=$(DEBIAN) scripts/cloud/stack $(STACK)
+
+.PHONY: stack
+stack: stack-programs ## Linux guests on Nova's libvirt driver, with OVN and Ceph, go through failovers and failbacks; needs root
+	for images in $(IMAGES_TYPES); do $(REALCLOUD) stack -images=$$images; done
 
 .PHONY: stack-disks
-stack-disks: ceph-programs ## In the cloud of make stack, instances that boot from an image go through failovers with their disks, in each of MODES; needs root
-	$(INSTALL) $(NEEDS_stack)
-	for mode in $(MODES); do scripts/cloud/stack disks -mirroring=$$mode; done
+stack-disks: stack-programs ## In the cloud of make stack, instances that boot from an image go through failovers with their disks, in each of MODES; needs root
+	for mode in $(MODES); do $(REALCLOUD) disks -mirroring=$$mode; done
 
 .PHONY: stack-guards
-stack-guards: ceph-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them, for each of IMAGES_TYPES; needs root
-	$(INSTALL) $(NEEDS_stack)
+stack-guards: stack-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them, for each of IMAGES_TYPES; needs root
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
-	for images in $(IMAGES_TYPES); do scripts/cloud/stack guards -images=$$images; done
+	for images in $(IMAGES_TYPES); do $(REALCLOUD) guards -images=$$images; done
 
 ##@ Screens and monitoring
 .PHONY: terminal

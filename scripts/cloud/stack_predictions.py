@@ -1,4 +1,7 @@
 """What a dry run and a drill must know about the real Neutron and Glance, and how an instance with a vTPM gets its volumes back."""
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
 from console import REFUSED
 from lab import PATIENCE, expect, say, until
 from nodes import TARGET
@@ -10,16 +13,7 @@ from tenant import disk
 from user import User
 
 PLANNED = TARGET, "--mode", "planned"
-
-
-def check_all(cloud: Cloud, instances: dict[str, Instance]) -> None:
-    every = list(instances.values())
-    check_image_with_tpm(cloud, every)
-    check_routed_segment(cloud, every, instances["spare"])
-    for instance in every:
-        instance.await_replicas(TARGET)
-    check_drill(cloud, instances["db"])
-    check_dead_agent(cloud, every)
+TARGET_HOST = COMPUTE_HOSTS[TARGET]
 
 
 def add_tpm_image(cloud: Cloud) -> None:
@@ -28,69 +22,112 @@ def add_tpm_image(cloud: Cloud) -> None:
         cloud.images["tpm"] = cloud.admin.image(bytes(1 << 20), hw_tpm_version="2.0")
 
 
-def check_image_with_tpm(cloud: Cloud, instances: list[Instance]) -> None:
-    add_tpm_image(cloud)
-    instance = Instance(cloud, "tpm", Kind((LOCAL_ROOT, VOLUME), image="tpm"))
-    instance.await_status("ACTIVE")
-    Forecast(cloud, instances, *PLANNED).expect_problems(tpm=["vtpm"])
-    instance.delete()
-    say("ok   the dry run knows the vTPM of an image")
+@contextmanager
+def probe(user: User, cloud: Cloud, network: str) -> Iterator[None]:
+    """Plugs the namespace "probe" of the network node into a network."""
+    id = create(user, "neutron", "port", network_id=network, port_security_enabled=False, **{"binding:host_id": NETWORK_NODE})
+    port = user.get("neutron", f"/ports/{id}")["port"]
+    cloud.hosts.run(NETWORK_NODE, f"""set -e
+        ip netns add probe
+        ip link add probe up type veth peer name eth0 netns probe address {port['mac_address']}
+        ip -n probe address add {port['fixed_ips'][0]['ip_address']}/24 dev eth0
+        ip -n probe link set eth0 mtu 1442 up
+        ovs-vsctl add-port br-int probe -- set interface probe external_ids:iface-id={id}""")
+    try:
+        yield
+    finally:
+        cloud.hosts.run(NETWORK_NODE, "ovs-vsctl del-port probe && ip link delete probe && ip netns delete probe")
+        user.must("neutron", "DELETE", f"/ports/{id}")
 
 
-def check_routed_segment(cloud: Cloud, instances: list[Instance], stopped: Instance) -> None:
-    """Only the host at the primary site reaches the segment."""
-    def published() -> bool:
-        return any(segment in a["name"] and a["hosts"] for a in cloud.admin.get("nova", "/os-aggregates")["aggregates"])
+class Predictions:
+    def __init__(self, cloud: Cloud, instances: dict[str, Instance]) -> None:
+        self.cloud = cloud
+        self.instances = instances
 
-    provider = {"provider:network_type": "flat", "provider:physical_network": COMPUTE_HOSTS[HOME]}
-    network = create(cloud.admin, "neutron", "network", name="routed", shared=True, **provider)
-    segment = cloud.admin.get("neutron", f"/segments?network_id={network}")["segments"][0]["id"]
-    create(cloud.admin, "neutron", "subnet", network_id=network, segment_id=segment, ip_version=4, cidr="10.80.0.0/24", enable_dhcp=False)
-    until("Neutron to publish the segment", published)
+    def steps(self) -> list[Callable[[], None]]:
+        return [self.check_image_with_tpm, self.check_routed_segment, self.check_drill, self.check_dead_agent]
 
-    path = f"/servers/{stopped.id}/os-interface"
-    port = cloud.tenant.must("nova", "POST", path, {"interfaceAttachment": {"net_id": network}})["interfaceAttachment"]["port_id"]
-    Forecast(cloud, instances, *PLANNED).expect_problems(**{stopped.name: ["segment"]})
-    cloud.tenant.must("nova", "DELETE", f"{path}/{port}")
-    until("the port to go", lambda: cloud.admin.ask("neutron", "GET", f"/ports/{port}").status_code == 404)
-    say("ok   the dry run knows that a routed segment ends at its site")
+    def forecast(self) -> Forecast:
+        return Forecast(self.cloud, list(self.instances.values()), *PLANNED)
 
+    def check_image_with_tpm(self) -> None:
+        add_tpm_image(self.cloud)
+        instance = Instance(self.cloud, "tpm", Kind((LOCAL_ROOT, VOLUME), image="tpm"))
+        instance.await_status("ACTIVE")
+        self.forecast().expect_problems(tpm=["vtpm"])
+        instance.delete()
+        say("ok   the dry run knows the vTPM of an image")
 
-def check_drill(cloud: Cloud, original: Instance) -> None:
-    """The test instance must have the data of the original, and answer on its network."""
-    service = User(cloud.lab, "services", "service")
-    network = create(service, "neutron", "network", name="test")
-    create(service, "neutron", "subnet", network_id=network, ip_version=4, cidr="10.81.0.0/24")
-    cloud.console.ready(TARGET)
-    flags = "--boot", original.name, "--boot-network", network, "--boot-expect", "guest is ready", "--boot-timeout", f"{BOOT_PATIENCE}s"
-    _, run = cloud.console.type("drill", cloud.console.name, "--sample", "1", *flags, "--keep", "1h", "--yes", "--wait")
+    def check_routed_segment(self) -> None:
+        """Only the host at the primary site reaches the segment."""
+        def published() -> bool:
+            return any(segment in a["name"] and a["hosts"] for a in cloud.admin.get("nova", "/os-aggregates")["aggregates"])
 
-    twin, = run["drill"]["twins"]
-    port, = cloud.admin.get("neutron", f"/ports?device_id={twin['id']}")["ports"]
-    connect = f"ip netns exec qdhcp-{network} busybox nc -w 5 {port['fixed_ips'][0]['ip_address']} {SHELL_PORT}"
-    printed = until("the test instance to answer", lambda: cloud.hosts.run(NETWORK_NODE, f"echo 'records; exit' | {connect} || :"))
-    expect(twin["host"] == COMPUTE_HOSTS[TARGET] and original.records["vda"][-1] in printed, f"the test instance {twin} has {printed}")
+        cloud = self.cloud
+        stopped = self.instances["spare"]
+        provider = {"provider:network_type": "flat", "provider:physical_network": COMPUTE_HOSTS[HOME]}
+        network = create(cloud.admin, "neutron", "network", name="routed", shared=True, **provider)
+        segment = cloud.admin.get("neutron", f"/segments?network_id={network}")["segments"][0]["id"]
+        create(cloud.admin, "neutron", "subnet", network_id=network, segment_id=segment, ip_version=4, cidr="10.80.0.0/24", enable_dhcp=False)
+        until("Neutron to publish the segment", published)
 
-    cloud.console.type("drills", "cancel", run["id"], "--yes")
-    until("the drill to end", lambda: cloud.console.get(f"/v1/runs/{run['id']}")["state"] != "running")
-    expect(not cloud.admin.get("neutron", f"/ports?device_id={twin['id']}")["ports"], "the drill has left a port")
-    say("ok   a test instance has the data of its original, and answers on the test network")
+        path = f"/servers/{stopped.id}/os-interface"
+        port = cloud.tenant.must("nova", "POST", path, {"interfaceAttachment": {"net_id": network}})["interfaceAttachment"]["port_id"]
+        self.forecast().expect_problems(**{stopped.name: ["segment"]})
+        cloud.tenant.must("nova", "DELETE", f"{path}/{port}")
+        until("the port to go", lambda: cloud.admin.ask("neutron", "GET", f"/ports/{port}").status_code == 404)
+        say("ok   the dry run knows that a routed segment ends at its site")
 
+    def check_drill(self) -> None:
+        """Each test instance must have the data of its original, and answer on its network."""
+        cloud = self.cloud
+        originals = [self.instances["db"]]
+        service = User(cloud.lab, "services", "service")
+        network = create(service, "neutron", "network", name="test")
+        create(service, "neutron", "subnet", network_id=network, ip_version=4, cidr="10.81.0.0/24")
+        for instance in self.instances.values():
+            instance.await_replicas(TARGET)
+        cloud.console.ready(TARGET)
 
-def check_dead_agent(cloud: Cloud, instances: list[Instance]) -> None:
-    def agent_is_alive() -> bool:
-        return cloud.admin.get("neutron", f"/agents?host={host}")["agents"][0]["alive"]
+        flags = [word for original in originals for word in ("--boot", original.name)]
+        flags += "--boot-network", network, "--boot-expect", "guest is ready", "--boot-timeout", f"{BOOT_PATIENCE}s"
+        _, run = cloud.console.type("drill", cloud.console.name, "--sample", "1", *flags, "--keep", "1h", "--yes", "--wait")
+        twins = run["drill"]["twins"]
+        expect([twin["host"] for twin in twins] == [TARGET_HOST] * len(originals), f"the test instances are {twins}")
+        with probe(service, cloud, network):
+            words = [self.read_twin(twin["id"]).split() for twin in twins]
+        for original in originals:
+            expect(any(original.records["vda"][-1] in each for each in words), f"no test instance has the data of {original.name}: {words}")
 
-    host = COMPUTE_HOSTS[TARGET]
-    cloud.hosts.run(host, 'kill -STOP "$(cat /run/agent.pid)"')
-    until("Neutron to miss the agent", lambda: not agent_is_alive())
-    forecast = Forecast(cloud, instances, *PLANNED)
-    forecast.expect_problems(**{instance.name: ["no_network"] for instance in instances})
-    cloud.console.type("failover", cloud.console.name, *PLANNED, "--servers", "--yes", "--wait", codes=(REFUSED,))
-    forecast.expect_untouched(*instances)
-    cloud.hosts.run(host, 'kill -CONT "$(cat /run/agent.pid)"')
-    until("the agent to return", agent_is_alive)
-    say("ok   a planned failover to a host without Neutron's agent has stopped nothing")
+        cloud.console.type("drills", "cancel", run["id"], "--yes")
+        until("the drill to end", lambda: cloud.console.get(f"/v1/runs/{run['id']}")["state"] != "running")
+        for twin in twins:
+            expect(not cloud.admin.get("neutron", f"/ports?device_id={twin['id']}")["ports"], "the drill has left a port")
+        say("ok   the test instances have the data of their originals, and answer on the test network")
+
+    def read_twin(self, server: str) -> str:
+        port, = self.cloud.admin.get("neutron", f"/ports?device_id={server}")["ports"]
+        connect = f"ip netns exec probe busybox nc -w 5 {port['fixed_ips'][0]['ip_address']} {SHELL_PORT}"
+        return until("a test instance to answer", lambda: self.cloud.hosts.run(NETWORK_NODE, f"echo 'records; exit' | {connect} || :"))
+
+    def agent_is_alive(self) -> bool:
+        return any(agent["alive"] for agent in self.cloud.admin.get("neutron", f"/agents?host={TARGET_HOST}")["agents"])
+
+    def expect_refusal(self, code: str) -> None:
+        console = self.cloud.console
+        forecast = self.forecast()
+        forecast.expect_problems(**{name: [code] for name in self.instances})
+        console.type("failover", console.name, *PLANNED, "--servers", "--yes", "--wait", codes=(REFUSED,))
+        forecast.expect_untouched(*self.instances.values())
+
+    def check_dead_agent(self) -> None:
+        self.cloud.hosts.run(TARGET_HOST, 'kill -STOP "$(cat /run/ovn-controller.pid)"')
+        until("Neutron to miss the agent", lambda: not self.agent_is_alive())
+        self.expect_refusal("no_network")
+        self.cloud.hosts.run(TARGET_HOST, 'kill -CONT "$(cat /run/ovn-controller.pid)"')
+        until("the agent to return", self.agent_is_alive)
+        say("ok   a planned failover to a host whose ovn-controller hangs has stopped nothing")
 
 
 class WithTPM:

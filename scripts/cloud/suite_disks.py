@@ -7,9 +7,11 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import stepping
 from lab import Lab, expect, say, until
 from nodes import TARGET
 from stack_cloud import Cloud
+from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME, NOVA_POOL
 from stack_instance import EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Kind, Records
 from stack_moves import Forecast
@@ -30,9 +32,7 @@ KINDS = {
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
-    story = DiskStory(Cloud(lab, "rbd", mirroring=options.mirroring))
-    for step in story.steps():
-        step()
+    stepping.play(lab, DiskStory(Cloud(lab, "rbd", mirroring=options.mirroring)), options.until)
 
 
 def in_parallel(*tasks: Callable[[], object]) -> None:
@@ -196,6 +196,7 @@ class DiskStory:
         whole, reverted = self.each("whole", "reverted")
         self.cloud.hosts.run(COMPUTE_HOSTS[TARGET], f"touch /run/fail-{reverted.id}")
         replicas = {instance.name: self.pool.ids(TARGET, instance.id) for instance in (whole, reverted)}
+        Gateway(self.cloud).prefer(HOME)
 
         self.cloud.hosts.power_off(HOME_HOST)
         self.console.lose("node1")

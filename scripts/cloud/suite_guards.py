@@ -1,11 +1,14 @@
 """A site of the real cloud is cut off. Its guard stops the guests, and a policy recovers them. scripts/cloud/stack runs it."""
 import argparse
+from collections.abc import Callable
 from typing import Any
 
+import stepping
 from console import REFUSED
 from lab import PATIENCE, Lab, expect, say, until
 from nodes import TARGET
 from stack_cloud import Cloud
+from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME
 from stack_instance import LOCAL_ROOT, VOLUME, Instance, Kind
 from stack_pool import NovaPool
@@ -22,19 +25,17 @@ STOPPED, GONE = "T", ""  # states of a process
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
     mirroring = options.mirroring if options.images == "rbd" else None
-    story = GuardedStory(Cloud(lab, options.images, guards=True, mirroring=mirroring))
-    story.enforce()
-    story.create_instances(KINDS)
-    if story.in_pool:
-        story.protect_an_instance()
-    story.rehearse()
-    story.arm_policy()
-    story.isolate_site()
-    story.reconnect_host()
-    story.readmit_and_fail_back()
+    stepping.play(lab, GuardedStory(Cloud(lab, options.images, guards=True, mirroring=mirroring)), options.until)
 
 
 class GuardedStory(Story):
+    kinds = KINDS
+
+    def steps(self) -> list[Callable[[], None]]:
+        protection = [self.protect_an_instance] if self.in_pool else []
+        return [self.enforce, self.create_instances, *protection, self.rehearse, self.arm_policy, self.isolate_site, self.reconnect_host,
+                self.readmit_and_fail_back]
+
     def guards(self) -> dict[str, Any]:
         return {guard["host"]: guard for guard in self.console.get("/v1/guards")["guards"]}
 
@@ -97,6 +98,7 @@ class GuardedStory(Story):
         forecast.expect_problems()
         self.local = Instance(self.cloud, "local", Kind((LOCAL_ROOT,)))
         self.local.await_status("ACTIVE")
+        Gateway(self.cloud).prefer(HOME)
 
         self.cloud.hosts.set_link(HOME_HOST, "down")
         self.console.lose("node1")

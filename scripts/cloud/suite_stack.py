@@ -1,13 +1,16 @@
 """Linux guests on Nova's libvirt driver, with Neutron and two Ceph clusters, go through failovers and failbacks. scripts/cloud/stack runs it."""
 import argparse
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import stack_predictions
+import stepping
 from console import REFUSED
 from lab import PATIENCE, Lab, expect, say, until
 from nodes import TARGET
 from stack_cloud import Cloud
+from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME
 from stack_instance import EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Instance, Kind
 from stack_moves import Forecast
@@ -26,37 +29,38 @@ KINDS = {
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
-    story = Story(Cloud(lab, options.images))
-    story.create_instances(KINDS)
-    if story.in_pool:
-        story.refuse_to_lose_an_ephemeral_disk()
-    else:  # these do not depend on Nova's disks, and the other run is the longer one
-        stack_predictions.check_all(story.cloud, story.instances)
-    story.switch_over()
-    story.fail_back()
-    story.lose_site()
-    story.repair_site()
-    story.lose_only_the_storage()
+    stepping.play(lab, Story(Cloud(lab, options.images)), options.until)
 
 
 class Story:
+    kinds = KINDS
+
     def __init__(self, cloud: Cloud) -> None:
         self.cloud = cloud
         self.console = cloud.console
         self.in_pool = cloud.images_type == "rbd"
         self.instances: dict[str, Instance] = {}
 
-    def create_instances(self, kinds: dict[str, Kind]) -> None:
+    def steps(self) -> list[Callable[[], None]]:
+        moves = [self.switch_over, self.fail_back, self.lose_site, self.repair_site, self.lose_only_the_storage]
+        if not self.in_pool:
+            return [self.create_instances, *moves]
+
+        # The predictions do not depend on Nova's disks, so one run has them.
+        predictions = stack_predictions.Predictions(self.cloud, self.instances)
+        return [self.create_instances, self.refuse_to_lose_an_ephemeral_disk, *predictions.steps(), *moves]
+
+    def create_instances(self) -> None:
         def boot(name: str) -> Instance:
-            instance = Instance(self.cloud, name, kinds[name])
+            instance = Instance(self.cloud, name, self.kinds[name])
             instance.await_status("ACTIVE")
             instance.write()
             if name in ("spare", "sleeper"):
                 instance.act("os-stop", then="SHUTOFF")
             return instance
 
-        self.instances = dict(zip(kinds, ThreadPoolExecutor(3).map(boot, kinds)))
-        say(f"{len(kinds)} guests have written to their disks")
+        self.instances.update(zip(self.kinds, ThreadPoolExecutor(3).map(boot, self.kinds)))
+        say(f"{len(self.kinds)} guests have written to their disks")
 
     def forecast(self, *arguments: str) -> Forecast:
         return Forecast(self.cloud, list(self.instances.values()), *arguments)
@@ -113,10 +117,12 @@ class Story:
         forecast = self.forecast(TARGET)
         forecast.expect_problems(web=["local_disk"])
         forecast.expect_no_old_disks(TARGET)
+        Gateway(self.cloud).prefer(HOME)
 
         self.cloud.hosts.power_off(HOME_HOST)
         self.console.lose("node1")
         forecast.expect_outcome(self.fail_over(TARGET, "--servers", "--hosts-off", codes=(INCOMPLETE,)), TARGET)
+        expect(Gateway(self.cloud).host() == COMPUTE_HOSTS[TARGET], "the router's gateway has not followed")
         forecast.expect_untouched(self.instances["web"])
         expect(self.instances["db"].show()["locked"], "db has lost its lock")
         self.instances["db"].act("unlock", then="ACTIVE")
