@@ -30,9 +30,11 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 		}
 	}
 	if len(req.Groups) > 0 {
-		if res.Groups, res.Unreached, err = d.findGroups(ctx, req); err != nil {
+		var unreached []string
+		if res.Groups, unreached, err = d.findGroups(ctx, req); err != nil {
 			return res, err
 		}
+		res.Unreached = unionOf(res.Unreached, unreached)
 	}
 	if len(req.Snapshots) > 0 {
 		unreadable := only(d.activeSite().unreadableVolumes(ctx))
@@ -40,6 +42,11 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 		res.Snapshots, err = d.findSnapshots(ctx, req)
 	}
 	return res, err
+}
+
+// unionOf returns the sites of both lists, sorted and once each.
+func unionOf(some, others []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(some, others))))
 }
 
 // findGroups returns the active site of each group, from its newest location. A group is at the backend's

@@ -4,6 +4,7 @@ package rbd_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -97,9 +98,22 @@ func (l *lab) reopensBeside(d *rbd.Driver, group string, all []driverhost.Volume
 func (l *lab) finds(d *rbd.Driver, members []driverhost.Volume) {
 	l.Helper()
 	group := members[0].Group
-	found, err := d.Find(l.Context(), driverhost.FindRequest{ActiveBackendID: "default", Groups: driverhost.GroupSites{group: "default"}, Volumes: members})
-	if err != nil || found.Groups[group] != target || len(found.Volumes) != len(members) {
-		l.Fatalf("found %+v, %v, want the group at %s", found, err, target)
+	req := driverhost.FindRequest{ActiveBackendID: "default", Groups: driverhost.GroupSites{group: "default"}, Volumes: members}
+
+	// The agent, too, asks again for as long as a site has not answered.
+	var found driverhost.FindResult
+	l.eventually(time.Minute, "both sites answer", func() (err error) {
+		if found, err = d.Find(l.Context(), req); err != nil {
+			l.Fatal(err)
+		}
+		if len(found.Unreached) > 0 {
+			return fmt.Errorf("unreached: %v", found.Unreached)
+		}
+		return nil
+	})
+
+	if found.Groups[group] != target || len(found.Volumes) != len(members) {
+		l.Fatalf("found %+v, want the group at %s", found, target)
 	}
 	for _, v := range found.Volumes {
 		if v.Site != target || v.Closed {

@@ -176,7 +176,7 @@ func (t *twoPools) Find(ctx context.Context, req driverhost.FindRequest) (driver
 	}
 	disks, err := t.disks.Find(ctx, forDisks)
 	found.Volumes = append(found.Volumes, disks.Volumes...)
-	found.Unreached = slices.Compact(slices.Sorted(slices.Values(slices.Concat(found.Unreached, disks.Unreached))))
+	found.Unreached = unionOf(found.Unreached, disks.Unreached)
 	return found, inNovaPool(err)
 }
 
