@@ -38,6 +38,9 @@ type snapshotRotation struct {
 
 	kept  []*tenantSnapshot // oldest first
 	taken map[string]bool   // the ids of the volumes that have had a snapshot since the last failover
+
+	// spared has a planted byte in its replica. A new snapshot would keep that byte, beyond repair.
+	spared *trackedVolume
 }
 
 func newSnapshotRotation(p *busyPool, seed uint64) *snapshotRotation {
@@ -61,7 +64,7 @@ func (r *snapshotRotation) stepIfDue() {
 		r.kept = r.kept[1:]
 	}
 	v := p.attached[r.random.IntN(len(p.attached))]
-	if len(r.kept) < keptSnapshots && !inOperation(p.churn.healthyVolume(v.id)) {
+	if len(r.kept) < keptSnapshots && v != r.spared && !inOperation(p.churn.healthyVolume(v.id)) {
 		snapshot, err := p.api.CreateSnapshot(p.Context(), v.id, "rotated")
 		p.check(err)
 		r.kept = append(r.kept, &tenantSnapshot{id: snapshot.ID, volume: v})
