@@ -10,11 +10,17 @@ AS_TENANT = ". ./openrc && export OS_USERNAME=alice OS_PROJECT_NAME=shop"
 ZONE = "az1"  # that the tenant declares
 
 
+def manual_commands(page: str, beginning: str, cluster: str = "prod@ceph") -> list[str]:
+    """Returns the commands of a page that have this beginning."""
+    lines = (HERE.parents[1] / "docs" / page).read_text().replace("\\\n", "").replace("prod@ceph", cluster).splitlines()
+    commands = [line for line in lines if line.startswith("    " + beginning)]
+    expect(commands, f"{page} has no command that begins with {beginning}")
+    return commands
+
+
 def type_from_manual(lab: Lab, page: str, beginning: str, login: str = AS_ADMIN, flags: str = "", cluster: str = "prod@ceph") -> str:
     """Runs the commands of a page that have this beginning, and returns their output."""
-    lines = (HERE.parents[1] / "docs" / page).read_text().replace("\\\n", "").replace("prod@ceph", cluster).splitlines()
-    commands = [f"{line} {flags}" for line in lines if line.startswith("    " + beginning)]
-    expect(commands, f"{page} has no command that begins with {beginning}")
+    commands = [f"{line} {flags}" for line in manual_commands(page, beginning, cluster)]
     printed = ""
     for command in commands:
         script = f'PATH="$0:$PATH" && {login} && {command}'.replace("https://volumes.example.org:9776", lab.url("cinder"))
