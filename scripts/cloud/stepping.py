@@ -12,6 +12,7 @@ from typing import Any, Protocol
 from lab import Lab, expect, say
 
 SOCKET = "held.sock"  # in bin/cloud
+FOLDER = "held"  # a link in bin/cloud to the lab's folder
 END = "\0"  # precedes the exit code in an answer
 RELOADED = "suite_", "stack_", "console"  # the beginnings of module names
 
@@ -97,6 +98,8 @@ def serve(lab: Lab) -> None:
     """Runs the Python of one client after another, until a signal or a client ends the program."""
     path = lab.programs / "cloud" / SOCKET
     path.unlink(missing_ok=True)
+    path.with_name(FOLDER).unlink(missing_ok=True)
+    path.with_name(FOLDER).symlink_to(lab.dir)
     lab.names["lab"] = lab
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(str(path))
