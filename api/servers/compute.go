@@ -129,6 +129,7 @@ type Server struct {
 	Locked, TPM       bool
 	Image             string // id; empty unless Nova shows one
 	GuestPaused       bool   // by its power state, which a guard changes behind Nova's back
+	NoGuest           bool   // by its power state, its host has no guest of it, not even one that is off
 	ConfigDrive       bool
 	HasPorts          bool
 	LaunchedAt        string // as Nova shows it; a rebuild, a resize and each move change it

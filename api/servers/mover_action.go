@@ -106,6 +106,9 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	}
 
 	// A repair outdates this round's state, so the server then waits for the next round.
+	if wait, err := w.repairInPlace(ctx, t); err != nil || wait {
+		return noAction, err
+	}
 	changed, err := w.repairAttachments(ctx, t)
 	if err != nil || changed {
 		return noAction, err
@@ -114,6 +117,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	action := next(t)
 	switch {
 	case action == verify:
+		w.removeLeftovers(ctx, t)
 		return noAction, w.verifyAttachments(ctx, t)
 	case t.inBackoff(action):
 		return noAction, nil
@@ -136,8 +140,11 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 		}
 	}
 
-	// The disks come last, because an earlier evacuation may still have been using them.
-	isReady, err := w.passDiskGate(ctx, t, action)
+	// The ports and the disks come last, because an earlier evacuation may still have been using them.
+	isReady, err := w.preparePorts(ctx, t, action)
+	if isReady {
+		isReady, err = w.passDiskGate(ctx, t, action)
+	}
 	if !isReady { //mutant:disk-gate-ignored
 		t.Mark = markBefore // no evacuation is intended after all
 		return noAction, err

@@ -47,7 +47,8 @@ func (w *stepWorker) repairAttachments(ctx context.Context, t *trackedServer) (c
 	// First, the state must show a leftover.
 	needsRepair := func(volume string) bool {
 		attachments := w.attachments(t.ID, volume)
-		return len(attachments) > 1 || w.halfConnected(t, attachments) || w.attachmentMissing(t, volume)
+		return len(attachments) > 1 || w.halfConnected(t, attachments) || w.attachmentMissing(t, volume) ||
+			w.abandonedBeforeFailover(attachments)
 	}
 	if !slices.ContainsFunc(t.server.Volumes, needsRepair) {
 		return false, nil
@@ -91,6 +92,8 @@ func (w *stepWorker) repairVolume(ctx context.Context, t *trackedServer, volume,
 	case len(attachments) > 1:
 		unused := slices.Delete(attachments, used, used+1)
 		return true, w.deleteAttachment(ctx, unused[0])
+	case w.abandonedBeforeFailover(attachments):
+		return true, w.propose(ctx, fsm.UpdateAttachment{ID: usedID, Complete: true})
 	case w.halfConnected(t, attachments):
 		return true, w.deleteAttachment(ctx, attachments[0])
 	}
@@ -101,7 +104,7 @@ func (w *stepWorker) repairVolume(ctx context.Context, t *trackedServer, volume,
 func (w *stepWorker) stoppedMidMove(t *trackedServer) bool {
 	switch t.server.State {
 	case Stopped:
-		return t.lastAction() == Stop
+		return t.lastAction() == Stop || t.hasOldConnections
 	case Offloaded:
 		return t.lastAction() == Unshelve
 	case Broken:
@@ -115,6 +118,17 @@ func (w *stepWorker) stoppedMidMove(t *trackedServer) bool {
 func (w *stepWorker) halfConnected(t *trackedServer, attachments []fsm.Attachment) bool {
 	incomplete := len(attachments) == 1 && attachments[0].Status == fsm.AttachAttaching
 	return incomplete && w.stoppedMidMove(t) && t.server.State != Offloaded
+}
+
+// abandonedBeforeFailover reports whether an incomplete attachment leads to the former primary. Nova would destroy
+// the guest, and then fail to replace it. It is safe to complete, because it stays stale.
+func (w *stepWorker) abandonedBeforeFailover(attachments []fsm.Attachment) bool {
+	if len(attachments) != 1 || attachments[0].Status != fsm.AttachAttaching || !w.isStale(attachments[0]) {
+		return false
+	}
+	v, _ := w.state.Volume(attachments[0].VolumeID)
+	_, stays := w.failoverEffect(&v)
+	return !stays && v.Blocked == 0 && !v.Partial
 }
 
 // attachmentMissing reports whether a server has lost its attachment. Nova deletes it if os-complete

@@ -70,7 +70,7 @@ func TestAServerThatAResetEvacuationBreaksLateIsRepaired(t *testing.T) {
 			})
 		}
 		s.recoverFromLoss(nil)
-		s.want("plain", "followed active az2/ [evacuate os-resetState evacuate os-stop os-start]")
+		s.want("plain", "followed active az2/ [evacuate os-resetState evacuate]")
 	})
 }
 
@@ -92,7 +92,7 @@ func TestATaskThatOutlastsItsEvacuationIsReset(t *testing.T) {
 			g.State = servers.Broken
 			g.Task = "rebuilding"
 		})
-		s.want("plain", "followed active az2/ [evacuate os-resetState os-stop os-start]")
+		s.want("plain", "followed active az2/ [evacuate os-resetState]")
 	})
 }
 
@@ -107,7 +107,10 @@ func TestAnOffloadedServerThatKeepsItsHostIsUnshelved(t *testing.T) {
 func TestG18_AnUnshelveThatMayHaveStartedTheGuestIsNotRepeated(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("b1")
-		s.Finished = func(g *novatest.Guest) { g.State = servers.Offloaded }
+		s.Finished = func(g *novatest.Guest) {
+			g.State = servers.Offloaded
+			g.PoweredOn = false // the guest may be paused
+		}
 		s.recoverFromLoss(nil)
 		s.log.want("b1", "blocked shelved_offloaded [shelve unshelve]", "openstack server unshelve b1")
 	})

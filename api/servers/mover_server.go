@@ -32,6 +32,10 @@ type trackedServer struct {
 	transientFault string    // set if the fault that has just ended the server may pass
 	retried        bool      // a transient fault has ended the server before
 
+	hasFailed         bool // this attempt has seen what a failed action leaves
+	hasOldConnections bool // it has arrived, but Nova has not stored the new ones
+	failedBindings    int  // how often Neutron has failed to bind its ports
+
 	destination Destination // as last planned; zero if Nova's scheduler chooses
 	changesZone bool        // the destination is in another availability zone
 	localDisk   bool        // Nova may have to copy or download it
@@ -79,6 +83,7 @@ func (t *trackedServer) observe(s Server) {
 		t.progressAt = time.Now()
 		t.changedAt = t.progressAt
 	}
+	t.hasFailed = t.hasFailed || s.State == Broken
 	t.server = s
 	t.observedAt = time.Now()
 }
@@ -108,6 +113,11 @@ func (t *trackedServer) migrationRefused() bool {
 	migrationTried := t.lastAction() == Migrate && t.tries[Migrate] > 0
 	unmoved := t.server.State == Active || t.server.State == Stopped
 	return t.destination.Host != "" && migrationTried && unmoved
+}
+
+// migrationFailed reports whether this attempt's migration has left the server in error.
+func (t *trackedServer) migrationFailed() bool {
+	return t.lastAction() == Migrate && t.tries[Migrate] > 0 && t.server.State == Broken
 }
 
 // awaitsConfirmation reports whether a run has migrated the server, and Nova has not confirmed that.
@@ -160,6 +170,11 @@ func (t *trackedServer) fail(problem string) {
 }
 
 func (t *trackedServer) failAfterTimeout() {
+	if t.awaitsConfirmation() && t.server.Task == "" {
+		t.finish(fsm.ServerFailed, fmt.Sprintf("%.600s: if compute host %s does not work on it, run "+
+			"`openstack server set --state error %s`, and retry", t.withCause("the migration is not confirmed"), t.Host, t.ID))
+		return
+	}
 	if t.server.Task == "" {
 		t.fail("the instance makes no progress")
 		return

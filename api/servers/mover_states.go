@@ -70,6 +70,7 @@ func (w *stepWorker) moveTransitions() []transition {
 
 		// Begin the method.
 		{anyState, methodIs(fsm.WayEvacuate), perform(Evacuate)},
+		{Broken, lacksItsDirectory, blockWithoutDirectory},
 		{Broken, always, perform(Stop)}, // Nova neither shelves nor migrates a server in error
 		{anyState, methodIs(fsm.WayShelve), perform(Shelve)},
 		{anyState, methodIs(fsm.WayMigrate), perform(Migrate)},
@@ -96,6 +97,7 @@ func (w *stepWorker) reconnectedTransitions() []transition {
 		{Active, activeWithoutGuest, perform(Stop)},
 		{Active, always, perform(verify)},
 		{Stopped, wasRunning, perform(Start)},
+		{Stopped, neverStartedOnItsHost, perform(Start)},
 		{Stopped, always, perform(verify)},
 		{Offloaded, always, blockAfterFailedUnshelve},
 	}
@@ -133,10 +135,15 @@ func methodIs(method fsm.ServerWay) func(*trackedServer) bool {
 }
 
 // bootedByMove holds for a server that was off, and that its move may have started. An unshelve boots
-// every server, and an evacuation boots one that is in error.
+// every server, an evacuation boots one that is in error, and see [neverStartedOnItsHost].
 func bootedByMove(t *trackedServer) bool {
-	return !t.Running && (t.evacuationIntended() || t.Way == fsm.WayShelve) //mutant:stopped-server-left-running
+	stopIntended := t.lastAction() == Stop && t.requestInFlight()
+	boots := t.evacuationIntended() || t.lastAction() == Start || t.tries[Start] > 0 || stopIntended
+	return !t.Running && (boots || t.Way == fsm.WayShelve) //mutant:stopped-server-left-running
 }
+
+// neverStartedOnItsHost holds after a failed migration. Only a start creates the guest that the next move needs.
+func neverStartedOnItsHost(t *trackedServer) bool { return t.server.NoGuest }
 
 // activeWithoutGuest holds after a repeated migration. Nova forgets the power state in the failed
 // attempt, and then calls the server active without starting it.
@@ -160,7 +167,7 @@ func finishUnchanged(t *trackedServer) Action {
 	return noAction
 }
 
-// blockAfterFailedUnshelve needs an operator, because Nova does not show whether the guest had started.
+// blockAfterFailedUnshelve needs an operator, because the host may have a guest that is paused or off.
 func blockAfterFailedUnshelve(t *trackedServer) Action {
 	t.finish(fsm.ServerBlocked, "an unshelve has failed after connecting the volumes: make sure that compute host "+
 		t.server.Host+" has no guest of the instance, run `openstack server unshelve "+t.ID+"`, and retry")

@@ -105,16 +105,23 @@ func (w *stepWorker) moveAll(ctx context.Context) error {
 }
 
 func (w *stepWorker) nextMoveAction(t *trackedServer) Action {
-	if w.isReconnected(w.assessServer(&t.server, t.RunServer)) {
+	c := w.assessServer(&t.server, t.RunServer)
+	if w.isReconnected(c) {
 		return applyTransition(w.reconnectedTransitions(), t)
 	}
 
+	// What is left to repair on the new host needs a stopped server.
+	needsStop := t.server.State == Broken || (t.server.State == Active && t.hasOldConnections)
+	if c.arrived && c.Outlook == Follows && needsStop {
+		return Stop
+	}
+
 	// Plan the server again, because hosts and volumes may have changed since the last round.
-	if t.migrationRefused() {
+	if t.migrationRefused() || (t.migrationFailed() && !t.localDisk) {
 		t.Way = fsm.WayShelve
 	}
 	w.reassess(t)
-	if t.done || w.awaitsHeartbeat(t.server.Host) {
+	if t.done || c.staysOnItsHost() || w.awaitsHeartbeat(t.server.Host) {
 		return noAction
 	}
 

@@ -53,7 +53,8 @@ func stateBlocker(s *Server) Note {
 	switch s.State {
 	case Broken:
 		return Note{"state", "the instance status is ERROR, and the guest may be off: " +
-			"check that its host has its local disks, run `openstack server stop " + s.ID + "`, and retry"}
+			"check that its host has its local disks, and rename their directory if it ends in _resize, " +
+			"then run `openstack server stop " + s.ID + "`, and retry"}
 	case Resized:
 		return Note{"state", "the instance status is " + s.Status + ": " +
 			"run `openstack server resize confirm " + s.ID + "`, or revert the resize"}

@@ -54,6 +54,7 @@ func (p *planner) inspectReplicas(d *disks, s *Server, record *fsm.RunServer) (u
 	if len(records) == 0 {
 		return nil
 	}
+	d.protected = true //mutant:protected-disks-shelved
 	r, affected := p.routes[clusterOf(&records[0])]
 	if !affected {
 		return records[:1]

@@ -16,6 +16,8 @@ type disks struct {
 	outdated     bool           // this failover invalidates a connection, or has done so
 	stale        bool           // a past failover of any cluster has invalidated a connection
 	incomplete   bool           // a volume lacks a complete attachment
+	unconnected  bool           // no host has even begun to connect such a volume
+	protected    bool           // some cluster replicates disks that Nova keeps for the server
 	localRoot    bool           // its root disk is not a volume
 	image        []fsm.Property // of its root volume
 	diskBlockers []Note
@@ -41,8 +43,9 @@ func (c *candidate) needsLocalDisk() bool {
 	return c.hasLocalDisk(c.server) && !c.replicas.switched && c.server.Metadata[localDiskKey] != disposable
 }
 
-// canShelve reports whether the server keeps its data when it is shelved. Nova cannot snapshot a read-only disk.
-func (c *candidate) canShelve() bool { return c.server.canShelve() && !c.replicas.switched }
+// canShelve reports whether the server keeps its data when it is shelved. Nova would delete its replicated
+// disks, and thereby their replicas.
+func (c *candidate) canShelve() bool { return c.server.canShelve() && !c.protected }
 
 func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
 
@@ -94,6 +97,7 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 	stale := slices.ContainsFunc(attachments, p.isStale)
 	d.stale = d.stale || stale
 	d.incomplete = d.incomplete || !slices.ContainsFunc(attachments, isAttached)
+	d.unconnected = d.unconnected || !slices.ContainsFunc(attachments, isConnected)
 	changes, stays := p.failoverEffect(v)
 	if _, affected := p.routes[clusterOf(v)]; affected {
 		d.outdated = d.outdated || changes || stale
@@ -132,6 +136,8 @@ func (p *planner) isStale(a fsm.Attachment) bool {
 }
 
 func isAttached(a fsm.Attachment) bool { return a.Status == fsm.AttachAttached }
+
+func isConnected(a fsm.Attachment) bool { return isAttached(a) || a.Status == fsm.AttachAttaching }
 
 // failoverEffect reports whether the failover changes how servers reach a volume, and whether it stays behind.
 func (p *planner) failoverEffect(v *fsm.Volume) (changes, stays bool) {

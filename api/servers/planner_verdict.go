@@ -29,6 +29,7 @@ type candidate struct {
 	server      *Server
 	record      fsm.RunServer // zero unless a run has listed it
 	method      Action
+	arrived     bool // see [planner.hasArrived]
 	peerOnly    bool // it uses only other clusters of the question
 	anyZone     bool // its own zone has no suitable host; only if the sites share their hosts
 	changesZone bool // it goes to another zone
@@ -67,6 +68,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		Volumes: c.ids, Disks: c.replicas.names(), Running: record.Running || (!touched && s.running()), Outlook: Follows,
 	}
 	c.Priority, _ = s.priority()
+	c.arrived = p.hasArrived(c)
 	switch {
 	case !touched && s.State == Offloaded:
 		c.Outlook = Current
@@ -79,11 +81,14 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		c.Losses = []Note{{"left", "the instance keeps its connection to the former primary, and may lose writes"}}
 	case p.shouldDelete(c):
 		p.planDeletion(c)
+	case c.staysOnItsHost():
+		p.planRepair(c)
 	default:
 		c.method = p.chooseMethod(c)
 		c.changesPool = p.mayChangePool(c)
 		c.Obstacles = slices.Concat(
 			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c), p.replicaBlockers(c),
+			p.unrepairedBlockers(c),
 		)
 	}
 	return c
@@ -92,7 +97,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 // needsNoRecovery reports whether a server needs neither a new connection, nor a host at the target.
 func (p *planner) needsNoRecovery(c *candidate) bool {
 	state := c.server.State
-	failedMove := state == Broken && c.incomplete
+	failedMove := c.incomplete && (state == Broken || (state == Stopped && c.server.NoGuest))
 	lostWithSite := p.hostLostWithSite(c.Host, c.route)
 	return state != unknown && !c.outdated && c.replicas.areOnItsHost() && !failedMove && !lostWithSite
 }
@@ -109,7 +114,7 @@ func (p *planner) completeVerdict(c *candidate) {
 	if c.Outlook != Follows {
 		return
 	}
-	if len(c.Obstacles) == 0 && p.ledger != nil && !p.isReconnected(c) {
+	if len(c.Obstacles) == 0 && p.ledger != nil && !p.isReconnected(c) && !c.staysOnItsHost() {
 		p.chooseDestination(c)
 	}
 	if len(c.Obstacles) > 0 {
@@ -140,8 +145,10 @@ func (p *planner) chooseMethod(c *candidate) Action {
 		return Shelve
 	case p.hostLost(s.Host):
 		return Evacuate
-	case c.replicas.switched: //mutant:replicated-disks-shelved
+	case c.protected: //mutant:replicated-disks-shelved
 		return Migrate
+	case c.arrived: // without its connections; see [candidate.staysOnItsHost]
+		return Shelve
 	case c.record.Sent != "" && c.record.Way == fsm.WayShelve && s.canShelve(): // see [trackedServer.migrationRefused]
 		return Shelve
 	case p.mayChangePool(c): //mutant:migration-changes-pool

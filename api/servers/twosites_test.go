@@ -196,7 +196,7 @@ func (s *twoSites) lead() {
 func (s *twoSites) work(task fsm.StepTask) {
 	ctx, crash := context.WithCancel(s.log.t.Context())
 	defer crash()
-	err := (&servers.Mover{Compute: s.compute, Log: s.log}).Do(context.WithValue(ctx, crashKey{}, crash), task)
+	err := (&servers.Mover{Compute: s.compute, Log: s.log, Disks: openGate{}}).Do(context.WithValue(ctx, crashKey{}, crash), task)
 	s.log.do(fsm.EndStep{Task: task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprint(err)})
 }
 

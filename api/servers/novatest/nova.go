@@ -29,6 +29,12 @@ type Nova struct {
 	Disturb func(server string) Fault
 	// Hypervisor does a host's part of an action that is due. An error fails the action. It may be nil, and must not call the Nova.
 	Hypervisor func(g *Guest, action servers.Action, host string) error
+	// Fails decides whether an action fails at a stage. It may be nil, and must not call the Nova.
+	Fails func(server string, action servers.Action, stage Stage) bool
+	// CannotBind holds for a host without a chassis. It may be nil, and must not call the Nova.
+	CannotBind func(host string) bool
+	// DisksInFiles says that a server's directory has its local disks.
+	DisksInFiles bool
 
 	commit func(fsm.Command) error
 	lock   chan struct{} // not a mutex, because simulated time must pass during commit
@@ -53,6 +59,14 @@ type Guest struct {
 	Accepted []servers.Action
 	Harm     []string // evacuations that overlapped, left a live host, or erased a disk
 
+	Stored           map[string]string // by volume: the attachment whose connection a start would use
+	Port             Port
+	SeemsPoweredOn   bool // Nova's power state is outdated
+	Replicated       bool // its local disks are at both sites
+	DirectoryRenamed bool // by a migration that has then failed on its source
+
+	undefined  bool // its host has no guest of it; Nova notices that at the next stop
+	lastMove   servers.MoveResult
 	requests   []servers.ActionRecord // the newest first
 	unlisted   string                 // a request that has set its task, but has no record yet
 	steps      []func()               // what is left of that request
@@ -90,7 +104,8 @@ func (n *Nova) enter() (leave func()) {
 // Add creates a server, and attaches its volumes. Its id must be in lower case.
 func (n *Nova) Add(s servers.Server) error {
 	defer n.enter()()
-	g := &Guest{Server: s, Uses: map[string]string{}}
+	g := &Guest{Server: s, Uses: map[string]string{}, Stored: map[string]string{}, lastMove: servers.MoveNotFailed}
+	g.Port.Host = s.Host
 	g.PoweredOn = s.State == servers.Active
 	n.guests = append(n.guests, g)
 	return n.reattach(g, s.Host)
@@ -134,6 +149,7 @@ func (n *Nova) guest(id string) *Guest {
 
 func (g *Guest) shown() servers.Server {
 	s := g.Server
+	s.PoweredOn = g.PoweredOn || g.SeemsPoweredOn
 	s.Status = strings.NewReplacer("STOPPED", "SHUTOFF", "RESIZED", "VERIFY_RESIZE").Replace(strings.ToUpper(s.State))
 	return s
 }

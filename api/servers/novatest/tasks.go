@@ -56,7 +56,7 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error
 	case action == servers.Evacuate && home.up():
 		return fmt.Errorf("%w: host %s is in use", servers.ErrRefused, g.Host)
 	case action == servers.Evacuate:
-		if g.action == action || home.died.IsZero() || (g.localDisk() && !g.disposable()) {
+		if g.action == action || home.died.IsZero() || (g.localDisk() && !g.disposable() && !g.Replicated) {
 			g.Harm = append(g.Harm, fmt.Sprintf("evacuated during %q; live host: %t; local disk: %t", g.action, home.died.IsZero(), g.LocalDisk))
 		}
 		g.evacuation = servers.Evacuation{ID: n.newID()}
@@ -97,34 +97,19 @@ func (n *Nova) finish(g *Guest) {
 	switch action {
 	case servers.Reset, servers.Delete:
 	case servers.Stop:
-		g.State, g.PoweredOn = servers.Stopped, false
+		n.stop(g)
 	case servers.Start:
-		g.State, g.PoweredOn = servers.Active, true
+		n.start(g)
 	case servers.Confirm:
-		if g.State = servers.Stopped; g.PoweredOn {
-			g.State = servers.Active
-		}
+		n.confirm(g)
 	case servers.Shelve, servers.Offload:
 		n.shelve(g)
 	case servers.Unshelve:
-		if n.connect(g, g.worker.name) == nil {
-			g.State, g.Host, g.PoweredOn = servers.Active, g.worker.name, true
-		}
-	case servers.Migrate, servers.Evacuate:
-		n.arrive(g, action)
-	}
-}
-
-// shelve leaves a local root disk on its host until it is asked again. A failure keeps the state, without a guest.
-func (n *Nova) shelve(g *Guest) {
-	g.PoweredOn = false
-	if g.Flavor.EphemeralGB > 0 && !g.disposable() {
-		g.Harm = append(g.Harm, "shelved with an ephemeral disk")
-	}
-	if g.localDisk() && g.State != servers.Shelved {
-		g.State = servers.Shelved
-	} else if n.reserve(g) == nil {
-		g.State, g.Host = servers.Offloaded, ""
+		n.unshelve(g)
+	case servers.Migrate:
+		n.migrate(g)
+	case servers.Evacuate:
+		n.evacuate(g)
 	}
 }
 
@@ -133,20 +118,6 @@ func (g *Guest) localDisk() bool {
 }
 
 func (g *Guest) disposable() bool { return g.Metadata["lockstep:local_disk"] == "disposable" }
-
-func (n *Nova) arrive(g *Guest, action servers.Action) {
-	if err := n.reattach(g, g.worker.name); err != nil {
-		g.State, g.Fault, g.PoweredOn, g.evacuation.Failed = servers.Broken, err.Error(), false, action == servers.Evacuate
-		return
-	}
-	g.source = n.host(g.Host)
-	g.Host, g.PoweredOn = g.worker.name, g.State != servers.Stopped
-	if action == servers.Migrate {
-		g.State = servers.Resized
-	} else if g.PoweredOn {
-		g.State = servers.Active
-	}
-}
 
 func (n *Nova) reattach(g *Guest, to string) error {
 	if err := n.reserve(g); err != nil {
@@ -176,11 +147,12 @@ func (n *Nova) connect(g *Guest, to string) error {
 		return errors.New("no valid host")
 	}
 	for _, volume := range g.Volumes {
-		if err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], HostName: to, Mountpoint: VolumeDevice}); err != nil {
+		if err := n.giveConnector(g, volume, to); err != nil {
 			return err
 		}
-		err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], Complete: true})
-		if err != nil && g.State == servers.Offloaded {
+		g.Stored[volume] = g.Uses[volume]
+		err := n.complete(g, volume)
+		if err != nil {
 			err = errors.Join(err, n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]}))
 		}
 		if err != nil {
@@ -188,6 +160,14 @@ func (n *Nova) connect(g *Guest, to string) error {
 		}
 	}
 	return nil
+}
+
+func (n *Nova) giveConnector(g *Guest, volume, host string) error {
+	return n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], HostName: host, Mountpoint: VolumeDevice})
+}
+
+func (n *Nova) complete(g *Guest, volume string) error {
+	return n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], Complete: true})
 }
 
 // nextStart returns when a new action begins.

@@ -25,7 +25,7 @@ const (
 	// allCellsTimeout bounds a request for which Nova asks all its cells. It outlasts [servers.CellWait].
 	allCellsTimeout = 90 * time.Second
 	// The values of Nova's power_state that matter here.
-	powerRunning, powerPaused = 1, 3
+	powerNoState, powerRunning, powerPaused = 0, 1, 3
 	// novaTime is the layout of Nova's times, which are in UTC.
 	novaTime = "2006-01-02T15:04:05"
 )
@@ -38,7 +38,7 @@ type novaServer struct {
 	Zone             string `json:"OS-EXT-AZ:availability_zone"`
 	State            string `json:"OS-EXT-STS:vm_state"`
 	Task             string `json:"OS-EXT-STS:task_state"`
-	Power            int    `json:"OS-EXT-STS:power_state"`
+	Power            *int   `json:"OS-EXT-STS:power_state"`
 	RootDevice       string `json:"OS-EXT-SRV-ATTR:root_device_name"`
 	LaunchedAt       string `json:"OS-SRV-USG:launched_at"`
 	Updated          string
@@ -55,12 +55,14 @@ type novaServer struct {
 	}
 }
 
+func (s *novaServer) hasPower(state int) bool { return s.Power != nil && *s.Power == state }
+
 func (s *novaServer) server() servers.Server {
 	f := &s.Flavor
 	out := servers.Server{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Zone: s.Zone, Status: s.Status, State: s.State, Task: s.Task,
-		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.Power == powerRunning, Locked: s.Locked,
-		GuestPaused: s.Power == powerPaused, ConfigDrive: s.ConfigDrive != "", HasPorts: len(s.Addresses) > 0,
+		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.hasPower(powerRunning), Locked: s.Locked,
+		GuestPaused: s.hasPower(powerPaused), NoGuest: s.hasPower(powerNoState), ConfigDrive: s.ConfigDrive != "", HasPorts: len(s.Addresses) > 0,
 		LaunchedAt: s.LaunchedAt, UpdatedAt: s.Updated,
 		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "", RootDevice: s.RootDevice,
 		Flavor: room.Flavor{CPUs: f.VCPUs, MemoryMB: f.RAM, RootGB: f.Disk, EphemeralGB: f.Ephemeral, SwapMB: f.Swap, Specs: f.Specs},

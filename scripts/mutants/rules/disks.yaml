@@ -34,6 +34,18 @@
   new: 'if false {'
   tests: [./cmd/internal/disks WithoutATrash]
 
+- name: protected-disks-shelved
+  guarantee: G17
+  rule: an instance with replicated disks is not shelved, also within its site
+  new: 'd.protected = false'
+  tests: [./api/servers NotShelvedForLack]
+
+- name: old-connection-counts-as-current
+  guarantee: G17
+  rule: an attachment is completed only if Nova has stored its connection
+  new: 'case (!stored && false) || c.unconnected:'
+  tests: [./api/servers EachStageOfAFailedMove]
+
 - name: replicated-disks-shelved
   guarantee: G17
   rule: an instance whose disks have switched is migrated, not shelved

@@ -1,0 +1,155 @@
+package openstack
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+)
+
+// maxMovesRead bounds the search for a move that has reached its destination.
+const maxMovesRead = 12
+
+var (
+	_ servers.Repairer   = (*Nova)(nil)
+	_ servers.PortBinder = (*Nova)(nil)
+)
+
+// GuestRuns implements [servers.Repairer]. Nova has diagnostics only for a running guest.
+func (n *Nova) GuestRuns(ctx context.Context, server string) (bool, error) {
+	var found struct{ State string }
+	path := "/servers/" + url.PathEscape(server) + "/diagnostics"
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion}, &found)
+	if Status(err) == http.StatusConflict {
+		return false, nil
+	}
+	return found.State == "running", classify(err)
+}
+
+// MarkActive implements [servers.Repairer].
+func (n *Nova) MarkActive(ctx context.Context, server string) error {
+	return n.act(ctx, server, servers.Reset, computeVersion, map[string]any{"state": servers.Active})
+}
+
+// LastMove implements [servers.Repairer].
+func (n *Nova) LastMove(ctx context.Context, server string) (servers.MoveResult, error) {
+	actions, err := n.Actions(ctx, server)
+	if err != nil {
+		return servers.MoveUnrecorded, err
+	}
+	migrations := []string{"migrate", "resize"}
+	otherMoves := []string{"create", "rebuild", "evacuate", "unshelve", "live-migration", "revertResize"}
+	read := 0
+	for _, action := range actions {
+		if slices.Contains(otherMoves, action.Name) {
+			return servers.MoveNotFailed, nil
+		}
+		if !slices.Contains(migrations, action.Name) {
+			continue
+		}
+		read++
+		if read > maxMovesRead {
+			return servers.FailedAtUnknownStage, nil
+		}
+		events, err := n.events(ctx, server, action.Request)
+		if err != nil || len(events) == 0 {
+			return servers.MoveUnrecorded, err
+		}
+
+		// A migration without this event has not left its source.
+		if i := slices.IndexFunc(events, func(e actionEvent) bool { return e.Event == "compute_finish_resize" }); i >= 0 {
+			return events[i].moveResult(), nil
+		}
+	}
+	return servers.MoveUnrecorded, nil
+}
+
+// actionEvent is one service's part of an action.
+type actionEvent struct {
+	Event     string
+	Result    string // empty until it has ended
+	Traceback string // only for administrators
+}
+
+func (n *Nova) events(ctx context.Context, server, requestID string) ([]actionEvent, error) {
+	var found struct {
+		InstanceAction struct{ Events []actionEvent }
+	}
+	path := "/servers/" + url.PathEscape(server) + "/os-instance-actions/" + url.PathEscape(requestID)
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion}, &found)
+	if Status(err) == http.StatusNotFound {
+		return nil, nil
+	}
+	return found.InstanceAction.Events, classify(err)
+}
+
+// moveResult reads the stage from the traceback, because Nova's API does not show the stored connections.
+func (e *actionEvent) moveResult() servers.MoveResult {
+	hasCalled := func(function string) bool { return strings.Contains(e.Traceback, ", in "+function+"\n") }
+	switch {
+	case e.Result == "Success":
+		return servers.MoveNotFailed
+	case hasCalled("finish_migration"), hasCalled("_complete_volume_attachments"):
+		return servers.FailedAfterConnections
+	case hasCalled("_finish_resize"):
+		return servers.FailedBeforeConnections
+	}
+	return servers.FailedAtUnknownStage
+}
+
+// Bindings implements [servers.PortBinder].
+func (n *Nova) Bindings(ctx context.Context, server string) ([]servers.Binding, error) {
+	var found struct {
+		Ports []struct {
+			neutronPort
+
+			Type string `json:"binding:vif_type"`
+		}
+	}
+	query := url.Values{"device_id": {server}, "fields": {"id", "binding:host_id", "binding:vif_type", "binding:vnic_type"}}
+	if err := n.listInNeutron(ctx, "ports", query, &found); err != nil {
+		return nil, err
+	}
+	var all []servers.Binding
+	for _, p := range found.Ports {
+		inactive, err := n.inactiveBindings(ctx, p.ID)
+		if err != nil {
+			return nil, err
+		}
+		failed := p.Type == "binding_failed" || p.Type == "unbound"
+		all = append(all, servers.Binding{Port: p.ID, Host: p.Host, Failed: failed, Passthrough: p.port().Passthrough})
+		all = append(all, inactive...)
+	}
+	return all, nil
+}
+
+func (n *Nova) inactiveBindings(ctx context.Context, port string) (inactive []servers.Binding, err error) {
+	var found struct {
+		Bindings []struct{ Host, Status string }
+	}
+	err = n.askNeutron(ctx, request{method: http.MethodGet, path: "/ports/" + url.PathEscape(port) + "/bindings"}, &found)
+	if Status(err) == http.StatusNotFound { // some of Neutron's plugins have one binding for each port
+		return nil, nil
+	}
+	for _, b := range found.Bindings {
+		if b.Status == "INACTIVE" {
+			inactive = append(inactive, servers.Binding{Port: port, Host: b.Host, Inactive: true})
+		}
+	}
+	return inactive, err
+}
+
+// Bind implements [servers.PortBinder]. Neutron repeats a failed binding at each update of the port.
+func (n *Nova) Bind(ctx context.Context, port, host string) error {
+	update := map[string]any{"port": map[string]string{"binding:host_id": host}}
+	return n.askNeutron(ctx, request{method: http.MethodPut, path: "/ports/" + url.PathEscape(port), json: update}, nil)
+}
+
+// DeleteBinding implements [servers.PortBinder].
+func (n *Nova) DeleteBinding(ctx context.Context, port, host string) error {
+	path := "/ports/" + url.PathEscape(port) + "/bindings/" + url.PathEscape(host)
+	return n.askNeutron(ctx, request{method: http.MethodDelete, path: path}, nil)
+}

@@ -1,0 +1,77 @@
+package openstack_test
+
+import (
+	"fmt"
+	"net/http"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
+)
+
+func failedIn(functions ...string) string {
+	traceback := ""
+	for _, name := range functions {
+		traceback += `  File "/usr/lib/python3/dist-packages/nova/compute/manager.py", line 1, in ` + name + "\n    self.driver.finish_migration(\n"
+	}
+	return fmt.Sprintf(`{"event": "compute_finish_resize", "result": "Error", "traceback": %q}`, traceback)
+}
+
+func TestTheStageOfAFailedMigrationIsReadFromItsEvents(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		newest, event string
+		want          servers.MoveResult
+	}{
+		{"stop", failedIn("_finish_resize", "finish_migration", "get_config"), servers.FailedAfterConnections},
+		{"migrate", failedIn("_finish_resize", "_complete_volume_attachments"), servers.FailedAfterConnections},
+		{"stop", failedIn("_finish_resize", "refresh_conn_infos"), servers.FailedBeforeConnections},
+		{"stop", failedIn(), servers.FailedAtUnknownStage},
+		{"stop", `{"event": "compute_finish_resize", "result": null, "traceback": null}`, servers.FailedAtUnknownStage},
+		{"stop", `{"event": "compute_finish_resize", "result": "Success"}`, servers.MoveNotFailed},
+		{"unshelve", failedIn("_finish_resize"), servers.MoveNotFailed},
+		{"stop", "", servers.MoveUnrecorded},
+	} {
+		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			switch {
+			case strings.HasSuffix(r.URL.Path, "/newest"): // it has failed on its source
+				return http.StatusOK, `{"instanceAction": {"events": [{"event": "compute_resize_instance", "result": "Error"}]}}`
+			case strings.HasSuffix(r.URL.Path, "/older"):
+				return http.StatusOK, `{"instanceAction": {"events": [` + c.event + `]}}`
+			}
+			return http.StatusOK, `{"instanceActions": [{"action": "` + c.newest + `", "request_id": "newest"},
+				{"action": "migrate", "request_id": "older"}]}`
+		}))
+		if got, err := openstack.NewNova(cloud, somewhere).LastMove(t.Context(), "s"); err != nil || got != c.want {
+			t.Errorf("%s after %s: got %d, %v; want %d", c.newest, c.event, got, err, c.want)
+		}
+	}
+}
+
+func TestOnlyAGuestWithDiagnosticsRuns(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[int]string{http.StatusOK: "true false", http.StatusConflict: "false false", http.StatusForbidden: "false true"} {
+		runs, err := openstack.NewNova(always(status, `{"state": "running"}`), somewhere).GuestRuns(t.Context(), "s")
+		if got := fmt.Sprint(runs, err != nil); got != want {
+			t.Errorf("after status %d: got %t, %v", status, runs, err)
+		}
+	}
+}
+
+func TestFailedAndInactiveBindingsAreListed(t *testing.T) {
+	t.Parallel()
+	cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/p/bindings") {
+			return http.StatusOK, `{"bindings": [{"host": "c1", "status": "ACTIVE"}, {"host": "c2", "status": "INACTIVE"}]}`
+		}
+		return http.StatusOK, `{"ports": [{"id": "p", "binding:host_id": "c1", "binding:vif_type": "binding_failed", "binding:vnic_type": "direct"}]}`
+	}))
+	cloud.Neutron = somewhere
+	got, err := openstack.NewNova(cloud, somewhere).Bindings(t.Context(), "s")
+	want := []servers.Binding{{Port: "p", Host: "c1", Failed: true, Passthrough: true}, {Port: "p", Host: "c2", Inactive: true}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
