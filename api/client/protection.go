@@ -66,15 +66,17 @@ const (
 	CauseDisksFlattening = "disks_flattening"  // a disk of the instance still shares data with its image, so it has no replica yet
 	CauseDisksCopying    = "disks_copying"     // the first copy of the instance's disks has not ended
 	CauseDisksLeftBehind = "disks_left_behind" // a failover left the instance's current disks at another site
+	CauseImageNotCopied  = "image_not_copied"  // the instance is shelved, and Glance's store at some site lacks its image
 )
 
 // Causes for which the protection of instances is unknown, besides the doubts of a [PlannedServer].
 const (
-	CauseNoNova       = "no_nova"       // Nova is not configured on the node
-	CauseNovaSilent   = "nova_silent"   // Nova did not respond within 20 s (`--nova-wait`); the web UI waits 3 s, and then offers to wait longer
-	CauseNotInNova    = "not_in_nova"   // an attachment refers to an instance that Nova does not know
-	CauseEmptyProject = "empty_project" // `--project` matched no volume or instance; the flag takes an ID, not a name
-	CauseNoForecast   = "no_forecast"   // the instance uses a group that is active at a different site from its cluster
+	CauseNoNova         = "no_nova"         // Nova is not configured on the node
+	CauseNovaSilent     = "nova_silent"     // Nova did not respond within 20 s (`--nova-wait`); the web UI waits 3 s, and then offers to wait longer
+	CauseNotInNova      = "not_in_nova"     // an attachment refers to an instance that Nova does not know
+	CauseImageUnchecked = "image_unchecked" // the instance is shelved, and Glance does not answer, or `openstack.image_stores` is not set
+	CauseEmptyProject   = "empty_project"   // `--project` matched no volume or instance; the flag takes an ID, not a name
+	CauseNoForecast     = "no_forecast"     // the instance uses a group that is active at a different site from its cluster
 )
 
 // SharedCause counts the volumes and servers that have a cause. Its words are those for the first one.

@@ -190,6 +190,11 @@ func serverRemedy(c client.Cause) Step {
 			Command: "lockstep instances list " + c.Cluster,
 		},
 
+		client.CauseImageNotCopied: {
+			Action: "wait for Glance to copy the image; if this lasts, see the leader's log and the log of glance-api",
+		},
+		client.CauseImageUnchecked: {Action: "check Glance, and name its store at each site in openstack.image_stores"},
+
 		client.CauseEmptyProject: {Action: "give the id of the project, not its name", Command: "openstack project list"},
 		client.CauseNoNova:       {Action: "set openstack.nova in its configuration, or ask another node"},
 		client.CauseNovaSilent: {

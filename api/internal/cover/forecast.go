@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -18,6 +19,7 @@ type forecast struct {
 	isHostDown func(name string) bool // set together with servers
 	warnings   []string
 	novaDisks  servers.NovaDisks
+	images     images
 	missing    client.Cause // why there is no forecast
 }
 
@@ -28,6 +30,13 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 	if nova == nil {
 		return forecast{missing: doubt(client.CauseNoNova, "this node cannot ask Nova about servers")}
 	}
+
+	// Ask Glance meanwhile. Its answer is of no use without Nova's.
+	glanceCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var glance sync.WaitGroup
+	var found images
+	glance.Go(func() { found = listImages(glanceCtx, nova) })
 	f, err := c.ask(ctx, nova)
 	if err != nil {
 		f = forecast{missing: doubt(client.CauseNovaSilent, "Nova did not list the instances")}
@@ -35,7 +44,10 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 		if ctx.Err() != nil {
 			f.missing.Detail = "its answer did not arrive in time"
 		}
+		cancel()
 	}
+	glance.Wait()
+	f.images = found
 	return f
 }
 

@@ -30,6 +30,7 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 		t.of(f.missing) // Nova may have servers that no attachment names
 	}
 	p.Warnings = append(p.Warnings, c.orphanedDiskWarnings()...)
+	p.Warnings = append(p.Warnings, c.imageWarnings(&f)...)
 	disks := c.disks(&f)
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
 		s := c.judgeServer(&f, id, disks[id])
@@ -100,7 +101,9 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	if known != nil && c.ServerCauses != nil {
 		s.Causes = c.ServerCauses(known)
 	}
-	if len(disks) == 0 && len(s.Causes) == 0 {
+	if known != nil && known.IsShelvedToImage() {
+		s.Causes = append(s.Causes, f.images.shelvedCauses(known, len(known.Volumes) > 0)...)
+	} else if len(disks) == 0 && len(s.Causes) == 0 {
 		s.Causes = []client.Cause{f.causeWithoutVolumes(known)}
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {

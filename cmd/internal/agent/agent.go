@@ -117,6 +117,8 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 			Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("nova"),
 		}
 		parts.add("aggregates", isolator.Run)
+		copier := &openstack.ShelvedImageCopier{Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("glance")}
+		parts.add("shelved images", copier.Run)
 	}
 	if monitor := known.cloud.catalog; monitor != nil {
 		parts.add("catalog", monitor.Run)

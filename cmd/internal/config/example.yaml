@@ -86,6 +86,9 @@ openstack:
   barbican: ""              # a URL as in https://barbican.example.org:9311; default: from the catalog
   neutron: ""               # a URL as in https://neutron.example.org:9696; default: from the catalog
   nova_disks: unknown       # where Nova keeps its own disks: files, rbd (a pool at each site), shared (by all sites) or unknown
+  # Glance's store at each site, as in [ceph-a, ceph-b]. Each gets the images of shelved
+  # instances. []: both stores, if Glance has two.
+  image_stores: []
   verify_signatures: true   # false: a signed image passes like any other
   check_catalog: true       # false: do not report that the catalog's volume endpoints lead elsewhere
   region: ""                # in Keystone's catalog; set it if there are several

@@ -30,6 +30,8 @@ type OpenStack struct {
 	DefaultZone string  `yaml:"default_availability_zone"` // of a volume that asks for none; empty: any
 	Staging     Staging `yaml:"staging"`
 
+	// ImageStores names a store of Glance at each site, or a single one that survives the loss of either.
+	ImageStores []string `yaml:"image_stores"`
 	// VerifySignatures refuses a signed image unless its signature is right.
 	VerifySignatures bool `yaml:"verify_signatures"`
 	// CheckCatalog reports volume endpoints in Keystone's catalog that do not lead to this deployment.
@@ -82,6 +84,11 @@ func (v *validation) openStack(c Config) {
 	v.service("openstack.neutron", o.Neutron, "https://neutron.example.org:9696", c.Auth)
 	v.checkSecret(o.Neutron == "" || o.Nova != "", "openstack.neutron", "leave it out, or also set openstack.nova")
 	v.choice("openstack.nova_disks", o.NovaDisks)
+	for i, store := range o.ImageStores {
+		isValid := validInNova(store) && !strings.Contains(store, ",") && !slices.Contains(o.ImageStores[:i], store)
+		v.check(isValid, "openstack.image_stores", store, "different names from enabled_backends in glance-api.conf, as in [ceph-a, ceph-b]")
+	}
+	v.check(len(o.ImageStores) == 0 || o.Nova != "", "openstack.image_stores", strings.Join(o.ImageStores, ", "), "none, unless openstack.nova is set")
 	v.choice("openstack.interface", o.Interface)
 	if o.DefaultZone != "" {
 		v.zone("openstack.default_availability_zone", o.DefaultZone)

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
@@ -48,7 +49,8 @@ func withEntries(example string) string {
 	for _, list := range []string{"steps", "stores"} {
 		_, entry, _ := strings.Cut(example, "# An entry of "+list+":\n#")
 		entry, _, _ = strings.Cut(entry, "\n\n")
-		example = strings.Replace(example, list+": []", list+":"+strings.ReplaceAll(entry, "\n# ", "\n"), 1)
+		empty := regexp.MustCompile(`\b` + list + `: \[\]`)
+		example = empty.ReplaceAllLiteralString(example, list+":"+strings.ReplaceAll(entry, "\n# ", "\n"))
 	}
 	return example
 }

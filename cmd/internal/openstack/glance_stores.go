@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -36,30 +37,33 @@ func (g *Glance) UploadStore(ctx context.Context, wanted string) (string, error)
 	if wanted == "" {
 		return "", nil
 	}
+	writable, err := g.writableStores(ctx)
+	switch {
+	case Status(err) == http.StatusNotFound: // enabled_backends is not set
+		return "", nil
+	case err != nil:
+		return "", err
+	case !slices.Contains(writable, wanted):
+		return "", &UnusableStoreError{Store: wanted, Writable: writable}
+	}
+	return wanted, nil
+}
+
+// writableStores returns the stores that accept images. A Glance without enabled_backends answers 404.
+func (g *Glance) writableStores(ctx context.Context) (writable []string, err error) {
 	var info struct {
 		Stores []struct {
 			ID       string `json:"id"`
 			ReadOnly string `json:"read-only"`
 		} `json:"stores"`
 	}
-	err := g.service.ask(ctx, request{method: http.MethodGet, path: "/info/stores"}, &info)
-	if Status(err) == http.StatusNotFound { // enabled_backends is not set
-		return "", nil
-	}
-	if err != nil {
-		return "", err
-	}
-	unusable := &UnusableStoreError{Store: wanted}
+	err = g.service.ask(ctx, request{method: http.MethodGet, path: "/info/stores"}, &info)
 	for _, store := range info.Stores {
-		if store.ReadOnly == "true" {
-			continue
+		if store.ReadOnly != "true" {
+			writable = append(writable, store.ID)
 		}
-		if store.ID == wanted {
-			return wanted, nil
-		}
-		unusable.Writable = append(unusable.Writable, store.ID)
 	}
-	return "", unusable
+	return writable, err
 }
 
 // withHeaders returns a copy of the service that lets edit change the headers of each request.

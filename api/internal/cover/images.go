@@ -1,0 +1,134 @@
+package cover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// maxNamedImages bounds the images in one warning.
+const maxNamedImages = 20
+
+// images is what Glance has said about the stores of its images.
+type images struct {
+	servers.ImageInventory
+
+	err      error                            // why the inventory is empty
+	byServer map[string][]servers.StoredImage // those of shelved servers
+}
+
+func listImages(ctx context.Context, nova servers.Compute) (found images) {
+	lister, ok := nova.(servers.ImageLister)
+	if !ok {
+		return found
+	}
+	found.ImageInventory, found.err = lister.ImageInventory(ctx)
+	found.byServer = map[string][]servers.StoredImage{}
+	for _, image := range found.Images {
+		found.byServer[image.ShelvedServer] = append(found.byServer[image.ShelvedServer], image)
+	}
+	return found
+}
+
+// shelvedCauses returns why the root disk of a shelved server may not survive a site loss. Each image that claims
+// to be that disk must be safe, so that a tenant cannot make another's server look protected.
+func (all *images) shelvedCauses(s *servers.Server, hasVolumes bool) []client.Cause {
+	unchecked := doubt(client.CauseImageUnchecked, "the instance is shelved, and its image in Glance may not survive a site loss")
+	own := all.byServer[s.ID]
+	switch {
+	case all.err != nil:
+		unchecked.Detail = fmt.Sprintf("%.400v", all.err)
+		return []client.Cause{unchecked}
+	case len(all.Stores) == 0:
+		unchecked.Detail = "the stores of the sites are unknown"
+		return []client.Cause{unchecked}
+	case len(own) == 0 && hasVolumes: // it boots from one of them, although Nova shows an image
+		return nil
+	case len(own) == 0:
+		unchecked.Detail = "Glance has no active image of it with the name that Nova has given"
+		return []client.Cause{unchecked}
+	}
+
+	for _, image := range own {
+		if missing := all.missingStores(&image); len(missing) > 0 {
+			return []client.Cause{notCopied(&image, missing[0])}
+		}
+	}
+	if all.Guessed {
+		unchecked.Detail = "it is in the stores " + strings.Join(all.Stores, " and ") + ", which may be at one site"
+		return []client.Cause{unchecked}
+	}
+	return nil
+}
+
+// missingStores returns the stores that lack an image. A Glance with a single store does not name it.
+func (all *images) missingStores(image *servers.StoredImage) []string {
+	if len(all.Stores) == 1 && len(image.Stores) == 0 {
+		return nil
+	}
+	return image.MissingFrom(all.Stores)
+}
+
+func notCopied(image *servers.StoredImage, store string) client.Cause {
+	progress := "is not in store " + store + " yet"
+	switch {
+	case image.Copying:
+		progress = "is being copied to store " + store
+	case image.CopyFailed:
+		progress = "has failed to reach store " + store
+	}
+	return client.Cause{
+		Code:    client.CauseImageNotCopied,
+		Verdict: client.Unprotected,
+		Message: "the instance is shelved, and its image is not at every site",
+		Detail:  "image " + image.ID + " " + progress,
+	}
+}
+
+// imageWarnings names the other images that one site has and another lacks. Lockstep does not copy them.
+func (c *Census) imageWarnings(f *forecast) (warnings []string) {
+	all := &f.images
+	if c.Query.Cluster != "" {
+		return nil
+	}
+	if all.err != nil && f.missing.Code == "" {
+		return []string{fmt.Sprintf("the stores of Glance's images were not checked: %.400v", all.err)}
+	}
+	for _, store := range all.Stores {
+		var names []string
+		for _, image := range all.Images {
+			missing := all.missingStores(&image)
+			isAtOtherSite := len(missing) < len(all.Stores) && slices.Contains(missing, store)
+			owner := f.servers[image.ShelvedServer]
+			hasOwnCause := owner != nil && owner.IsShelvedToImage()
+			if isAtOtherSite && !hasOwnCause && c.counts(image.Project) {
+				names = append(names, c.describeImage(&image))
+			}
+		}
+		if len(names) > 0 {
+			warnings = append(warnings, missingImagesWarning(store, names))
+		}
+	}
+	return warnings
+}
+
+func (c *Census) describeImage(image *servers.StoredImage) string {
+	if image.Name == "" || !c.Sees(image.Project) {
+		return image.ID
+	}
+	return fmt.Sprintf("%s (%.40q)", image.ID, image.Name)
+}
+
+func missingImagesWarning(store string, names []string) string {
+	list := strings.Join(names[:min(len(names), maxNamedImages)], ", ")
+	if len(names) > maxNamedImages {
+		list += fmt.Sprintf(" and %d more", len(names)-maxNamedImages)
+	}
+	return "Glance's store " + store + " lacks " + explain.Count(len(names), "image") + ", which the loss of the other site would take: " +
+		list + "; to copy one, run `openstack image import ID --method copy-image --store " + store + "`"
+}
