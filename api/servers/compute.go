@@ -86,6 +86,8 @@ const (
 	Evacuate Action = "evacuate"
 	Reset    Action = "os-resetState" // to ERROR, which ends the task
 	Delete   Action = "delete"        // only through a [Deleter]
+	Attach   Action = "attach"        // only through a [VolumeChanger]
+	Detach   Action = "detach"        // likewise
 )
 
 // choosesHost reports whether an action puts a server on a host.

@@ -9,6 +9,7 @@
 //	mover*.go    carry that out as a step of a run; see [Mover]
 //
 // disks.go has what the recovery shares with the replication of Nova's own disks.
+// planner_log.go compares Nova's view with the log, for a Nova that runs on an older copy of its database.
 // standby.go keeps Nova's scheduler at the active site, and release.go frees the volumes of disposable servers.
 //
 // To understand the mover, read the loop in mover_round.go and the state tables in mover_states.go.

@@ -69,7 +69,7 @@ func (w *stepWorker) work(ctx context.Context) error {
 	task := w.task
 
 	// Every step lists the servers again, because tenants attach volumes during a run.
-	if err := w.retryNova(ctx, w.listServers); err != nil {
+	if err := w.awaitControlPlane(ctx); err != nil {
 		return err
 	}
 	if task.Kind == fsm.StepStart {
@@ -205,6 +205,7 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 			w.trackServer(s)
 		}
 	}
+	w.trackForgottenServers(ctx)
 
 	// A move includes the servers of peer runs, so that the whole site moves in one priority order.
 	for _, c := range candidates {

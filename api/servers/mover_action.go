@@ -104,6 +104,9 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	if w.novaIsBusy(t) {
 		return w.decideReset(ctx, t)
 	}
+	if isChanging, err := w.awaitsVolumeChange(ctx, t); err != nil || isChanging {
+		return noAction, err
+	}
 
 	// A repair outdates this round's state, so the server then waits for the next round.
 	if wait, err := w.repairInPlace(ctx, t); err != nil || wait {
@@ -118,7 +121,9 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	switch {
 	case action == verify:
 		w.removeLeftovers(ctx, t)
-		return noAction, w.verifyAttachments(ctx, t)
+		err := w.verifyAttachments(ctx, t)
+		w.noteForeignVolume(t)
+		return noAction, err
 	case t.inBackoff(action):
 		return noAction, nil
 	}
@@ -190,7 +195,7 @@ func showsEffect(s *Server, action Action) bool {
 		return s.State == Broken
 	case Delete:
 		return s.State == Deleted
-	case Confirm, Evacuate, verify, noAction:
+	case Confirm, Evacuate, Attach, Detach, verify, noAction:
 	}
 	return s.State != Resized
 }
@@ -261,6 +266,9 @@ func (t *trackedServer) recordResponse(action Action, err error) {
 func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Action) error {
 	if deleter, ok := w.Compute.(Deleter); ok && action == Delete {
 		return deleter.DeleteKeepingVolumes(ctx, t.ID)
+	}
+	if action.changesVolume() {
+		return w.changeVolume(ctx, t, action)
 	}
 	placer, ok := w.Compute.(Placer)
 	if !ok || !action.choosesHost() || t.destination.Host == "" {

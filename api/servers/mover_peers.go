@@ -194,6 +194,7 @@ func mergeRecords(own, other fsm.RunServer) fsm.RunServer {
 		own.SentAt = other.SentAt
 		own.Mark = other.Mark
 		own.VolumeRoot = other.VolumeRoot
+		own.Detach = other.Detach
 	}
 	own.Running = own.Running || other.Running //mutant:stopped-by-another-run-stays-off
 	return own

@@ -136,11 +136,16 @@ func (w *stepWorker) currentFault() string {
 
 // retryNova repeats a call until it succeeds, Nova refuses it, or progressTimeout has passed.
 func (w *stepWorker) retryNova(ctx context.Context, call func(context.Context) error) error {
+	return w.retryNovaWithin(ctx, func() time.Duration { return progressTimeout }, call)
+}
+
+// retryNovaWithin is [stepWorker.retryNova] with a timeout that may change meanwhile.
+func (w *stepWorker) retryNovaWithin(ctx context.Context, timeout func() time.Duration, call func(context.Context) error) error {
 	began := time.Now()
 	var reportedAt time.Time
 	for {
 		err := call(ctx)
-		if err == nil || errors.Is(err, ErrRefused) || time.Since(began) > progressTimeout {
+		if err == nil || errors.Is(err, ErrRefused) || time.Since(began) > timeout() {
 			w.novaFault = ""
 			return err
 		}

@@ -3,6 +3,7 @@ package servers
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -47,6 +48,9 @@ type trackedServer struct {
 
 	transitSince time.Time // of the first [ErrChangesInTransit]
 
+	changingVolume   string // of the last [Attach] or [Detach]
+	forgottenProblem string // set if Nova has never heard of the server
+
 	peerOnly     bool      // only peer runs list the server
 	sharedWith   []string  // ids of the peer runs that also receive the record
 	delayedSince time.Time // zero unless a delay applies
@@ -70,6 +74,7 @@ func (t *trackedServer) applyVerdict(c *candidate) {
 	t.Running = c.Running
 	t.Way = fsm.ServerWay(c.Way)
 	t.VolumeRoot = c.server.LocalDisk && !c.localRoot
+	t.Detach = strings.Join(c.detach, " ")
 	t.destination = Destination{Host: c.NewHost, Zone: c.NewZone, Force: c.changesZone}
 	t.changesZone = c.changesZone
 	t.changesPool = c.changesPool

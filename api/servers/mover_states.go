@@ -95,7 +95,9 @@ func (w *stepWorker) reconnectedTransitions() []transition {
 		{Broken, always, perform(Stop)}, // clears the error
 		{Active, bootedByMove, perform(Stop)},
 		{Active, activeWithoutGuest, perform(Stop)},
+		{Active, w.differsFromLog, perform(Stop)},
 		{Active, always, perform(verify)},
+		{Stopped, w.differsFromLog, w.nextVolumeChange},
 		{Stopped, wasRunning, perform(Start)},
 		{Stopped, neverStartedOnItsHost, perform(Start)},
 		{Stopped, always, perform(verify)},

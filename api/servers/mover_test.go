@@ -282,7 +282,11 @@ func TestAServerWaitsForTheOlderRunOfItsOtherCluster(t *testing.T) {
 		c.do(fsm.RegisterService{Host: other, Node: "n2", Cluster: west}, fsm.MemberSwitched{Host: other, Epoch: 1, ActiveBackendID: "default"},
 			fsm.AnnounceSteps{Host: other, Offer: fsm.Offer{Nova: true}}, fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Host: other, ProjectID: "s", Size: 1}})
 		c.do(fsm.EndOperation{Operation: c.Applied().Owed(other, 1)[0].ID, Host: other, Epoch: 1}, fsm.FollowServers{ID: "older", Cluster: west})
-		c.Edit("s", func(g *novatest.Guest) { g.Volumes = append(g.Volumes, "v") })
+		c.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "of-v", VolumeID: "v", Instance: "s"}})
+		c.Edit("s", func(g *novatest.Guest) {
+			g.Volumes = append(g.Volumes, "v")
+			g.Uses["v"] = "of-v"
+		})
 		c.Kill("a")
 		c.run(fsm.RunStopped, losing("a"))
 		c.want("s", "failed active []", "run older")

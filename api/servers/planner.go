@@ -60,6 +60,8 @@ type planner struct {
 	keyBlockers   map[string][]Note     // by server: an encryption key cannot be read
 	keyDoubts     map[string][]Note     // by server: an encryption key was not checked
 
+	attachmentsByServer map[string][]fsm.Attachment // as they were when the plan was built
+
 	diskGenerations *sync.Map // by server: the id of its [DiskGeneration], if Nova was asked
 }
 
@@ -71,7 +73,9 @@ type recordSource func(cluster string) []fsm.RunServer
 func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, []*candidate, error) {
 	// Find the affected servers.
 	p.buildTopology()
+	p.indexAttachments()
 	records, inOwnCluster := p.collectServers(recorded)
+	p.collectUnattachedServers(inOwnCluster)
 	found, err := p.findServers(ctx, slices.Sorted(maps.Keys(inOwnCluster)))
 	if err != nil {
 		return Plan{}, nil, err

@@ -5,7 +5,11 @@ const codeGuestMayRun = "guest_may_run"
 
 // guestHost returns the host on which an unfinished evacuation may have started the server's guest, or "".
 // Nova leaves that guest running if it fails to record the result, for example while its database is down.
+// A Nova on an older database may also have forgotten a whole move.
 func (p *planner) guestHost(c *candidate) string {
+	if host := p.hostSinceCopy(c); host != "" {
+		return host
+	}
 	if c.method != Evacuate || !c.connectionsCurrent() {
 		return ""
 	}

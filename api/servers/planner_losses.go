@@ -33,7 +33,7 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	if c.method == Shelve && c.localRoot {
 		all = append(all, Note{"image", "the root disk is copied through Glance"})
 	}
-	return slices.Concat(all, p.zoneChangeLosses(c), p.serverWarnings(c))
+	return slices.Concat(all, repairLosses(c), p.zoneChangeLosses(c), p.serverWarnings(c))
 }
 
 func rebuiltLoss() Note {

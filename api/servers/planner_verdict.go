@@ -25,6 +25,7 @@ func (s *Server) priority() (int64, bool) {
 type candidate struct {
 	Verdict
 	disks
+	differences
 
 	server      *Server
 	record      fsm.RunServer // zero unless a run has listed it
@@ -91,6 +92,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 			p.unrepairedBlockers(c),
 		)
 	}
+	p.compareWithLog(c)
 	return c
 }
 

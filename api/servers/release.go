@@ -56,6 +56,10 @@ func (p *planner) planDeletion(c *candidate) {
 
 // finishDeleted ends a server that Nova no longer has.
 func (w *stepWorker) finishDeleted(ctx context.Context, t *trackedServer) error {
+	if t.forgottenProblem != "" {
+		t.finish(fsm.ServerBlocked, t.forgottenProblem)
+		return nil
+	}
 	if t.lastAction() != Delete {
 		t.finish(fsm.ServerLeft, "the instance was deleted")
 		return nil

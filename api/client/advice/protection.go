@@ -115,6 +115,7 @@ func remedyFor(c client.Cause) Step { return cmp.Or(serverRemedy(c), volumeRemed
 // KnownCause reports whether a code names a cause in this release, or in the answer of another.
 func KnownCause(p client.Protection, code string) bool {
 	withoutRemedy := []string{
+		"nova_outdated",
 		"affinity", "anti_affinity", "capacity", client.CauseDeleted, "devices", client.CauseDisksWaiting,
 		"disk_copying", "disk_missing", "disk_outdated", "disk_read_only", "evacuated", "groups", "host_alive", "host_down",
 		"host_silent", "key", "local_disk", "locked", "no_data", "no_host", "no_match", "no_room", "opted_out",

@@ -12,8 +12,12 @@ import (
 // Actions implements [servers.ActionLister].
 func (n *Nova) Actions(ctx context.Context, id string) ([]servers.ActionRecord, error) {
 	defer n.enter()()
-	if g := n.guest(id); g.State != servers.Deleted {
+	g := n.guest(id)
+	if g.State != servers.Deleted {
 		return slices.Clone(g.requests), ctx.Err()
+	}
+	if slices.Contains(n.guests, g) { // Nova keeps the actions of a deleted server
+		return []servers.ActionRecord{{Name: "delete", Request: "req-delete"}}, ctx.Err()
 	}
 	return nil, ctx.Err()
 }

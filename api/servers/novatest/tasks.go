@@ -30,7 +30,7 @@ func rule(action servers.Action) (task string, from []string) {
 		return "", []string{servers.Resized}
 	case servers.Evacuate:
 		return "rebuilding", []string{servers.Active, servers.Stopped, servers.Broken}
-	case servers.Reset, servers.Delete:
+	case servers.Reset, servers.Delete, servers.Attach, servers.Detach:
 	}
 	return "", nil
 }
@@ -95,7 +95,7 @@ func (n *Nova) finish(g *Guest) {
 		return
 	}
 	switch action {
-	case servers.Reset, servers.Delete:
+	case servers.Reset, servers.Delete, servers.Attach, servers.Detach:
 	case servers.Stop:
 		n.stop(g)
 	case servers.Start:

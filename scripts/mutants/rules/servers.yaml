@@ -141,3 +141,15 @@
   rule: no server is stopped for a move to a fenced host
   new: 'return beforeSwitch && p.lacksNetwork(c, host)'
   tests: [./api/servers FencedHosts]
+
+- name: evacuation-attaches-a-foreign-volume
+  guarantee: G26
+  rule: no move attaches a volume that has gone to another project since the copy of Nova's database
+  new: 'case false:'
+  tests: [./api/servers VolumeOfAnotherProject]
+
+- name: foreign-volume-reattached
+  guarantee: G26
+  rule: an attachment of another project's volume never makes Lockstep attach it
+  new: 'case false:'
+  tests: [./api/servers VolumeOfAnotherProject]

@@ -1,0 +1,328 @@
+package servers_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// addSpareVolumes creates replicated volumes without an attachment.
+func (s *twoSites) addSpareVolumes(project string, ids ...string) {
+	for _, id := range ids {
+		s.log.do(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: member, ProjectID: project, Size: 1, Replicated: true}})
+		s.log.do(fsm.EndOperation{Operation: s.log.Applied().Owed(member, 1)[0].ID, Host: member, Epoch: 1})
+	}
+}
+
+// changeVolumes attaches or detaches volumes as a tenant does, and waits for each.
+func (s *twoSites) changeVolumes(server string, action servers.Action, volumes ...string) {
+	s.log.t.Helper()
+	for _, volume := range volumes {
+		if err := s.ChangeVolume(s.log.t.Context(), server, action, volume); err != nil {
+			s.log.t.Fatal(err)
+		}
+		for range 3 {
+			time.Sleep(s.Takes)
+			s.Edit(server, func(g *novatest.Guest) { g.Accepted = nil })
+		}
+	}
+}
+
+// deleteServer deletes a server as a tenant does, and keeps its volumes.
+func (s *twoSites) deleteServer(id string) {
+	s.Edit(id, func(g *novatest.Guest) {
+		for _, volume := range g.Volumes {
+			s.log.do(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]})
+		}
+		g.Server = servers.Server{ID: id, State: servers.Deleted}
+	})
+}
+
+func (s *twoSites) transferVolume(volume, to string) {
+	v, _ := s.log.Applied().Volume(volume)
+	transfer := fsm.Transfer{ID: "transfer-" + volume, VolumeID: volume, ProjectID: v.ProjectID}
+	s.log.do(fsm.CreateTransfer{Transfer: transfer}, fsm.AcceptTransfer{ID: transfer.ID, ProjectID: to})
+}
+
+// removeMapping is the SQL statement that a blocker advises.
+func (s *twoSites) removeMapping(server, volume string) {
+	s.Edit(server, func(g *novatest.Guest) {
+		g.Volumes = slices.DeleteFunc(slices.Clone(g.Volumes), func(id string) bool { return id == volume })
+		delete(g.Uses, volume)
+	})
+}
+
+func (s *twoSites) recoverFromCopy(db novatest.Database) {
+	s.RestoreDatabase(db)
+	s.recoverFromLoss(nil)
+}
+
+func (s *twoSites) retryRun() {
+	s.log.do(fsm.RetryRun{ID: s.log.last().ID})
+	s.play(nil)
+}
+
+// wantVolumes checks that Nova and the log agree on the volumes of a server besides its first one.
+func (s *twoSites) wantVolumes(id string, want ...string) {
+	s.log.t.Helper()
+	want = slices.Sorted(slices.Values(append(want, id+member)))
+	var inLog []string
+	for a := range s.log.Applied().EveryAttachment(0) {
+		if a.Instance == id {
+			inLog = append(inLog, a.VolumeID)
+		}
+	}
+	slices.Sort(inLog)
+	server, _ := s.Server(s.log.t.Context(), id)
+	if inNova := slices.Sorted(slices.Values(server.Volumes)); !slices.Equal(inNova, want) || !slices.Equal(inLog, want) {
+		s.log.t.Errorf("%s has %s in Nova and %s in the log, want %s", id, inNova, inLog, want)
+	}
+}
+
+// crashingChanger ends the member's attempt after each change of a volume.
+type crashingChanger struct{ *twoSites }
+
+func (c crashingChanger) ChangeVolume(ctx context.Context, id string, action servers.Action, volume string) error {
+	err := c.twoSites.ChangeVolume(ctx, id, action, volume)
+	if crash, ok := ctx.Value(crashKey{}).(context.CancelFunc); ok {
+		crash()
+	}
+	return err
+}
+
+func TestVolumesChangedAfterTheCopyOfNovasDatabaseAreRepaired(t *testing.T) {
+	for _, memberCrashes := range []bool{false, true} {
+		atTwoSites(t, func(_ *testing.T, s *twoSites) {
+			s.add("plain", "off", "unchanged")
+			s.addSpareVolumes("plain", "new1", "new2", "old")
+			s.addSpareVolumes("off", "new3")
+			s.changeVolumes("plain", servers.Attach, "old")
+			db := s.CopyDatabase()
+			s.changeVolumes("plain", servers.Attach, "new1", "new2")
+			s.changeVolumes("plain", servers.Detach, "old")
+			s.changeVolumes("off", servers.Attach, "new3")
+			if memberCrashes {
+				s.compute = crashingChanger{s}
+			}
+
+			s.recoverFromCopy(db)
+			s.want("plain", "followed active az2/ [evacuate os-stop detach attach attach os-start]")
+			s.want("off", "followed stopped az2/ [evacuate attach]")
+			s.want("unchanged", "followed active az2/ [evacuate]")
+			s.wantVolumes("plain", "new1", "new2")
+			s.wantVolumes("off", "new3")
+		})
+	}
+}
+
+func TestAServerStaysOffIfItsVolumeCannotBeAttachedAgain(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addSpareVolumes("plain", "data")
+		db := s.CopyDatabase()
+		s.changeVolumes("plain", servers.Attach, "data")
+		s.log.reject = func(cmd fsm.Command) bool {
+			update, ok := cmd.(fsm.UpdateAttachment)
+			a, _ := s.log.Applied().Attachment(update.ID)
+			return ok && a.VolumeID == "data"
+		}
+		s.recoverFromCopy(db)
+		s.log.want("plain", "blocked stopped [evacuate os-stop attach attach]", "`openstack server add volume plain data`")
+
+		s.log.reject = nil
+		s.changeVolumes("plain", servers.Attach, "data")
+		s.retryRun()
+		s.want("plain", "followed active az2/ [os-start]")
+		s.wantVolumes("plain", "data")
+	})
+}
+
+func TestG18_AVolumeThatWentToAnotherServerStaysWithIt(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("former", "later")
+		s.Edit("later", func(g *novatest.Guest) { g.Project = "former" })
+		s.addSpareVolumes("former", "data")
+		s.changeVolumes("former", servers.Attach, "data")
+		db := s.CopyDatabase()
+		s.changeVolumes("former", servers.Detach, "data")
+		s.changeVolumes("later", servers.Attach, "data")
+
+		s.recoverFromCopy(db)
+		const statement = "instance_uuid='former' AND volume_id IN ('data')"
+		s.log.want("former", "blocked active []", statement)
+		s.log.want("later", "blocked active []", statement)
+
+		s.removeMapping("former", "data")
+		s.retryRun()
+		s.want("former", "followed active az2/ [evacuate]")
+		s.want("later", "followed active az2/ [evacuate os-stop attach os-start]")
+		s.wantVolumes("former")
+		s.wantVolumes("later", "data")
+	})
+}
+
+func TestG26_NoRecoveryAttachesAVolumeOfAnotherProject(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("seller", "victim")
+		s.addSpareVolumes("seller", "sold")
+		s.addSpareVolumes("stranger", "planted")
+		s.changeVolumes("seller", servers.Attach, "sold")
+		db := s.CopyDatabase()
+		s.changeVolumes("seller", servers.Detach, "sold")
+		s.transferVolume("sold", "buyer")
+		s.changeVolumes("victim", servers.Attach, "planted")
+
+		s.recoverFromCopy(db)
+		s.log.want("seller", "blocked active []", "volume sold belongs to another project")
+		s.want("victim", "followed active az2/ [evacuate]")
+		s.log.want("victim", "followed active []", "volume planted of another project")
+	})
+}
+
+func TestAServerDeletedAfterTheCopyOfNovasDatabaseDoesNotRunAgain(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("kept", "purged")
+		db := s.CopyDatabase()
+		s.deleteServer("kept")
+		s.deleteServer("purged")
+		s.log.do(fsm.DeleteVolume{ID: "purged" + member, Host: member})
+		s.log.do(fsm.EndOperation{Operation: s.log.Applied().Owed(member, 1)[0].ID, Host: member, Epoch: 1})
+
+		s.recoverFromCopy(db)
+		for _, id := range []string{"kept", "purged"} {
+			s.log.want(id, "blocked active []", "lockstep:local_disk=delete-instance "+id)
+			s.Edit(id, func(g *novatest.Guest) { g.Metadata = map[string]string{"lockstep:local_disk": "delete-instance"} })
+		}
+		s.retryRun()
+		s.want("kept", "left deleted / [delete]")
+		s.want("purged", "left deleted / [delete]")
+		if state := s.log.last().State; state != fsm.RunDone {
+			t.Errorf("the run is %s", state)
+		}
+	})
+}
+
+func TestAServerCreatedAfterTheCopyOfNovasDatabaseIsNamed(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		db := s.CopyDatabase()
+		s.add("young")
+		attachment := s.log.Applied().Attachments("young" + member)[0]
+
+		s.recoverFromCopy(db)
+		s.log.want("young", "blocked deleted []", "volume attachment delete "+attachment.ID)
+
+		s.log.do(fsm.DeleteAttachments{VolumeID: attachment.VolumeID, ID: attachment.ID})
+		s.retryRun()
+		if state := s.log.last().State; state != fsm.RunDone {
+			t.Errorf("the run is %s", state)
+		}
+	})
+}
+
+func TestAServerUnshelvedAfterTheCopyOfNovasDatabaseIsNamed(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.Edit("plain", func(g *novatest.Guest) {
+			g.State = servers.Offloaded
+			g.Host = ""
+		})
+		s.recoverFromLoss(nil)
+		s.log.want("plain", "blocked shelved_offloaded []", "`openstack server unshelve plain`")
+	})
+}
+
+func TestG18_AServerThatMovedAfterTheCopyOfNovasDatabaseIsNotStartedTwice(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("a2", "b2")
+		for _, id := range []string{"a2", "b2"} {
+			s.Edit(id, func(g *novatest.Guest) { g.Host = "a1" })
+		}
+		s.Kill("a1")
+		s.log.do(losing("a1"))
+		s.play(nil)
+
+		s.log.want("a2", "blocked active []", "--lost-host a2")
+		if host := s.log.record("b2").NewHost; host != "b2" {
+			t.Errorf("the instance was sent to %q, although only b2 can refuse a second guest", host)
+		}
+	})
+}
+
+func TestARestoredStateDetachesNothing(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addSpareVolumes("plain", "data")
+		backup := s.log.Applied()
+		s.changeVolumes("plain", servers.Attach, "data")
+		recovery := fsm.Recovery{Node: "n1", Index: s.log.Applied().Index() + 1, At: fsm.TimeOf(time.Now())}
+		s.log.state, _ = fsm.Recover(backup.Clone(), recovery, fsm.Directory{})
+		s.log.view = nil
+		time.Sleep(time.Minute)
+
+		s.recoverFromLoss(nil)
+		s.log.want("plain", "blocked active []", "volume attachment create data plain")
+
+		s.log.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "manual", VolumeID: "data", Instance: "plain"}})
+		s.retryRun()
+		s.want("plain", "followed active az2/ [evacuate]")
+		s.wantVolumes("plain", "data")
+	})
+}
+
+// lateControlPlane answers from a time on.
+type lateControlPlane struct {
+	*twoSites
+
+	startsAt time.Time
+}
+
+func (l lateControlPlane) Hosts(ctx context.Context) ([]servers.Host, error) {
+	if time.Now().Before(l.startsAt) {
+		return nil, errors.New("connection refused")
+	}
+	return l.twoSites.Hosts(ctx)
+}
+
+func TestARunWaitsForAControlPlaneThatStartsLate(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.compute = lateControlPlane{s, time.Now().Add(20 * time.Minute)}
+		s.recoverFromLoss(func(passed time.Duration) {
+			if passed == time.Minute || passed == 19*time.Minute {
+				s.wantFault("if it was lost with the site, start it")
+			}
+		})
+		s.want("plain", "followed active az2/ [evacuate]")
+	})
+}
+
+func TestARunStopsWaitingIfTheHookThatStartsTheControlPlaneFails(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain")
+		s.compute = lateControlPlane{s, time.Now().Add(time.Hour)}
+		offer := fsm.Offer{Nova: true, Steps: []fsm.StepOffer{{Name: "controllers", Kind: fsm.StepAfter}}}
+		s.log.do(fsm.AnnounceSteps{Host: member, Offer: offer})
+		s.lose()
+		s.request(cluster, "site-b", fsm.Forced)
+		for range 5 {
+			s.lead()
+		}
+		for _, owed := range s.log.Applied().StepsOf(member) {
+			if owed.Task.Kind == fsm.StepAfter {
+				s.log.do(fsm.ClaimStep{Task: owed.Task}, fsm.EndStep{Task: owed.Task, Failed: true, Message: "exit status 1"})
+			}
+		}
+
+		began := time.Now()
+		s.play(nil)
+		if r := s.log.last(); r.State != fsm.RunStopped || time.Since(began) > time.Minute {
+			t.Errorf("the run is %s after %s", r.State, time.Since(began))
+		}
+	})
+}
