@@ -104,13 +104,18 @@ func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
 	t.Parallel()
 	const size, burst = 1000, 150
 	dir := t.TempDir()
-	l := audit.New(audit.Config{Node: "node1", Dir: dir, FileSize: size, Files: burst, Logger: hclog.NewNullLogger()})
-	node{Log: l}.record(1, burst)
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := l.Run(ctx); err != nil {
-		t.Fatal(err)
-	}
+
+	// In simulated time, a slow disk does not reach the limit of a stop.
+	synctest.Test(t, func(t *testing.T) {
+		l := audit.New(audit.Config{Node: "node1", Dir: dir, FileSize: size, Files: burst, Logger: hclog.NewNullLogger()})
+		node{Log: l}.record(1, burst)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := l.Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+	})
+
 	if report := verify(t, dir); report.Records != burst || len(report.Problems) > 0 {
 		t.Errorf("got %+v", report)
 	}
