@@ -25,7 +25,8 @@ import (
 // the server must wait for the next round.
 func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait bool, err error) {
 	nova, canRepair := w.Compute.(Repairer)
-	if !canRepair || w.task.Kind != fsm.StepMove || slices.Contains(w.leaveIDs, t.ID) {
+	beforeSwitch := w.Target != ""
+	if !canRepair || beforeSwitch || slices.Contains(w.leaveIDs, t.ID) {
 		return false, nil
 	}
 	c := w.assessServer(&t.server, t.RunServer)
@@ -51,8 +52,8 @@ func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *tracke
 	runs := t.server.State != Stopped && t.guestRuns(ctx, nova, isActive)
 	stored := result == FailedAfterConnections || result == MoveUnrecorded || (result == FailedAtUnknownStage && runs)
 	switch {
-	case result == MoveNotFailed && runs: // its owner attaches a volume, or this node's state lags
-		return touchedByRun(t), nil
+	case runs && (result == MoveNotFailed || (result == FailedAfterConnections && c.unconnected)):
+		return t.awaitAttachments()
 	case !stored || c.unconnected: //mutant:old-connection-counts-as-current
 		t.hasOldConnections = c.Outlook != Current
 		return false, nil
@@ -63,6 +64,15 @@ func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *tracke
 	}
 	t.hasFailed = true
 	return true, w.completeAttachments(ctx, t)
+}
+
+// awaitAttachments leaves a running guest alone while its owner attaches a volume, or this node's state lags.
+func (t *trackedServer) awaitAttachments() (wait bool, err error) {
+	if touchedByRun(t) && time.Since(t.progressAt) >= requestTimeout {
+		return true, errors.New("the guest runs, but one of its volumes is not attached: " +
+			"unless its owner is attaching it, run `openstack server stop " + t.ID + "`")
+	}
+	return touchedByRun(t), nil
 }
 
 // completeAttachments does the last step of a migration for Nova.

@@ -382,3 +382,38 @@ func TestG25_ProtectedDisksAreNotShelvedForLackOfAnotherHost(t *testing.T) {
 		s.log.want(m.id, "blocked active []", "has capacity")
 	})
 }
+
+func TestAGuestAtTheTargetKeepsRunningWhileItsOwnerAttachesAVolume(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		m := s.leftInError(t, "protected-local")
+		m.startByHand()
+		cl, _ := s.log.Applied().Cluster(cluster)
+		s.log.do(fsm.SetClusterDisabled{Cluster: cluster}, fsm.CreateVolume{Volume: fsm.Volume{ID: "third", Host: member, ProjectID: m.id, Size: 1}})
+		s.log.do(fsm.EndOperation{Operation: s.log.Applied().Owed(member, 1)[0].ID, Host: member, Epoch: cl.Epoch})
+		s.Edit(m.id, func(g *novatest.Guest) { g.Volumes = append(g.Volumes, "third") })
+		attached := time.AfterFunc(time.Minute, func() {
+			if err := s.Refresh(m.id, "third"); err != nil {
+				t.Error(err)
+			}
+		})
+		defer attached.Stop()
+		m.finish(m.recoverInstances)
+	})
+}
+
+func TestACancelledFailbackRestartsAServerWhoseAttachmentsWereIncomplete(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		m := s.leftInError(t, "protected-local")
+		m.startByHand()
+		s.stalled = cluster
+		s.request(cluster, fsm.DefaultBackendID, fsm.Planned)
+		cancelled := false
+		s.play(func(time.Duration) {
+			if !cancelled && s.log.record(m.id).State == fsm.ServerStopping {
+				cancelled = true
+				s.log.do(fsm.CancelRun{ID: s.log.last().ID})
+			}
+		})
+		s.log.want(m.id, "restarted active [os-stop migrate os-stop os-start os-stop os-start]")
+	})
+}

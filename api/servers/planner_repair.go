@@ -21,8 +21,10 @@ func (p *planner) hasArrived(c *candidate) bool {
 	}
 
 	// A later run may not know the former host. But only a destination connects the volumes, or lacks the guest.
+	// A server that has started since also has its disks. A failed shelve leaves an active one without them.
 	movedByRun := c.record.Sent != "" && c.record.Host != s.Host
-	return movedByRun || (c.incomplete && (!c.unconnected || s.NoGuest))
+	startedSince := c.record.Sent != "" && Action(c.record.Sent) != Shelve && s.State == Active
+	return movedByRun || (c.incomplete && (!c.unconnected || s.NoGuest || startedSince))
 }
 
 // lacksRootDisk reports whether a migration has failed because its hosts have different pools.
