@@ -34,6 +34,9 @@ type Twin struct {
 	StartedAt  Time   `cbor:"8,keyasint,omitempty" json:"started_at,omitempty"` // Nova has shown it as active
 	ReadyAt    Time   `cbor:"9,keyasint,omitempty" json:"ready_at,omitempty"`   // its console has matched
 	Problem    string `cbor:"10,keyasint,omitempty" json:"problem,omitempty"`
+
+	// Image has the properties of the original's image that shape its machine, such as the firmware.
+	Image []Property `cbor:"11,keyasint,omitempty" json:"image,omitempty" since:"7"`
 }
 
 // TwinDisk is the copy of a volume, as one twin has it.

@@ -64,6 +64,9 @@ type RunServer struct {
 	Problem  string      `cbor:"13,keyasint,omitempty" json:"problem,omitempty" chars:"1024"` // cause and remedy
 	EndedAt  Time        `cbor:"14,keyasint,omitempty" json:"ended_at,omitempty"`             // when its state became terminal; the log sets it
 
+	// Unreachable says that it needs no further move, but that a port or the gateway of a router is down.
+	Unreachable bool `cbor:"20,keyasint,omitempty" json:"unreachable,omitempty" since:"7"`
+
 	// LostZone is the zone out of which it is being evacuated. See [State.ShownZone].
 	LostZone string `cbor:"15,keyasint,omitempty" json:"lost_zone,omitempty" since:"4"`
 	// VolumeRoot says that it boots from a volume, although Nova shows an image.
