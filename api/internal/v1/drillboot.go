@@ -24,8 +24,8 @@ const usualBootTimeout = 10 * time.Minute
 // originals is a Nova that can describe the servers of which a drill boots twins.
 type originals interface {
 	servers.Compute
-	// TwinOf returns the name, the flavor and the volumes of a server. If Nova keeps the root disk itself, the
-	// first disk has no volume.
+	// TwinOf returns the name, the flavor, the image properties and the volumes of a server. If Nova keeps the root
+	// disk itself, the first disk has no volume.
 	TwinOf(ctx context.Context, server string) (fsm.Twin, error)
 	// Networks returns the ids of the networks in which a server has a port.
 	Networks(ctx context.Context, server string) ([]string, error)
@@ -98,6 +98,9 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	twin, err := c.nova.TwinOf(ctx, id)
 	if err != nil {
 		return undescribed(name, err)
+	}
+	if c.state.Supports(fsm.RequestDrill{Boot: &fsm.Boot{Twins: []fsm.Twin{twin}}}) != nil { // the upgrade is not finalized
+		twin.Image = nil
 	}
 	twin.Disks = c.withNovaDisks(id, twin.Disks)
 	if len(twin.Disks) == 0 {

@@ -18,7 +18,8 @@ var errUnwanted = errors.New("the event is of no use to Nova")
 type Nova struct {
 	service, placement, neutron, glance service
 
-	images imageCache
+	images            imageCache
+	securityGroupTurn chan struct{} // held while the security group of drills is prepared
 }
 
 // NewNova returns a client of the Nova at endpoint, or of the catalog's if that is empty.
@@ -28,6 +29,8 @@ func NewNova(cloud Cloud, endpoint string) *Nova {
 		placement: service{Cloud: cloud, name: "Placement", kind: "placement", url: cloud.Placement},
 		neutron:   service{Cloud: cloud, name: "Neutron", kind: "network", version: "/v2.0", url: cloud.Neutron},
 		glance:    service{Cloud: cloud, name: "Glance", kind: "image", version: "/v2", url: cloud.Glance},
+
+		securityGroupTurn: make(chan struct{}, 1),
 	}
 }
 

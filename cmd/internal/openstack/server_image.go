@@ -50,16 +50,10 @@ func (c *imageCache) store(image string, properties map[string]any) {
 func (n *Nova) ImageProperty(ctx context.Context, s *servers.Server, key string) (string, error) {
 	properties, errGlance := n.imageInGlance(ctx, s.Image)
 	if errGlance != nil {
-		var found struct {
-			Server struct {
-				Image struct{ Properties map[string]any }
-			}
-		}
-		show := request{method: http.MethodGet, path: "/servers/" + url.PathEscape(s.ID), microversion: withImageProperties}
-		if n.service.ask(ctx, show, &found) != nil {
+		var err error
+		if properties, err = n.imageInNova(ctx, s.ID); err != nil {
 			return "", fmt.Errorf("read image %s: %w", s.Image, errGlance)
 		}
-		properties = found.Server.Image.Properties
 	}
 	value, _ := properties[key].(string)
 	return value, nil
@@ -78,4 +72,16 @@ func (n *Nova) imageInGlance(ctx context.Context, image string) (map[string]any,
 	}
 	n.images.store(image, properties)
 	return properties, nil
+}
+
+// imageInNova returns the image properties with which a server was built. An older Nova refuses the request.
+func (n *Nova) imageInNova(ctx context.Context, server string) (map[string]any, error) {
+	var found struct {
+		Server struct {
+			Image struct{ Properties map[string]any }
+		}
+	}
+	show := request{method: http.MethodGet, path: "/servers/" + url.PathEscape(server), microversion: withImageProperties}
+	err := n.service.ask(ctx, show, &found)
+	return found.Server.Image.Properties, err
 }

@@ -23,14 +23,15 @@ const (
 
 var _ drills.Nova = (*Nova)(nil)
 
-// TwinOf returns the name, the flavor and the volumes of a server, the root first. If Nova keeps the root disk
-// itself, the first disk has no volume.
+// TwinOf returns the name, the flavor, the image properties and the volumes of a server, the root first. If Nova
+// keeps the root disk itself, the first disk has no volume.
 func (n *Nova) TwinOf(ctx context.Context, server string) (fsm.Twin, error) {
 	type attached struct{ VolumeID, Device string }
 	var found struct {
 		Server struct {
 			Name   string
 			Flavor struct{ ID string }
+			Image  any    // an object, or "" if the server was created from a volume
 			Root   string `json:"OS-EXT-SRV-ATTR:root_device_name"`
 		}
 		VolumeAttachments []attached
@@ -53,7 +54,15 @@ func (n *Nova) TwinOf(ctx context.Context, server string) (fsm.Twin, error) {
 			twin.Disks = append(twin.Disks, fsm.TwinDisk{Volume: a.VolumeID})
 		}
 	}
-	return twin, nil
+
+	image, _ := found.Server.Image.(map[string]any)
+	id, _ := image["id"].(string)
+	if id == "" { // the root volume has the properties
+		return twin, nil
+	}
+	var err error
+	twin.Image, err = n.twinProperties(ctx, server, id)
+	return twin, err
 }
 
 // Networks returns the ids of the networks in which a server has a port.

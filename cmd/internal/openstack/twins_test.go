@@ -48,3 +48,36 @@ func TestG19_TwinsHaveOnlyTheNamedNetworkAndTheNodesProject(t *testing.T) {
 		}
 	}
 }
+
+func TestATwinGetsTheImagePropertiesThatShapeItsMachine(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		nova, glance int
+		want         string
+	}{
+		"a deleted image":                   {http.StatusOK, http.StatusNotFound, "[{hw_firmware_type uefi}]"},
+		"an image that was changed since":   {http.StatusOK, http.StatusOK, "[{hw_firmware_type uefi}]"},
+		"an older Nova":                     {http.StatusNotAcceptable, http.StatusOK, "[{hw_disk_bus scsi} {os_type linux}]"},
+		"an older Nova and a deleted image": {http.StatusNotAcceptable, http.StatusNotFound, "[]"},
+		"a Glance that fails":               {http.StatusNotAcceptable, http.StatusBadGateway, "error"},
+	} {
+		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			switch {
+			case path.Base(r.URL.Path) == "i":
+				return tt.glance, `{"hw_disk_bus": "scsi", "os_type": "linux", "os_hidden": false, "os_hash_algo": "sha512", "block_device_mapping": "[]"}`
+			case r.Header.Get("OpenStack-API-Version") == "compute 2.98":
+				return tt.nova, `{"server": {"image": {"id": "i", "properties": {"hw_firmware_type": "uefi", "img_signature": "x"}}}}`
+			}
+			return http.StatusOK, `{"server": {"image": {"id": "i"}}}`
+		}))
+		cloud.Glance = somewhere
+		twin, err := openstack.NewNova(cloud, somewhere).TwinOf(t.Context(), "s")
+		got := fmt.Sprint(twin.Image)
+		if err != nil {
+			got = "error"
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %s, %v; want %s", name, got, err, tt.want)
+		}
+	}
+}

@@ -29,7 +29,11 @@ func withTwin(t *testing.T) (n *apitest.Node, c *apitest.Client, spare string) {
 	n.Do(t, fsm.AnnounceSteps{Host: "vol1@aa", Offer: fsm.Offer{Nova: true}},
 		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "drilled", Instance: guest}},
 		fsm.RequestDrill{ID: "d", Cluster: apitest.ClusterAA, Target: "site-b", Boot: &fsm.Boot{
-			Twins: []fsm.Twin{{Server: guest, Disks: []fsm.TwinDisk{{ID: twinDisk, Volume: "drilled"}}}}, Within: time.Minute,
+			Twins: []fsm.Twin{{
+				Server: guest, Disks: []fsm.TwinDisk{{ID: twinDisk, Volume: "drilled"}},
+				Image: []fsm.Property{{Key: "hw_firmware_type", Value: "uefi"}},
+			}},
+			Within: time.Minute,
 		}})
 	n.TestDrill(t, fsm.DrilledVolume{ID: "drilled", Copied: true})
 	return n, c, spare
@@ -37,6 +41,14 @@ func withTwin(t *testing.T) (n *apitest.Node, c *apitest.Client, spare string) {
 
 func reserveFor(c *apitest.Client, server, volume string) apitest.Answer {
 	return c.Do(http.MethodPost, "/v3/attachments", obj{"attachment": obj{"volume_uuid": volume, "instance_uuid": server}})
+}
+
+func TestTheRootDiskOfATwinHasThePropertiesOfTheOriginalsImage(t *testing.T) {
+	t.Parallel()
+	_, c, _ := withTwin(t)
+	if got := c.Do(http.MethodGet, "/v3/volumes/"+twinDisk, nil); got.At(t, "volume", "volume_image_metadata", "hw_firmware_type") != "uefi" {
+		t.Errorf("got %s", got.Body)
+	}
 }
 
 func TestG19_NovaAttachesACopyAsAVolumeAtTheTarget(t *testing.T) {

@@ -24,6 +24,9 @@ func volumeOrCopy(x *kit.Exchange, id string) (fsm.Volume, error) {
 		Cluster: c.Run.Cluster, Site: c.Run.Target, Bootable: true,
 		Host: of.Host, Size: of.Size, VolumeType: of.VolumeType, Multiattach: of.Multiattach, ImageMetadata: of.ImageMetadata, KeyID: of.KeyID,
 	}
+	if c.ID == c.Twin.Disks[0].ID { // a disk of Nova's has no image metadata of its own
+		v.ImageMetadata = slices.Concat(v.ImageMetadata, c.Twin.Image)
+	}
 	if len(x.State.ComputeHosts(c.Run.Cluster, c.Run.Target)) > 0 { // the target's aggregates may be isolated
 		admission := fsm.Property{Key: servers.StandbyTrait, Value: servers.StandbyTraitValue}
 		v.ImageMetadata = append(slices.Clone(v.ImageMetadata), admission)
