@@ -19,6 +19,8 @@ type RunServer struct {
 	State    string    `json:"state"`   // one of the Server constants
 	Problem  string    `json:"problem"` // cause and remedy
 	EndedAt  time.Time `json:"ended_at,omitzero"`
+
+	Unreachable bool `json:"unreachable,omitempty"` // it runs, but a port or the gateway of a router is down
 }
 
 // ServerEvent is the data of an [Event] of the type server.

@@ -124,6 +124,7 @@ components:
         way: server_way
         state: server_progress
         problem: {is: text, description: Cause and remedy.}
+        unreachable?: {is: boolean, description: "It runs, but a port or the gateway of a router is down."}
         ended_at?: instant
     server_event: {extends: run_server, record: {run: uuid, cluster: text}}
     server_plan:

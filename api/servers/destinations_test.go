@@ -3,7 +3,6 @@ package servers_test
 import (
 	"context"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 
@@ -11,54 +10,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers/room"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
-
-// withNeutron gives each server one port. The words "routed" and "sriov" in its id say of which kind.
-type withNeutron struct {
-	*twoSites
-
-	deadAgents []string
-	inactive   []string // servers whose ports stay down
-	err        error
-}
-
-func (s *twoSites) addNeutron() *withNeutron {
-	n := &withNeutron{twoSites: s}
-	s.compute = n
-	return n
-}
-
-func (n *withNeutron) Agents(context.Context) ([]servers.Agent, error) {
-	agents := []servers.Agent{{Host: "b1", Alive: true, Passthrough: true}}
-	for host := range n.Zones {
-		agents = append(agents, servers.Agent{Host: host, Alive: !slices.Contains(n.deadAgents, host)})
-	}
-	return agents, n.err
-}
-
-func (n *withNeutron) Ports(ctx context.Context, ids []string) (ports []servers.Port, err error) {
-	for _, id := range ids {
-		s, _ := n.Server(ctx, id)
-		port := servers.Port{
-			ID: "port-of-" + id, Server: id, Host: s.Host, Status: "ACTIVE", Enabled: true,
-			Subnets: []string{id}, Passthrough: strings.Contains(id, "sriov"),
-		}
-		if slices.Contains(n.inactive, id) {
-			port.Status = "DOWN"
-		}
-		ports = append(ports, port)
-	}
-	return ports, n.err
-}
-
-func (*withNeutron) Segments(_ context.Context, subnets []string) (map[string]string, error) {
-	segments := map[string]string{}
-	for _, subnet := range subnets {
-		if segment, routed := strings.CutPrefix(subnet, "routed-"); routed {
-			segments[subnet] = segment
-		}
-	}
-	return segments, nil
-}
 
 func segment(id string, hosts ...string) room.Aggregate {
 	return room.Aggregate{Name: "Neutron segment id " + id, Hosts: hosts}
@@ -82,7 +33,7 @@ func TestAServerGoesOnlyWhereItsNetworkSegmentIs(t *testing.T) {
 			"plain":       "unknown segment",
 		})
 
-		s.addNeutron()
+		s.addNeutron().put("b1", servers.DeviceAgent)
 		s.wantForecast(servers.Question{}, map[string]string{
 			"routed-east": "blocked segment",
 			"routed-wide": "follows",
@@ -100,18 +51,19 @@ func TestAHostWithoutNeutronsAgentIsAvoidedAndPreventsOnlyAPlannedFailover(t *te
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("plain")
 		neutron := s.addNeutron()
-		neutron.deadAgents = []string{"b1"}
+		neutron.kill("b1")
 		s.failOver("site-b", fsm.Planned)
 		s.wantHost("plain", "b2")
 		s.want("plain", "followed active az2/ [os-stop shelve unshelve]")
 
-		neutron.deadAgents = []string{"a1", "a2"}
+		neutron.kill("a1", "a2")
 		s.wantForecast(servers.Question{Target: "default"}, map[string]string{"plain": "blocked no_network"})
 		s.failOver("default", fsm.Planned)
 		s.want("plain", "waiting active az2/ []")
 
 		s.Kill("b1")
 		s.Kill("b2")
+		s.before = func(string, servers.Action) { neutron.put("a1", servers.Chassis) } // the message bus is back
 		s.failOver("default", fsm.Forced)
 		s.want("plain", "followed active az1/ [evacuate]")
 	})
@@ -125,21 +77,6 @@ func TestANeutronThatDoesNotAnswerIsADoubtAndStopsNoRecovery(t *testing.T) {
 		s.lose()
 		s.failOver("site-b", fsm.Forced)
 		s.log.want("plain", "followed active [evacuate]", "its ports were not checked")
-	})
-}
-
-func TestARecoveryNamesPortsThatStayDown(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
-		s.add("plain", "unplugged", "off")
-		s.addNeutron().inactive = []string{"unplugged", "off"}
-		s.lose()
-		s.failOver("site-b", fsm.Forced)
-		s.log.want("unplugged", "followed active [evacuate]", "has not activated its port port-of-unplugged")
-		for _, id := range []string{"plain", "off"} {
-			if problem := s.log.record(id).Problem; problem != "" {
-				t.Errorf("%s has the problem %q", id, problem)
-			}
-		}
 	})
 }
 

@@ -87,7 +87,10 @@ func (w *stepWorker) work(ctx context.Context) error {
 		return t.State != fsm.ServerFollowed && !failedInPeerRun && !awaitsOperator
 	})
 	if task.Kind == fsm.StepMove {
-		return w.moveAll(ctx)
+		if err := w.moveAll(ctx); err != nil {
+			return err
+		}
+		return w.verifyReachability(ctx)
 	}
 
 	// A blocked server ends a planned failover before any guest is stopped.
@@ -119,6 +122,9 @@ type stepWorker struct {
 	byID    map[string]*trackedServer // every listed server
 
 	busyServers []string // of all clusters of the site; see checkServersIdle
+
+	reachabilityNoted   map[string]bool // by server; see noteUnreachable
+	reachabilityNotedAt time.Time
 
 	surveyedAt     time.Time // when Nova first answered
 	placement      serviceHealth
@@ -158,6 +164,8 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 		options:  run.Options,
 		began:    time.Now(),
 		requests: requests,
+
+		reachabilityNoted: map[string]bool{},
 	}
 }
 

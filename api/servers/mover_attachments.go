@@ -22,15 +22,11 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 			return fmt.Errorf("the instance does not use the current attachment of volume %s", volume)
 		}
 	}
-	problem, wait := w.portProblem(ctx, t)
-	if wait {
-		return nil
-	}
 	if t.evacuationIntended() && w.hostLost(t.Host) {
 		t.Way = fsm.WayEvacuate // a later verdict has seen only its new host
 	}
 	t.NewHost = t.server.Host
-	t.finish(fsm.ServerFollowed, problem)
+	t.finish(fsm.ServerFollowed, "")
 	return nil
 }
 

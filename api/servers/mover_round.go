@@ -62,6 +62,9 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		if !watching && !slices.ContainsFunc(w.tracked, (*trackedServer).keepsStepOpen) {
 			return nil
 		}
+		if err := w.noteUnreachable(ctx); err != nil {
+			return err
+		}
 
 		// Give Nova time, and read what has changed.
 		active = slices.DeleteFunc(active, func(t *trackedServer) bool { return t.done || t.postponed() })

@@ -36,11 +36,18 @@ func (w *stepWorker) differsFromLog(t *trackedServer) bool {
 
 // noteForeignVolume names a volume that a recovered server may be missing.
 func (w *stepWorker) noteForeignVolume(t *trackedServer) {
-	volume := w.assessServer(&t.server, t.RunServer).foreign
-	if t.State == fsm.ServerFollowed && volume != "" {
-		t.finish(fsm.ServerFollowed, "the instance was recovered without volume "+volume+" of another project, which Nova "+
-			"does not list for it: if it needs that volume, run `openstack server add volume "+t.ID+" "+volume+"`")
+	if note := w.foreignVolumeNote(&t.server, t.RunServer); note != "" {
+		t.finish(fsm.ServerFollowed, note)
 	}
+}
+
+func (w *stepWorker) foreignVolumeNote(s *Server, record fsm.RunServer) string {
+	volume := w.assessServer(s, record).foreign
+	if record.State != fsm.ServerFollowed || volume == "" {
+		return ""
+	}
+	return "the instance was recovered without volume " + volume + " of another project, which Nova " +
+		"does not list for it: if it needs that volume, run `openstack server add volume " + s.ID + " " + volume + "`"
 }
 
 // nextVolumeChange returns the next change for a stopped server, and notes its volume.

@@ -54,6 +54,7 @@ type planner struct {
 	leaveIDs      []string              // Leave, resolved to ids
 	deleted       []*Server             // of the question's own cluster
 	segments      map[string][]string   // by id of a routed segment: its hosts
+	differences   aggregateDifferences  // between Nova and Placement
 	ledger        *room.Ledger          // remaining capacity; nil without a Placer
 	testInstances []string              // of drills; set only if a server lacks capacity
 	shelvable     map[string]*candidate // by id: the servers that could be shelved
@@ -84,8 +85,8 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	p.checkShares(ctx, found)
 	p.checkImages(ctx, found)
 	p.checkDiskGenerations(ctx, found)
-	p.readPorts(ctx, found)
-	p.segments = p.segmentHosts()
+	p.checkPorts(ctx, found)
+	p.differences = p.compareAggregates()
 	plan := p.newPlan(inOwnCluster)
 	p.leaveIDs, plan.UnknownLeave = resolveServerNames(p.Leave, found)
 
@@ -104,6 +105,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	// The servers of all clusters compete for the same capacity.
 	slices.SortStableFunc(candidates, compareMoveOrder)
 	p.allocateCapacity(candidates)
+	plan.Warnings = append(plan.Warnings, p.checkGateways(ctx, candidates)...)
 	p.testInstances = p.competingTestInstances(candidates)
 	if len(p.testInstances) > 0 {
 		const problem = "the test instances of a drill use capacity until it ends"
@@ -188,7 +190,7 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		With:         slices.DeleteFunc(clusters, func(name string) bool { return name == p.Cluster }),
 		UnknownHosts: p.hosts.unknownNames(p.LostHosts),
 		NoSite:       p.HostsOff && len(vacated) == 0,
-		Warnings:     slices.Concat(p.warnings, p.aggregateWarnings(), p.standbyWarnings()),
+		Warnings:     slices.Concat(p.warnings, p.aggregateWarnings(), p.standbyWarnings(), p.differences.warnings, p.agentWarnings()),
 	}
 	if p.assumesSiteLost() {
 		plan.AssumedLost = vacated.sorted()

@@ -18,7 +18,7 @@ const (
 	rankSameZone
 	rankVolumeZone
 	rankOther
-	rankNoNetwork
+	rankLastChoice
 )
 
 // chooseDestination reserves a host for a server without blockers. That may change the server's method,
@@ -133,8 +133,8 @@ func (p *planner) hostRanking(c *candidate) func(string) int {
 		switch {
 		case !h.Up || h.Disabled || !p.canReceive(h, c) || p.isUnusable(c, name):
 			return rankExcluded
-		case p.lacksNetwork(c, name):
-			return rankNoNetwork
+		case p.isLastChoice(c, name):
+			return rankLastChoice
 		case name == c.record.NewHost:
 			return rankAlreadyChosen
 		case name == c.Host:

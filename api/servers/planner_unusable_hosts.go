@@ -18,10 +18,16 @@ func (p *planner) isFenced(host string) bool {
 // isUnusable reports whether a host is no destination for the server, although Nova would accept it.
 //
 // After the switch, a host without a live Neutron agent is only the last choice. Neutron calls all agents
-// dead while its message bus is down, and the mover's next try may succeed.
+// dead while its message bus is down, and the mover's next try may succeed. The same holds for a host with
+// the wrong aggregates in Placement, which stop only some servers.
 func (p *planner) isUnusable(c *candidate, host string) bool {
 	beforeSwitch := p.dryRun || (!p.Forced && p.Target != "")
-	return p.isFenced(host) || (beforeSwitch && p.lacksNetwork(c, host)) //mutant:fenced-host-is-a-destination
+	return p.isFenced(host) || (beforeSwitch && p.isLastChoice(c, host)) //mutant:fenced-host-is-a-destination
+}
+
+// isLastChoice reports whether Neutron or Placement would probably refuse the server on a host.
+func (p *planner) isLastChoice(c *candidate, host string) bool {
+	return p.lacksNetwork(c, host) || p.differences.unschedulable[host] != ""
 }
 
 // mustAvoidHosts reports whether Nova's scheduler could choose a host that cannot start the server.
@@ -39,9 +45,11 @@ func (p *planner) unusableHostBlocker(c *candidate) *Note {
 		case p.isFenced(name):
 			return &Note{"host_fenced", "compute host " + name + " is fenced, and its guard would refuse the instance: " +
 				"run `lockstep guard readmit " + name + "`"}
-		case p.isUnusable(c, name):
-			return &Note{"no_network", "Neutron's agent on compute host " + name + " is dead, so the instance's ports " +
-				"cannot be bound there: start it, and check `openstack network agent list --host " + name + "`"}
+		case !p.isUnusable(c, name):
+		case p.lacksNetwork(c, name):
+			return p.networkBlocker(c, name)
+		default:
+			return &Note{"placement", p.differences.unschedulable[name]}
 		}
 	}
 	return nil

@@ -14,6 +14,13 @@ const (
 	warnNoVolumes      = "no_volumes"
 	warnStandbyOpen    = "standby_open"
 	warnTestInstances  = "twins"
+
+	warnAggregateMissing = "aggregate_missing"
+	warnAggregateStale   = "aggregate_stale"
+	warnAggregatesUnread = "aggregates_unread"
+	warnGatewayChassis   = "gateway_chassis"
+	warnGatewaySite      = "gateway_site"
+	warnNoAgent          = "no_agent"
 )
 
 // newWarning returns a warning whose message ends with the remedy for its code.
@@ -37,6 +44,14 @@ func (n Note) Remedy() string {
 		warnTestInstances:  "end it with `lockstep history drills cancel`",
 		warnStandbyOpen: "set " + standbyKey + "=" + standbyIsolate + " on the sites' aggregates, " +
 			"and keep all clusters at one site (docs/sites.md)",
+
+		warnAggregateMissing: syncAggregatesRemedy,
+		warnAggregateStale: "list the provider's aggregates with `openstack resource provider aggregate list`, " +
+			"and keep only the others with `openstack resource provider aggregate set`",
+		warnAggregatesUnread: "check that the account of auth.keystone may run `openstack resource provider list`",
+		warnGatewayChassis:   "see `ovn-nbctl lrp-get-gateway-chassis lrp-PORT`, and keep at most four gateway chassis at each site",
+		warnGatewaySite:      "put each network node into an availability zone of Neutron that is named like its site (docs/sites.md)",
+		warnNoAgent:          startAgentRemedy,
 	}
 	return remedies[n.Code]
 }

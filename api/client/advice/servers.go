@@ -46,9 +46,6 @@ func Server(s client.RunServer) Sentence {
 		if !s.Running {
 			more = "stays stopped"
 		}
-		if s.Problem != "" { // it runs, but may not be reachable
-			level = Warn
-		}
 	case client.ServerCurrent:
 		level = Good
 		more = "needs no new connection"
@@ -63,6 +60,12 @@ func Server(s client.RunServer) Sentence {
 	}
 	if s.Problem != "" {
 		more = s.Problem
+	}
+	switch {
+	case s.Unreachable:
+		return Sentence{Level: Bad, Text: "unreachable", More: more}
+	case s.Problem != "" && level == Good: // it runs, but may not be reachable
+		level = Warn
 	}
 	return Sentence{Level: level, Text: s.State, More: more}
 }

@@ -53,6 +53,10 @@ func (r record) ran(servers []client.RunServer) (sentences []string) {
 		counts[s.State]++
 	}
 	sentences = append(sentences, "Instances: "+advice.Servers(client.Run{Counts: counts})+".")
+	unreachable := slices.DeleteFunc(slices.Clone(servers), func(s client.RunServer) bool { return !s.Unreachable })
+	if len(unreachable) > 0 {
+		sentences = append(sentences, fmt.Sprintf("%d of them ran, but could not be reached.", len(unreachable)))
+	}
 	return append(sentences, r.downtime(servers)...)
 }
 
@@ -148,7 +152,7 @@ func writeRun(page *strings.Builder, run client.Run) {
 	}
 	gap := "\n"
 	for _, s := range run.Servers {
-		if s.State == client.ServerBlocked || s.State == client.ServerFailed { // the table of servers has only their last state
+		if s.State == client.ServerBlocked || s.State == client.ServerFailed || s.Unreachable { // the table of servers has only their last state
 			fmt.Fprintf(page, "%s- %s\n", gap, plain(fmt.Sprintf("%s: %s: %s", cmp.Or(s.Name, s.ID), s.State, s.Problem)))
 			gap = ""
 		}

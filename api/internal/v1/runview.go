@@ -98,6 +98,7 @@ func serverView(s *fsm.RunServer) client.RunServer {
 	return client.RunServer{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: arrivedOn, Priority: s.Priority,
 		Running: s.Running, Way: string(s.Way), State: string(s.State), Problem: s.Problem, EndedAt: s.EndedAt.Time(),
+		Unreachable: s.Unreachable && s.State.Settled(),
 	}
 }
 

@@ -4,6 +4,8 @@
 // So a [Ledger] repeats those of its rules that Nova and Placement show, and [Unjudged] names the rest.
 package room
 
+import "strings"
+
 // Class is a kind of resource in Placement.
 type Class int
 
@@ -54,6 +56,14 @@ type Capacity struct {
 	Nested map[string]bool
 	// Evacuated holds those that still have an allocation on a host from which they were evacuated.
 	Evacuated map[string]bool
+
+	// Providers has the id of each host's resource provider. It omits a host with several, whose aggregates
+	// Nova does not copy.
+	Providers map[string]string
+	// Members has Placement's hosts of each aggregate that [Aggregate.GuidesScheduler], by its UUID.
+	Members map[string]map[string]bool
+	// MembersErr says why Members is incomplete.
+	MembersErr error
 }
 
 // Stock is the free capacity of one host.
@@ -70,6 +80,28 @@ type Aggregate struct {
 	Hosts    []string
 	Metadata map[string]string
 	ID       int64
+	UUID     string // its name in Placement
+}
+
+// GuidesScheduler reports whether Nova's scheduler asks Placement for the hosts of the aggregate, or will
+// after a failover.
+func (a Aggregate) GuidesScheduler() bool {
+	return a.SelectsHosts() || a.RequiresTraits() || a.hasKey("lockstep:")
+}
+
+// SelectsHosts reports whether some servers may use only hosts of such aggregates: those of a zone, or of a project.
+func (a Aggregate) SelectsHosts() bool { return a.hasKey("availability_zone") || a.hasKey(tenantKey) }
+
+// RequiresTraits reports whether the aggregate is isolated.
+func (a Aggregate) RequiresTraits() bool { return a.hasKey("trait:") }
+
+func (a Aggregate) hasKey(prefix string) bool {
+	for key := range a.Metadata {
+		if strings.HasPrefix(key, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // Group is a server group of Nova.

@@ -56,6 +56,8 @@ func (n *Nova) Capacity(ctx context.Context) (*room.Capacity, error) {
 	if c.Evacuated, err = n.evacuated(ctx); err != nil {
 		return nil, fmt.Errorf("list evacuations: %w", err)
 	}
+	c.Providers = providersOf(nodes)
+	c.Members, c.MembersErr = n.aggregateMembers(ctx, c.Providers)
 	return c, nil
 }
 

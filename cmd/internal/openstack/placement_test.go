@@ -34,7 +34,7 @@ func TestCapacityIsNamedByHostAndKnowsWhoUsesDevices(t *testing.T) {
 		"status=done":     `{"migrations": [{"instance_uuid": "e"}]}`,
 		"gpu/allocations": `{"allocations": {"s": {"resources": {"VGPU": 1}}}}`,
 	}).Capacity(t.Context())
-	if want := "&{map[b1:{[30 0 140 0] [8 0 100 0] true [T]}] map[s:true] map[e:true]}"; err != nil || fmt.Sprint(got) != want {
+	if want := "&{map[b1:{[30 0 140 0] [8 0 100 0] true [T]}] map[s:true] map[e:true] map[b1:2 full:1] map[] <nil>}"; err != nil || fmt.Sprint(got) != want {
 		t.Errorf("got %v, %v; want %s", got, err, want)
 	}
 	if got, err := novaWith(nil).Capacity(t.Context()); err == nil {
