@@ -1,11 +1,13 @@
-"""What a dry run and a drill must know about the real Neutron and Glance, and how an instance with a vTPM gets its volumes back."""
+"""What a dry run and a drill must know about the real Neutron, Placement and Glance, and how an instance with a vTPM gets its volumes back."""
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from console import REFUSED
 from lab import PATIENCE, expect, say, until
 from nodes import TARGET
-from stack_cloud import SHELL_PORT, Cloud, create
+from stack_cloud import AGGREGATES, SHELL_PORT, Cloud, create
+from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME, NETWORK_NODE
 from stack_instance import BOOT_PATIENCE, LOCAL_ROOT, VOLUME, Instance, Kind
 from stack_moves import Forecast
@@ -46,10 +48,11 @@ class Predictions:
         self.instances = instances
 
     def steps(self) -> list[Callable[[], None]]:
-        return [self.check_image_with_tpm, self.check_routed_segment, self.check_drill, self.check_dead_agent]
+        return [self.check_image_with_tpm, self.check_routed_segment, self.check_drill, self.check_dead_agent, self.check_missing_chassis,
+                self.check_placement, self.check_gateway_chassis]
 
-    def forecast(self) -> Forecast:
-        return Forecast(self.cloud, list(self.instances.values()), *PLANNED)
+    def forecast(self, *warnings: str) -> Forecast:
+        return Forecast(self.cloud, list(self.instances.values()), *PLANNED, warnings=warnings)
 
     def check_image_with_tpm(self) -> None:
         add_tpm_image(self.cloud)
@@ -82,7 +85,7 @@ class Predictions:
     def check_drill(self) -> None:
         """Each test instance must have the data of its original, and answer on its network."""
         cloud = self.cloud
-        originals = [self.instances["db"]]
+        originals = [self.instances["db"], self.instances["uefi"]]
         service = User(cloud.lab, "services", "service")
         network = create(service, "neutron", "network", name="test")
         create(service, "neutron", "subnet", network_id=network, ip_version=4, cidr="10.81.0.0/24")
@@ -97,6 +100,8 @@ class Predictions:
         expect([twin["host"] for twin in twins] == [TARGET_HOST] * len(originals), f"the test instances are {twins}")
         with probe(service, cloud, network):
             words = [self.read_twin(twin["id"]).split() for twin in twins]
+        groups = service.get("neutron", f"/security-groups?name=lockstep-drill-{network}")["security_groups"]
+        expect(len(groups) == 1, f"the drill has the security groups {groups}")
         for original in originals:
             expect(any(original.records["vda"][-1] in each for each in words), f"no test instance has the data of {original.name}: {words}")
 
@@ -114,9 +119,9 @@ class Predictions:
     def agent_is_alive(self) -> bool:
         return any(agent["alive"] for agent in self.cloud.admin.get("neutron", f"/agents?host={TARGET_HOST}")["agents"])
 
-    def expect_refusal(self, code: str) -> None:
+    def expect_refusal(self, code: str, warning: str) -> None:
         console = self.cloud.console
-        forecast = self.forecast()
+        forecast = self.forecast(warning)
         forecast.expect_problems(**{name: [code] for name in self.instances})
         console.type("failover", console.name, *PLANNED, "--servers", "--yes", "--wait", codes=(REFUSED,))
         forecast.expect_untouched(*self.instances.values())
@@ -124,10 +129,43 @@ class Predictions:
     def check_dead_agent(self) -> None:
         self.cloud.hosts.run(TARGET_HOST, 'kill -STOP "$(cat /run/ovn-controller.pid)"')
         until("Neutron to miss the agent", lambda: not self.agent_is_alive())
-        self.expect_refusal("no_network")
+        self.expect_refusal("no_network", "no_agent")
         self.cloud.hosts.run(TARGET_HOST, 'kill -CONT "$(cat /run/ovn-controller.pid)"')
         until("the agent to return", self.agent_is_alive)
         say("ok   a planned failover to a host whose ovn-controller hangs has stopped nothing")
+
+    def check_missing_chassis(self) -> None:
+        """When ovn-controller ends in order, it removes its chassis, and Neutron lists no agent."""
+        self.cloud.hosts.run(TARGET_HOST, "ovn-appctl --target /run/ovn/ovn-controller.*.ctl exit")
+        until("the agent to go", lambda: not self.cloud.admin.get("neutron", f"/agents?host={TARGET_HOST}")["agents"])
+        self.expect_refusal("no_network", "no_agent")
+        self.cloud.hosts.start_ovn_controller(TARGET_HOST)
+        until("the agent to return", self.agent_is_alive)
+        say("ok   a planned failover to a host without a chassis has stopped nothing")
+
+    def check_placement(self) -> None:
+        admin = self.cloud.admin
+        aggregate, = (a["uuid"] for a in admin.get("nova", "/os-aggregates")["aggregates"] if a["name"] == AGGREGATES[TARGET])
+        provider, = admin.get("placement", f"/resource_providers?name={TARGET_HOST}")["resource_providers"]
+        path = f"/resource_providers/{provider['uuid']}/aggregates"
+        memberships = admin.get("placement", path)
+        memberships["aggregates"].remove(aggregate)
+        admin.must("placement", "PUT", path, memberships)
+        self.expect_refusal("placement", "aggregate_missing")
+
+        # The advised command repairs it.
+        program = "import sys; from nova.cmd.manage import main; sys.exit(main())"
+        self.cloud.lab.output("nova-manage", sys.executable, "-c", program, "--config-file", "nova.conf", "placement", "sync_aggregates")
+        self.forecast().expect_problems()
+        say("ok   a planned failover to a host that Placement's aggregate lacks has stopped nothing")
+
+    def check_gateway_chassis(self) -> None:
+        gateway = Gateway(self.cloud)
+        gateway.prefer(HOME)
+        with gateway.without_chassis(TARGET_HOST, NETWORK_NODE):
+            problems = Forecast(self.cloud, [], TARGET).problems()
+        expect("gateway" in problems.get("db", []), f"the dry run finds {problems}")
+        say("ok   the dry run knows that the router has no gateway chassis at the target")
 
 
 class WithTPM:

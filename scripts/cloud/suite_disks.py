@@ -13,7 +13,7 @@ from nodes import TARGET
 from stack_cloud import Cloud
 from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME, NOVA_POOL
-from stack_instance import EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Kind, Records
+from stack_instance import BOOT_PATIENCE, EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Kind, Records
 from stack_moves import Forecast
 from stack_pool import NovaPool
 from stack_protected import ProtectedInstance
@@ -117,7 +117,9 @@ class DiskStory:
             late.records["vdb"] = []  # Nova drops the swap disk
             late.expect_intact()
 
-        _, drill = self.console.type("drill", self.console.name, TARGET, "--keep", "1h", "--yes", "--wait")
+        # The test instance must get UEFI, which its original has from an image that is deleted.
+        boot = "--boot", "whole", "--boot-expect", "firmware: UEFI", "--boot-timeout", f"{BOOT_PATIENCE}s"
+        _, drill = self.console.type("drill", self.console.name, TARGET, *boot, "--keep", "1h", "--yes", "--wait")
         in_parallel(rebuilt.rebuild, snapshot_and_rescue, shelve)
         self.console.type("history", "drills", "cancel", drill["id"], "--yes")
         path = f"/v1/runs/{drill['id']}"

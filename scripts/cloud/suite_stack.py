@@ -1,5 +1,6 @@
 """Linux guests on Nova's libvirt driver, with Neutron and two Ceph clusters, go through failovers and failbacks. scripts/cloud/stack runs it."""
 import argparse
+import re
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -14,7 +15,7 @@ from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME
 from stack_instance import EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Instance, Kind
 from stack_moves import Forecast
-from tools import type_from_manual
+from tools import AS_ADMIN, type_from_manual
 
 INCOMPLETE = 4  # exit code of a run that has left an instance behind
 HOME_HOST = COMPUTE_HOSTS[HOME]
@@ -177,6 +178,7 @@ class Story:
         forecast = self.forecast(TARGET)
         forecast.expect_problems(web=["local_disk"])
         forecast.expect_no_old_disks(TARGET)
+        Gateway(self.cloud).confine(HOME)
         self.console.lose()
         _, opened = self.console.type("failover", self.console.name, TARGET, "--servers", "--enable", "--yes")
         until("the run to name the host", advised, 2 * PATIENCE)
@@ -184,5 +186,18 @@ class Story:
         self.cloud.hosts.power_off(HOME_HOST)
         _, amended = self.console.type("servers", "follow", self.console.name, "--lost-host", HOME_HOST, "--yes", "--wait", codes=(INCOMPLETE,))
         expect(amended["id"] == opened["id"], "the open run has not accepted the lost host")
-        forecast.expect_outcome(opened, TARGET)
+        forecast.expect_outcome(self.release_gateway(opened), TARGET)
         forecast.expect_untouched(self.instances["web"])
+
+    def release_gateway(self, run: Any) -> Any:
+        """Follows the advice for a gateway that has stayed on the lost host, and returns the run that has checked it again."""
+        record, = (server for server in self.console.get(f"/v1/runs/{run['id']}")["servers"] if server["name"] == "db")
+        commands = re.findall("`(openstack network agent delete [^`]+)`", record["problem"])
+        expect(record.get("unreachable") and commands, f"db is {record}, although its gateway is lost")
+
+        before = self.instances["db"].actions()
+        self.cloud.lab.output("advice", "sh", "-c", f"{AS_ADMIN} && {commands[0]}")
+        _, retried = self.console.type("history", "runs", "retry", run["id"], "--yes", "--wait", codes=(INCOMPLETE,))
+        expect(self.instances["db"].actions() == before, "the retry has moved db again")
+        say("ok   the run has named the gateway that stayed at the lost site, and its remedy")
+        return retried
