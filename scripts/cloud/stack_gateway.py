@@ -1,11 +1,15 @@
 """The gateway of the tenant's router. Each compute host and the network node is a gateway chassis."""
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from lab import say, until
 from stack_cloud import Cloud
 from stack_hosts import COMPUTE_HOSTS, NETWORK_NODE
+
+# The tables in which Neutron lists the chassis of a gateway, depending on its release, and the tables that refer to them.
+CHASSIS_TABLES = {"gateway_chassis": "logical_router_port", "ha_chassis": "ha_chassis_group"}
 
 
 class Gateway:
@@ -19,18 +23,31 @@ class Gateway:
     def host(self) -> str:
         return self.port()["binding:host_id"]
 
+    def ovn(self, *arguments: str) -> list[str]:
+        return self.cloud.lab.output("ovn", "ovn-nbctl", *arguments).decode().split()
+
+    def find(self, table: str, condition: str) -> list[str]:
+        return self.ovn("--bare", "--columns=_uuid", "find", table, condition)
+
+    def assignments(self, host: str) -> list[tuple[str, str]]:
+        """Returns the table and the row by which Neutron has assigned each gateway to a host."""
+        return [(table, row) for table in CHASSIS_TABLES for row in self.find(table, f"chassis_name={host}")]
+
     def prefer(self, site: str) -> None:
         """Moves the gateway to a site's host. The other site's comes next."""
         other, = set(COMPUTE_HOSTS) - {site}
         for host, priority in (COMPUTE_HOSTS[site], "100"), (COMPUTE_HOSTS[other], "99"), (NETWORK_NODE, "98"):
-            self.cloud.lab.output("ovn", "ovn-nbctl", "lrp-set-gateway-chassis", f"lrp-{self.port()['id']}", host, priority)
+            for table, row in until(f"Neutron to assign the gateway to {host}", partial(self.assignments, host)):
+                self.ovn("set", table, row, f"priority={priority}")
         self.await_site(site)
 
     def confine(self, site: str) -> None:
         """Leaves the gateway only a site's host, as when Neutron has given all five places to the chassis of one site."""
         self.prefer(site)
         for host in {*COMPUTE_HOSTS.values(), NETWORK_NODE} - {COMPUTE_HOSTS[site]}:
-            self.cloud.lab.output("ovn", "ovn-nbctl", "lrp-del-gateway-chassis", f"lrp-{self.port()['id']}", host)
+            for table, row in self.assignments(host):
+                owner, = self.find(CHASSIS_TABLES[table], f"{table}{{>=}}{row}")
+                self.ovn("remove", CHASSIS_TABLES[table], owner, table, row)
 
     @contextmanager
     def without_chassis(self, *hosts: str) -> Iterator[None]:
