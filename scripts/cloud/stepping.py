@@ -14,7 +14,7 @@ from lab import Lab, expect, say
 SOCKET = "held.sock"  # in bin/cloud
 FOLDER = "held"  # a link in bin/cloud to the lab's folder
 END = "\0"  # precedes the exit code in an answer
-RELOADED = "suite_", "stack_", "console"  # the beginnings of module names
+RELOADED = "suite_", "stack_", "console", "tools"  # the beginnings of module names
 
 
 class Story(Protocol):
