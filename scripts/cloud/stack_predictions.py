@@ -135,8 +135,10 @@ class Predictions:
         say("ok   a planned failover to a host whose ovn-controller hangs has stopped nothing")
 
     def check_missing_chassis(self) -> None:
-        """When ovn-controller ends in order, it removes its chassis, and Neutron lists no agent."""
+        """When ovn-controller ends in order, it removes its chassis. Neutron lists a dead agent until that is deleted, or Neutron restarts."""
         self.cloud.hosts.run(TARGET_HOST, "ovn-appctl --target /run/ovn/ovn-controller.*.ctl exit")
+        until("Neutron to miss the agent", lambda: not self.agent_is_alive())
+        self.cloud.admin.must("neutron", "DELETE", f"/agents/{TARGET_HOST}")
         until("the agent to go", lambda: not self.cloud.admin.get("neutron", f"/agents?host={TARGET_HOST}")["agents"])
         self.expect_refusal("no_network", "no_agent")
         self.cloud.hosts.start_ovn_controller(TARGET_HOST)
