@@ -162,6 +162,7 @@ class DiskStory:
         say("ok   the replica has followed a confirmed resize")
 
     def cut_replication(self) -> None:
+        Gateway(self.cloud).prefer(HOME)
         self.instances["whole"].write()
         for instance in self.instances.values():
             instance.await_replicas(TARGET)
@@ -174,6 +175,7 @@ class DiskStory:
         until("the mirror daemon to stop", lambda: not self.pool.receives(TARGET))
 
     def change_disks_unreplicated(self) -> None:
+        """The site must be lost within three minutes. After that, the driver sets the outdated replicas aside."""
         late, rebuilt, missing = self.each("late", "rebuilt", "missing")
         self.before_revert = dict(late.records)
         in_parallel(late.revert, rebuilt.rebuild)
@@ -198,7 +200,6 @@ class DiskStory:
         whole, reverted = self.each("whole", "reverted")
         self.cloud.hosts.run(COMPUTE_HOSTS[TARGET], f"touch /run/fail-{reverted.id}")
         replicas = {instance.name: self.pool.ids(TARGET, instance.id) for instance in (whole, reverted)}
-        Gateway(self.cloud).prefer(HOME)
 
         self.cloud.hosts.power_off(HOME_HOST)
         self.console.lose("node1")
