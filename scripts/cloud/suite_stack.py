@@ -197,7 +197,7 @@ class Story:
 
         before = self.instances["db"].actions()
         self.cloud.lab.output("advice", "sh", "-c", f"{AS_ADMIN} && {commands[0]}")
-        _, retried = self.console.type("history", "runs", "retry", run["id"], "--yes", "--wait", codes=(INCOMPLETE,))
+        _, retried = self.console.type("history", "runs", "retry", run["id"], "--wait", codes=(INCOMPLETE,))
         expect(self.instances["db"].actions() == before, "the retry has moved db again")
         say("ok   the run has named the gateway that stayed at the lost site, and its remedy")
         return retried
