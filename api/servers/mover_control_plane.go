@@ -20,7 +20,7 @@ func (w *stepWorker) awaitControlPlane(ctx context.Context) error {
 	list := func(ctx context.Context) error {
 		err := w.listServers(ctx)
 		if err != nil && w.surveyedAt.IsZero() {
-			return fmt.Errorf("the control plane does not answer: if it was lost with the site, start it at the other one, "+
+			return fmt.Errorf("the control plane does not answer: if it was lost too, start it at the other site, "+
 				"and the run continues by itself: %w", err)
 		}
 		return err

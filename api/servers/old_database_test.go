@@ -295,7 +295,7 @@ func TestARunWaitsForAControlPlaneThatStartsLate(t *testing.T) {
 		s.compute = lateControlPlane{s, time.Now().Add(20 * time.Minute)}
 		s.recoverFromLoss(func(passed time.Duration) {
 			if passed == time.Minute || passed == 19*time.Minute {
-				s.wantFault("if it was lost with the site, start it")
+				s.wantFault("if it was lost too, start it")
 			}
 		})
 		s.want("plain", "followed active az2/ [evacuate]")

@@ -118,8 +118,8 @@ func (in *instance) trackDeleted(ctx context.Context) error {
 	}
 	owner := in.lastOwner()
 	owner.Host = ""
-	owner.Problem = "Nova has deleted the instance, but not its disks at " + in.cluster.ActiveBackendID +
-		": remove them there with `rbd trash mv`"
+	owner.Problem = "Nova no longer has the instance, but its disks are still at " + in.cluster.ActiveBackendID +
+		": if its owner has deleted it, remove them there with `rbd trash mv`"
 	return in.record(ctx, owner)
 }
 
