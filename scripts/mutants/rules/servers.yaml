@@ -139,7 +139,7 @@
 - name: fenced-host-is-a-destination
   guarantee: G24
   rule: no server is stopped for a move to a fenced host
-  new: 'return beforeSwitch && p.lacksNetwork(c, host)'
+  new: 'return beforeSwitch && p.isLastChoice(c, host)'
   tests: [./api/servers FencedHosts]
 
 - name: evacuation-attaches-a-foreign-volume
