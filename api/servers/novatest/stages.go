@@ -52,7 +52,7 @@ func (n *Nova) start(g *Guest) {
 	g.NoGuest = false
 }
 
-// spawn creates the guest on a host. After a failure the host has none.
+// spawn creates the guest on a host. A failure removes its definition.
 func (n *Nova) spawn(g *Guest, action servers.Action, host string) error {
 	err := n.failsAt(g, action, Spawning)
 	if g.Port.Failed {
