@@ -39,8 +39,7 @@ type snapshotRotation struct {
 	kept  []*tenantSnapshot // oldest first
 	taken map[string]bool   // the ids of the volumes that have had a snapshot since the last failover
 
-	// spared has a planted byte in its replica. A new snapshot would keep that byte, beyond repair.
-	spared *trackedVolume
+	spared *trackedVolume // it gets no snapshot
 }
 
 func newSnapshotRotation(p *busyPool, seed uint64) *snapshotRotation {
@@ -70,6 +69,37 @@ func (r *snapshotRotation) stepIfDue() {
 		r.kept = append(r.kept, &tenantSnapshot{id: snapshot.ID, volume: v})
 		r.taken[v.id] = true
 	}
+}
+
+// spare deletes a volume's snapshots, and takes no new ones of it, so that a byte can be planted in its
+// replica. A snapshot that still shares the object there would keep that byte, beyond repair.
+func (r *snapshotRotation) spare(v *trackedVolume) {
+	p := r.pool
+	r.spared = v
+
+	r.awaitOperations()
+	r.kept = slices.DeleteFunc(r.kept, func(s *tenantSnapshot) bool {
+		if s.volume == v {
+			p.check(p.api.DeleteSnapshot(p.Context(), s.id))
+		}
+		return s.volume == v
+	})
+	r.awaitOperations()
+}
+
+// awaitOperations waits until no snapshot is being created or deleted.
+func (r *snapshotRotation) awaitOperations() {
+	p := r.pool
+	p.await("snapshot operations finished", func() (left int, example string) {
+		for snapshot, err := range p.api.Snapshots(p.Context()) {
+			p.check(err)
+			if snapshot.Status != "available" && snapshot.Status != "error" {
+				left++
+				example = snapshot.ID + " is " + snapshot.Status
+			}
+		}
+		return left, example
+	})
 }
 
 func (r *snapshotRotation) status(s *tenantSnapshot) string {
@@ -118,16 +148,7 @@ func (r *snapshotRotation) read(s *tenantSnapshot) (checksums map[int64]uint32, 
 // A planned failover puts only those into error that it reports as changed.
 func (r *snapshotRotation) verify(f client.Failover) {
 	p := r.pool
-	p.await("snapshot operations finished", func() (left int, example string) {
-		for snapshot, err := range p.api.Snapshots(p.Context()) {
-			p.check(err)
-			if snapshot.Status != "available" && snapshot.Status != "error" {
-				left++
-				example = snapshot.ID + " is " + snapshot.Status
-			}
-		}
-		return left, example
-	})
+	r.awaitOperations()
 
 	var equal, changed, lost int
 	r.kept = slices.DeleteFunc(r.kept, func(s *tenantSnapshot) bool {

@@ -19,7 +19,7 @@ func (p *busyPool) checkVerification() {
 
 	// No client writes behind the first ring, so only a repair removes this byte.
 	victim := p.sampled[p.random.IntN(len(p.sampled))]
-	p.rotation.spared = victim
+	p.rotation.spare(victim)
 	defer func() { p.rotation.spared = nil }()
 	offset := uint64(recordsPerObject*recordSize + p.random.IntN(windowSize))
 	replicas := p.pools[p.standby]
