@@ -103,17 +103,26 @@ func TestADryRunSaysWhetherAGatewaySurvivesTheSite(t *testing.T) {
 		change     func(*withNeutron)
 		want, text string
 	}{
-		"only at the source":    {func(*withNeutron) {}, "unknown gateway", "enable-chassis-as-gw"},
-		"at both sites":         {func(n *withNeutron) { n.put("b1", gateway) }, "follows", ""},
-		"dead at the target":    {func(n *withNeutron) { n.put("net", gateway, "site-b"); n.kill("net") }, "unknown gateway", ""},
-		"no bridge there":       {func(n *withNeutron) { n.put("b1", gateway).Physnets = []string{} }, "unknown gateway", "outside in ovn-bridge"},
-		"outside its zone":      {func(n *withNeutron) { n.put("b1", gateway); n.gateway.ZoneHints = []string{"east"} }, "unknown gateway", "zone east"},
+		"only at the source": {func(*withNeutron) {}, "unknown gateway", "enable-chassis-as-gw"},
+		"at both sites":      {func(n *withNeutron) { n.put("b1", gateway) }, "follows", ""},
+		"dead at the target": {func(n *withNeutron) {
+			n.put("net", gateway, "site-b")
+			n.kill("net")
+		}, "unknown gateway", ""},
+		"no bridge there": {func(n *withNeutron) { n.put("b1", gateway).Physnets = []string{} }, "unknown gateway", "outside in ovn-bridge"},
+		"outside its zone": {func(n *withNeutron) {
+			n.put("b1", gateway)
+			n.gateway.ZoneHints = []string{"east"}
+		}, "unknown gateway", "zone east"},
 		"a node without a site": {func(n *withNeutron) { n.put("net", gateway) }, "follows +gateway_site", "node net"},
 		"a node at the target":  {func(n *withNeutron) { n.put("net", gateway, "site-b") }, "follows", ""},
 		"a node in Nova's zone": {func(n *withNeutron) { n.put("net", gateway, "az1") }, "unknown gateway", ""},
 		"five at the source":    {fillSource, "follows +gateway_chassis", "lrp-get-gateway-chassis"},
 		"five that Neutron shows": {
-			func(n *withNeutron) { fillSource(n); n.assigned = []string{"a1", "net0", "net1", "net2", "net3"} },
+			func(n *withNeutron) {
+				fillSource(n)
+				n.assigned = []string{"a1", "net0", "net1", "net2", "net3"}
+			},
 			"unknown gateway", "add router --l3 agent-b1 r1",
 		},
 		"one L3 agent":  {func(n *withNeutron) { useL3Agents(n, "a1") }, "unknown gateway", "HA router"},

@@ -146,7 +146,7 @@ func readNetwork(ctx context.Context, nova Compute) network {
 }
 
 // isDisconnected reports whether a host lacks the live agent that Neutron needs to bind a port there. A clean stop
-// of ovn-controller removes the agent from Neutron's list, so a missing one counts, unless the cloud has none at all.
+// of ovn-controller removes the agent from Neutron's list, so a missing one counts, unless the cloud uses no agents.
 func (n *network) isDisconnected(host string) bool {
 	if agent, listed := n.switches[host]; listed {
 		return !agent.Alive

@@ -61,7 +61,7 @@ func (a *neutronAgent) physnets() []string {
 	return nil
 }
 
-// silence returns the age of the agent's heartbeat at a time of Neutron's clock, or 0 if it has none.
+// silence returns the age of the agent's heartbeat at a time of Neutron's clock, or 0 if Neutron omits it.
 func (a *neutronAgent) silence(now time.Time) time.Duration {
 	seconds := a.Heartbeat[:min(len(a.Heartbeat), len(time.DateTime))] // in UTC, but its end differs between releases
 	at, err := time.Parse(time.DateTime, strings.Replace(seconds, "T", " ", 1))

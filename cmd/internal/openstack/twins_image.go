@@ -23,7 +23,7 @@ func (n *Nova) twinProperties(ctx context.Context, server, image string) ([]fsm.
 	if all == nil && (err == nil || Final(err)) && n.glance.isKnown(ctx) { // a Nova before 2025.1
 		all, err = n.imageInGlance(ctx, image)
 	}
-	if err != nil && !Final(err) { // after a refusal nobody knows them, and most guests boot without
+	if err != nil && !Final(err) { // after a refusal they stay unknown, and most guests boot without
 		return nil, fmt.Errorf("read the properties of image %s: %w", image, err)
 	}
 

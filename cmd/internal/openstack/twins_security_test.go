@@ -36,7 +36,7 @@ func (s *securityGroups) answer(r *http.Request, body string) (int, string) {
 	var sent struct {
 		Group object `json:"security_group"`
 	}
-	_ = json.Unmarshal([]byte(body), &sent) // most requests have none
+	_ = json.Unmarshal([]byte(body), &sent) // most requests lack a body
 	at := slices.IndexFunc(s.groups, func(g object) bool { return g["id"] == last })
 
 	switch {
