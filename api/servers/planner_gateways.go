@@ -34,6 +34,9 @@ func (p *planner) locate(agent *Agent) whereabouts {
 	if _, isComputeHost := p.hosts.byName[agent.Host]; isComputeHost {
 		return elsewhere
 	}
+	if agent.Kind == L3Agent && !p.network.hasL3Zones {
+		return siteUnknown
+	}
 
 	var sites []string
 	for _, id := range p.state.BackendIDs(p.Cluster) {

@@ -17,6 +17,8 @@ const (
 	timePerPort = 10 * time.Millisecond
 	// segmentPrefix begins the name of the aggregate in which Neutron lists the hosts of a routed segment.
 	segmentPrefix = "Neutron segment id "
+	// defaultL3Zone is the zone of an L3 agent that sets none. A site's zone in Nova often has the same name.
+	defaultL3Zone = "nova"
 )
 
 // errPortsHidden describes how Neutron refuses a list: it omits what the account may not see.
@@ -100,6 +102,7 @@ type network struct {
 	deviceHosts   hostSet           // these have a live [DeviceAgent]
 	unjudgedHosts hostSet           // these have a live [OtherAgent]
 	usesOVN       bool              // OVN runs the routers, and no [L3Agent]
+	hasL3Zones    bool              // an [L3Agent] has another zone than [defaultL3Zone]
 	passthrough   bool              // the cloud may have ports that are devices
 
 	// See [Survey.readPorts].
@@ -135,6 +138,8 @@ func readNetwork(ctx context.Context, nova Compute) network {
 		switch {
 		case agent.connectsPorts() && (agent.Alive || n.switches[agent.Host] == nil):
 			n.switches[agent.Host] = &agents[i]
+		case agent.Kind == L3Agent && !slices.Contains(agent.Zones, defaultL3Zone):
+			n.hasL3Zones = true
 		case agent.Kind == DeviceAgent:
 			n.passthrough = true
 			n.deviceHosts[agent.Host] = n.deviceHosts[agent.Host] || agent.Alive

@@ -1,0 +1,32 @@
+package servers_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func TestTheDefaultZoneOfL3AgentsNamesNoSite(t *testing.T) {
+	for _, tt := range []struct{ source, target, zoneOfSecond, want string }{
+		{"nova", "az2", "nova", "follows +gateway_site"},
+		{"az1", "nova", "nova", "follows +gateway_site"},
+		{"nova", "az2", "default", "unknown gateway"}, // the operator has assigned zones
+		{"az1", "nova", "az1", "follows"},
+	} {
+		t.Run(fmt.Sprint(tt), func(t *testing.T) {
+			atTwoSites(t, func(_ *testing.T, s *twoSites) {
+				s.Zones = map[string]string{"a1": tt.source, "a2": tt.source, "b1": tt.target, "b2": tt.target}
+				s.configure(fsm.Abilities{Zones: bySite(tt.source, tt.target)})
+				s.add("plain")
+				neutron := s.addNeutron()
+				neutron.put("net1", servers.L3Agent, "nova")
+				neutron.put("net2", servers.L3Agent, tt.zoneOfSecond)
+				neutron.route("net1")
+				neutron.assigned = []string{"net1", "net2"}
+				s.wantSiteLoss("plain", tt.want, "")
+			})
+		})
+	}
+}
