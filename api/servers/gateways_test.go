@@ -30,3 +30,16 @@ func TestTheDefaultZoneOfL3AgentsNamesNoSite(t *testing.T) {
 		})
 	}
 }
+
+func TestAnL3AgentThatOVNHasReplacedIsIgnored(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		neutron := s.addNeutron()
+		neutron.put("retired", servers.L3Agent, "nova")
+		neutron.kill("retired")
+		neutron.put("a1", servers.GatewayChassis)
+		neutron.put("b1", servers.GatewayChassis)
+		neutron.route("a1")
+		s.wantSiteLoss("plain", "follows", "")
+	})
+}

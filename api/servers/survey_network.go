@@ -101,7 +101,7 @@ type network struct {
 	switches      map[string]*Agent // by host: the agent that connects its ports, a live one if there is any
 	deviceHosts   hostSet           // these have a live [DeviceAgent]
 	unjudgedHosts hostSet           // these have a live [OtherAgent]
-	usesOVN       bool              // OVN runs the routers, and no [L3Agent]
+	usesOVN       bool              // OVN runs the routers, and no live [L3Agent]
 	hasL3Zones    bool              // an [L3Agent] has another zone than [defaultL3Zone]
 	passthrough   bool              // the cloud may have ports that are devices
 
@@ -133,7 +133,7 @@ func readNetwork(ctx context.Context, nova Compute) network {
 		ports: map[string][]Port{}, segments: map[string]string{}, physnets: map[string]string{},
 	}
 	hasChassis := slices.ContainsFunc(agents, func(a Agent) bool { return a.isChassis() })
-	n.usesOVN = hasChassis && !slices.ContainsFunc(agents, func(a Agent) bool { return a.Kind == L3Agent })
+	n.usesOVN = hasChassis && !slices.ContainsFunc(agents, func(a Agent) bool { return a.Kind == L3Agent && a.Alive })
 	for i, agent := range agents {
 		switch {
 		case agent.connectsPorts() && (agent.Alive || n.switches[agent.Host] == nil):
