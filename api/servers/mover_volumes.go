@@ -42,12 +42,19 @@ func (w *stepWorker) noteForeignVolume(t *trackedServer) {
 }
 
 func (w *stepWorker) foreignVolumeNote(s *Server, record fsm.RunServer) string {
-	volume := w.assessServer(s, record).foreign
-	if record.State != fsm.ServerFollowed || volume == "" {
+	if record.State != fsm.ServerFollowed {
 		return ""
 	}
-	return "the instance was recovered without volume " + volume + " of another project, which Nova " +
-		"does not list for it: if it needs that volume, run `openstack server add volume " + s.ID + " " + volume + "`"
+	c := w.assessServer(s, record)
+	if a, isUnused := w.unusedAttachment(c); isUnused {
+		return "the instance was recovered without volume " + a.VolumeID + ", whose attachment Nova does not know: " +
+			deleteAttachmentsAdvice(a) + ", and if it needs that volume, `openstack server add volume " + s.ID + " " + a.VolumeID + "`"
+	}
+	if c.foreign == "" {
+		return ""
+	}
+	return "the instance was recovered without volume " + c.foreign + " of another project, which Nova " +
+		"does not list for it: if it needs that volume, run `openstack server add volume " + s.ID + " " + c.foreign + "`"
 }
 
 // nextVolumeChange returns the next change for a stopped server, and notes its volume.

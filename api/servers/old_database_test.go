@@ -143,6 +143,16 @@ func TestAServerStaysOffIfItsVolumeCannotBeAttachedAgain(t *testing.T) {
 	})
 }
 
+func TestAReservationThatNovaHasForgottenIsNamed(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addSpareVolumes("plain", "data")
+		s.log.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "reservation", VolumeID: "data", Instance: "plain"}})
+		s.recoverFromLoss(nil)
+		s.log.want("plain", "followed active [evacuate]", "volume attachment delete reservation")
+	})
+}
+
 func TestG18_AVolumeThatWentToAnotherServerStaysWithIt(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("former", "later")

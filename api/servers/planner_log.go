@@ -269,6 +269,18 @@ func (p *planner) compareAttachedVolumes(c *candidate) (blockers []Note) {
 	return blockers
 }
 
+// unusedAttachment returns an attachment whose volume Nova does not list for a server, and that no guest is known
+// to need: the server was shelved, or a request was under way. It would keep the volume from any other server.
+func (p *planner) unusedAttachment(c *candidate) (fsm.Attachment, bool) {
+	for _, listed := range p.attachmentsByServer[c.ID] {
+		a, exists := p.state.Attachment(listed.ID)
+		if exists && p.mayHaveLostChanges() && a.ProjectID == c.Project && !slices.Contains(c.server.Volumes, a.VolumeID) {
+			return a, true
+		}
+	}
+	return fsm.Attachment{}, false
+}
+
 // whyNotReattached says why the mover cannot give a server the volume of an unlisted attachment, and what helps.
 // It returns "" if the mover can.
 func (p *planner) whyNotReattached(c *candidate, a fsm.Attachment) string {
