@@ -85,7 +85,7 @@ func (p *planner) predatesRestore(changedAt fsm.Time) bool {
 // a missing attachment.
 func (p *planner) isFrozenOnLostHost(c *candidate) bool {
 	s := c.server
-	mayHaveMoved := c.record.Sent != "" || s.State == Broken || s.NoGuest || s.rebuilding()
+	mayHaveMoved := c.record.Sent != "" || s.State == Broken || s.NoGuest
 	return p.mayHaveLostChanges() && p.hostLost(c.Host) && !mayHaveMoved
 }
 
