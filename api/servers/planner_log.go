@@ -219,7 +219,7 @@ func (p *planner) canDetachLater(c *candidate) bool {
 	return canChange && canRecord && len(c.detach) <= maxDetachments
 }
 
-// removeMappings returns the only way to take volumes from a server whose host is down. Nova's API has none.
+// removeMappings returns the only way to take volumes from a server whose host is down. Nova's API refuses that.
 func removeMappings(server string, volumes []string) string {
 	const most = 8 // a longer message would be cut; a retry names the rest
 	return fmt.Sprintf("run `UPDATE block_device_mapping SET deleted=id, deleted_at=NOW() WHERE deleted=0 "+
@@ -321,7 +321,7 @@ func addVolumeAdvice(server, volume string) string {
 
 func unlistedVolumeProblem(a fsm.Attachment, obstacle string) string {
 	return "the instance has used volume " + a.VolumeID + ", which Nova does not list for it: " + obstacle +
-		"; to go on without the volume, " + deleteAttachmentsAdvice(a) + ", and retry"
+		"; to continue without the volume, " + deleteAttachmentsAdvice(a) + ", and retry"
 }
 
 func deleteAttachmentsAdvice(a fsm.Attachment) string {

@@ -71,7 +71,7 @@ func (p *planner) describeForgotten(id string) (found forgottenServer, wasRunnin
 	found.record.ID = id
 	var remains []string
 
-	// The volumes stay attached, so that nobody takes them for unused.
+	// The volumes stay attached, so that no tenant takes them for unused.
 	attachments := slices.DeleteFunc(slices.Clone(p.attachmentsByServer[id]), func(a fsm.Attachment) bool { return !p.wasOnLostHost(a) })
 	const most = 4 // a longer message would be cut; a retry names the rest
 	for _, a := range attachments[:min(len(attachments), most)] {
