@@ -31,7 +31,7 @@ func (a Action) changesVolume() bool { return a == Attach || a == Detach }
 // differsFromLog reports whether the volumes of a reconnected server still need a change, or an operator.
 func (w *stepWorker) differsFromLog(t *trackedServer) bool {
 	c := w.assessServer(&t.server, t.RunServer)
-	return c.differences.exist() || hasNote(c.Obstacles, codeNovaOutdated)
+	return c.needsVolumeChange() || hasNote(c.Obstacles, codeNovaOutdated)
 }
 
 // noteForeignVolume names a volume that a recovered server may be missing.

@@ -33,7 +33,7 @@ type differences struct {
 	foreign string
 }
 
-func (d *differences) exist() bool { return len(d.attach) > 0 || len(d.detach) > 0 }
+func (d *differences) needsVolumeChange() bool { return len(d.attach) > 0 || len(d.detach) > 0 }
 
 // compareWithLog finds the differences of an assessed server, and blocks it if they cannot be repaired.
 func (p *planner) compareWithLog(c *candidate) {
@@ -330,7 +330,7 @@ func deleteAttachmentsAdvice(a fsm.Attachment) string {
 
 // repairLosses announces the repair of a server's differences.
 func repairLosses(c *candidate) []Note {
-	if !c.differences.exist() {
+	if !c.needsVolumeChange() {
 		return nil
 	}
 	return []Note{{codeVolumesFixed, fmt.Sprintf("Nova's list of the instance's volumes is outdated: the instance boots with that "+
