@@ -75,6 +75,9 @@ type RunServer struct {
 	// Detach has the ids of the volumes that it must not keep after its evacuation, separated by spaces.
 	// Nova detaches nothing on a lost host, and the evacuation attaches them like any other.
 	Detach string `cbor:"24,keyasint,omitempty" json:"detach,omitempty" since:"7"`
+	// Tasks has Nova's task states that the loss of its host has interrupted, the oldest first, separated by spaces.
+	// They are recorded with the action that makes Nova forget them.
+	Tasks string `cbor:"25,keyasint,omitempty" json:"tasks,omitempty" since:"7" chars:"1024"`
 }
 
 // Server returns the record of a server in the run.
@@ -117,7 +120,7 @@ func (v RunServer) resetForRetry() RunServer {
 
 // ReportServers adds servers to a run, or replaces their records. It is [ErrStale]
 // unless the attempt is claimed and still wanted, so a member that commits an intent may act on it.
-// No report forgets that a server ran, and no list forgets what was sent.
+// No report forgets that a server ran, unless its owner has asked otherwise, and no list forgets what was sent.
 type ReportServers struct {
 	Task    StepTask    `cbor:"1,keyasint,omitempty"`
 	Servers []RunServer `cbor:"2,keyasint,omitempty"`
@@ -162,7 +165,7 @@ func (c ReportServers) apply(s *State, m Meta) error {
 			}
 			r.Servers = slices.Insert(r.Servers, at, RunServer{})
 		}
-		v.Running = v.Running || s.ranBeforeFence(&v) //mutant:fenced-server-recovers-stopped
+		v.Running = v.Running || (v.Tasks == "" && s.ranBeforeFence(&v)) //mutant:fenced-server-recovers-stopped
 		s.recordFollowedDisks(&v, &r.Servers[at])
 		r.Servers[at] = v.mergedWith(r.Servers[at], st.Kind, m)
 	}
@@ -172,11 +175,12 @@ func (c ReportServers) apply(s *State, m Meta) error {
 
 // mergedWith returns the reported record, with the fields of the old record that the report must not lose.
 func (v RunServer) mergedWith(old RunServer, by StepKind, m Meta) RunServer {
-	v.Running = v.Running || old.Running
+	v.Running = v.Running || (v.Tasks == "" && old.Running)
 	if by == StepList && old.Sent != "" {
 		v.Sent = old.Sent
 		v.SentAt = old.SentAt
 		v.Mark = old.Mark
+		v.Tasks = old.Tasks
 	}
 	switch {
 	case !v.State.Terminal():

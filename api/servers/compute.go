@@ -3,6 +3,7 @@ package servers
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -85,7 +86,7 @@ const (
 	Confirm  Action = "confirmResize"
 	Evacuate Action = "evacuate"
 	Reset    Action = "os-resetState" // to ERROR, which ends the task
-	Delete   Action = "delete"        // only through a [Deleter]
+	Delete   Action = "delete"        // only through a [Deleter] or a [DeletionFinisher]
 	Attach   Action = "attach"        // only through a [VolumeChanger]
 	Detach   Action = "detach"        // likewise
 )
@@ -160,7 +161,8 @@ func (s *Server) running() bool {
 
 // needsResetToEvacuate reports whether Nova evacuates the server only after its state is reset.
 func (s *Server) needsResetToEvacuate() bool {
-	return s.State == Paused || s.State == Suspended || s.State == Rescued || s.State == Resized
+	isUnshelving := s.State == Offloaded && s.Task != ""
+	return slices.Contains([]string{Paused, Suspended, Rescued, Resized, Shelved}, s.State) || isUnshelving || s.Task == taskRestoring
 }
 
 // canShelve reports whether a server keeps its data when it is shelved. A local root disk goes through Glance.

@@ -10,6 +10,8 @@
 //
 // disks.go has what the recovery shares with the replication of Nova's own disks.
 // planner_log.go compares Nova's view with the log, for a Nova that runs on an older copy of its database.
+// requests.go decides what becomes of the requests that a lost host has not finished, and stray_requests.go
+// refuses them once that host has returned.
 // standby.go keeps Nova's scheduler at the active site, and release.go frees the volumes of disposable servers.
 //
 // To understand the mover, read the loop in mover_round.go and the state tables in mover_states.go.

@@ -48,6 +48,7 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 		w.postpone(t, err.Error())
 	case action != noAction:
 		t.intent = action
+		w.noteRequests(t)
 		t.State = inProgress
 		t.Problem = ""
 		if t.tries[action] > 0 { // Nova has accepted it before, and has then failed
@@ -101,6 +102,10 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	if err := w.checkHostWorks(t); err != nil {
 		return noAction, err
 	}
+	w.judgeEndlessTask(t)
+	if t.done {
+		return noAction, nil
+	}
 	if w.novaIsBusy(t) {
 		return w.decideReset(ctx, t)
 	}
@@ -136,6 +141,9 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 		if err := w.checkDestination(ctx, t); err != nil {
 			return noAction, err
 		}
+	}
+	if isReady, err := w.checkVolumeStatuses(t, action); !isReady {
+		return noAction, err
 	}
 	markBefore := t.Mark
 	if action == Evacuate {
@@ -264,6 +272,12 @@ func (t *trackedServer) recordResponse(action Action, err error) {
 }
 
 func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Action) error {
+	if err := w.callOffDetachments(ctx, t, action); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotNow, err)
+	}
+	if nova, ok := w.Compute.(DeletionFinisher); ok && action == Delete && t.server.isBeingDeleted() {
+		return nova.FinishDeletion(ctx, t.ID)
+	}
 	if deleter, ok := w.Compute.(Deleter); ok && action == Delete {
 		return deleter.DeleteKeepingVolumes(ctx, t.ID)
 	}

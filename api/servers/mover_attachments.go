@@ -26,7 +26,7 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 		t.Way = fsm.WayEvacuate // a later verdict has seen only its new host
 	}
 	t.NewHost = t.server.Host
-	t.finish(fsm.ServerFollowed, "")
+	t.finish(fsm.ServerFollowed, t.remainingWork())
 	return nil
 }
 
@@ -36,7 +36,7 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 // The attachments of a running move look the same, so the order of the three checks matters.
 func (w *stepWorker) repairAttachments(ctx context.Context, t *trackedServer) (changed bool, err error) {
 	beforeSwitch := w.Target != ""
-	if beforeSwitch || slices.Contains(w.leaveIDs, t.ID) {
+	if beforeSwitch || slices.Contains(w.leaveIDs, t.ID) || len(w.liveMigrationBlockers(&t.server)) > 0 {
 		return false, nil
 	}
 

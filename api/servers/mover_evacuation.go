@@ -122,7 +122,11 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 			return noAction, err
 		}
 	}
-	if w.isAbandoned(ctx, t, work) {
+	isOwnersRebuild := evacuating && work.ID == "" // Nova records an evacuation before it answers
+	if isOwnersRebuild {
+		t.addTasks(s.Task)
+	}
+	if (isOwnersRebuild && !touchedByRun(t)) || w.isAbandoned(ctx, t, work) {
 		return Reset, nil
 	}
 	if s.Task != taskSpawning || time.Since(t.progressAt) >= taskTimeout { // a slow boot is not a fault

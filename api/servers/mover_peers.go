@@ -193,6 +193,7 @@ func mergeRecords(own, other fsm.RunServer) fsm.RunServer {
 		own.Sent = other.Sent
 		own.SentAt = other.SentAt
 		own.Mark = other.Mark
+		own.Tasks = other.Tasks
 		own.VolumeRoot = other.VolumeRoot
 		own.Detach = other.Detach
 	}

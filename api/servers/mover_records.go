@@ -74,6 +74,11 @@ func (w *stepWorker) reportCommand(run string, records []fsm.RunServer) fsm.Comm
 	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run, Fault: w.committedFault}
 	if w.state.Supports(cmd) != nil {
 		for i := range records {
+			records[i].Tasks = ""
+		}
+	}
+	if w.state.Supports(cmd) != nil {
+		for i := range records {
 			records[i].LostZone = ""
 			records[i].VolumeRoot = false
 		}

@@ -97,6 +97,8 @@ func (w *stepWorker) isTransient(blocker Note, c *candidate) bool {
 	switch blocker.Code {
 	case "unknown", codeGuestMayRun:
 		return true
+	case codeUnplaced:
+		return time.Since(w.began) < placementGrace
 	case "host_alive": // see [hostTracker.wasDeliveredLate]
 		return w.hosts.beats[c.Host].count < 2
 	case "host_down", "local_disk":

@@ -32,6 +32,9 @@ var errAmended = errors.New("the run was amended")
 // runRounds repeats rounds until all servers have finished. A server's record has the state inProgress
 // from its first action on.
 func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, next nextAction) error {
+	if err := w.retryNova(ctx, w.readLateRequests); err != nil {
+		return err
+	}
 	for {
 		// Decide on an action for each active server.
 		w.refreshState()

@@ -77,6 +77,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	p.indexAttachments()
 	records, inOwnCluster := p.collectServers(recorded)
 	p.collectUnattachedServers(inOwnCluster)
+	p.addBystanders(inOwnCluster)
 	found, err := p.findServers(ctx, slices.Sorted(maps.Keys(inOwnCluster)))
 	if err != nil {
 		return Plan{}, nil, err
@@ -225,6 +226,10 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 // large ones, which would not fit into what the small ones leave.
 func compareMoveOrder(a, b *candidate) int {
 	switch {
+	case b.isBystander && !a.isBystander: // no forecast has counted a bystander's capacity
+		return -1
+	case a.isBystander && !b.isBystander:
+		return 1
 	case a.Priority != b.Priority:
 		return cmp.Compare(b.Priority, a.Priority)
 	case a.Running && !b.Running:

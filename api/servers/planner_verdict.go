@@ -32,6 +32,7 @@ type candidate struct {
 	method      Action
 	arrived     bool // see [planner.hasArrived]
 	peerOnly    bool // it uses only other clusters of the question
+	isBystander bool // see planner_bystanders.go
 	anyZone     bool // its own zone has no suitable host; only if the sites share their hosts
 	changesZone bool // it goes to another zone
 	changesPool bool // see [planner.mayChangePool]
@@ -70,8 +71,14 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	}
 	c.Priority, _ = s.priority()
 	c.arrived = p.hasArrived(c)
+	c.Running = runsAfter(p.interruptedTasks(s, &record), c.Running)
+	c.isBystander = p.isBystander(s)
+	c.Obstacles = p.requestBlockers(c)
 	switch {
-	case !touched && s.State == Offloaded:
+	case len(c.Obstacles) > 0:
+	case p.mustFinishDeletion(s):
+		p.planOwnersDeletion(c)
+	case !touched && s.State == Offloaded && !p.isUnshelvingOnLostHost(s):
 		c.Outlook = Current
 		c.Losses = p.shelvedWarning(c)
 	case !touched && p.needsNoRecovery(c):
@@ -89,6 +96,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		c.changesPool = p.mayChangePool(c)
 		c.Obstacles = slices.Concat(
 			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c), p.replicaBlockers(c),
+			p.bystanderBlockers(c),
 			p.unrepairedBlockers(c),
 		)
 	}
@@ -100,8 +108,8 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 func (p *planner) needsNoRecovery(c *candidate) bool {
 	state := c.server.State
 	failedMove := c.incomplete && (state == Broken || (state == Stopped && c.server.NoGuest))
-	lostWithSite := p.hostLostWithSite(c.Host, c.route)
-	return state != unknown && !c.outdated && c.replicas.areOnItsHost() && !failedMove && !lostWithSite
+	isDead := p.hostLostWithSite(c.Host, c.route) || (p.Forced && p.isOnDeclaredLostHost(c.server))
+	return state != unknown && !c.outdated && c.replicas.areOnItsHost() && !failedMove && !isDead
 }
 
 // isReconnected reports whether a run has given a server its new connections, on a live host.
@@ -143,7 +151,7 @@ func (p *planner) completeVerdict(c *candidate) {
 func (p *planner) chooseMethod(c *candidate) Action {
 	s := c.server
 	switch {
-	case s.State == Offloaded:
+	case s.State == Offloaded && !p.isUnshelvingOnLostHost(s):
 		return Shelve
 	case p.hostLost(s.Host):
 		return Evacuate

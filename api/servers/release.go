@@ -60,12 +60,13 @@ func (w *stepWorker) finishDeleted(ctx context.Context, t *trackedServer) error 
 		t.finish(fsm.ServerBlocked, t.forgottenProblem)
 		return nil
 	}
-	if t.lastAction() != Delete {
+	t.Way = fsm.WayDelete
+	if t.lastAction() != Delete && !w.hostLost(t.Host) {
 		t.finish(fsm.ServerLeft, "the instance was deleted")
 		return nil
 	}
 
-	// Nova deletes a server even if it fails to delete the attachments.
+	// Nova deletes a server even if it fails to delete the attachments, as it does while the gates are closed.
 	for a := range w.Log.Applied().EveryAttachment(0) {
 		if !strings.EqualFold(a.Instance, t.ID) {
 			continue

@@ -146,7 +146,7 @@ func TestAServerFollowsWithTheLastOfItsClusters(t *testing.T) {
 			s.request(cluster, "site-b", fsm.Forced, with...)
 			s.play(nil)
 			s.log.want("both", "blocked active []", "east@more, which is still at default")
-			s.want("second", " active az1/ []")
+			s.begins("second", map[bool]string{true: "blocked", false: ""}[with == nil]+" active az1/ []")
 			p, err := servers.Look(t.Context(), s, s.log.Applied(), servers.Question{Cluster: cluster, Forced: true, HostsOff: true, With: []string{second}})
 			if err != nil || p.Count(servers.Follows) != 1 {
 				t.Errorf("together with the other cluster: got %+v, %v", p, err)

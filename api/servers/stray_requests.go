@@ -32,7 +32,8 @@ func CheckRelease(ctx context.Context, nova Compute, state *fsm.State, a fsm.Att
 		return other.ID != a.ID && other.Instance == a.Instance
 	})
 	err := checkAnnounced(ctx, nova, &a, func(s *Server) bool {
-		return s.isBeingDeleted() || (isReplaced && s.mayReplaceAttachments())
+		isDetachedByRun := s.State == Stopped && awaitsDetachment(state, &a)
+		return s.isBeingDeleted() || isDetachedByRun || (isReplaced && s.mayReplaceAttachments())
 	})
 	if isReplaced && !errors.Is(err, ErrStrayRequest) {
 		return nil // the volume stays taken, so no move needs to fail for want of an answer
@@ -74,6 +75,17 @@ func mayGetStrayRequests(state *fsm.State, v *fsm.Volume, a *fsm.Attachment) boo
 	return false
 }
 
+// awaitsDetachment reports whether a run has the task to end an attachment, so that a queued detach does no harm.
+func awaitsDetachment(state *fsm.State, a *fsm.Attachment) bool {
+	for run := range state.Runs(0) {
+		record, _ := run.Server(strings.ToLower(a.Instance))
+		if run.State == fsm.RunRunning && !record.State.Terminal() && slices.Contains(strings.Fields(record.Detach), a.VolumeID) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkAnnounced returns [ErrStrayRequest] if a server uses an attachment, and shows no reason to give it up.
 func checkAnnounced(ctx context.Context, nova Compute, a *fsm.Attachment, hasReason func(*Server) bool) error {
 	s, err := nova.Server(ctx, strings.ToLower(a.Instance))
@@ -98,10 +110,12 @@ func (s *Server) mayHaveGuest() bool {
 	return slices.Contains([]string{Active, Stopped, Paused, Suspended, Rescued, Resized, Broken}, s.State)
 }
 
-// mayReplaceAttachments reports whether Nova works on a server. `nova-manage volume_attachment refresh` sets
+// mayReplaceAttachments reports whether Nova may be moving a server. `nova-manage volume_attachment refresh` sets
 // no task, but locks a stopped server.
 func (s *Server) mayReplaceAttachments() bool {
-	return s.Task != "" || (s.Locked && s.State == Stopped)
+	staysOnHost := slices.ContainsFunc([]string{"powering-", "reboot", "image_", "pausing", "unpausing", "suspending",
+		"resuming", "rescuing", "unrescuing", "updating_password"}, func(prefix string) bool { return strings.HasPrefix(s.Task, prefix) })
+	return (s.Task != "" && !staysOnHost) || (s.Locked && s.State == Stopped)
 }
 
 // isBeingDeleted reports whether Nova has accepted the deletion of a server, and not finished it.

@@ -185,7 +185,7 @@ func writersOf(state *fsm.State, r preflight.Request, plan *client.ServerPlan) f
 // caveatsOf names what keeps a plan from passing, although no server is blocked.
 func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
 	if slices.ContainsFunc(p.Servers, servers.Verdict.Deletes) {
-		all = append(all, "instances that are marked for it are deleted to release their volumes")
+		all = append(all, "instances that are marked for it, or that their owners have deleted, are deleted to release their volumes")
 	}
 	if slices.ContainsFunc(p.Servers, func(v servers.Verdict) bool { return v.Outlook == servers.Left && !v.Deletes() }) {
 		all = append(all, "an instance that is left behind may lose writes")

@@ -70,6 +70,7 @@ func TestAHostThatAnInstanceHasLeftFreesNoVolume(t *testing.T) {
 		"during a reboot":              {server: servers.Server{State: servers.Active, Task: "rebooting"}, want: 409},
 		"late in the evacuation":       {server: servers.Server{State: servers.Active, Task: "rebuild_spawning"}, want: 409},
 		"a replacement without a task": {server: active, replaces: true, want: 409},
+		"a replacement during a start": {server: servers.Server{State: servers.Stopped, Task: "powering-on"}, replaces: true, want: 409},
 		"Nova is down":                 {fails: true, want: 503},
 
 		"a detach":                   {server: active, detaches: true, want: 200},
