@@ -20,6 +20,9 @@ type RunServer struct {
 	Problem  string    `json:"problem"` // cause and remedy
 	EndedAt  time.Time `json:"ended_at,omitzero"`
 
+	// QueuedOn is the lost host whose queue may have a request that would harm the recovered server. See Problem.
+	QueuedOn string `json:"queued_on,omitempty"`
+
 	Unreachable bool `json:"unreachable,omitempty"` // it runs, but a port or the gateway of a router is down
 }
 

@@ -119,6 +119,7 @@ components:
         project_id: text
         host: {is: text, description: Its compute host when it was listed.}
         new_host: text
+        queued_on?: {is: text, description: A lost host whose queue must be emptied before its nova-compute starts.}
         priority: {type: integer}
         running: {is: boolean, description: It ran before any run touched it.}
         way: server_way

@@ -26,7 +26,7 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 		t.Way = fsm.WayEvacuate // a later verdict has seen only its new host
 	}
 	t.NewHost = t.server.Host
-	t.finish(fsm.ServerFollowed, t.remainingWork())
+	t.finish(fsm.ServerFollowed, remainingWork(&t.RunServer))
 	return nil
 }
 

@@ -115,7 +115,9 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 		record := old
 		problems := []string{found[old.ID].problem}
 		if old.Problem != "" {
-			problems = append(problems, w.foreignVolumeNote(&w.byID[old.ID].server, old))
+			t := w.byID[old.ID]
+			work := cmp.Or(remainingWork(&old), remainingWork(&t.RunServer)) // before log format 7, only this attempt knows
+			problems = append(problems, work, w.foreignVolumeNote(&t.server, old))
 		}
 		problems = slices.DeleteFunc(problems, func(text string) bool { return text == "" })
 		record.Problem = fmt.Sprintf("%.1000s", strings.Join(problems, "; "))

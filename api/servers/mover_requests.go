@@ -76,7 +76,9 @@ func (w *stepWorker) noteRequests(t *trackedServer) {
 		t.Detach = strings.Join(detach, " ")
 		own = nil
 	}
-	t.keptVolumes = slices.Concat(t.keptVolumes, own, shared)
+	if len(own)+len(shared) > 0 {
+		t.addTasks(taskDetaching)
+	}
 }
 
 // addTasks appends tasks to the record, which keeps each one once.
@@ -121,16 +123,4 @@ func (w *stepWorker) callOffDetachments(ctx context.Context, t *trackedServer, a
 		}
 	}
 	return nil
-}
-
-// remainingWork returns what the interrupted requests of a recovered server have left to do, or "".
-func (t *trackedServer) remainingWork() string {
-	parts := workLeftByTasks(&t.RunServer)
-	for _, volume := range t.server.Volumes {
-		if slices.Contains(t.keptVolumes, volume) {
-			parts = append(parts, "a detach of volume "+volume+" was called off: if it was meant for this instance, "+
-				"run `openstack server remove volume "+t.ID+" "+volume+"`")
-		}
-	}
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
 }

@@ -51,8 +51,6 @@ type trackedServer struct {
 	changingVolume   string // of the last [Attach] or [Detach]
 	forgottenProblem string // set if Nova has never heard of the server
 
-	keptVolumes []string // their detach was called off, and the run does not repeat it
-
 	peerOnly     bool      // only peer runs list the server
 	sharedWith   []string  // ids of the peer runs that also receive the record
 	delayedSince time.Time // zero unless a delay applies

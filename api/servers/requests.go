@@ -32,8 +32,10 @@ const (
 )
 
 const (
-	// taskAttaching is no task of Nova's. It stands for a volume that is reserved for a server, but not connected.
-	taskAttaching   = "attach_volume"
+	// These two are no tasks of Nova's, but are recorded like them.
+	taskAttaching = "attach_volume" // a volume is reserved for the server, but not connected
+	taskDetaching = "detach_volume" // the run has called a detach off, and cannot repeat it
+
 	taskMigrating   = "migrating" // live
 	taskOffloading  = "shelving_offloading"
 	taskPoweringOff = "powering-off"
@@ -45,7 +47,7 @@ type interruptedRequest struct {
 	name   string // as in "the loss has interrupted a ..."
 	tasks  string // Nova's task states, separated by spaces
 	ends   ending
-	repeat string // the command, without the server's id, if the recovery does not do what the owner has asked for
+	repeat string // the command, with SERVER for the id, if the recovery does not do what the owner has asked for
 	harm   string // empty if the request fails by itself on a repaired host
 }
 
@@ -60,26 +62,27 @@ func interruptedRequests() []interruptedRequest {
 		{"reboot", "rebooting reboot_pending reboot_started rebooting_hard reboot_pending_hard reboot_started_hard", endsRunning, "", ""},
 
 		// The memory is lost, so these end as a server that was paused, suspended or rescued.
-		{"pause", "pausing", endsStopped, "openstack server start", ""},
+		{"pause", "pausing", endsStopped, "openstack server start SERVER", ""},
 		{"unpause", "unpausing", endsRunning, "", ""},
-		{"suspend", "suspending", endsStopped, "openstack server start", changesStatus},
+		{"suspend", "suspending", endsStopped, "openstack server start SERVER", changesStatus},
 		{"resume", "resuming", endsRunning, "", startsSecondGuest},
-		{"rescue", "rescuing", endsStopped, "openstack server rescue", startsSecondGuest},
+		{"rescue", "rescuing", endsStopped, "openstack server rescue SERVER", startsSecondGuest},
 		{"unrescue", "unrescuing", endsRunning, "", changesStatus},
 
-		{"shelve", "shelving shelving_image_pending_upload shelving_image_uploading " + taskOffloading, endsStopped, "openstack server shelve", unbindsPorts},
+		{"shelve", "shelving shelving_image_pending_upload shelving_image_uploading " + taskOffloading, endsStopped, "openstack server shelve SERVER", unbindsPorts},
 		{"unshelve", "unshelving spawning", endsRunning, "", startsSecondGuest},
 
-		{"snapshot", "image_snapshot image_snapshot_pending image_pending_upload image_uploading", endsAsItWas, "openstack server image create", ""},
-		{"backup", "image_backup", endsAsItWas, "openstack server backup create", ""},
-		{"password change", "updating_password", endsAsItWas, "openstack server set --password PASSWORD", ""},
+		{"snapshot", "image_snapshot image_snapshot_pending image_pending_upload image_uploading", endsAsItWas, "openstack server image create SERVER", ""},
+		{"backup", "image_backup", endsAsItWas, "openstack server backup create SERVER", ""},
+		{"password change", "updating_password", endsAsItWas, "openstack server set --password PASSWORD SERVER", ""},
 
-		{"rebuild", "rebuilding rebuild_block_device_mapping rebuild_spawning", endsAsItWas, "openstack server rebuild --image IMAGE", changesStatus},
+		{"rebuild", "rebuilding rebuild_block_device_mapping rebuild_spawning", endsAsItWas, "openstack server rebuild --image IMAGE SERVER", changesStatus},
 		{"resize", "resize_prep resize_migrating resize_migrated resize_finish resize_reverting resize_confirming",
-			endsAsItWas, "openstack server resize --flavor FLAVOR", startsSecondGuest},
+			endsAsItWas, "openstack server resize --flavor FLAVOR SERVER", startsSecondGuest},
 		{"live migration", taskMigrating, endsAsItWas, "", changesStatus},
 
 		{"volume attachment", taskAttaching, endsAsItWas, "", forgetsVolume}, // the evacuation connects the volume
+		{"volume detach", taskDetaching, endsAsItWas, "openstack server remove volume SERVER VOLUME", ""},
 	}
 }
 
@@ -90,7 +93,7 @@ func requestOf(task string) interruptedRequest {
 			return r
 		}
 	}
-	return interruptedRequest{name: "task " + task, repeat: "openstack server event list", harm: "disturb the instance"}
+	return interruptedRequest{name: "task " + task, repeat: "openstack server event list SERVER", harm: "disturb the instance"}
 }
 
 // The functions below take tasks as [fsm.RunServer.Tasks] has them.
@@ -110,19 +113,23 @@ func runsAfter(tasks string, runs bool) bool {
 	return runs
 }
 
-// workLeftByTasks returns what the owner and the operator must still do for a recovered server.
-func workLeftByTasks(record *fsm.RunServer) (work []string) {
+// remainingWork returns what the owner and the operator must still do for a recovered server, or "".
+func remainingWork(record *fsm.RunServer) string {
+	var work []string
 	warning := ""
 	for task := range strings.FieldsSeq(record.Tasks) {
 		r := requestOf(task)
 		if r.repeat != "" {
-			work = append(work, fmt.Sprintf("the loss has interrupted the instance's %s: tell its owner, who can run `%s %s`",
-				r.name, r.repeat, record.ID))
+			work = append(work, fmt.Sprintf("the loss has interrupted the instance's %s: tell its owner, who can run `%s`",
+				r.name, strings.Replace(r.repeat, "SERVER", record.ID, 1)))
 		}
 		if r.harm != "" {
 			warning = fmt.Sprintf("the %s may still be queued for a lost host, and would %s: before nova-compute starts on "+
 				"such a host, empty its queue, as in `rabbitmqctl purge_queue compute.%s`", r.name, r.harm, record.Host)
 		}
 	}
-	return append(work, warning)
+	if warning != "" {
+		work = append(work, warning)
+	}
+	return strings.Join(work, "; ")
 }

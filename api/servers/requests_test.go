@@ -107,7 +107,7 @@ func TestARequestAfterTheListCountsToo(t *testing.T) {
 }
 
 func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
-	const data = "one-both" + secondMember
+	const data = "one" + member
 	detach := fsm.MoveAttaching{VolumeID: data, Step: fsm.StepBeginDetaching}
 	for name, tt := range map[string]struct {
 		format   uint8
@@ -122,7 +122,7 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 		},
 		"detaching before the upgrade is finalized": {
 			6, func(string) fsm.Command { return detach },
-			"followed active az2/ [evacuate]", fsm.StatusInUse, []string{"server remove volume one-both " + data},
+			"followed active az2/ [evacuate]", fsm.StatusInUse, []string{"server remove volume one "},
 		},
 		"attaching": {
 			fsm.Format, func(id string) fsm.Command { return fsm.UpdateAttachment{ID: id, HostName: "a1"} },
@@ -139,19 +139,18 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			atTwoSitesOf(t, tt.format, func(t *testing.T, s *twoSites) {
-				s.add("one-both")
+				s.add("one")
 				s.lose()
 				s.log.do(tt.command(s.log.Applied().Attachments(data)[0].ID))
-				s.request(cluster, "site-b", fsm.Forced, second)
-				s.request(second, "site-b", fsm.Forced, cluster)
+				s.request(cluster, "site-b", fsm.Forced)
 				s.play(func(passed time.Duration) {
 					if passed == time.Minute {
 						(&tenantCloud{twoSites: s}).endOperations()
 					}
 				})
 
-				s.want("one-both", tt.want)
-				s.wantProblem("one-both", tt.commands...)
+				s.want("one", tt.want)
+				s.wantProblem("one", tt.commands...)
 				if v, _ := s.log.Applied().Volume(data); v.Status != tt.status {
 					t.Errorf("the volume is %s, want %s", v.Status, tt.status)
 				}

@@ -34,7 +34,10 @@ func arrived(s client.RunServer) bool {
 }
 
 func behind(servers []client.RunServer) int {
-	return len(slices.DeleteFunc(slices.Clone(servers), arrived))
+	isDone := func(s client.RunServer) bool {
+		return arrived(s) || (s.State == client.ServerLeft && s.Way == "delete")
+	}
+	return len(slices.DeleteFunc(slices.Clone(servers), isDone))
 }
 
 // ran returns the sentences of the summary about runs and their servers.

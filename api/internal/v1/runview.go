@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -95,8 +96,12 @@ func serverView(s *fsm.RunServer) client.RunServer {
 	if s.State == fsm.ServerFollowed {
 		arrivedOn = s.NewHost
 	}
+	queuedOn := ""
+	if s.State == fsm.ServerFollowed && servers.HarmsWhenQueued(s.Tasks) {
+		queuedOn = s.Host
+	}
 	return client.RunServer{
-		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: arrivedOn, Priority: s.Priority,
+		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: arrivedOn, QueuedOn: queuedOn, Priority: s.Priority,
 		Running: s.Running, Way: string(s.Way), State: string(s.State), Problem: s.Problem, EndedAt: s.EndedAt.Time(),
 		Unreachable: s.Unreachable && s.State.Settled(),
 	}
