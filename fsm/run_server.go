@@ -77,7 +77,7 @@ type RunServer struct {
 	Detach string `cbor:"24,keyasint,omitempty" json:"detach,omitempty" since:"7"`
 	// Tasks has Nova's task states that the loss of its host has interrupted, the oldest first, separated by spaces.
 	// They are recorded with the action that makes Nova forget them.
-	Tasks string `cbor:"25,keyasint,omitempty" json:"tasks,omitempty" since:"7" chars:"1024"`
+	Tasks string `cbor:"25,keyasint,omitempty" json:"tasks,omitempty" since:"7"`
 }
 
 // Server returns the record of a server in the run.

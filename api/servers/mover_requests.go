@@ -81,11 +81,15 @@ func (w *stepWorker) noteRequests(t *trackedServer) {
 	}
 }
 
+// maxTasks is how many tasks fit into [fsm.RunServer.Tasks].
+const maxTasks = 8
+
 // addTasks appends tasks to the record, which keeps each one once.
 func (t *trackedServer) addTasks(tasks string) {
 	added := strings.Fields(tasks)
 	earlier := slices.DeleteFunc(strings.Fields(t.Tasks), func(task string) bool { return slices.Contains(added, task) })
-	t.Tasks = strings.Join(slices.Concat(earlier, added), " ")
+	all := slices.Concat(earlier, added)
+	t.Tasks = strings.Join(all[max(len(all)-maxTasks, 0):], " ")
 	t.Running = runsAfter(t.Tasks, t.Running)
 }
 
