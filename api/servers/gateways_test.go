@@ -3,6 +3,7 @@ package servers_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -41,5 +42,32 @@ func TestAnL3AgentThatOVNHasReplacedIsIgnored(t *testing.T) {
 		neutron.put("b1", servers.GatewayChassis)
 		neutron.route("a1")
 		s.wantSiteLoss("plain", "follows", "")
+	})
+}
+
+func TestAServerThatItsOwnerStopsDuringTheLastCheckFailsNoRecovery(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain")
+		neutron := s.addNeutron()
+		neutron.put("a1", servers.GatewayChassis)
+		neutron.put("b1", servers.GatewayChassis)
+		neutron.route("a1")
+		s.lose()
+		s.request(cluster, "site-b", fsm.Forced)
+		isStopped := false
+		s.play(func(time.Duration) {
+			record := s.log.record("plain")
+			if isStopped || record.State != fsm.ServerFollowed || time.Since(record.EndedAt.Time()) < 5*time.Second {
+				return
+			}
+			isStopped = true
+			if err := s.Act(t.Context(), "plain", servers.Stop); err != nil {
+				t.Error(err)
+			}
+			defer neutron.serve()()
+			neutron.inactive = []string{"plain"}
+			neutron.route("b1")
+		})
+		s.wantRun(fsm.RunDone)
 	})
 }

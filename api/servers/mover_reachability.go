@@ -68,6 +68,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 		if err := pause(ctx, max(reachabilityPause, took)); err != nil {
 			return err
 		}
+		_ = w.pollServers(ctx) // an owner may stop or move a server meanwhile; without Nova, its last state counts
 		again := w.checkReachability(ctx, pending)
 		for _, record := range pending {
 			found[record.ID] = again[record.ID].after(found[record.ID].unreachable)

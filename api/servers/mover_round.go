@@ -120,6 +120,11 @@ func (w *stepWorker) pollNova(ctx context.Context) error {
 			return err
 		}
 	}
+	return w.pollServers(ctx)
+}
+
+// pollServers reads the servers that have changed.
+func (w *stepWorker) pollServers(ctx context.Context) error {
 	if w.hosts.slow { // the next round reads its servers singly, which involves only their own cell
 		return nil
 	}
