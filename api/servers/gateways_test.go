@@ -71,3 +71,14 @@ func TestAServerThatItsOwnerStopsDuringTheLastCheckFailsNoRecovery(t *testing.T)
 		s.wantRun(fsm.RunDone)
 	})
 }
+
+func TestTheAdviceOnALostChassisAllowsForAnOutdatedRecord(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		neutron := s.addNeutron()
+		neutron.put("b1", servers.GatewayChassis)
+		neutron.route("deleted")
+		s.loseSiteAndRecover()
+		s.wantUnreachable("plain", "if the instance answers from outside, Neutron has missed the move")
+	})
+}

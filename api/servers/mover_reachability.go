@@ -222,7 +222,7 @@ func (w *stepWorker) gatewayReachability(n *network, g *Gateway) reachability {
 	case g.Host == "":
 		return unreachable(subject + " is on no host: " + w.takeoverRemedy(n, g))
 	case agent == nil, !agent.Alive, w.hostLost(g.Host) && !w.hosts.alive[g.Host]:
-		return unreachable(subject + " stays on host " + g.Host + ", which is down: " + w.takeoverRemedy(n, g))
+		return unreachable(subject + " stays on host " + g.Host + ", which is down: " + w.outdatedHostNote(n) + w.takeoverRemedy(n, g))
 	case g.Status != portActive:
 		return unreachable(subject + " is " + g.Status + " on host " + g.Host + ": see `openstack port show " + g.Port + "`, and the log of that host's agent")
 	case w.mayBeLost(agent):
@@ -231,6 +231,15 @@ func (w *stepWorker) gatewayReachability(n *network, g *Gateway) reachability {
 		return reachability{problem: problem, patience: agentTimeout}
 	}
 	return reachability{}
+}
+
+// outdatedHostNote precedes a remedy that would interrupt a gateway that works. Only one of Neutron's processes
+// hears that OVN has moved a gateway, and it may have been lost with the site. Nothing corrects the port later.
+func (w *stepWorker) outdatedHostNote(n *network) string {
+	if !n.usesOVN {
+		return ""
+	}
+	return "if the instance answers from outside, Neutron has missed the move, so run `lockstep history runs skip " + w.run.ID + "`; otherwise "
 }
 
 // mayBeLost reports whether an agent that Neutron calls alive may have been lost with the site.
