@@ -82,3 +82,15 @@ func TestTheAdviceOnALostChassisAllowsForAnOutdatedRecord(t *testing.T) {
 		s.wantUnreachable("plain", "if the instance answers from outside, Neutron has missed the move")
 	})
 }
+
+func TestAnUnreachableServerStaysSoWhileNovaCallsItsHostDown(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addNeutron().inactive = []string{"plain"}
+		s.loseSiteAndRecover()
+		s.Kill(s.log.record("plain").NewHost)
+		time.Sleep(2 * time.Minute)
+		s.retryRun()
+		s.wantUnreachable("plain", "has not activated its port")
+	})
+}

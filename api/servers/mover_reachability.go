@@ -144,7 +144,8 @@ func (w *stepWorker) checkReachability(ctx context.Context, records []fsm.RunSer
 	found := map[string]reachability{}
 	var ids []string
 	for _, record := range records {
-		if s := &w.byID[record.ID].server; s.HasPorts && s.running() && !w.hostDown(s.Host) {
+		s := &w.byID[record.ID].server
+		if s.HasPorts && s.running() && (record.Unreachable || !w.hostDown(s.Host)) {
 			ids = append(ids, record.ID)
 		}
 	}
