@@ -71,7 +71,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 		_ = w.pollServers(ctx) // an owner may stop or move a server meanwhile; without Nova, its last state counts
 		again := w.checkReachability(ctx, pending)
 		for _, record := range pending {
-			found[record.ID] = again[record.ID].after(found[record.ID].unreachable)
+			found[record.ID] = again[record.ID].after(found[record.ID])
 		}
 	}
 	if err := w.recordReachability(ctx, records, found); err != nil {
@@ -89,8 +89,8 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 }
 
 // after returns the finding in the light of an earlier one. A check that fails clears no server.
-func (r reachability) after(wasUnreachable bool) reachability {
-	if wasUnreachable && r.problem != "" && !r.unreachable {
+func (r reachability) after(earlier reachability) reachability {
+	if earlier.unreachable && r.problem != "" && !r.unreachable {
 		r.unreachable = true
 		r.problem = "the instance was unreachable at the last check; " + r.problem
 	}
@@ -168,7 +168,7 @@ func (w *stepWorker) checkReachability(ctx context.Context, records []fsm.RunSer
 		found[id] = w.judgeReachability(&n, &w.byID[id].server, gateways)
 	}
 	for _, record := range records {
-		found[record.ID] = found[record.ID].after(record.Unreachable)
+		found[record.ID] = found[record.ID].after(reachability{unreachable: record.Unreachable})
 	}
 	return found
 }
