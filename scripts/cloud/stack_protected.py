@@ -85,6 +85,8 @@ class ProtectedInstance(Instance):
         self.cloud.admin.must("nova", "POST", f"/servers/{self.id}/action", {"os-migrateLive": {"host": host, "block_migration": False}})
         self.await_status("ACTIVE")
         expect(self.host() == host, f"{self.name} has stayed on {self.host()}")
+        path = f"/os-migrations?instance_uuid={self.id}"
+        until("the old host to clean up", lambda: all(each["status"] == "completed" for each in self.cloud.admin.get("nova", path)["migrations"]))
         expect(self.read_in_guest() == self.records, f"the live migration has rebooted {self.name}, or changed its disks")
         until(f"the new host of {self.name}", lambda: any(
             each["id"] == self.id and each["host"] == host for each in console.get(f"/v1/clusters/{console.name}/disks")["instances"]))
