@@ -84,7 +84,7 @@ func bounds() map[string]int {
 		"Choices": fsm.MaxChoices, "Pools": fsm.MaxPools, "Filter": 4096, "Goodness": 4096,
 		"Exceptions": fsm.MaxRecoveryExceptions, "Exempt": 4096, "RecordRunningServers.Servers": fsm.MaxRunningBatch,
 		"DiskOwner.Problem": 1024, "LocateDisks.Problem": 1024, "RecordDisks.Disks": fsm.MaxInstanceDisks,
-		"DiskSelection.Projects": 1000, "DiskSelection.Property": 511,
+		"RecordUnselected.Instances": fsm.MaxUnselectedOfHost, "DiskSelection.Projects": 1000, "DiskSelection.Property": 511,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }

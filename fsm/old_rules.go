@@ -79,6 +79,7 @@ const (
 	blocksVolumes     rule = 7 // G26; see volume_divergence.go
 	asksAboutWriters  rule = 7 // see failover_writers.go; before, only [State.Screen] asks for consent
 	namesUnverified   rule = 7 // see [UnverifiedChanges]
+	keepsConnections  rule = 7 // an attachment stays current when its volume gains or loses its replica
 )
 
 // has reports whether a rule applies.

@@ -20,7 +20,7 @@ const (
 	maxExemptVolumes = 4096 // as many as [ReportGuard] can name
 )
 
-// Guard is the record of one compute host's guard. Mode, Hold, Exempt and Disks are its order.
+// Guard is the record of one compute host's guard. Mode, Hold, Exempt, Disks and StartsCompute are its order.
 type Guard struct {
 	Host      string `cbor:"1,keyasint,omitempty"` // as Nova names it in connectors
 	Site      string `cbor:"2,keyasint,omitempty"` // physical, as in [Node]
@@ -28,7 +28,7 @@ type Guard struct {
 
 	Mode    GuardMode `cbor:"4,keyasint,omitempty"`
 	Hold    bool      `cbor:"5,keyasint,omitempty"` // it resumes no guest, because the log may have lost a fence
-	Exempt  []string  `cbor:"6,keyasint,omitempty"` // volumes for which it stops no guest, sorted
+	Exempt  []string  `cbor:"6,keyasint,omitempty"` // volumes and [ExemptDisks] for which it stops no guest, sorted
 	Version uint64    `cbor:"7,keyasint,omitempty"` // log index of the order
 
 	// Confirmed says that the guard has carried out this order. Until then it may use FormerExempt.
@@ -45,6 +45,11 @@ type Guard struct {
 	Disks bool `cbor:"13,keyasint,omitempty" json:",omitempty" since:"6"`
 	// StopsDisks says that the guard has confirmed Disks. One of 0.5.0 confirms an order without that field.
 	StopsDisks bool `cbor:"14,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	// StartsCompute orders a fenced guard to start nova-compute again. See [StartCompute].
+	StartsCompute bool `cbor:"15,keyasint,omitempty" json:",omitempty" since:"7"`
+	// Unselected has the host's instances whose disks no cluster selects, sorted. See [RecordUnselected].
+	Unselected []string `cbor:"16,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 type guardTable struct {
@@ -165,6 +170,29 @@ func (c ReadmitGuard) apply(s *State, m Meta) error {
 	g.Mode = GuardEnforce
 	g.Hold = false
 	g.Running = nil
+	g.StartsCompute = false
+	s.putGuardOrder(&g, m)
+	return nil
+}
+
+// StartCompute orders the guard of a fenced host to start nova-compute, which the fence has stopped. The host
+// stays fenced, so the requests that have waited in its queue start no guest. It does nothing for any other host.
+type StartCompute struct {
+	Host string `cbor:"1,keyasint,omitempty"`
+}
+
+func (c StartCompute) apply(s *State, m Meta) error {
+	g, known := s.Guard(c.Host)
+	switch {
+	case !known:
+		return noGuard(c.Host)
+	case g.Mode != GuardFenced || g.StartsCompute:
+		return nil
+	}
+	if err := s.refuseEndOfFence(&g); err != nil { // Nova evacuates no host that sends heartbeats
+		return err
+	}
+	g.StartsCompute = true
 	s.putGuardOrder(&g, m)
 	return nil
 }

@@ -14,7 +14,7 @@ const (
 	GapNoGuard      GuardGap = "no-guard"
 	GapOtherSite    GuardGap = "other-site" // a fence must not stop the hosts that take over
 	GapNotEnforcing GuardGap = "not-enforcing"
-	GapExemptVolume GuardGap = "exempt-volume" // the guard does not know yet that a volume is replicated
+	GapExemptVolume GuardGap = "exempt-volume" // the guard does not know yet that a volume or a disk is replicated
 	GapIgnoresDisks GuardGap = "ignores-disks" // the guard has not confirmed [Guard.Disks]
 )
 
@@ -49,6 +49,9 @@ func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage
 		coverage.hasEnforcingGuard = coverage.hasEnforcingGuard || (g.Site == site && g.Enforcing)
 	}
 	failsOver := func(id string) bool {
+		if instance, isDisks := strings.CutPrefix(id, exemptDisksPrefix); isDisks {
+			return s.hasDisksIn(instance, clusters)
+		}
 		v, exists := s.volumes.Get(id)
 		return exists && v.replicated && slices.Contains(clusters, v.clusterName())
 	}
@@ -137,6 +140,7 @@ func (c GuardCoverage) AllStopped(stopped []string) bool {
 
 // ExemptVolumes returns, by host, the attached volumes for which a guard need not stop a guest. An
 // unreplicated volume at another site is not among them, because a run may evacuate its instance.
+// The lists also have the [ExemptDisks] of unselected instances.
 func (s *State) ExemptVolumes() map[string][]string {
 	type placement struct{ cluster, backendID, hostSite string }
 	staysWithHost := map[placement]bool{}
@@ -159,6 +163,7 @@ func (s *State) ExemptVolumes() map[string][]string {
 		}
 	}
 	for g := range s.Guards() {
+		exempt[g.Host] = s.appendExemptDisks(exempt[g.Host], &g)
 		slices.Sort(exempt[g.Host])
 	}
 	return exempt

@@ -46,8 +46,9 @@ func (c RevokeGuards) apply(s *State, m Meta) error {
 		return err
 	}
 	for _, writer := range coverage.Writers {
-		if g, _ := s.Guard(writer.Host); g.Mode != GuardFenced {
+		if g, _ := s.Guard(writer.Host); g.Mode != GuardFenced || g.StartsCompute {
 			g.Mode = GuardFenced
+			g.StartsCompute = false
 			s.putGuardOrder(&g, m)
 		}
 	}
@@ -60,6 +61,21 @@ func (s *State) hasWriterSinceFence(policy string) bool {
 	r, _ := s.Run(p.Run)
 	succeeded := r.anyFence(func(st Step) bool { return st.isGuardFence() && st.State == StepDone })
 	return succeeded && !s.GuardCoverageOf(&r).AllStopped(r.Fenced) //mutant:writer-after-the-fence
+}
+
+// HasFenceSucceeded reports whether the fence of a run has stopped a host's guests, and its guard has had no
+// other order since. Unlike a host that a hook has powered off, such a host cannot return unnoticed.
+func (s *State) HasFenceSucceeded(host string) bool {
+	g, _ := s.Guard(host)
+	if g.Mode != GuardFenced || g.StartsCompute {
+		return false
+	}
+	for r := range s.Runs(0) {
+		if r.Index > g.Version && slices.Contains(r.Fenced, host) {
+			return true
+		}
+	}
+	return false
 }
 
 // refuseEndOfFence keeps a host fenced while a run or a policy may rely on that.

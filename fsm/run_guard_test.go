@@ -64,6 +64,9 @@ func (l *log) fencesByGuards(format uint8) {
 			fsm.RecordRunningServers{Task: task, Servers: []fsm.RunningServer{{ID: "db", Host: "c1"}}})
 	}
 	l.do(fsm.EndStep{Task: task})
+	if format > 6 {
+		l.do(fsm.StartCompute{Host: "c1"}, fsm.RecordUnselected{Host: member, ComputeHost: "c1", Instances: []string{"web"}})
+	}
 	l.do(l.guardReport("c1"), fsm.ReadmitGuard{Host: "c1"}, fsm.RemoveGuard{Host: "c2", Force: true})
 }
 

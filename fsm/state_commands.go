@@ -218,6 +218,8 @@ var commands = [...]declaration{
 	195: bounded(aUser[RecordWriteAccess]).since(7),
 	196: bounded(theService[ReportComparedChanges]).since(7),
 	197: bounded(theService[ReportEqualSnapshots]).since(7),
+	198: bounded(aUser[StartCompute]).since(7),
+	199: bounded(theService[RecordUnselected]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

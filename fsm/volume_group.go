@@ -325,11 +325,15 @@ func (s *State) moveVolume(id, group string, m Meta) {
 	if v.GroupID != "" {
 		s.volumesOfGroup.Delete(childKey(v.GroupID, id))
 	}
+	oldSite, oldEpoch := s.reach(v)
 	v.GroupID = intern(group)
 	if group != "" {
 		s.volumesOfGroup.Set(childKey(group, id), struct{}{})
 	}
 	s.putVolume(v, m)
+	if s.has(keepsConnections) {
+		s.keepConnections(v, oldSite, oldEpoch)
+	}
 }
 
 // joinGroup rejects a new volume that its group cannot accept.

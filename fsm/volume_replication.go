@@ -39,8 +39,13 @@ func (c CorrectReplication) apply(s *State, m Meta) error {
 	}
 	s.putVolume(v, m)
 	s.restartVerification(v.ID, m)
+	s.keepConnections(v, oldSite, oldEpoch)
+	return nil
+}
 
-	// Only the connections of a replicated volume have an epoch. A current connection must stay current.
+// keepConnections follows a change of a volume's record that has moved no data. The epoch of a connection depends
+// on whether the volume is replicated, and with which group. A current connection must stay current.
+func (s *State) keepConnections(v *Volume, oldSite string, oldEpoch uint64) {
 	_, newEpoch := s.reach(v)
 	for _, a := range s.Attachments(v.ID) {
 		if a.Site == oldSite && a.SiteEpoch == oldEpoch {
@@ -51,7 +56,6 @@ func (c CorrectReplication) apply(s *State, m Meta) error {
 		}
 		s.putAttachment(&a)
 	}
-	return nil
 }
 
 func (c CorrectReplication) check(s *State, v *Volume) error {

@@ -79,6 +79,7 @@ func (s *State) retype(v *Volume, name string) {
 func endRetype(e *ending) {
 	if e.why == nil {
 		wasReplicated := e.v.Replicated
+		oldSite, oldEpoch := e.reach(e.v)
 		e.retype(e.v, e.op.VolumeType)
 		if !e.v.Replicated {
 			e.skipFailoverMessages(e.v, e.m.At)
@@ -86,6 +87,9 @@ func endRetype(e *ending) {
 		}
 		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
 		e.storedHere()
+		if e.has(keepsConnections) {
+			e.keepConnections(e.v, oldSite, oldEpoch)
+		}
 		if !wasReplicated {
 			e.noteFirstCopy(e.v, e.m)
 		} else if !e.v.Replicated {
