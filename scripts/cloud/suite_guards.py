@@ -98,6 +98,9 @@ class GuardedStory(Story):
         forecast.expect_problems()
         self.local = Instance(self.cloud, "local", Kind((LOCAL_ROOT,)))
         self.local.await_status("ACTIVE")
+        if self.in_pool:
+            until("the guard to spare the unselected instance",
+                  lambda: self.local.id in self.cloud.hosts.run(HOME_HOST, "cat /var/lib/lockstep-guard/commitment.json"))
         Gateway(self.cloud).prefer(HOME)
 
         self.cloud.hosts.set_link(HOME_HOST, "down")
@@ -118,10 +121,7 @@ class GuardedStory(Story):
         self.cloud.hosts.set_link(HOME_HOST, "up")
         until("the guard to confirm its fence", lambda: self.guards()[HOME_HOST]["confirmed"])
         expect(self.guarded_processes() == {GONE}, f"the old guests are {self.guarded_processes()}")
-        if self.in_pool:  # the guard cannot tell which disks in Nova's pool are replicated
-            expect(self.process_state(self.local) == GONE, "the guest with an unselected disk in Nova's pool is still there")
-        else:
-            expect(self.process_state(self.local) not in (STOPPED, GONE), "the guest without volumes does not run")
+        expect(self.process_state(self.local) not in (STOPPED, GONE), "the guest that does not fail over does not run")
         expect(not self.cloud.hosts.run(HOME_HOST, "pgrep -f '[n]ova.cmd.compute' || :"), "on_fence has not stopped nova-compute")
         say("ok   the fenced host has destroyed the old guests that can write to replicated data")
 

@@ -4,11 +4,12 @@
 // name. So a replica alone proves nothing. Each replicated disk carries a label, which names its generation
 // (see [servers.DiskGeneration]) and all disks of its instance. The label reaches the replica after the data.
 //
-//	label.go     when the disks at a site are complete and current
-//	tracker.go   finds the instances that have changed
-//	instance.go  brings the storage and the log up to date for one instance
-//	flatten.go   copies what disks share with their images, at a limited rate
-//	gate.go      checks the labels before the recovery starts an instance at another site
+//	label.go       when the disks at a site are complete and current
+//	tracker.go     finds the instances that have changed
+//	instance.go    brings the storage and the log up to date for one instance
+//	flatten.go     copies what disks share with their images, at a limited rate
+//	unselected.go  tells the guards which instances they may spare
+//	gate.go        checks the labels before the recovery starts an instance at another site
 //
 // docs/design/disks.md has the argument.
 package disks

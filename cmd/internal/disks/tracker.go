@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,7 +109,7 @@ func (t *Tracker) runRound(ctx context.Context) error {
 	}
 	err := r.trackAll(ctx, r.dueInstances())
 	t.flattener.beginNext(ctx, t.Log.Applied(), &cl, r.storage)
-	return err
+	return cmp.Or(err, r.recordUnselected(ctx))
 }
 
 // read lists the hosts, the instances and the disks.

@@ -108,7 +108,9 @@ func (v *Voter) Answer(body []byte) ([]byte, error) {
 	version := lease.Version{Lineage: answer.State.Lineage, Index: g.Version}
 	lacksDisks := g.Disks && !request.Disks // the guard may have stored this order before its upgrade
 	if known && (version.After(request.Obeyed) || lacksDisks) {
-		answer.Order = &lease.Order{Version: version, Mode: lease.Mode(g.Mode), Hold: g.Hold, Exempt: g.Exempt, Disks: g.Disks}
+		answer.Order = &lease.Order{
+			Version: version, Mode: lease.Mode(g.Mode), Hold: g.Hold, Exempt: g.Exempt, Disks: g.Disks, StartsCompute: g.StartsCompute,
+		}
 	}
 	return json.Marshal(answer)
 }

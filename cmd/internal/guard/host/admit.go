@@ -27,7 +27,7 @@ func (m Machine) Admit(guest Guest) error {
 		m.Volatile.Load(permitFile, &allowed),
 		m.Volatile.Load(overrideFile, &overridden),
 	)
-	guarded := hasGuardedVolume(guest.Volumes, stored.Order)
+	guarded := hasGuardedVolume(guest.ID, guest.Volumes, stored.Order)
 	switch {
 	case guest.ID == ProbeID:
 		return m.answerProbe(stored)

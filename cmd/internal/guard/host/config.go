@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +33,8 @@ type Config struct {
 	Watchdog   string   `yaml:"watchdog"` // no default, because opening a device arms it
 	Libvirt    string   `yaml:"libvirt"`
 	Hook       string   `yaml:"hook"`
-	OnFence    []string `yaml:"on_fence"` // a program and its arguments
+	OnFence    []string `yaml:"on_fence"`   // a program and its arguments
+	OnReadmit  []string `yaml:"on_readmit"` // likewise; see [Config.StartCommand]
 	StateDir   string   `yaml:"state_dir"`
 	RunDir     string   `yaml:"run_dir"`
 
@@ -104,7 +107,7 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Check returns an error if the file was invalid, or if the watchdog or the program of on_fence is missing.
+// Check returns an error if the file was invalid, or if the watchdog or a program for nova-compute is missing.
 // It opens neither. A guard starts without this check, because a failed restart would reset its host.
 func (c Config) Check() error {
 	if c.fileErr != nil {
@@ -115,10 +118,36 @@ func (c Config) Check() error {
 			return fmt.Errorf("watchdog: %w: correct the path, or load the device's driver", err)
 		}
 	}
-	if len(c.OnFence) > 0 {
-		if _, err := exec.LookPath(c.OnFence[0]); err != nil {
-			return fmt.Errorf("on_fence: %w: give the program and each argument as separate items", err)
-		}
+	return cmp.Or(checkProgram("on_fence", c.OnFence), checkProgram("on_readmit", c.OnReadmit))
+}
+
+func checkProgram(key string, command []string) error {
+	if len(command) == 0 {
+		return nil
+	}
+	if _, err := exec.LookPath(command[0]); err != nil {
+		return fmt.Errorf("%s: %w: give the program and each argument as separate items", key, err)
+	}
+	return nil
+}
+
+// StartCommand returns the command that undoes on_fence, or nil. Without on_readmit, it derives that from an
+// on_fence that stops units or containers.
+func (c Config) StartCommand() []string {
+	if len(c.OnReadmit) > 0 || len(c.OnFence) < 2 {
+		return c.OnReadmit
+	}
+	program := c.OnFence[0]
+	arguments := slices.DeleteFunc(slices.Clone(c.OnFence[1:]), func(word string) bool { return word == "--no-block" })
+	hasOtherOptions := slices.ContainsFunc(arguments, func(word string) bool { return strings.HasPrefix(word, "-") })
+	if hasOtherOptions || len(arguments) < 2 || (arguments[0] != "stop" && arguments[0] != "kill") {
+		return nil
+	}
+	switch filepath.Base(program) {
+	case "systemctl": // the unit may still be stopping
+		return append([]string{program, "start", "--no-block"}, arguments[1:]...)
+	case "docker", "podman":
+		return append([]string{program, "start"}, arguments[1:]...)
 	}
 	return nil
 }
@@ -148,7 +177,7 @@ func (c Config) Machine(logger hclog.Logger) (Machine, error) {
 	m := Machine{
 		Clock:      bootTime,
 		Processes:  qemu.NewTable("/proc"),
-		Hypervisor: libvirt{uri: c.Libvirt, hook: c.Hook, onFence: c.OnFence},
+		Hypervisor: libvirt{uri: c.Libvirt, hook: c.Hook, onFence: c.OnFence, onReadmit: c.StartCommand()},
 		Watchdog:   &watchdogDevice{path: c.Watchdog},
 		Durable:    directory(c.StateDir),
 		Volatile:   directory(thisBoot),

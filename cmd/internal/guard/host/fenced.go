@@ -17,9 +17,15 @@ const (
 	exitTimeout = 10 * time.Second
 )
 
-// retirement is the progress of on_fence.
+// retirement is the progress of on_fence and on_readmit.
 type retirement struct {
-	done    lease.Version // the fence for which it has succeeded since the boot
+	done lease.Version // the fence for which on_fence has succeeded since the boot; zero again after on_readmit
+
+	stop, start attempts
+}
+
+// attempts spaces the repetitions of a command that fails.
+type attempts struct {
 	retryAt time.Duration
 	err     error
 }
@@ -28,7 +34,7 @@ type retirement struct {
 func (g *Guard) destroyGuests(ctx context.Context, s status) (gone bool, err error) {
 	// nova-compute should end before the guests do, or it marks their instances as stopped.
 	errStop := g.stopGuests(ctx, s)
-	errRetire := g.retire(ctx, s.order.Version)
+	errRetire := g.controlCompute(ctx, s.order)
 	errKill := g.kill(g.guestsThat(func(v *guest) bool { return v.isGuarded(s.order) }), "host fenced, guest destroyed")
 	errResume := g.resumeUnguarded(ctx, s)
 
@@ -37,23 +43,50 @@ func (g *Guard) destroyGuests(ctx context.Context, s status) (gone bool, err err
 	return gone, cmp.Or(errStop, errKill, g.undescribedError(s.order), g.survivorError(), errRetire, errResume)
 }
 
+// controlCompute stops or starts nova-compute on a fenced host.
+func (g *Guard) controlCompute(ctx context.Context, o lease.Order) error {
+	if o.StartsCompute {
+		return g.reinstate(ctx)
+	}
+	return g.retire(ctx, o.Version)
+}
+
 // retire runs on_fence until it has succeeded once. After that, an operator may start nova-compute again.
 func (g *Guard) retire(ctx context.Context, fence lease.Version) error {
-	r := &g.retirement
-	if r.done == fence {
+	if g.retirement.done == fence {
 		return nil
 	}
-	if g.machine.Clock() < r.retryAt {
-		return r.err
+	if err := g.attempt(ctx, &g.retirement.stop, g.machine.Hypervisor.Retire); err != nil {
+		return fmt.Errorf("on_fence has failed, and is repeated: %w: correct it, or stop nova-compute yourself", err)
+	}
+	return g.recordRetirement(fence)
+}
+
+// reinstate runs on_readmit until it has succeeded once. It starts only a nova-compute that on_fence has stopped.
+func (g *Guard) reinstate(ctx context.Context) error {
+	if g.retirement.done == (lease.Version{}) {
+		return nil
+	}
+	if err := g.attempt(ctx, &g.retirement.start, g.machine.Hypervisor.Reinstate); err != nil {
+		return fmt.Errorf("on_readmit has failed, and is repeated: %w: correct it, and restart the guard", err)
+	}
+	return g.recordRetirement(lease.Version{})
+}
+
+// attempt runs a command, or returns its last error if that is recent.
+func (g *Guard) attempt(ctx context.Context, last *attempts, command func(context.Context) error) error {
+	if g.machine.Clock() < last.retryAt {
+		return last.err
 	}
 	ctx, cancel := context.WithTimeout(ctx, retireTimeout)
 	defer cancel()
-	if err := g.machine.Hypervisor.Retire(ctx); err != nil {
-		r.retryAt = g.machine.Clock() + retireRetry
-		r.err = fmt.Errorf("on_fence has failed, and is repeated: %w: correct it, or stop nova-compute yourself", err)
-		return r.err
-	}
-	*r = retirement{done: fence}
+	err := command(ctx)
+	*last = attempts{retryAt: g.machine.Clock() + retireRetry, err: err}
+	return err
+}
+
+func (g *Guard) recordRetirement(fence lease.Version) error {
+	g.retirement = retirement{done: fence}
 	return g.machine.Volatile.Save(retiredFile, fence)
 }
 

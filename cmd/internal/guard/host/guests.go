@@ -35,17 +35,18 @@ type guest struct {
 
 func (v *guest) id() string { return v.process.Guest }
 
-// hasGuardedVolume reports whether one of some volumes may be replicated. An unknown volume may be.
-func hasGuardedVolume(volumes []string, o lease.Order) bool {
+// hasGuardedVolume reports whether one of a guest's volumes may be replicated. An unknown volume may be.
+func hasGuardedVolume(guest string, volumes []string, o lease.Order) bool {
+	guardsDisks := o.Disks && !slices.Contains(o.Exempt, lease.ExemptDisks(guest))
 	return slices.ContainsFunc(volumes, func(id string) bool {
 		if id == lease.NovaDisks {
-			return o.Disks //mutant:guard-spares-replicated-disks
+			return guardsDisks //mutant:guard-spares-replicated-disks
 		}
 		return !slices.Contains(o.Exempt, id) //mutant:guard-stops-exempt-guests
 	})
 }
 
-func (v *guest) isGuarded(o lease.Order) bool { return hasGuardedVolume(v.volumes, o) }
+func (v *guest) isGuarded(o lease.Order) bool { return hasGuardedVolume(v.id(), v.volumes, o) }
 
 // mustStop includes a guest that libvirt has not described, because it may have gained a volume.
 func (v *guest) mustStop(o lease.Order) bool {

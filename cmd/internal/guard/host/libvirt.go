@@ -48,6 +48,8 @@ type Hypervisor interface {
 	Resume(ctx context.Context, ids []string) error
 	// Retire takes a fenced host out of service, because Nova evacuates no host that sends heartbeats.
 	Retire(ctx context.Context) error
+	// Reinstate undoes Retire.
+	Reinstate(ctx context.Context) error
 }
 
 // Guest is a virtual machine, as libvirt describes it. One that sleeps is neither running nor paused.
@@ -61,8 +63,8 @@ type Guest struct {
 
 // libvirt controls guests through virsh.
 type libvirt struct {
-	uri, hook string
-	onFence   []string
+	uri, hook          string
+	onFence, onReadmit []string
 }
 
 func (l libvirt) CheckHook() error {
@@ -106,11 +108,15 @@ func (l libvirt) Resume(ctx context.Context, ids []string) error {
 	return err
 }
 
-func (l libvirt) Retire(ctx context.Context) error {
-	if len(l.onFence) == 0 {
+func (l libvirt) Retire(ctx context.Context) error { return runIfSet(ctx, l.onFence) }
+
+func (l libvirt) Reinstate(ctx context.Context) error { return runIfSet(ctx, l.onReadmit) }
+
+func runIfSet(ctx context.Context, command []string) error {
+	if len(command) == 0 {
 		return nil
 	}
-	_, _, err := runCommand(ctx, "", l.onFence)
+	_, _, err := runCommand(ctx, "", command)
 	return err
 }
 

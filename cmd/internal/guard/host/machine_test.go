@@ -75,13 +75,14 @@ type machine struct {
 	noWatchdog, noHook, hookUncalled bool
 	libvirtDown, libvirtHangs        bool
 	scanFails, processesHidden       bool
-	retireFailures                   int
+	retireFailures, startFailures    int
 
 	guests      []*vm
 	starting    []string // guests that the hook has admitted, and that have no process yet
 	lastProcess uint64
 
 	stops, kills, resets int
+	computeStarts        int
 	retiredWith          []int // how many guests had not been killed at each successful on_fence
 }
 
@@ -337,5 +338,14 @@ func (m *machine) Retire(context.Context) error {
 	}
 	alive := slices.DeleteFunc(slices.Clone(m.guests), func(v *vm) bool { return v.endsAt != 0 })
 	m.retiredWith = append(m.retiredWith, len(alive))
+	return nil
+}
+
+func (m *machine) Reinstate(context.Context) error {
+	if m.startFailures > 0 {
+		m.startFailures--
+		return errBroken
+	}
+	m.computeStarts++
 	return nil
 }

@@ -80,7 +80,11 @@ func (g *Guard) handleGuests(ctx context.Context, s status) (obeyed bool, err er
 			return true, errRehearsal
 		}
 		errResume := g.resumeGuests(ctx)
-		return true, cmp.Or(errResume, errRehearsal)
+		var errStart error
+		if s.hasLease(g.machine.Clock() + retireTimeout) { // on_readmit must not delay the stop of guests
+			errStart = g.reinstate(ctx)
+		}
+		return true, cmp.Or(errResume, errRehearsal, errStart)
 	}
 
 	errRehearsal := g.endRehearsal(errNoMajority)

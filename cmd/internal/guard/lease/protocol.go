@@ -50,9 +50,16 @@ type Order struct {
 	Version Version  `json:"version"`
 	Mode    Mode     `json:"mode"`
 	Hold    bool     `json:"hold,omitempty"`   // resume no guest, because the log may have forgotten a fence
-	Exempt  []string `json:"exempt,omitempty"` // IDs of the volumes for which no guest is stopped
+	Exempt  []string `json:"exempt,omitempty"` // IDs of the volumes, and [ExemptDisks], for which no guest is stopped
 	Disks   bool     `json:"disks,omitempty"`  // also stop the guests that have [NovaDisks]; guards of 0.5.0 ignore it
+
+	// StartsCompute lets nova-compute run again on a host that stays fenced. Guards of 0.6.0 ignore it.
+	StartsCompute bool `json:"starts_compute,omitempty"`
 }
+
+// ExemptDisks returns what stands for the [NovaDisks] of one guest in [Order.Exempt]. It is no valid ID, so
+// guards of 0.6.0 stop that guest all the same.
+func ExemptDisks(guest string) string { return "disks:" + guest }
 
 // Report is what a guard says about itself.
 type Report struct {
