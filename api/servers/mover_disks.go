@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -49,7 +50,7 @@ func (w *stepWorker) diskMoveOf(t *trackedServer, action Action) (move DiskMove,
 	if action != Confirm && !action.choosesHost() {
 		return move, false
 	}
-	move = DiskMove{Cluster: w.Cluster, Server: t.ID, Action: action, Consent: t.diskConsent}
+	move = DiskMove{Cluster: cmp.Or(t.poolCluster, w.Cluster), Server: t.ID, Action: action, Consent: t.diskConsent}
 	records := w.state.DisksOf(t.ID)
 	if len(records) > 0 {
 		move.Cluster = clusterOf(&records[0])
@@ -63,8 +64,9 @@ func (w *stepWorker) diskMoveOf(t *trackedServer, action Action) (move DiskMove,
 		return move, isReplicated && !activeHosts[t.Host]
 	}
 
-	// Even without a record, the pool may have a replica, as after the restore of an older state backup.
-	mayHaveReplica := len(records) > 0 || (cl.Disks != nil && t.changesPool)
+	// Even without a record, the pool may have disks: those that an evacuation has left, or a replica after the
+	// restore of an older state backup.
+	mayHaveDisks := len(records) > 0 || t.poolCluster != "" || (cl.Disks != nil && t.changesPool)
 	arrives := activeHosts[t.destination.Host] && !activeHosts[t.server.Host]
-	return move, mayHaveReplica && (arrives || t.disksSwitched)
+	return move, mayHaveDisks && (arrives || t.disksSwitched)
 }

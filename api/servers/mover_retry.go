@@ -99,8 +99,8 @@ func (w *stepWorker) isTransient(blocker Note, c *candidate) bool {
 		return true
 	case codeUnplaced:
 		return time.Since(w.began) < placementGrace
-	case "host_alive": // see [hostTracker.wasDeliveredLate]
-		return w.hosts.beats[c.Host].count < 2
+	case "host_alive": // see [hostTracker.wasDeliveredLate] and [planner.forgetEndedHeartbeats]
+		return w.hosts.beats[c.Host].count < 2 || w.isFenced(c.Host)
 	case "host_down", "local_disk":
 		survivedFailover := c.route.targetHosts[c.Host] || c.Host != c.record.Host
 		return w.hostDown(c.Host) && (survivedFailover || w.hosts.inOutage())

@@ -45,6 +45,9 @@ type trackedServer struct {
 	changesPool   bool
 	disksSwitched bool
 	diskConsent   DiskConsent
+	poolCluster   string // see [planner.poolCluster]
+
+	givesUpReplicas bool // some plan has replaced its replicated disks by blank ones
 
 	transitSince time.Time // of the first [ErrChangesInTransit]
 
@@ -80,6 +83,8 @@ func (t *trackedServer) applyVerdict(c *candidate) {
 	t.changesPool = c.changesPool
 	t.disksSwitched = c.replicas.switched
 	t.diskConsent = c.diskConsent()
+	t.poolCluster = c.poolCluster
+	t.givesUpReplicas = t.givesUpReplicas || (c.replicas.switched && hasNote(c.Losses, codeRebuilt))
 }
 
 // observe stores Nova's view of the server. A change restarts the progress timeout.
@@ -117,7 +122,8 @@ func (t *trackedServer) evacuationIntended() bool { return t.Mark != "" }
 func (t *trackedServer) migrationRefused() bool {
 	migrationTried := t.lastAction() == Migrate && t.tries[Migrate] > 0
 	unmoved := t.server.State == Active || t.server.State == Stopped
-	return t.destination.Host != "" && migrationTried && unmoved
+	prefersShelving := t.Running && !t.localDisk && !t.disksSwitched // see [planner.avoidsShelving]
+	return (t.destination.Host != "" || prefersShelving) && migrationTried && unmoved
 }
 
 // migrationFailed reports whether this attempt's migration has left the server in error.

@@ -102,6 +102,7 @@ func (w *stepWorker) reconnectedTransitions() []transition {
 		{Stopped, neverStartedOnItsHost, perform(Start)},
 		{Stopped, always, perform(verify)},
 		{Offloaded, always, blockAfterFailedUnshelve},
+		{SoftDeleted, always, finishAs(fsm.ServerCurrent)},
 	}
 }
 

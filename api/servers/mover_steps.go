@@ -96,6 +96,9 @@ func (w *stepWorker) moveAll(ctx context.Context) error {
 	if err := w.retryAfterDrillCleanup(ctx); err != nil {
 		return err
 	}
+	if err := w.removeSpentConsents(ctx); err != nil {
+		return err
+	}
 
 	// Mistyped names are reported last, so that they delay no server. Only the operator's names are
 	// checked, because a fence may also name machines that are not compute hosts.
@@ -174,6 +177,7 @@ func (w *stepWorker) awaitsHeartbeat(host string) bool {
 // forceDownLostHosts lets Nova evacuate the lost hosts that have missed a heartbeat, and keeps its scheduler
 // from them. Nova itself would wait a minute.
 func (w *stepWorker) forceDownLostHosts(ctx context.Context) error {
+	w.forgetEndedHeartbeats()
 	for _, name := range w.lostHostSet.sorted() {
 		if host := w.hosts.byName[name]; host.Up && w.hosts.missed[name] && !w.hosts.alive[name] {
 			if err := w.Compute.ForceDown(ctx, host); err != nil {

@@ -63,7 +63,8 @@ type planner struct {
 
 	attachmentsByServer map[string][]fsm.Attachment // as they were when the plan was built
 
-	diskGenerations *sync.Map // by server: the id of its [DiskGeneration], if Nova was asked
+	quotaRisks      map[string]quotaRisk // by server
+	diskGenerations *sync.Map            // by server: the id of its [DiskGeneration], if Nova was asked
 }
 
 // recordSource returns the server records that runs have written for a cluster.
@@ -94,6 +95,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	// Assess each server by itself.
 	var candidates []*candidate
 	p.deleted = nil
+	p.quotaRisks = nil
 	for _, s := range found {
 		if s.State != Deleted {
 			candidates = append(candidates, p.assessServer(s, records[s.ID]))
@@ -101,6 +103,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 			p.deleted = append(p.deleted, s)
 		}
 	}
+	p.checkQuotas(ctx, candidates)
 	plan.Others = p.otherConsumers()
 
 	// The servers of all clusters compete for the same capacity.

@@ -97,6 +97,9 @@ func (p *planner) hostBlockers(c *candidate) []Note {
 }
 
 func (p *planner) hostAliveBlocker(host string) Note {
+	if p.isFenced(host) {
+		return stoppingHostBlocker(host)
+	}
 	alternative := "omit it from --lost-host"
 	if p.HostsOff {
 		alternative = "name only the dead hosts, with --lost-host"
@@ -130,14 +133,14 @@ func (p *planner) localDiskBlocker(s *Server) Note {
 		if p.novaDisks() == DisksInSitePool {
 			remedy = "replicate its disks with `lockstep instances protect`"
 		}
-		return Note{"local_disk", "the instance's local disk would be lost with its host: " + remedy + ", or " + markDisposable(s)}
+		return Note{"local_disk", "the instance's local disk would be lost with its host: " + remedy + ", or " + markDisposable(s, disposable)}
 	}
 	return Note{"local_disk", "an evacuation would erase the instance's local disk: bring its host back, " +
-		"or " + markDisposable(s)}
+		"or " + markDisposable(s, acceptBlank)}
 }
 
-func markDisposable(s *Server) string {
-	return "accept the loss with `openstack server set --property " + localDiskKey + "=" + disposable + " " + s.ID + "`" +
+func markDisposable(s *Server, value string) string {
+	return "accept the loss with `openstack server set --property " + localDiskKey + "=" + value + " " + s.ID + "`" +
 		" (the value " + deleteInstance + " only releases the volumes, by deleting the instance)"
 }
 

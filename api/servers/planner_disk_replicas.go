@@ -126,7 +126,7 @@ func (c *candidate) diskConsent() DiskConsent {
 	switch value := c.server.Metadata[localDiskKey]; {
 	case c.method == Migrate: // the host works, so nothing needs to be lost
 		return NeedsCurrentDisks
-	case c.method == Shelve, value == disposable, !c.hasLocalDisk(c.server):
+	case c.method == Shelve, c.server.acceptsBlankDisks(), !c.hasLocalDisk(c.server):
 		return AcceptsBlankDisks
 	case value == acceptOutdated:
 		return AcceptsOutdatedDisks
@@ -165,7 +165,7 @@ func diskRemedy(s *Server, problem *DiskError) string {
 		return problem.Remedy
 	}
 	remedy := "bring its site back and fail back, or accept blank disks with " +
-		"`openstack server set --property " + localDiskKey + "=" + disposable + " " + s.ID + "`"
+		"`openstack server set --property " + localDiskKey + "=" + acceptBlank + " " + s.ID + "`"
 	if problem.Outdated {
 		remedy += " (the value " + acceptOutdated + " starts it on its earlier disks instead, but only if the new site still has them all)"
 	}

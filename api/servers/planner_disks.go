@@ -40,7 +40,7 @@ const (
 
 // needsLocalDisk reports whether the server has a local disk that must not be lost, and that only its host can reach.
 func (c *candidate) needsLocalDisk() bool {
-	return c.hasLocalDisk(c.server) && !c.replicas.switched && c.server.Metadata[localDiskKey] != disposable
+	return c.hasLocalDisk(c.server) && !c.replicas.switched && !c.server.acceptsBlankDisks()
 }
 
 // canShelve reports whether the server keeps its data when it is shelved. Nova would delete its replicated

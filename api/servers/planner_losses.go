@@ -33,11 +33,11 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	if c.method == Shelve && c.localRoot {
 		all = append(all, Note{"image", "the root disk is copied through Glance"})
 	}
-	return slices.Concat(all, repairLosses(c), p.zoneChangeLosses(c), p.serverWarnings(c))
+	return slices.Concat(all, repairLosses(c), p.oldDisksLoss(c), p.zoneChangeLosses(c), p.serverWarnings(c))
 }
 
 func rebuiltLoss() Note {
-	return Note{"rebuilt", "the local disks are marked as disposable, and their data is lost: " +
+	return Note{codeRebuilt, "the local disks are marked as disposable, and their data is lost: " +
 		"a local root disk is rebuilt from its image"}
 }
 

@@ -2,6 +2,8 @@ package servers
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -34,10 +36,11 @@ type DiskLocator interface {
 	NovaDisks() NovaDisks
 }
 
-// The codes of the blockers that protect Nova's disks.
+// The codes of the notes about Nova's disks.
 const (
 	codeEphemeralDisk = "ephemeral_disk"
 	codeOldDisks      = "old_disks"
+	codeRebuilt       = "rebuilt"
 )
 
 func (p *planner) novaDisks() NovaDisks {
@@ -77,15 +80,39 @@ func (p *planner) novaDiskBlockers(c *candidate) []Note {
 	if c.method == Shelve && stillHasDisks && !c.server.canShelve() && c.needsLocalDisk() { //mutant:ephemeral-disk-changes-pool
 		blockers = append(blockers, p.ephemeralDiskBlocker(c))
 	}
-	if !c.route.targetHosts[c.originHost()] && p.mayHaveOldDisks(c) { //mutant:old-disk-returns
+	if c.poolCluster == "" && p.mayHaveOldDisks(c) { //mutant:old-disk-returns
 		blockers = append(blockers, p.oldDisksBlocker(c))
 	}
 	return blockers
 }
 
+// poolCluster returns the cluster whose driver has Nova's pool at the server's destination, or "". The [DiskGate]
+// then quarantines any old disks. That is safe because the server is shelved or consents to blank disks, so Nova
+// must find none.
+func (p *planner) poolCluster(c *candidate) string {
+	if !c.changesPool {
+		return ""
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(p.routes)) {
+		abilities, _ := p.state.Abilities(cluster)
+		if abilities.Disks && p.routes[cluster].targetHosts.intersects(c.route.targetHosts) {
+			return cluster
+		}
+	}
+	return ""
+}
+
+// oldDisksLoss announces that quarantine.
+func (p *planner) oldDisksLoss(c *candidate) []Note {
+	if c.poolCluster == "" || c.replicas.switched || !p.mayHaveOldDisks(c) {
+		return nil
+	}
+	return []Note{{codeOldDisks, "the disks that the instance has left at " + c.route.to + " are quarantined"}}
+}
+
 // mayHaveOldDisks reports whether an earlier run may have left disks of the server at the target.
 func (p *planner) mayHaveOldDisks(c *candidate) bool {
-	if p.OldDisksRemoved {
+	if p.OldDisksRemoved || c.route.targetHosts[c.originHost()] {
 		return false
 	}
 	for run := range p.state.Runs(0) {
@@ -113,7 +140,7 @@ func (p *planner) ephemeralDiskBlocker(c *candidate) Note {
 }
 
 func (p *planner) oldDisksBlocker(c *candidate) Note {
-	remedy := "remove them (docs/nova-disks.md), and give --old-disks-removed"
+	remedy := "set nova_pool in the backend's options, or remove them (docs/nova-disks.md) and give --old-disks-removed"
 	if p.novaDisks() == DisksUnknown {
 		remedy = "if Nova's disks are files, set openstack.nova_disks on every node; otherwise " + remedy
 	}

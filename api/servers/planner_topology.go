@@ -103,6 +103,7 @@ func (p *planner) collectLostHosts() {
 	for _, name := range p.LostHosts {
 		p.lostHostSet[name] = true
 	}
+	p.addFencedHosts()
 }
 
 // assumesSiteLost reports whether a dry run treats the site's hosts as lost, although no operator said so.

@@ -30,12 +30,13 @@ type candidate struct {
 	server      *Server
 	record      fsm.RunServer // zero unless a run has listed it
 	method      Action
-	arrived     bool // see [planner.hasArrived]
-	peerOnly    bool // it uses only other clusters of the question
-	isBystander bool // see planner_bystanders.go
-	anyZone     bool // its own zone has no suitable host; only if the sites share their hosts
-	changesZone bool // it goes to another zone
-	changesPool bool // see [planner.mayChangePool]
+	arrived     bool   // see [planner.hasArrived]
+	peerOnly    bool   // it uses only other clusters of the question
+	isBystander bool   // see planner_bystanders.go
+	anyZone     bool   // its own zone has no suitable host; only if the sites share their hosts
+	changesZone bool   // it goes to another zone
+	changesPool bool   // see [planner.mayChangePool]
+	poolCluster string // see [planner.poolCluster]
 }
 
 // hostLost reports whether a host is declared to be powered off, see collectLostHosts.
@@ -78,6 +79,9 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	case len(c.Obstacles) > 0:
 	case p.mustFinishDeletion(s):
 		p.planOwnersDeletion(c)
+	case s.State == SoftDeleted:
+		c.Outlook = Current
+		c.Losses = []Note{softDeletedWarning(p.Cluster)}
 	case !touched && s.State == Offloaded && !p.isUnshelvingOnLostHost(s):
 		c.Outlook = Current
 		c.Losses = p.shelvedWarning(c)
@@ -94,6 +98,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	default:
 		c.method = p.chooseMethod(c)
 		c.changesPool = p.mayChangePool(c)
+		c.poolCluster = p.poolCluster(c)
 		c.Obstacles = slices.Concat(
 			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c), p.replicaBlockers(c),
 			p.bystanderBlockers(c),
@@ -126,6 +131,7 @@ func (p *planner) completeVerdict(c *candidate) {
 	}
 	if len(c.Obstacles) == 0 && p.ledger != nil && !p.isReconnected(c) && !c.staysOnItsHost() {
 		p.chooseDestination(c)
+		p.noteQuota(c)
 	}
 	if len(c.Obstacles) > 0 {
 		c.Outlook = Blocked
@@ -164,6 +170,8 @@ func (p *planner) chooseMethod(c *candidate) Action {
 	case p.mayChangePool(c): //mutant:migration-changes-pool
 		return Shelve
 	case c.hasLocalDisk(s) || !c.Running: // shelving drops ephemeral disks, and unshelving boots
+		return Migrate
+	case p.avoidsShelving(c):
 		return Migrate
 	}
 	return Shelve

@@ -3,6 +3,7 @@ package servers
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // DownHosts returns the sorted names of the hosts that are down unexpectedly. A host that is disabled
@@ -20,6 +21,11 @@ func DownHosts(hosts []Host) []string {
 
 // DownHosts is like the function [DownHosts], for the hosts of the survey.
 func (v *Survey) DownHosts() []string { return DownHosts(slices.Collect(maps.Values(v.hosts.byName))) }
+
+// Hosts returns all compute hosts, sorted by name.
+func (v *Survey) Hosts() []Host {
+	return slices.SortedFunc(maps.Values(v.hosts.byName), func(a, b Host) int { return strings.Compare(a.Name, b.Name) })
+}
 
 // IsHostDown reports whether Nova calls a host down, for any reason.
 func (v *Survey) IsHostDown(name string) bool {

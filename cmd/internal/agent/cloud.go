@@ -55,6 +55,7 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 	services := openstack.Cloud{
 		Session: keystone.Session, Region: o.Region, Interface: o.Interface, Placement: endpoint(o.Placement),
 		Transport: transport, Glance: endpoint(o.Glance), Neutron: endpoint(o.Neutron), NovaDisks: servers.NovaDisks(o.NovaDisks),
+		Deployment:  cfg.Deployment,
 		ImageStores: o.ImageStores,
 	}
 	c.barbican = openstack.NewBarbican(services, endpoint(o.Barbican))

@@ -66,6 +66,9 @@ func (n *Nova) unshelve(ctx context.Context, server string, to servers.Destinati
 
 func (n *Nova) act(ctx context.Context, server string, action servers.Action, version string, fields map[string]any) error {
 	err := n.service.ask(ctx, serverAction(server, action, version, fields), nil)
+	if action == servers.Unshelve && isOverQuota(err) {
+		return fmt.Errorf("%w: %w: %s", servers.ErrRefused, err, servers.QuotaRemedy)
+	}
 	if status := Status(err); status >= http.StatusInternalServerError && status != http.StatusGatewayTimeout {
 		return fmt.Errorf("%w: %w", servers.ErrUnavailable, err)
 	}

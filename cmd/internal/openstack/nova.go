@@ -37,16 +37,25 @@ func NewNova(cloud Cloud, endpoint string) *Nova {
 // NovaDisks implements [servers.DiskLocator].
 func (n *Nova) NovaDisks() servers.NovaDisks { return n.service.NovaDisks }
 
-// Attachment returns the id of the attachment by which a server uses a volume, or "" if Nova itself
-// denies that it does. It asks in the name of the token's user.
+// Attachment returns the id of the attachment by which a server uses a volume, or "" if the Nova of
+// each region itself denies that it does. It asks in the name of the token's user.
 func (n *Nova) Attachment(ctx context.Context, token, server, volume string) (string, error) {
+	ask := func(nova *service) (string, error) { return attachmentAt(ctx, nova, token, server, volume) }
+	id, err := ask(&n.service)
+	if id != "" || err != nil {
+		return id, err
+	}
+	return n.askOtherRegions(ctx, ask)
+}
+
+func attachmentAt(ctx context.Context, nova *service, token, server, volume string) (string, error) {
 	var found struct {
 		Attachment struct {
 			ID string `json:"attachment_id"`
 		} `json:"volumeAttachment"`
 	}
 	path := "/servers/" + url.PathEscape(server) + "/os-volume_attachments/" + url.PathEscape(volume)
-	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: "2.89", user: &token}, &found)
+	err := nova.ask(ctx, request{method: http.MethodGet, path: path, microversion: "2.89", user: &token}, &found)
 	switch {
 	case unknownToNova(err): //mutant:any-404-frees-an-attachment
 		return "", nil

@@ -2,33 +2,44 @@ package openstack
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
-// unpagedActions is the last microversion that lists all actions of a server in one answer.
-const unpagedActions = "2.57"
+// actionsPerPage is the default of Nova's max_limit. A page then has about 300 KiB.
+const actionsPerPage = "1000"
 
 var _ servers.ActionLister = (*Nova)(nil)
 
-// Actions implements [servers.ActionLister].
+// Actions implements [servers.ActionLister]. Nova keeps a record of every request, so the list has no bound.
 func (n *Nova) Actions(ctx context.Context, server string) ([]servers.ActionRecord, error) {
-	var found struct {
-		InstanceActions []struct {
-			Action  string
-			Request string `json:"request_id"`
+	var all []servers.ActionRecord
+	query := url.Values{"limit": {actionsPerPage}}
+	for range maxPages {
+		var page struct {
+			InstanceActions []struct {
+				Action  string
+				Request string `json:"request_id"`
+			}
+			Next []struct{} `json:"links"`
+		}
+		_, err := n.read(ctx, "/servers/"+url.PathEscape(server)+"/os-instance-actions?"+query.Encode(), &page)
+		if unknownToNova(err) {
+			return nil, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+
+		// One request may have several records. The next page then repeats some, which changes no generation.
+		for _, a := range page.InstanceActions {
+			all = append(all, servers.ActionRecord{Name: a.Action, Request: a.Request})
+			query.Set("marker", a.Request)
+		}
+		if len(page.Next) == 0 || len(page.InstanceActions) == 0 {
+			return all, nil
 		}
 	}
-	path := "/servers/" + url.PathEscape(server) + "/os-instance-actions"
-	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: unpagedActions}, &found)
-	if unknownToNova(err) {
-		return nil, nil
-	}
-	var all []servers.ActionRecord
-	for _, a := range found.InstanceActions {
-		all = append(all, servers.ActionRecord{Name: a.Action, Request: a.Request})
-	}
-	return all, classify(err)
+	return nil, errEndless
 }

@@ -38,6 +38,7 @@ type Cloud struct {
 	// These are for the client of Nova.
 	Glance, Neutron string // their URLs; empty: from the catalog
 	NovaDisks       servers.NovaDisks
+	Deployment      string   // the name by which this deployment answers at a volume endpoint
 	ImageStores     []string // see [servers.ImageInventory]; empty: unknown
 
 	// Settings names what to check if a service is not found. It is empty for a node, whose errors name its keys.

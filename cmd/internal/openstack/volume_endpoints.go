@@ -59,7 +59,7 @@ func (c Cloud) volumeEndpoints(ctx context.Context) ([]string, error) {
 	urls := map[string]bool{}
 	regions := map[string]bool{}
 	for _, entry := range catalog {
-		if !slices.Contains([]string{"block-storage", "block-store", "volume", "volumev3"}, entry.Type) {
+		if !isVolumeService(entry.Type) {
 			continue
 		}
 		for _, endpoint := range entry.Endpoints {
@@ -78,6 +78,10 @@ func (c Cloud) volumeEndpoints(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("the catalog has more than %d volume endpoints: delete the unused ones", maxVolumeEndpoints)
 	}
 	return slices.Sorted(maps.Keys(urls)), nil
+}
+
+func isVolumeService(kind string) bool {
+	return slices.Contains([]string{"block-storage", "block-store", "volume", "volumev3"}, kind)
 }
 
 // currentCatalog asks Keystone, because the catalog of the node's token is as old as the token.

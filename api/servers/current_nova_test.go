@@ -1,0 +1,183 @@
+package servers_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// currentNova has quotas, and metadata that Lockstep can remove.
+type currentNova struct {
+	*twoSites
+
+	own       servers.Quota
+	quotaErr  error
+	removeErr error
+}
+
+func (s *twoSites) withCurrentNova() *currentNova {
+	n := &currentNova{twoSites: s, own: servers.Quota{MemoryMB: servers.Allowance{Limit: -1}}}
+	s.compute = n
+	return n
+}
+
+func (n *currentNova) Quota(_ context.Context, project string) (servers.Quota, error) {
+	if project == "" {
+		return n.own, n.quotaErr
+	}
+	return servers.Quota{MemoryMB: servers.Allowance{Limit: 20}}, n.quotaErr
+}
+
+func (n *currentNova) RemoveProperty(_ context.Context, server, key string) error {
+	if n.removeErr != nil {
+		return n.removeErr
+	}
+	n.Edit(server, func(g *novatest.Guest) {
+		g.Metadata = maps.Clone(g.Metadata)
+		delete(g.Metadata, key)
+	})
+	return nil
+}
+
+func TestAServerIsShelvedOnlyIfItsQuotaIsKnownToAllowTheUnshelve(t *testing.T) {
+	for name, tc := range map[string]struct {
+		used int64
+		err  error
+		want string
+	}{
+		"it fits":          {19, nil, "[os-stop shelve unshelve]"},
+		"it exceeds":       {20, nil, "[os-stop migrate confirmResize os-start]"},
+		"it is unknown":    {0, errors.New("no answer"), "[os-stop migrate confirmResize os-start]"},
+		"Nova checks none": {20, errors.ErrUnsupported, "[os-stop shelve unshelve]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atTwoSites(t, func(_ *testing.T, s *twoSites) {
+				nova := s.withCurrentNova()
+				nova.own.MemoryMB.Used = tc.used
+				nova.quotaErr = tc.err
+				s.add("plain")
+				s.failOver("site-b", fsm.Planned)
+				s.want("plain", "followed active az2/ "+tc.want)
+			})
+		})
+	}
+}
+
+func TestAServerThatMustBeShelvedOverItsQuotaKeepsRunning(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.withCurrentNova().own.MemoryMB.Used = 20
+		s.Disks = servers.DisksInSitePool
+		s.add("swap")
+		s.wantForecast(servers.Question{}, map[string]string{"swap": "blocked quota"})
+		s.failOver("site-b", fsm.Planned)
+		s.want("swap", "waiting active az1/ []")
+	})
+}
+
+func TestASoftDeletedServerNeitherMovesNorBlocks(t *testing.T) {
+	for _, mode := range []fsm.Mode{fsm.Planned, fsm.Forced} {
+		atTwoSites(t, func(_ *testing.T, s *twoSites) {
+			s.add("plain", "gone")
+			s.Edit("gone", func(g *novatest.Guest) {
+				g.State = servers.SoftDeleted
+				g.PoweredOn = false
+			})
+			if mode == fsm.Forced {
+				s.lose()
+			}
+			s.failOver("site-b", mode)
+			s.begins("plain", "followed active az2/")
+			s.want("gone", "current soft-delete az1/ []")
+		})
+	}
+}
+
+func (s *twoSites) consent(id, value string) {
+	s.Edit(id, func(g *novatest.Guest) { g.Metadata = map[string]string{"lockstep:local_disk": value} })
+}
+
+func TestG25_AConsentToBlankDisksAppliesToOneRun(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.withCurrentNova()
+		s.add("local", "local-disposable")
+		s.consent("local", "accept-blank")
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.want("local", "followed active az2/ [evacuate]")
+		s.Revive("a1")
+		s.failOver("default", fsm.Planned)
+		s.wantForecast(servers.Question{Forced: true}, map[string]string{"local": "blocked local_disk", "local-disposable": "follows"})
+	})
+}
+
+func TestAConsentThatNovaKeepsIsNamed(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.withCurrentNova().removeErr = servers.ErrUnavailable
+		s.add("local")
+		s.consent("local", "accept-blank")
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		if got := s.log.record("local"); got.State != fsm.ServerFollowed || !strings.Contains(got.Problem, "openstack server unset") {
+			t.Errorf("got %+v", got)
+		}
+	})
+}
+
+// fenceByGuard begins a forced failover whose built-in fence has stopped the guests of a1.
+func (s *twoSites) fenceByGuard() {
+	l := s.log
+	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "n1", Site: "site-b"}}, fsm.RegisterNode{Node: fsm.Node{ID: "n2", Site: "default"}},
+		fsm.AddGuard{Host: "a1", Site: "default"}, fsm.SetGuardMode{Host: "a1", Enforce: true})
+	guard, _ := l.Applied().Guard("a1")
+	l.do(fsm.ReportGuard{Host: "a1", Version: guard.Version, Enforcing: true}, losing())
+	s.lead()
+	for _, owed := range l.Applied().StepsOf(member) {
+		if task := owed.Task; task.Name == fsm.GuardFence {
+			l.do(fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task, Fenced: []string{"a1"}})
+			return
+		}
+	}
+	l.t.Fatalf("the run has no built-in fence: %+v", l.last().Steps)
+}
+
+func TestAFencedHostIsEvacuatedOnceItsComputeServiceHasEnded(t *testing.T) {
+	const lingers = 160 * time.Second
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain")
+		s.fenceByGuard()
+		var ended time.Duration
+		s.play(func(passed time.Duration) {
+			ended = passed
+			if passed == lingers {
+				s.log.want("plain", "waiting active []", "still sends heartbeats")
+				s.Kill("a1")
+			}
+		})
+		s.want("plain", "followed active az2/ [evacuate]")
+		if ended > lingers+time.Minute {
+			t.Errorf("the run has taken %v", ended)
+		}
+	})
+}
+
+func TestAHostThatItsGuardHasFencedStaysLostForLaterRuns(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("local")
+		s.Kill("a1")
+		s.fenceByGuard()
+		s.play(nil)
+		s.log.do(fsm.CancelRun{ID: "f"})
+		s.consent("local", "accept-blank")
+		plan, err := servers.Look(t.Context(), s, s.log.Applied(), servers.Question{Cluster: cluster, Forced: true})
+		if err != nil || len(plan.DownHosts) > 0 || plan.Count(servers.Follows) != 1 {
+			t.Errorf("got %+v and %v", plan, err)
+		}
+	})
+}
