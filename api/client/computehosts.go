@@ -3,7 +3,28 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
+	"time"
 )
+
+// ComputeHost is a compute host, as Nova shows it.
+type ComputeHost struct {
+	Name       string `json:"name"`
+	BackendID  string `json:"backend_id,omitempty"` // its site; empty unless it is at exactly one of the cluster's
+	Up         bool   `json:"up"`                   // also for a minute after its nova-compute has ended
+	Disabled   bool   `json:"disabled"`
+	ForcedDown bool   `json:"forced_down"`
+	Reporting  bool   `json:"reporting"` // UpdatedAt is less than a minute old
+
+	// UpdatedAt is, by Nova's clock, the last heartbeat or change of the flags.
+	UpdatedAt time.Time `json:"updated_at,omitzero"`
+}
+
+// ComputeHosts asks Nova for all compute hosts, sorted by name, and tells their sites in a cluster.
+func (c *Client) ComputeHosts(ctx context.Context, cluster string) ([]ComputeHost, error) {
+	query := url.Values{"cluster": {cluster}}
+	return askField[[]ComputeHost](ctx, c, "hosts", request{method: http.MethodGet, path: "/v1/compute-hosts", query: query, wait: novaWait})
+}
 
 // ForcedDownHost is a compute host that is forced down in Nova, as a failover leaves a lost host.
 type ForcedDownHost struct {

@@ -14,6 +14,9 @@ type Guard struct {
 	Confirmed bool   `json:"confirmed"` // the guard has carried out its latest order
 	Enforcing bool   `json:"enforcing"` // the built-in fence can rely on it
 	Problem   string `json:"problem,omitempty"`
+
+	StartsCompute bool `json:"starts_compute,omitempty"` // it is fenced, and has the order to start nova-compute
+	Down          bool `json:"down,omitempty"`           // it has not asked this node for 40 s; only a voter can tell
 }
 
 // GuardCounts sums up the guards. A fenced guard is never enforcing, and faulty only if it reports a problem.
@@ -63,6 +66,11 @@ func (c *Client) EnforceGuard(ctx context.Context, host string) error {
 // ReleaseGuard orders a guard to only observe. It may enforce until it is [Guard.Confirmed].
 func (c *Client) ReleaseGuard(ctx context.Context, host string) error {
 	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/release"}, nil)
+}
+
+// StartCompute orders the guard of a fenced host to start nova-compute again. The host stays fenced.
+func (c *Client) StartCompute(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/start-compute"}, nil)
 }
 
 // ReadmitGuard lets a fenced host run guests again.

@@ -14,6 +14,10 @@ type Outlook struct {
 	Forced    Prospect `json:"forced"`
 	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
 
+	// SilentFor is how long ago the active site last answered, as in "20s". It is set only if the site may
+	// be lost, and no member has reported that yet.
+	SilentFor string `json:"silent_for,omitempty"`
+
 	// Location is the physical site of the storage, as in [Peer].Site. It is empty if that is ambiguous.
 	Location string `json:"location,omitempty"`
 

@@ -390,6 +390,7 @@ components:
       record:
         backend_id: text
         in_use: boolean
+        silent_for?: {is: text, description: "How long ago the active site last answered, if it may be lost and no member has reported that yet."}
         state: {type: string, enum: [working, failing, lost, following, standby, behind, away, unknown], description: "The site in use is working, failing (unusable, as when it is full) or lost. Another site is following, standby (it answers, and the site in use is lost), behind (it does not follow) or away."}
         message: {is: text, description: The state in a sentence.}
         error: {is: text, description: The driver's own words. Empty if it reports no problem.}

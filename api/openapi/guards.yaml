@@ -28,6 +28,17 @@ paths:
       summary: Order a guard to only observe
       description: The guard may enforce until it has confirmed the order.
       answers: {204: }
+  /v1/guards/{host}/start-compute:
+    post:
+      summary: Order the guard of a fenced host to start nova-compute
+      description: The host stays fenced, and starts no guest with a replicated volume or disk.
+      answers: {204: }
+  /v1/compute-hosts:
+    get:
+      summary: List Nova's compute hosts, with their sites in a cluster
+      query: [servers_cluster]
+      answers: {200: {record: {hosts: [compute_host]}}}
+      responses: {"409": {$ref: "#/components/responses/v1_409"}}
   /v1/guards/{host}/readmit:
     post:
       summary: Let a fenced host run guests again
@@ -42,6 +53,17 @@ components:
         confirmed: {type: boolean, description: The guard has carried out its latest order.}
         enforcing: {type: boolean, description: The built-in fence can rely on the guard.}
         problem?: text
+        starts_compute?: {type: boolean, description: The fenced guard has the order to start nova-compute.}
+        down?: {type: boolean, description: The guard has not asked this node for 40 s. Only a voter can tell.}
+    compute_host:
+      record:
+        name: text
+        backend_id?: {type: string, description: The site of the host. Absent unless it is at exactly one.}
+        up: boolean
+        disabled: boolean
+        forced_down: boolean
+        reporting: {type: boolean, description: The host's record has changed within the last minute.}
+        updated_at?: {type: string, format: date-time, description: The last heartbeat or change of the flags.}
     unguarded_host:
       record:
         cluster: text

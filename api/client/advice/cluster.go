@@ -13,6 +13,7 @@ func Cluster(cl client.Cluster) Sentence {
 	serving := len(servingMembers(cl))
 	standbys := len(standbyMembers(cl))
 	all := len(cl.Members)
+	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.InUse })
 	switch {
 	case cl.Move != "":
 		return say(Busy, "%s.", cinderMigrationStep(cl).Problem)
@@ -29,6 +30,8 @@ func Cluster(cl client.Cluster) Sentence {
 			cl.Name, explain.Count(cl.Strays.Count, "volume"))
 	case len(cl.Stranded()) > 0:
 		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Problem)
+	case active.SilentFor != "":
+		return say(Warn, "%s may be down: site %s has not answered for %s.", cl.Name, cl.ActiveBackendID, active.SilentFor)
 	case standbys > 0 && serving+standbys == all:
 		return say(Good, "%s works on %s, with %s.", cl.Name, cl.ActiveBackendID, explain.Count(standbys, "standby member"))
 	case serving < all:

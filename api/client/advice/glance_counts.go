@@ -63,6 +63,10 @@ func instancesFact(cl client.Cluster) Fact {
 
 	unselected := cl.Coverage.UnselectedServers
 	switch {
+	case unselected == 0 && cl.Nova && n == client.ProtectionCount{}: // only the periodic check finds the others
+		fact.Text = "none with volumes or replicated disks"
+		fact.Command = WholeProtection
+		return fact
 	case unselected == 0:
 		return fact
 	case n.Protected+n.Unprotected+n.Unknown == 0:

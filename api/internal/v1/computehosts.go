@@ -13,6 +13,33 @@ import (
 	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
+// listComputeHosts answers GET /v1/compute-hosts.
+func (h *Handlers) listComputeHosts(x *web.Exchange) error {
+	cluster := x.Query.Get("cluster")
+	if err := x.Within(h.Timeout, func() error { return knownCluster(x, cluster) }); err != nil {
+		return err
+	}
+	if h.Compute == nil {
+		return noNova()
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
+	defer cancel()
+	survey, err := servers.AskHosts(ctx, h.Compute)
+	if err != nil {
+		return novaFault("list the compute hosts", err)
+	}
+
+	sites := survey.SitesOfHosts(x.State, cluster)
+	views := []client.ComputeHost{}
+	for _, host := range survey.Hosts() {
+		views = append(views, client.ComputeHost{
+			Name: host.Name, BackendID: sites[host.Name], Up: host.Up, Disabled: host.Disabled, ForcedDown: host.ForcedDown,
+			Reporting: host.IsReporting(), UpdatedAt: host.Updated,
+		})
+	}
+	return x.JSON(http.StatusOK, map[string]any{"hosts": views})
+}
+
 // forcedDownHosts asks Nova, and sorts the hosts by name.
 func (h *Handlers) forcedDownHosts(ctx context.Context) ([]servers.Host, error) {
 	if h.Compute == nil {

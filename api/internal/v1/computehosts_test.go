@@ -51,5 +51,13 @@ func TestOnlyAHostThatIsBackIsMarkedUp(t *testing.T) {
 		if got := must(c.ForcedDownHosts(t.Context())); !slices.Equal(got, want[1:]) {
 			t.Errorf("afterwards: got %v, want %v", got, want[1:])
 		}
+
+		var states []string
+		for _, h := range must(c.ComputeHosts(t.Context(), apitest.ClusterAA)) {
+			states = append(states, fmt.Sprint(h.Name, " ", h.Up, h.ForcedDown, h.Reporting))
+		}
+		if !slices.Equal(states, []string{"back true false true", "dead false true false", "healthy true false true", "unclean false true true"}) {
+			t.Errorf("the hosts are %q", states)
+		}
 	})
 }

@@ -29,6 +29,7 @@ func (h *Handlers) guardRoutes() []web.Route {
 			return fsm.SetGuardMode{Host: host, Enforce: true}
 		}),
 		change(http.MethodPost, one+"/release", set, func(host string) fsm.Command { return fsm.SetGuardMode{Host: host} }),
+		change(http.MethodPost, one+"/start-compute", set, func(host string) fsm.Command { return fsm.StartCompute{Host: host} }),
 		change(http.MethodPost, one+"/readmit", set, func(host string) fsm.Command { return fsm.ReadmitGuard{Host: host} }),
 	}
 }
@@ -61,6 +62,7 @@ func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
 		}
 		guards = append(guards, client.Guard{
 			Host: g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
+			StartsCompute: g.StartsCompute, Down: h.isGuardDown(g.Host),
 		})
 	}
 	return guards

@@ -3,6 +3,7 @@ package v1
 import (
 	"cmp"
 	"sync"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -21,19 +22,46 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 	staleDisks := sync.OnceValue(t.staleDisks)
 	coverage := h.coverages(t, private)
 	return func(v *clusterView, cl *fsm.Cluster) {
-		sites := preflight.Survey(t.State, private, cl, x.Evidence(cl.Name, t.live))
+		evidence := x.Evidence(cl.Name, t.live)
+		sites := preflight.Survey(t.State, private, cl, evidence)
 		v.Outlook = outlookOf(cl, sites)
 		v.Coverage = coverage(cl, sites)
 		v.LastFinished = lastFinished(t.State, cl)
 		for i, o := range v.Outlook {
 			v.Outlook[i].Location = t.PhysicalSite(cl.Name, o.BackendID)
 			v.Outlook[i].Drillable = preflight.Drillable(t.State, cl.Name, o.BackendID)
+			if o.State == client.SiteWorking {
+				v.Outlook[i].SilentFor = silence(t.State, cl, evidence)
+			}
 		}
 		if v.Nova {
 			v.StaleAttachments = stale()[cl.Name]
 			v.StaleDisks = staleDisks()[cl.Name]
 		}
 	}, nil
+}
+
+// suspiciousSilence is five of a member's measurements.
+const suspiciousSilence = 10 * time.Second
+
+// silence returns [client.Outlook].SilentFor. A large backend may measure slowly, so it needs a second sign: a
+// failed measurement, or a member that is down.
+func silence(state *fsm.State, cl *fsm.Cluster, e preflight.Evidence) string {
+	var newest fsm.Contact
+	for _, m := range e.Measured {
+		if m.Contact.At > newest.At {
+			newest = m.Contact
+		}
+	}
+	isSuspect := newest.Down
+	for svc := range state.Members(cl.Name) {
+		isSuspect = isSuspect || (e.Live != nil && !e.Live[svc.Host])
+	}
+	age := e.Now.Sub(newest.At.Time())
+	if newest.At == 0 || !isSuspect || age < suspiciousSilence {
+		return ""
+	}
+	return age.Round(time.Second).String()
 }
 
 // staleAttachments counts the stale attachments that name a server, by cluster.

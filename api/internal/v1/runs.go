@@ -22,6 +22,7 @@ func (h *Handlers) runRoutes() []web.Route {
 		{Method: post, Path: "/v1/runs/:id/skip", Access: update, Handle: skipStep},
 		{Method: post, Path: "/v1/runs/:id/cancel", Access: update, Handle: cancelRun},
 		{Method: get, Path: "/v1/servers/plan", Access: web.Needs("lockstep:servers:get"), Handle: h.planServers, Waits: true},
+		{Method: get, Path: "/v1/compute-hosts", Access: web.Needs("lockstep:servers:get"), Handle: h.listComputeHosts, Waits: true},
 		{Method: get, Path: "/v1/forced-down-hosts", Access: web.Needs("lockstep:servers:get"), Handle: h.listForcedDownHosts, Waits: true},
 		{Method: http.MethodDelete, Path: "/v1/forced-down-hosts/:host", Access: web.Needs("lockstep:runs:create"), Done: http.StatusNoContent, Handle: h.markHostUp, Waits: true},
 	}

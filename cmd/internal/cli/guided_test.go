@@ -20,10 +20,14 @@ import (
 type returningSite struct {
 	mu      sync.Mutex
 	cluster client.Cluster
-	hosts   []client.ForcedDownHost
+	hosts   []client.ComputeHost
 	guards  []client.Guard
 	policy  client.AutoPolicy
+	copies  []client.LostCopy
 	changes []string
+
+	// before may change the site before each request.
+	before func(request string)
 }
 
 func newReturningSite(t *testing.T) (*returningSite, string) {
@@ -35,13 +39,14 @@ func newReturningSite(t *testing.T) (*returningSite, string) {
 			OldSites: []client.OldSite{{BackendID: "default", State: client.OldSiteClosed}},
 			Outlook:  []client.Outlook{{BackendID: "default", State: client.SiteFollowing}, {BackendID: "site-b", State: client.SiteFollowing}},
 		},
-		hosts: []client.ForcedDownHost{{Name: "back", Reporting: true}, {Name: "dead"}, {Name: "unclean", Reporting: true}},
+		hosts: []client.ComputeHost{
+			{Name: "back", ForcedDown: true, Reporting: true}, {Name: "dead", ForcedDown: true}, {Name: "unclean", ForcedDown: true, Reporting: true},
+		},
+		guards: []client.Guard{{Host: "dead", Mode: "fenced"}},
+		copies: []client.LostCopy{{BackendID: "default", Name: "db", Kind: "volume"}},
 		policy: client.AutoPolicy{
 			Name: "berlin", AutoTerms: client.AutoTerms{Clusters: []string{"c@x"}, Target: "site-b"}, AutoVerdict: client.AutoVerdict{State: "disarmed"},
 		},
-	}
-	for _, host := range s.hosts {
-		s.guards = append(s.guards, client.Guard{Host: host.Name, Mode: "fenced", Confirmed: host.Reporting})
 	}
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
@@ -51,6 +56,9 @@ func newReturningSite(t *testing.T) (*returningSite, string) {
 func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.before != nil {
+		s.before(r.Method + " " + r.URL.Path)
+	}
 	failback := client.Failover{ID: "f1", Cluster: "c@x", From: "site-b", Target: "default", Mode: client.Planned, Phase: client.PhaseDone}
 	siteLoss := client.Failover{ID: "f0", From: "default", Target: "site-b", SwitchedAt: at, Runs: []client.Run{{Servers: []client.RunServer{
 		{ID: "started", Running: true, State: client.ServerBlocked},
@@ -61,11 +69,15 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	instances := []client.PlannedServer{
 		{ID: "started", Status: "ACTIVE"}, {ID: "stayed", Status: "SHUTOFF"}, {ID: "moved", Status: "SHUTOFF"}, {ID: "off", Status: "SHUTOFF"},
 	}
+	isInService := func(h client.ComputeHost) bool { return h.Up }
+	if !slices.ContainsFunc(s.hosts, isInService) {
+		instances[0].Obstacles = []client.ServerNote{{Code: "no_host"}}
+	}
 	answer := map[string]any{
 		"/v1/clusters":     jsonObject{"clusters": []client.Cluster{s.cluster}},
 		"/v1/clusters/c@x": s.cluster,
-		"/v1/clusters/c@x/sites/default/lost-writes": client.LostWrites{Copies: []client.LostCopy{{BackendID: "default", Name: "db", Kind: "volume"}}},
-		"/v1/forced-down-hosts":                      jsonObject{"hosts": s.hosts},
+		"/v1/clusters/c@x/sites/default/lost-writes": client.LostWrites{Copies: s.copies},
+		"/v1/compute-hosts":                          jsonObject{"hosts": s.hosts},
 		"/v1/guards":                                 client.Guards{Guards: s.guards},
 		"/v1/auto":                                   jsonObject{"policies": []client.AutoPolicy{s.policy}},
 		"/v1/failovers":                              failback,
@@ -89,7 +101,7 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "POST /v1/clusters/c@x/reprotect":
 		s.cluster.OldSites = nil
 	case "DELETE /v1/forced-down-hosts/back":
-		s.hosts = s.hosts[1:]
+		s.hosts[0] = client.ComputeHost{Name: "back", Up: true}
 	case "DELETE /v1/forced-down-hosts/unclean":
 		w.WriteHeader(http.StatusConflict)
 		answer = refusalBody(http.StatusConflict, "conflict", "restart nova-compute")
@@ -127,8 +139,8 @@ func TestAGuidedFailbackDoesEachStepOnceAndDiscardsOnlyWithConsent(t *testing.T)
 		{"--yes", term.ExitUsage, "", []string{" db ", "add --discard-unreplicated", "to continue with step 2, repeat this command"}},
 		{
 			"--yes --discard-unreplicated", term.ExitDone,
-			"clusters/c@x/reprotect forced-down-hosts/back forced-down-hosts/unclean guards/back/readmit failovers auto/berlin/arm",
-			[]string{"stay out of service: dead", "warning: restart nova-compute", "cannot be drilled now", "the failback is complete"},
+			"clusters/c@x/reprotect forced-down-hosts/back forced-down-hosts/unclean failovers auto/berlin/arm",
+			[]string{"dead stays out of service", "restart nova-compute", "cannot be drilled now", "the failback is complete"},
 		},
 		{"--yes", term.ExitDone, "forced-down-hosts/unclean", []string{"is active at its primary site", "there is no auto-failover policy to arm"}},
 	} {

@@ -40,6 +40,7 @@
 - {request: "POST /v1/restores/r1", body: '{"confirm": "{deployment}", "size": {bytes}, "reason": "a script deleted all"}'}
 - {request: "GET /v1/autopilot"}
 - {request: "PUT /v1/autopilot", body: '{"voters": 3, "unset": ["remove_node_after"], "reason": "x"}'}
+- {request: "GET /v1/compute-hosts?cluster=mycluster@aa"}
 - {request: "GET /v1/forced-down-hosts"}
 - {request: "DELETE /v1/forced-down-hosts/c1"}
 - {request: "GET /v1/servers/plan?cluster=mycluster@aa&leave=a&leave=b", then: offer}

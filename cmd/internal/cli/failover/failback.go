@@ -25,8 +25,9 @@ func failbackCommand(a *term.App) *cobra.Command {
 
   1. waits until the primary site is back and demoted
   2. shows its unreplicated writes, asks before it discards them, and reprotects the site
-  3. marks repaired compute hosts as up in Nova, and readmits their guards
-  4. fails back without loss, and moves the instances, which reboots them
+  3. starts nova-compute on fenced hosts, marks the hosts as up, and readmits their guards
+  4. fails back without loss, moves the instances, which reboots them, and offers to
+     delete their old disks
   5. offers a drill
   6. offers to arm the auto-failover policy again
 

@@ -9,8 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -148,26 +146,23 @@ func (g *guidedFailback) watchUnfinished(cl client.Cluster) error {
 	return nil
 }
 
-// failBack switches the clusters that are still at another site. It fails unless the cloud works afterwards.
+// failBack brings the clusters and their instances home, and then discards the disks that those have replaced.
 func (g *guidedFailback) failBack(clusters []client.Cluster) error {
+	if err := g.switchBack(clusters); err != nil {
+		return err
+	}
+	return eachCluster(g.discardOldDisks)(clusters)
+}
+
+// switchBack switches the clusters that are still at another site. It fails unless the cloud works afterwards.
+func (g *guidedFailback) switchBack(clusters []client.Cluster) error {
 	switch {
 	case !slices.ContainsFunc(clusters, isFailedOver):
-		return eachCluster(g.checkInstances)(clusters)
+		return eachCluster(g.finishInstances)(clusters)
 	case g.name == "":
 		return failoverSite(g.App, g.cmd, g.site, g.flags)
 	}
 	return requestFailover(g.App, g.cmd, g.name, g.flags)
-}
-
-// checkInstances keeps a repeated command from calling a failback complete that has left work undone.
-func (g *guidedFailback) checkInstances(cl client.Cluster) error {
-	hasOpenRun := cl.Run != nil && !cl.Run.Finished()
-	if hasOpenRun || (g.flags.run.Servers && advice.ServersWait(cl)) {
-		health.PrintSteps(g.Err, advice.Following(cl))
-		return term.Exit(term.ExitPartly, fmt.Errorf("%s is active at its primary site, but instances or hooks need attention", cl.Name))
-	}
-	g.Err.Printf("%s is active at its primary site\n", cl.Name)
-	return nil
 }
 
 func eachCluster(do func(client.Cluster) error) func([]client.Cluster) error {

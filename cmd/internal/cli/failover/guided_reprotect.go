@@ -105,6 +105,34 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	return requestResync(g.App, g.cmd, cl.Name, primary, true)
 }
 
+// discardOldDisks deletes, with the user's consent, what the failback has quarantined in Nova's pool. Such disks have
+// no record. A copy of anything else needs a closer look, which the status advises.
+func (g *guidedFailback) discardOldDisks(before client.Cluster) error {
+	if !before.Nova || !g.flags.run.Servers {
+		return nil
+	}
+	cl, err := g.cluster(before.Name)
+	if err != nil || !isAtPrimary(cl) {
+		return err
+	}
+	copies, _ := g.lostCopies(cl.Name) // a driver that cannot list them has quarantined no disks
+	if len(copies) == 0 || slices.ContainsFunc(copies, func(c client.LostCopy) bool { return c.Kind != "" }) {
+		return nil
+	}
+
+	g.Err.Say("site " + primary + " has quarantined the old disks of instances that have returned with newer ones")
+	if !g.discard && !g.CanAsk() {
+		g.Err.Printf("to free their space, type: lockstep reprotect %s %s\n", cl.Name, primary)
+		return nil
+	}
+	if !g.discard {
+		if accepted, err := g.Offer(term.Consent{}, "Review and delete them now?"); err != nil || !accepted {
+			return err
+		}
+	}
+	return g.discardUnreplicated(cl)
+}
+
 // watchResync shows the progress of a resync, if there is one.
 func (g *guidedFailback) watchResync(cluster string) error {
 	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
