@@ -137,7 +137,9 @@ func (s *twoSites) fenceByGuard() {
 		fsm.AddGuard{Host: "a1", Site: "default"}, fsm.SetGuardMode{Host: "a1", Enforce: true})
 	guard, _ := l.Applied().Guard("a1")
 	l.do(fsm.ReportGuard{Host: "a1", Version: guard.Version, Enforcing: true}, losing())
-	s.lead()
+	for range 5 { // the leader decides one thing at a time
+		s.lead()
+	}
 	for _, owed := range l.Applied().StepsOf(member) {
 		if task := owed.Task; task.Name == fsm.GuardFence {
 			l.do(fsm.ClaimStep{Task: task}, fsm.RevokeGuards{Task: task}, fsm.EndStep{Task: task, Fenced: []string{"a1"}})

@@ -90,7 +90,10 @@ func (w *stepWorker) work(ctx context.Context) error {
 		if err := w.moveAll(ctx); err != nil {
 			return err
 		}
-		return w.verifyReachability(ctx)
+		if err := w.verifyReachability(ctx); err != nil {
+			return err
+		}
+		return w.removeSpentConsents(ctx)
 	}
 
 	// A blocked server ends a planned failover before any guest is stopped.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -49,11 +50,17 @@ func (w *stepWorker) removeSpentConsents(ctx context.Context) error {
 		return nil
 	}
 	spent := slices.DeleteFunc(slices.Collect(maps.Values(w.byID)), func(t *trackedServer) bool { return !t.hasSpentConsent() })
+	run, _ := w.Log.Applied().Run(w.run.ID)
 	forEachParallel(spent, func(t *trackedServer) {
-		if err := removeConsent(ctx, remover, t.ID); err != nil {
-			t.Problem = fmt.Sprintf("the instance's consent to other disks would also apply to the next site loss (%.400v): "+
-				"run `openstack server unset --property %s %s`", err, localDiskKey, t.ID)
+		err := removeConsent(ctx, remover, t.ID)
+		record, isOwn := run.Server(t.ID) // the check of its network may have changed it
+		if err == nil || !isOwn {
+			return
 		}
+		problem := fmt.Sprintf("the instance's consent to other disks would also apply to the next site loss (%.200v): "+
+			"run `openstack server unset --property %s %s`", err, localDiskKey, t.ID)
+		t.RunServer = record
+		t.Problem = fmt.Sprintf("%.1000s", strings.TrimSuffix(problem+"; "+record.Problem, "; "))
 	})
 	w.tracked = spent
 	return w.commitRecords(ctx)

@@ -195,7 +195,7 @@ func TestOnlyADisposableLocalDiskIsRebuilt(t *testing.T) {
 		s.recoverFromLoss(nil)
 		s.begins("local", "followed active az2/ [evacuate evacuate]")
 		s.begins("ephemeral", "followed active az2/ [evacuate evacuate]")
-		s.log.want("local-typo", "blocked active []", "lockstep:local_disk=disposable")
+		s.log.want("local-typo", "blocked active []", "lockstep:local_disk=accept-blank")
 	})
 }
 

@@ -96,9 +96,6 @@ func (w *stepWorker) moveAll(ctx context.Context) error {
 	if err := w.retryAfterDrillCleanup(ctx); err != nil {
 		return err
 	}
-	if err := w.removeSpentConsents(ctx); err != nil {
-		return err
-	}
 
 	// Mistyped names are reported last, so that they delay no server. Only the operator's names are
 	// checked, because a fence may also name machines that are not compute hosts.

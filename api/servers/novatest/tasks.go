@@ -117,7 +117,10 @@ func (g *Guest) localDisk() bool {
 	return g.LocalDisk && g.RootDevice != VolumeDevice || g.Flavor.EphemeralGB > 0
 }
 
-func (g *Guest) disposable() bool { return g.Metadata["lockstep:local_disk"] == "disposable" }
+func (g *Guest) disposable() bool {
+	value := g.Metadata["lockstep:local_disk"]
+	return value == "disposable" || value == "accept-blank"
+}
 
 func (n *Nova) reattach(g *Guest, to string) error {
 	if err := n.reserve(g); err != nil {

@@ -2,6 +2,7 @@
 - {request: "GET /v1/guards", then: site}
 - {request: "PUT /v1/guards/c1", body: '{"site": "berlin", "token_sha256": "0000000000000000000000000000000000000000000000000000000000000000"}'}
 - {request: "POST /v1/guards/c1/enforce"}
+- {request: "POST /v1/guards/c1/start-compute"}
 - {request: "POST /v1/guards/c1/readmit"}
 - {request: "POST /v1/guards/c1/release", then: obey}
 - {request: "GET /v1/guards"}
