@@ -34,6 +34,9 @@ func (s *Server) acceptsBlankDisks() bool {
 	return value == disposable || value == acceptBlank
 }
 
+// MayLeaveItsDisks reports whether a run may evacuate or delete the server although its disks have no replica.
+func (s *Server) MayLeaveItsDisks() bool { return s.Metadata[localDiskKey] != "" }
+
 // hasSpentConsent reports whether a settled server has a consent that must not reach another run. The value
 // disposable describes the server, and stays, unless it has served to give up replicated disks.
 func (t *trackedServer) hasSpentConsent() bool {

@@ -79,3 +79,13 @@ func TestAGuidedFailbackDeletesOldDisksOnlyWithConsent(t *testing.T) {
 	screens{t, addr}.expect(wholeFailback, term.ExitDone, map[string]int{"the failback is complete": 1})
 	site.wantChanges(t, "clusters/c@x/reprotect")
 }
+
+func TestAGuidedFailbackStartsNoComputeWhoseQueueWouldDoHarm(t *testing.T) {
+	t.Parallel()
+	site, addr := newReturningSite(t)
+	site.hosts = []client.ComputeHost{{Name: "back"}}
+	site.guards = []client.Guard{{Host: "back", Mode: "fenced", Confirmed: true}}
+	site.queuedOn = "back"
+	screens{t, addr}.expect(wholeFailback+" --timeout 3s", term.ExitRefused, map[string]int{"waiting: compute host back is not ready, because a request": 1})
+	site.wantChanges(t, "clusters/c@x/reprotect")
+}

@@ -26,6 +26,8 @@ type returningSite struct {
 	copies  []client.LostCopy
 	changes []string
 
+	queuedOn string // the host whose queue has a request for the instance "moved"
+
 	// before may change the site before each request.
 	before func(request string)
 }
@@ -63,7 +65,7 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	siteLoss := client.Failover{ID: "f0", From: "default", Target: "site-b", SwitchedAt: at, Runs: []client.Run{{Servers: []client.RunServer{
 		{ID: "started", Running: true, State: client.ServerBlocked},
 		{ID: "stayed", Running: true, State: client.ServerBlocked},
-		{ID: "moved", Running: true, State: client.ServerFollowed},
+		{ID: "moved", Running: true, State: client.ServerFollowed, QueuedOn: s.queuedOn},
 		{ID: "off", State: client.ServerBlocked},
 	}}}}
 	instances := []client.PlannedServer{

@@ -41,6 +41,7 @@ func TestG24_GuardsLearnWhichInstancesNoClusterSelects(t *testing.T) {
 			fsm.SelectDisks{Cluster: cluster, Selection: fsm.DiskSelection{Projects: []string{"p"}}})
 		c.boot("i-plain")
 		c.boot("j-other")
+		c.boot("k-other-disposable")
 		c.pass(time.Minute)
 		if got := c.log.Applied().ExemptVolumes()["a1"]; !slices.Equal(got, []string{fsm.ExemptDisks("j-other")}) {
 			t.Errorf("the guard may spare %v", got)

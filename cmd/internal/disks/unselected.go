@@ -44,7 +44,7 @@ func unselectedByHost(state *fsm.State, instances map[string]servers.Server) map
 	for id, s := range instances {
 		hasDisks := s.LocalDisk || s.Flavor.SwapMB > 0 || s.ConfigDrive
 		isSelected := slices.ContainsFunc(clusters, func(cl fsm.Cluster) bool { return cl.Disks.Selects(s.Project, s.Metadata) })
-		if hasDisks && !isSelected && s.State != servers.Deleted {
+		if hasDisks && !isSelected && !s.MayLeaveItsDisks() && s.State != servers.Deleted {
 			byHost[s.Host] = append(byHost[s.Host], id)
 		}
 	}

@@ -54,7 +54,15 @@ func (r *hostReturn) advance(ctx context.Context, h absentHost) (hostWait, error
 	case h.nova.ForcedDown && h.nova.Reporting:
 		return r.markUp(ctx, h)
 	}
+	if r.queuedOn[h.name] {
+		return harmfulQueueWait(h.name), nil
+	}
 	return hostWait{host: h.name, reason: "nova-compute does not run there: start the host, and that service"}, nil
+}
+
+func harmfulQueueWait(host string) hostWait {
+	return hostWait{host: host, reason: "a request in its queue may harm a recovered instance: " +
+		"run 'rabbitmqctl purge_queue compute." + host + "', and then start nova-compute there"}
 }
 
 // startCompute waits for new heartbeats, because Nova calls a host up for a minute after on_fence has stopped it.
@@ -72,7 +80,7 @@ func (r *hostReturn) startCompute(ctx context.Context, h absentHost) (hostWait, 
 	}
 
 	starting := hostWait{host: h.name, reason: "its guard has yet to start nova-compute", endsSoon: true}
-	if !guard.StartsCompute && !progress.lacksStartOrder {
+	if !guard.StartsCompute && !progress.lacksStartOrder && !r.queuedOn[h.name] {
 		err := r.client.StartCompute(ctx, h.name)
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "not_finalized" {
 			progress.lacksStartOrder = true
@@ -87,6 +95,11 @@ func (r *hostReturn) startCompute(ctx context.Context, h absentHost) (hostWait, 
 	progress.countHeartbeat(h.nova.UpdatedAt)
 	if progress.heartbeats >= heartbeatsOfAStart {
 		return hostWait{}, nil
+	}
+	if r.queuedOn[h.name] {
+		wait := harmfulQueueWait(h.name)
+		wait.endsSoon = h.nova.Reporting
+		return wait, nil
 	}
 	starting.reason = "nova-compute does not send heartbeats yet: " +
 		cmp.Or(guard.Problem, "if that lasts, start it there, and check on_readmit in guard.yaml")

@@ -35,6 +35,7 @@ type hostReturn struct {
 	client  *client.Client
 	began   time.Time
 
+	queuedOn map[string]bool // see [hostsWithHarmfulQueues]
 	progress map[string]*hostProgress
 	said     map[string]bool
 
@@ -65,7 +66,24 @@ func (g *guidedFailback) restoreHosts(clusters []client.Cluster) error {
 	r := hostReturn{
 		guidedFailback: g, covered: clusters, client: c, began: time.Now(), progress: map[string]*hostProgress{}, said: map[string]bool{},
 	}
+	r.queuedOn = hostsWithHarmfulQueues(ctx, c, clusters)
 	return r.run(ctx)
+}
+
+// hostsWithHarmfulQueues returns the hosts on which only an operator may start nova-compute. A fence keeps a
+// queued request from starting a guest, but not from changing Nova's records.
+func hostsWithHarmfulQueues(ctx context.Context, c *client.Client, clusters []client.Cluster) map[string]bool {
+	hosts := map[string]bool{}
+	for _, cl := range clusters {
+		for _, run := range lastDeparture(ctx, c, cl.Name).Runs {
+			for _, s := range run.Servers {
+				if s.QueuedOn != "" {
+					hosts[s.QueuedOn] = true
+				}
+			}
+		}
+	}
+	return hosts
 }
 
 // confirmReturn asks before any host changes.
