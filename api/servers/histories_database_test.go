@@ -80,7 +80,7 @@ func (h *history) recoverWithoutTenants() {
 	h.request(second, "site-b", fsm.Forced, cluster)
 	h.lead()
 	h.storageIsLost = false
-	h.play(func(time.Duration) { h.tick(false) })
+	h.play(func(time.Duration) { h.tick() })
 }
 
 // checkVolumeUse holds when the runs rest: a server has the volumes that it had last, or a run names a command for it.

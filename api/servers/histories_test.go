@@ -36,7 +36,7 @@ func TestTenantsWhoWorkThroughASiteLossComeToNoHarm(t *testing.T) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			atTwoSites(t, func(t *testing.T, s *twoSites) {
+			atTwoSites(t, func(_ *testing.T, s *twoSites) {
 				h := newHistory(s, seed)
 				defer h.printIfFailed()
 				h.work(time.Minute)
@@ -126,14 +126,20 @@ func (h *history) schedule() string {
 	return pickOne(h, h.siteHosts)
 }
 
-// tick lets hosts, members and tenants take their turn, while all runs wait.
-func (h *history) tick(tenantsAct bool) {
+// tick lets hosts and members take their turn, while all runs wait.
+func (h *history) tick() {
 	synctest.Wait()
 	h.deliver()
 	if !h.storageIsLost && h.random.IntN(5) == 0 {
 		h.endOperations()
 	}
-	if tenantsAct && !time.Now().Before(h.nextActAt) {
+	h.checkGuests()
+}
+
+// tickWithTenants also lets a tenant act, if one is due.
+func (h *history) tickWithTenants() {
+	h.tick()
+	if !time.Now().Before(h.nextActAt) {
 		h.nextActAt = time.Now().Add(time.Duration(h.random.IntN(1500)) * time.Millisecond)
 		h.act()
 	}
@@ -142,7 +148,7 @@ func (h *history) tick(tenantsAct bool) {
 
 func (h *history) work(duration time.Duration) {
 	for end := time.Now().Add(duration); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
-		h.tick(true)
+		h.tickWithTenants()
 	}
 }
 
@@ -150,7 +156,7 @@ func (h *history) work(duration time.Duration) {
 func (h *history) rest() {
 	time.Sleep(time.Minute)
 	h.endOperations()
-	h.tick(false)
+	h.tick()
 }
 
 // loseSite kills the hosts of the primary site. Each has taken some of its messages, which are then lost half done.
@@ -185,7 +191,7 @@ func (h *history) recover() {
 	h.lead()
 	h.storageIsLost = false
 	h.siteHosts = []string{"b1", "b2"}
-	h.play(func(time.Duration) { h.tick(true) })
+	h.play(func(time.Duration) { h.tickWithTenants() })
 	h.note("the runs rest")
 }
 
@@ -217,7 +223,7 @@ func (h *history) returnHosts() {
 	}
 }
 
-// checkGuests holds at every moment: a volume has one writer, who has its attachment, and no deleted server runs.
+// checkGuests holds at every moment: a volume has one writer, which holds its attachment, and no deleted server runs.
 func (h *history) checkGuests() {
 	h.Edit("", func(*novatest.Guest) {}) // ends the actions that are due
 	writers := map[string]guestOn{}

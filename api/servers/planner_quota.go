@@ -35,7 +35,7 @@ type QuotaReader interface {
 // Quota is what a project uses, and may use.
 type Quota struct{ CPUs, MemoryMB Allowance }
 
-// Allowance is the usage and the limit of one resource. A negative limit is none.
+// Allowance is the usage and the limit of one resource. A negative limit means unlimited.
 type Allowance struct{ Used, Limit int64 }
 
 // quotaRisk says whether Nova may refuse to unshelve a server. The zero value means that it will not.

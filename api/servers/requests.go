@@ -77,8 +77,10 @@ func interruptedRequests() []interruptedRequest {
 		{"password change", "updating_password", endsAsItWas, "openstack server set --password PASSWORD SERVER", ""},
 
 		{"rebuild", "rebuilding rebuild_block_device_mapping rebuild_spawning", endsAsItWas, "openstack server rebuild --image IMAGE SERVER", changesStatus},
-		{"resize", "resize_prep resize_migrating resize_migrated resize_finish resize_reverting resize_confirming",
-			endsAsItWas, "openstack server resize --flavor FLAVOR SERVER", startsSecondGuest},
+		{
+			"resize", "resize_prep resize_migrating resize_migrated resize_finish resize_reverting resize_confirming",
+			endsAsItWas, "openstack server resize --flavor FLAVOR SERVER", startsSecondGuest,
+		},
 		{"live migration", taskMigrating, endsAsItWas, "", changesStatus},
 
 		{"volume attachment", taskAttaching, endsAsItWas, "", forgetsVolume}, // the evacuation connects the volume

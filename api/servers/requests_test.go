@@ -122,7 +122,8 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 		},
 		"detaching before the upgrade is finalized": {
 			6, func(string) fsm.Command { return detach },
-			"followed active az2/ [evacuate]", fsm.StatusInUse, []string{"server remove volume one "},
+			"followed active az2/ [evacuate]", fsm.StatusInUse,
+			[]string{"server remove volume one "},
 		},
 		"attaching": {
 			fsm.Format, func(id string) fsm.Command { return fsm.UpdateAttachment{ID: id, HostName: "a1"} },
@@ -134,7 +135,8 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 		},
 		"error_extending": {
 			fsm.Format, func(string) fsm.Command { return fsm.ResetVolume{ID: data, Status: fsm.StatusErrorExtending} },
-			"blocked active az1/ []", fsm.StatusErrorExtending, []string{"lockstep volume show", "volume set --state in-use " + data},
+			"blocked active az1/ []", fsm.StatusErrorExtending,
+			[]string{"lockstep volume show", "volume set --state in-use " + data},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -160,7 +162,7 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 }
 
 func TestALiveMigrationToASurvivingHostBlocksTheEvacuation(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("one")
 		s.log.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "next", VolumeID: "one" + member, Instance: "one"}},
 			fsm.UpdateAttachment{ID: "next", HostName: "a2"})

@@ -113,8 +113,10 @@ func (s *Server) mayHaveGuest() bool {
 // mayReplaceAttachments reports whether Nova may be moving a server. `nova-manage volume_attachment refresh` sets
 // no task, but locks a stopped server.
 func (s *Server) mayReplaceAttachments() bool {
-	staysOnHost := slices.ContainsFunc([]string{"powering-", "reboot", "image_", "pausing", "unpausing", "suspending",
-		"resuming", "rescuing", "unrescuing", "updating_password"}, func(prefix string) bool { return strings.HasPrefix(s.Task, prefix) })
+	staysOnHost := slices.ContainsFunc([]string{
+		"powering-", "reboot", "image_", "pausing", "unpausing", "suspending",
+		"resuming", "rescuing", "unrescuing", "updating_password",
+	}, func(prefix string) bool { return strings.HasPrefix(s.Task, prefix) })
 	return (s.Task != "" && !staysOnHost) || (s.Locked && s.State == Stopped)
 }
 

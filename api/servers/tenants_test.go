@@ -354,7 +354,7 @@ func (c *tenantCloud) remove(id string) {
 	}
 	c.wishes[id].state = servers.Deleted
 	destroy := func(host string) {
-		_ = c.Sites.Act(c.log.t.Context(), id, servers.Reset) // ends an action of the run
+		_ = c.Act(c.log.t.Context(), id, servers.Reset) // ends an action of the run
 		c.Edit(id, func(g *novatest.Guest) { g.Task = "deleting" })
 		delete(c.writes, guestOn{id, host})
 		for _, attachment := range g.Uses { // those of the time of the request

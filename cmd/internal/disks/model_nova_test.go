@@ -172,7 +172,7 @@ func (c *cloud) hypervisor(g *novatest.Guest, action servers.Action, host string
 		if action != servers.Start {
 			return c.arrive(in, site, action)
 		}
-	case servers.Stop, servers.Reset, servers.Delete:
+	case servers.Stop, servers.Reset, servers.Delete, servers.Attach, servers.Detach:
 	}
 	return nil
 }

@@ -114,8 +114,12 @@ func TestTestInstancesThatBootAtOnceShareOneSecurityGroup(t *testing.T) {
 func TestDuplicatesOfEarlierDrillsAreRemoved(t *testing.T) {
 	t.Parallel()
 	s := &securityGroups{inUse: "kept", groups: []object{
-		{"id": "b", "name": "lockstep-drill-n"}, {"id": "a", "name": "lockstep-drill-n"}, {"id": "kept", "name": "lockstep-drill-n"},
-		{"id": "c", "name": "lockstep-drill-m"}, {"id": "d", "name": "lockstep-drill-m"}, {"id": "e", "name": "default"},
+		{"id": "b", "name": "lockstep-drill-n"},
+		{"id": "a", "name": "lockstep-drill-n"},
+		{"id": "kept", "name": "lockstep-drill-n"},
+		{"id": "c", "name": "lockstep-drill-m"},
+		{"id": "d", "name": "lockstep-drill-m"},
+		{"id": "e", "name": "default"},
 	}}
 	s.bootAtOnce(t, 1)
 	const want = "[map[id:a name:lockstep-drill-n] map[id:kept name:lockstep-drill-n-kept] map[id:c name:lockstep-drill-m] map[id:e name:default]]"

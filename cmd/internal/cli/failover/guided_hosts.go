@@ -163,7 +163,7 @@ func (r *hostReturn) round(ctx context.Context) (awaited string, _ error) {
 // awaitNeededHosts continues without the remaining hosts if the failback can.
 func (r *hostReturn) awaitNeededHosts(ctx context.Context, waits []hostWait) (awaited string, err error) {
 	if !time.Now().Before(r.nextCheck) {
-		if r.blocker, err = r.findHostBlocker(ctx, len(waits) > 0); err != nil {
+		if r.blocker, err = r.findHostBlocker(ctx, waits); err != nil {
 			return "", err
 		}
 		r.nextCheck = time.Now().Add(forecastInterval)
@@ -184,9 +184,9 @@ func (r *hostReturn) awaitNeededHosts(ctx context.Context, waits []hostWait) (aw
 
 // findHostBlocker returns a blocker of the failback that may end when a host returns, or "". Neutron notices the
 // return of a host later than Nova.
-func (r *hostReturn) findHostBlocker(ctx context.Context, areHostsAbsent bool) (string, error) {
+func (r *hostReturn) findHostBlocker(ctx context.Context, waits []hostWait) (string, error) {
 	codes := []string{"no_network"}
-	if areHostsAbsent {
+	if len(waits) > 0 {
 		codes = append(codes, "no_host", "host_fenced", "no_room", "no_match", "anti_affinity")
 	}
 	for _, cl := range r.covered {
