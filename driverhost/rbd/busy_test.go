@@ -231,6 +231,9 @@ func (p *busyPool) failBack() {
 
 // reprotectStandby makes the former primary replicate the active site.
 func (p *busyPool) reprotectStandby() {
+	p.rotation.isReprotecting = p.mode == rbd.Journal
+	defer func() { p.rotation.isReprotecting = false }()
+
 	formerPrimaries := func() []client.OldSite {
 		p.keepBusy()
 		cluster, err := p.api.Cluster(p.Context(), clusterName)

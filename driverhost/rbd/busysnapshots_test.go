@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	ceph "github.com/ceph/go-ceph/rbd"
@@ -39,7 +40,8 @@ type snapshotRotation struct {
 	kept  []*tenantSnapshot // oldest first
 	taken map[string]bool   // the ids of the volumes that have had a snapshot since the last failover
 
-	spared *trackedVolume // it gets no snapshot
+	spared         *trackedVolume // it gets no snapshot
+	isReprotecting bool
 }
 
 func newSnapshotRotation(p *busyPool, seed uint64) *snapshotRotation {
@@ -58,7 +60,7 @@ func (r *snapshotRotation) stepIfDue() {
 			r.admit(s)
 		}
 	}
-	if len(r.kept) == keptSnapshots && r.kept[0].checksums != nil {
+	if len(r.kept) == keptSnapshots && r.kept[0].checksums != nil && !r.awaitsCopy(r.kept[0].volume) {
 		p.check(p.api.DeleteSnapshot(p.Context(), r.kept[0].id))
 		r.kept = r.kept[1:]
 	}
@@ -69,6 +71,20 @@ func (r *snapshotRotation) stepIfDue() {
 		r.kept = append(r.kept, &tenantSnapshot{id: snapshot.ID, volume: v})
 		r.taken[v.id] = true
 	}
+}
+
+// awaitsCopy reports whether the resync of a volume may be about to begin. A snapshot that is deleted just before
+// would damage the replica, and the test could not tell its repair from a false alarm.
+func (r *snapshotRotation) awaitsCopy(v *trackedVolume) bool {
+	if !r.isReprotecting {
+		return false
+	}
+	image, err := ceph.OpenImageReadOnly(r.pool.pools[r.pool.active], v.imageName(), ceph.NoSnapshot)
+	r.pool.check(err)
+	defer image.Close()
+	all, err := image.GetSnapshotNames()
+	r.pool.check(err)
+	return !slices.ContainsFunc(all, func(s ceph.SnapInfo) bool { return strings.HasPrefix(s.Name, syncPointPrefix) })
 }
 
 // spare deletes a volume's snapshots, and takes no new ones of it, so that a byte can be planted in its

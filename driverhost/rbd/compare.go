@@ -43,6 +43,8 @@ type comparison struct {
 	replica imageCopy
 	record  *comparisonRecord
 
+	hasDeferred bool // the source has snapshots whose removal has waited for the first copy
+
 	// The caller sets these.
 
 	full        bool  // also compare objects that have not changed since they were found equal
@@ -113,6 +115,11 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 		if c.mode, err = modeOf(image); err != nil {
 			return err
 		}
+		snapshots, err := image.GetSnapshotNames()
+		if err != nil {
+			return err
+		}
+		c.hasDeferred = slices.ContainsFunc(snapshots, isDeferred)
 		c.source, err = from.copyOf(image)
 		return err
 	})

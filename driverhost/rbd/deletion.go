@@ -110,6 +110,12 @@ func (p *pool) deleteSnapshot(ctx context.Context, v driverhost.Volume, snapshot
 		if err := p.noteResend(entry, before); err != nil {
 			return err
 		}
+		// A full pool needs the space now. Verification repairs what that costs a first copy.
+		if before.blocksData() != nil {
+			if err := removeSnapshotNow(i, snapshot); err != nil && !errors.Is(err, driverhost.ErrBusy) {
+				return err
+			}
+		}
 		if err := p.deletions.removeParentSnapshot(ctx, i, snapshot); err != nil || entry == nil {
 			return err
 		}

@@ -174,6 +174,9 @@ func stopMirroring(image *rbd.Image) error {
 	if err := dropSnapshots(image, isSyncPoint); err != nil { // of an incomplete first copy
 		return err
 	}
+	if err := dropSnapshots(image, isDeferred); err != nil {
+		return err
+	}
 	has, err := image.GetFeatures()
 	if err != nil || has&rbd.FeatureJournaling == 0 {
 		return err

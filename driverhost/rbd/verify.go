@@ -25,7 +25,14 @@ func (d *Driver) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest
 	}
 	name := d.imageOf(req.Volume)
 	result, err = compareImage(ctx, home, target, name, func(c *comparison) (driverhost.VerifyResult, error) {
-		return c.verify(ctx, req)
+		result, err := c.verify(ctx, req)
+		if err == nil && c.hasDeferred {
+			// The replica is complete. After a failure, the next pass tries again.
+			if err := c.source.p.removeDeferred(ctx, name); err != nil {
+				d.log.Warn("deleted snapshots still use space", "image", name, "error", err)
+			}
+		}
+		return result, err
 	})
 	if err != nil {
 		return driverhost.VerifyResult{}, fmt.Errorf("compare %s with its replica: %w", name, err)

@@ -288,22 +288,3 @@ func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	}
 	return err
 }
-
-// removeSnapshot deletes a snapshot if the image has it, even a protected one that has no clones.
-func removeSnapshot(image *rbd.Image, name string) error {
-	s := image.GetSnapshot(name)
-	protected, err := s.IsProtected()
-	if protected {
-		err = s.Unprotect()
-	}
-	if err == nil {
-		err = s.Remove()
-	}
-	switch {
-	case err == nil, cephCode(err) == codeNotFound:
-		return nil
-	case cephCode(err) == codeBusy:
-		err = fmt.Errorf("%w: %w", driverhost.ErrBusy, err)
-	}
-	return fmt.Errorf("delete %s of %s: %w", name, image.GetName(), err)
-}
