@@ -468,6 +468,9 @@ type Stats struct {
 	// AtRisk says that some volumes have, or will have, [VerifyResult].AtRisk. A forced failover then warns
 	// of the risk even if no replica has been compared yet.
 	AtRisk bool
+	// FirstCopyAtRisk says that the first copy of a volume with snapshots can be damaged. A forced failover
+	// then names such a volume, unless its replica has been verified.
+	FirstCopyAtRisk bool
 }
 
 // TargetStats describes how closely a replication target follows the active site.

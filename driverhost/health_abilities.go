@@ -52,6 +52,7 @@ func (pr *placementReporter) noteAbilities(driver Driver, stats *Stats, pools []
 		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
 		now.Disks = can.Disks && s.Supports(fsm.RecordDisks{}) == nil
 		now.AtRisk = stats.AtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
+		now.FirstCopyAtRisk = stats.FirstCopyAtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
 		if svc, _ := s.Service(pr.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities = svc.Abilities.Capabilities
 			now.Pools = svc.Abilities.Pools

@@ -43,12 +43,14 @@ func (s *State) DamageRiskOf(f *Failover) DamageRisk {
 // unverified changes. It looks at every volume, unless the cluster's driver reports no such risk.
 func (s *State) volumesAtRisk(f *Failover) iter.Seq[volumeVerification] {
 	return func(yield func(volumeVerification) bool) {
-		if f.Mode != Forced || !s.ClusterVerification(f.Cluster).AtRisk {
+		cluster := s.ClusterVerification(f.Cluster)
+		if f.Mode != Forced || (!cluster.AtRisk && !cluster.FirstCopyAtRisk) {
 			return
 		}
 		for v := range s.PromotedVolumes(f.Cluster, f.Group) {
 			stored, _ := deref(s.verifications.Get(v.ID))
-			if stored.NotAtRisk || !v.HasTenantData() || v.Site == f.Target || !s.Promotes(f, &v) {
+			isAtRisk := (cluster.AtRisk && !stored.NotAtRisk) || (cluster.FirstCopyAtRisk && s.hasDoubtfulCopy(&v, f.Target))
+			if !isAtRisk || !v.HasTenantData() || v.Site == f.Target || !s.Promotes(f, &v) {
 				continue
 			}
 			stored.VolumeID = v.ID
@@ -61,6 +63,20 @@ func (s *State) volumesAtRisk(f *Failover) iter.Seq[volumeVerification] {
 			}
 		}
 	}
+}
+
+// hasDoubtfulCopy reports whether a replica may be a first copy of a volume with snapshots, and is not verified yet.
+// A replica that is as old as its volume was copied before any snapshot.
+func (s *State) hasDoubtfulCopy(v *Volume, site string) bool {
+	if len(s.VolumeSnapshots(v.ID)) == 0 {
+		return false
+	}
+	for status := range s.Verifications(v) {
+		if status.Site == site {
+			return status.VerifiedAt == 0 && status.Since > v.CreatedAt
+		}
+	}
+	return false
 }
 
 // comparedAt returns when all data of a replica were last known to equal the volume, or 0.

@@ -40,3 +40,27 @@ func TestG17_ForcedFailoverNamesEveryVolumeWithUnverifiedChanges(t *testing.T) {
 		equal(t, id+" was compared", changes.ComparedAt != 0, wasCompared)
 	}
 }
+
+func TestForcedFailoverNamesUnverifiedFirstCopiesOfVolumesWithSnapshots(t *testing.T) {
+	t.Parallel()
+	l := verifiable(t)
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Verify: true, FirstCopyAtRisk: true}})
+	for _, id := range []string{"unverified", "verified"} {
+		l.volume(id, true)
+		l.snapshot("of-"+id, id)
+	}
+
+	// These replicas were copied before any snapshot.
+	risk := l.s.DamageRiskOf(&fsm.Failover{Cluster: dev, Target: "site-b", Mode: fsm.Forced})
+	equal(t, "risk to replicas that are as old as their volumes", risk, fsm.DamageRisk{})
+
+	// After a switch, every replica may be a new copy.
+	l.now += second
+	l.switchesOver("f1", "site-b")
+	pass := l.cleanPass("default")
+	pass.VolumeID = "verified"
+	l.reportsVerification(pass)
+	l.failsOver("f2", "default")
+
+	equalList(t, "named", l.unverifiedAfter("f2", ""), "unverified")
+}

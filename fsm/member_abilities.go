@@ -43,6 +43,8 @@ type Abilities struct {
 	Disks  bool `cbor:"19,keyasint,omitempty" json:",omitempty" since:"6"` // its driver replicates the disks that Nova keeps itself
 
 	AtRisk bool `cbor:"30,keyasint,omitempty" json:",omitempty" since:"7"` // replication can damage the changed data of some volumes
+
+	FirstCopyAtRisk bool `cbor:"31,keyasint,omitempty" json:",omitempty" since:"7"` // replication can damage the first copy of a volume with snapshots
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -83,7 +85,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
 		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify &&
-		a.Disks == b.Disks && a.AtRisk == b.AtRisk
+		a.Disks == b.Disks && a.AtRisk == b.AtRisk && a.FirstCopyAtRisk == b.FirstCopyAtRisk
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -108,6 +110,9 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 	}
 	if c.Abilities.AtRisk {
 		s.editClusterVerification(svc.ClusterName(), func(v *ClusterVerification) { v.AtRisk = true })
+	}
+	if c.Abilities.FirstCopyAtRisk {
+		s.editClusterVerification(svc.ClusterName(), func(v *ClusterVerification) { v.FirstCopyAtRisk = true })
 	}
 	return nil
 }

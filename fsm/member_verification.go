@@ -80,6 +80,8 @@ type ClusterVerification struct {
 	// The log index and the target of the last forced switch, if the cluster is AtRisk.
 	ForcedIn uint64 `cbor:"10,keyasint,omitempty" json:",omitempty" since:"7"`
 	ForcedTo string `cbor:"11,keyasint,omitempty" json:",omitempty" since:"7"`
+
+	FirstCopyAtRisk bool `cbor:"12,keyasint,omitempty" json:",omitempty" since:"7"` // a member has reported it in its [Abilities]
 }
 
 type clusterVerificationTable struct {

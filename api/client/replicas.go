@@ -68,7 +68,7 @@ type DamageRisk struct {
 }
 
 // UnverifiedVolume is a volume, or a disk of an instance, that [DamageRisk] counts. Ranges that were zeroed
-// or discarded after ComparedAt may have their earlier data again.
+// or discarded after ComparedAt may have their earlier data again. Without ComparedAt, data may also be missing.
 type UnverifiedVolume struct {
 	ID         string    `json:"id"`
 	Name       string    `json:"name"`

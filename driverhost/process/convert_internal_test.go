@@ -31,6 +31,7 @@ func TestTheWireLosesNoField(t *testing.T) {
 		},
 		SetupFaults: []driverhost.SetupFault{{Code: driverhost.SetupPeer, BackendID: "default", Message: "no peer", Remedy: "add one"}},
 		Journals:    []driverhost.JournalStats{{BackendID: "default", Bytes: 5, FreeBytes: 7}},
+		AtRisk:      true, FirstCopyAtRisk: true,
 	}
 	result := driverhost.VolumeResult{VolumeID: "v", RolledBack: true}
 	same(resultOf(resultToWire(result)), result)

@@ -14,7 +14,8 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 		Offers: eachValue(s.Offers, offerToWire), Pools: each(s.Pools, poolToWire),
 		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
 		Replicas: each(s.Replicas, replicaToWire), SetupFaults: each(s.SetupFaults, setupFaultToWire), AtRisk: s.AtRisk,
-		Journals: each(s.Journals, journalsToWire),
+		FirstCopyAtRisk: s.FirstCopyAtRisk,
+		Journals:        each(s.Journals, journalsToWire),
 		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
 			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
 		}),
@@ -27,8 +28,9 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(), Offers: eachValue(r.GetOffers(), (*driverpb.Offer).GetValues),
 		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf), Pools: each(r.GetPools(), poolOf),
 		Replicas: each(r.GetReplicas(), replicaOf), SetupFaults: each(r.GetSetupFaults(), setupFaultOf), AtRisk: r.GetAtRisk(),
-		Journals:   each(r.GetJournals(), journalsOf),
-		Unreadable: r.GetUnreadable(),
+		FirstCopyAtRisk: r.GetFirstCopyAtRisk(),
+		Journals:        each(r.GetJournals(), journalsOf),
+		Unreadable:      r.GetUnreadable(),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {
 			return driverhost.Stray{StorageID: v.GetStorageId(), OpenAt: v.GetOpenAt(), Twice: v.GetTwice()}
 		}),

@@ -37,6 +37,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	}
 	stats := m.stats
 	stats.AtRisk = d.usesSnapshotMirroring()
+	stats.FirstCopyAtRisk = true // see [removeSnapshot]
 	here := m.here
 
 	// A role that a monitor remembers may be outdated, so a stray is confirmed by reading it again.

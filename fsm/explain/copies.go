@@ -45,7 +45,7 @@ func DamageRisk(volumes uint64, verifiedAt time.Time) string {
 	if !verifiedAt.IsZero() {
 		when = verifiedAt.UTC().Format(time.DateTime) + " UTC or later"
 	}
-	return fmt.Sprintf("replication may have damaged up to %s where data were discarded or zeroed since the last verification (%s); "+
+	return fmt.Sprintf("replication may have damaged up to %s since the last verification (%s); "+
 		"the former primary may have the only intact copies, so rescue the volumes that you doubt before you reprotect it",
 		Count(volumes, "volume"), when)
 }

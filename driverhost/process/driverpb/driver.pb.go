@@ -6883,9 +6883,12 @@ type StatsResponse struct {
 	Unreadable []string `protobuf:"bytes,20,rep,name=unreadable,proto3" json:"unreadable,omitempty"`
 	// Some volumes have, or will have, VerifyResponse.at_risk. A forced failover then warns of the risk
 	// even if no replica has been compared yet.
-	AtRisk        bool `protobuf:"varint,30,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AtRisk bool `protobuf:"varint,30,opt,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"`
+	// The first copy of a volume that has snapshots can be damaged. A forced failover then names such a
+	// volume, unless its replica has been verified.
+	FirstCopyAtRisk bool `protobuf:"varint,31,opt,name=first_copy_at_risk,json=firstCopyAtRisk,proto3" json:"first_copy_at_risk,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatsResponse) Reset() {
@@ -7026,6 +7029,13 @@ func (x *StatsResponse) GetUnreadable() []string {
 func (x *StatsResponse) GetAtRisk() bool {
 	if x != nil {
 		return x.AtRisk
+	}
+	return false
+}
+
+func (x *StatsResponse) GetFirstCopyAtRisk() bool {
+	if x != nil {
+		return x.FirstCopyAtRisk
 	}
 	return false
 }
@@ -9138,7 +9148,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xea\x06\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\x97\a\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -9158,7 +9168,8 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"unreadable\x18\x14 \x03(\tR\n" +
 	"unreadable\x12\x17\n" +
-	"\aat_risk\x18\x1e \x01(\bR\x06atRisk\x1aT\n" +
+	"\aat_risk\x18\x1e \x01(\bR\x06atRisk\x12+\n" +
+	"\x12first_copy_at_risk\x18\x1f \x01(\bR\x0ffirstCopyAtRisk\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"b\n" +

@@ -74,7 +74,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 func unverifiedText(comparedAt fsm.Time) string {
 	const damage = "replication can damage a volume: data that you zeroed or discarded may be back."
 	if comparedAt == 0 {
-		return "Its replica had never been verified, and " + damage
+		return "Its replica had never been verified, and " + damage + " Other data may be missing."
 	}
 	return fmt.Sprintf("Changes from about %s on were not verified, and %s", comparedAt.Time().Format(time.RFC3339), damage)
 }

@@ -16,7 +16,8 @@ func unverifiedCommand(a *term.App) *cobra.Command {
 		Short: "List the volumes that a forced failover has promoted with unverified changes",
 		Long: `List the volumes that a forced failover has promoted with unverified changes. With Ceph's
 snapshot mirroring, ranges that were zeroed or discarded after the last comparison can have
-their earlier data again. The owner of each volume gets a message.`,
+their earlier data again. In either mode, the first copy of a volume with snapshots can lack
+data until it is verified. The owner of each volume gets a message.`,
 		Example: "  lockstep history failovers unverified latest",
 		Args:    term.Arguments("ID"),
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
