@@ -37,9 +37,9 @@ func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait 
 	case t.server.State == Broken, t.server.State == Offloaded:
 		return w.adoptRunningGuest(ctx, nova, t)
 	case t.server.State == Active && t.Way == fsm.WayMigrate && w.hasFailedBefore(t):
-		t.server.PoweredOn = t.guestRuns(ctx, nova, t.server.PoweredOn) // an operator may only have reset the state
+		t.server.PoweredOn, err = t.guestRuns(ctx, nova, t.server.PoweredOn) // an operator may only have reset the state
 	}
-	return false, nil
+	return false, err
 }
 
 // repairArrival completes the attachments of a server if Nova has stored their connections.
@@ -48,8 +48,10 @@ func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *tracke
 	if err != nil {
 		return false, fmt.Errorf("find out where the migration has failed: %w", err)
 	}
-	isActive := t.server.State == Active
-	runs := t.server.State != Stopped && t.guestRuns(ctx, nova, isActive)
+	runs, err := t.guestRuns(ctx, nova, t.server.State == Active)
+	if err != nil {
+		return false, err
+	}
 	stored := result == FailedAfterConnections || result == MoveUnrecorded || (result == FailedAtUnknownStage && runs)
 	switch {
 	case runs && (result == MoveNotFailed || (result == FailedAfterConnections && c.unconnected)):
@@ -102,8 +104,8 @@ func (w *stepWorker) completeAttachments(ctx context.Context, t *trackedServer) 
 
 // adoptRunningGuest corrects the state of a reconnected server whose guest runs, which a stop would interrupt.
 func (w *stepWorker) adoptRunningGuest(ctx context.Context, nova Repairer, t *trackedServer) (wait bool, err error) {
-	if !t.guestRuns(ctx, nova, false) {
-		return false, nil
+	if runs, err := t.guestRuns(ctx, nova, false); !runs {
+		return false, err
 	}
 	return true, w.markActive(ctx, nova, t)
 }
@@ -121,13 +123,20 @@ func (w *stepWorker) markActive(ctx context.Context, nova Repairer, t *trackedSe
 	return nil
 }
 
-// guestRuns asks the hypervisor, and returns the assumption if that does not answer.
-func (t *trackedServer) guestRuns(ctx context.Context, nova Repairer, assumption bool) bool {
-	runs, err := nova.GuestRuns(ctx, t.ID)
-	if err != nil {
-		return assumption
+// guestRuns asks the hypervisor. Without an answer, it returns the assumption only if that cannot lead to the stop
+// of a guest, or if Nova will never answer.
+func (t *trackedServer) guestRuns(ctx context.Context, nova Repairer, assumption bool) (bool, error) {
+	if t.server.State == Stopped {
+		return false, nil
 	}
-	return runs
+	runs, err := nova.GuestRuns(ctx, t.ID)
+	switch {
+	case err == nil:
+		return runs, nil
+	case assumption, errors.Is(err, ErrRefused):
+		return assumption, nil
+	}
+	return false, fmt.Errorf("find out whether the guest runs: %w", err)
 }
 
 // hasFailedBefore reports whether a move of the server may have failed. The others need no further requests.

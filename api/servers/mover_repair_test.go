@@ -2,6 +2,7 @@ package servers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -318,6 +319,22 @@ func TestG25_AServerThatAnOperatorHasStartedAfterAFailedMigrationKeepsRunning(t 
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		m := s.leftInError(t, "protected-local")
 		m.startByHand()
+		m.finish(m.recoverInstances)
+	})
+}
+
+func TestG25_AGuestInErrorKeepsRunningWhileItsHypervisorDoesNotAnswer(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		m := s.leftInError(t, "protected-local")
+		m.startByHand()
+		s.Edit(m.id, func(g *novatest.Guest) { g.State = servers.Broken })
+		questions := 0
+		s.Diagnostics = func() error {
+			if questions++; questions <= 2 {
+				return errors.New("504 Gateway Timeout")
+			}
+			return nil
+		}
 		m.finish(m.recoverInstances)
 	})
 }

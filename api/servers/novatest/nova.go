@@ -33,6 +33,8 @@ type Nova struct {
 	Fails func(server string, action servers.Action, stage Stage) bool
 	// CannotBind holds for a host without a chassis. It may be nil, and must not call the Nova.
 	CannotBind func(host string) bool
+	// Diagnostics returns the error, if any, of a question about a guest. It may be nil, and must not call the Nova.
+	Diagnostics func() error
 	// DisksInFiles says that a server's directory has its local disks.
 	DisksInFiles bool
 

@@ -18,6 +18,11 @@ type Port struct {
 // GuestRuns implements [servers.Repairer].
 func (n *Nova) GuestRuns(ctx context.Context, id string) (bool, error) {
 	defer n.enter()()
+	if n.Diagnostics != nil {
+		if err := n.Diagnostics(); err != nil {
+			return false, err
+		}
+	}
 	return n.guest(id).PoweredOn, ctx.Err()
 }
 
