@@ -79,7 +79,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	case len(c.Obstacles) > 0:
 	case p.mustFinishDeletion(s):
 		p.planOwnersDeletion(c)
-	case s.State == SoftDeleted:
+	case s.State == SoftDeleted && s.Task != taskRestoring:
 		c.Outlook = Current
 		c.Losses = []Note{softDeletedWarning(p.Cluster)}
 	case !touched && s.State == Offloaded && !p.isUnshelvingOnLostHost(s):
