@@ -46,7 +46,8 @@ func TestG17_ASnapshotDeletedDuringTheFirstCopyLeavesTheReplicaWhole(t *testing.
 		ids = append(ids, g.snapshot())
 	}
 	g.write(1<<20, []byte("a later write"))
-	kept, deleted := ids[:snapshots/2], ids[snapshots/2:]
+	kept := ids[:snapshots/2]
+	deleted := ids[snapshots/2:]
 	g.tool("ceph", "osd", "set", "nosnaptrim")
 	defer g.tool("ceph", "osd", "unset", "nosnaptrim")
 

@@ -469,7 +469,7 @@
 - name: guard-spares-replicated-disks
   guarantee: G24
   rule: a guard stops the guests with disks of Nova if its order says so
-  new: 'return false'
+  new: 'return guardsDisks && false'
   tests: [./cmd/internal/guard/host G24]
 
 - name: disks-resume-without-approval
